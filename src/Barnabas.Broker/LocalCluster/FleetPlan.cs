@@ -105,14 +105,14 @@ public sealed record FleetPlan(string ClusterId, IReadOnlyList<FleetNode> Nodes)
     {
         if (Array.FindAll(OfOneNode, key => IsSet(config, key)) is { Length: > 0 } several)
         {
-            throw new StartupException($"{config.OriginOf(several[0])}: {string.Join(", ", several)} cannot be set with --nodes {count}, which configures each "
-                + "node separately; remove the per-node keys");
+            throw new StartupException($"{config.OriginOf(several[0])}: {string.Join(", ", several)} cannot be set for {count} nodes, because each "
+                + "node needs a different value; remove the per-node keys");
         }
 
         if (config.LogDirs.Length > 1)
         {
             throw new StartupException($"{config.OriginOf(DirectoryKey)}: {DirectoryKey} names {config.LogDirs.Length} directories, but "
-                + $"--nodes {count} needs exactly one, in which each node has a subdirectory; set it with --data");
+                + $"a cluster of {count} nodes needs exactly one, in which each node has a subdirectory; set it with --data");
         }
     }
 

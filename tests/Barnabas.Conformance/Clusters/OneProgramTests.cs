@@ -26,7 +26,7 @@ public sealed class OneProgramTests
         using var writer = new NumberWriter(clients, "kept");
         for (var node = 1; node <= 3; node++)
         {
-            var back = $"node {node} serves clients again";
+            var back = $"node {node} is ready again";
             WriteUntil(() => writer.Count > node * 50_000);
             Kill(program, node);
             WriteUntil(() => Says(program, back) is not null);

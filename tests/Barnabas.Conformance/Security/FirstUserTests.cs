@@ -102,7 +102,7 @@ public sealed class FirstUserTests : IDisposable
         Says("remove alice write topic:sales-*");
         Assert.Equal("denied: the resource has no ACLs\n", Says("explain alice write topic:sales-us"));
         Assert.StartsWith("denied: matched ACL: deny User:alice All", Says("explain alice write topic:sales-eu --host 10.0.0.7"));
-        Assert.Contains("there is no such rule", Acl("remove alice write topic:sales-*").Errors);
+        Assert.Contains("there is no such ACL", Acl("remove alice write topic:sales-*").Errors);
 
         string Says(string words) => Acl(words).Succeeded().Text;
 

@@ -98,7 +98,7 @@ public sealed class SaslTests : IDisposable
         Command.Run(Checkout.Program, ["user", "add", "carol", .. access], Encoding.UTF8.GetBytes("first\n")).Succeeded();
         Assert.Contains("carol", Command.Run(Checkout.Program, ["user", "list", .. access]).Succeeded().Text);
         Assert.Equal(0, List("first").ExitCode);
-        Assert.Contains("is there already", Command.Run(Checkout.Program, ["user", "add", "carol", .. access], "x\n"u8.ToArray()).Errors);
+        Assert.Contains("already exists", Command.Run(Checkout.Program, ["user", "add", "carol", .. access], "x\n"u8.ToArray()).Errors);
         Command.Run(Checkout.Program, ["user", "password", "carol", .. access], "second\n"u8.ToArray()).Succeeded();
         Assert.Contains("invalid credentials", List("first").Errors);
         Assert.Equal(0, List("second").ExitCode);

@@ -29,7 +29,7 @@ public sealed class CommandsWithKafkaTests
             producers.Produce("till", producers.Begin("till"), 0, partition: 0);
             Assert.Equal("Ongoing", Cell(Row("txn", "list"), "state"));
             Assert.Equal("0", Cell(Row("txn", "describe", "till"), "firstOffset"));
-            Assert.Contains("--execute does it", Run("txn", "abort", "till").Succeeded().Errors);
+            Assert.Contains("Add --execute", Run("txn", "abort", "till").Succeeded().Errors);
             Run("txn", "abort", "till", "--execute").Succeeded();
             Assert.Equal("Empty", Cell(Patiently.Ask(() => Row("txn", "list"), row => Cell(row, "state") != "Empty"), "state"));
         }

@@ -24,9 +24,9 @@ public sealed class ProgramTests : IDisposable
 
     [Theory]
     [InlineData("start has no option --port; did you mean --listen?", "start", "--port", "9092")]
-    [InlineData("there is no command 'topics'; did you mean 'topic'?", "help", "topics")]
-    [InlineData("there is no command 'migrate'; there are start, topic, produce, consume, group, ", "migrate")]
-    [InlineData("there is no command 'strat'; did you mean 'start'?", "strat")]
+    [InlineData("unknown command 'topics'; did you mean 'topic'?", "help", "topics")]
+    [InlineData("unknown command 'migrate'; the commands are start, topic, produce, consume, group, ", "migrate")]
+    [InlineData("unknown command 'strat'; did you mean 'start'?", "strat")]
     [InlineData("--bogus", "version", "--bogus")]
     [InlineData("is a directory; specify a properties file, or use --data", "start", "/")]
     [InlineData("file 9092 does not exist; to listen on that address, use --listen 9092", "start", "9092")]
@@ -75,7 +75,7 @@ public sealed class ProgramTests : IDisposable
         string[] arguments = ["start", "--listen", taken.LocalEndpoint.ToString()!, "--data", Path.Combine(_folder, "d")];
         var (code, _, errors) = await Run(arguments);
         Assert.Equal(1, code);
-        Assert.Contains("the port is in use; stop the program that has it", errors);
+        Assert.Contains("the port is in use; stop the process that uses the port", errors);
         Assert.Single(errors.TrimEnd('\n').Split('\n'));
         Assert.Contains("   at ", (await Run([.. arguments, "--verbose"])).Errors);
     }

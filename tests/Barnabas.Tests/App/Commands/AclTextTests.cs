@@ -8,11 +8,11 @@ public sealed class AclTextTests
     /// <summary>Clusters take all of these, and people wonder why nobody may do anything.</summary>
     [Theory]
     [InlineData("*", true, "*", "User:alice", "no name begins with '*'")]
-    [InlineData("orders", false, "client.example.org", "User:alice", "names of hosts are not looked up")]
-    [InlineData("orders", false, "10.1", "User:alice", "10.1 is no address")]
-    [InlineData("orders", false, "::1", "User:alice", "brokers write the address 0:0:0:0:0:0:0:1")]
-    [InlineData("orders", false, "*", "alice", "users are User:alice")]
-    [InlineData("a*b", false, "*", "User:alice", "only at the end a '*' stands for more")]
+    [InlineData("orders", false, "client.example.org", "User:alice", "host names are not resolved")]
+    [InlineData("orders", false, "10.1", "User:alice", "10.1 is not an IP address")]
+    [InlineData("orders", false, "::1", "User:alice", "brokers compare this address as 0:0:0:0:0:0:0:1")]
+    [InlineData("orders", false, "*", "alice", "write User:alice")]
+    [InlineData("a*b", false, "*", "User:alice", "'*' is a wildcard only at the end")]
     [InlineData("*", false, "*", "User:alice", null)]
     [InlineData("orders-", true, "10.0.0.1", "User:alice", null)]
     [InlineData("orders", false, "10.0.0.0/8", "User:alice", null)]
@@ -26,7 +26,7 @@ public sealed class AclTextTests
     [Fact]
     public void A_rule_for_what_cannot_be_done_with_it_is_named_too()
     {
-        Assert.Equal("nothing asks for Write on a Cluster", AclText.Oddity(new Acl(AclResource.Cluster, Acl.ClusterName, "User:alice", AclOperation.Write)));
+        Assert.Equal("Write does not apply to the resource type Cluster", AclText.Oddity(new Acl(AclResource.Cluster, Acl.ClusterName, "User:alice", AclOperation.Write)));
         Assert.Null(AclText.Oddity(new Acl(AclResource.Cluster, Acl.ClusterName, "User:alice", AclOperation.All)));
     }
 
@@ -42,7 +42,7 @@ public sealed class AclTextTests
     {
         if (operation is null)
         {
-            Assert.Contains("there is no operation", Assert.Throws<ArgumentException>(() => AclText.Operation(text)).Message);
+            Assert.Contains("unknown operation", Assert.Throws<ArgumentException>(() => AclText.Operation(text)).Message);
         }
         else
         {

@@ -27,7 +27,7 @@ public sealed class BenchTests(CommandShell shell)
     {
         var result = await shell.RunAsync("""
             "$PROGRAM" bench --seconds 60 2> progress &
-            until grep -q writing progress; do sleep 0.05; done
+            until grep -q producing progress; do sleep 0.05; done
             kill -TERM $!
             wait $! || echo $?
             barnabas topic list

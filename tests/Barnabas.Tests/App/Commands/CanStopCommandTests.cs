@@ -28,15 +28,15 @@ public sealed class CanStopCommandTests
         Assert.Equal(["0", "yes"], Ask("2"));
         string[] two =
         [
-            "1", "no", "  kept-0 would have 1 in sync of the 2 replicas that it needs", "  kept-1 would have 1 in sync of the 2 replicas that it needs",
-            "  the quorum would miss 1, 2 of its voters 1, 2, 3, and could not decide anything",
+            "1", "no", "  kept-0 would have 1 of the 2 in-sync replicas that it needs", "  kept-1 would have 1 of the 2 in-sync replicas that it needs",
+            "  the controller quorum would lose its majority: of the voters 1, 2, 3, these would be down: 1, 2",
         ];
         Assert.Equal(two, Ask("1", "2"));
 
         EmbeddedBrokerTests.CreateTopic(client, "alone", partitions: 1);
         using var asking = new WireClient(cluster.GetPort(1));
         var has = asking.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = "alone" }] }, 12).Topics[0].Partitions[0].LeaderId;
-        Assert.Equal(["1", "no", "  alone-0 would lose its last replica in sync"], Ask($"{has}"));
+        Assert.Equal(["1", "no", "  alone-0 would lose its last in-sync replica"], Ask($"{has}"));
 
         // One that is down already is missed by nobody else, but no other may follow it.
         var (down, next) = (1 + (has % 3), 1 + ((has + 1) % 3));
@@ -45,7 +45,7 @@ public sealed class CanStopCommandTests
         string[] after =
         [
             "1", "no", two[2], two[3],
-            $"  the quorum would miss {Math.Min(down, next)}, {Math.Max(down, next)} of its voters 1, 2, 3, and could not decide anything",
+            $"  the controller quorum would lose its majority: of the voters 1, 2, 3, these would be down: {Math.Min(down, next)}, {Math.Max(down, next)}",
         ];
         Assert.Equal(after, Patiently.Ask(() => Ask($"{next}"), answer => answer.Length < after.Length));
     }

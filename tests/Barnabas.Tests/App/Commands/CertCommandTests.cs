@@ -17,7 +17,7 @@ public sealed class CertCommandTests(CommandShell shell)
             stat -c '%a %n' certificates/*
             """);
         Assert.Equal(["600 certificates/alice.pem", "600 certificates/authority.key", "644 certificates/authority.pem", "600 certificates/localhost.pem"], result.Lines);
-        Assert.Contains("alice.pem is there already; --replace", result.Errors);
+        Assert.Contains("alice.pem already exists; use --replace", result.Errors);
         using var authority = X509CertificateLoader.LoadCertificateFromFile(At("authority.pem"));
         using var node = X509Certificate2.CreateFromPemFile(At("localhost.pem"));
         using var alice = X509Certificate2.CreateFromPemFile(At("alice.pem"));
@@ -56,12 +56,12 @@ public sealed class CertCommandTests(CommandShell shell)
     }
 
     [PeerTheory(Need.Linux)]
-    [InlineData("cert node localhost:9092", "'localhost:9092' is no host; write the name or address alone, without a port")]
-    [InlineData("cert node 10.0.0.300", "'10.0.0.300' is no host")]
-    [InlineData("cert node localhost 10.1", "'10.1' is no host")]
+    [InlineData("cert node localhost:9092", "'localhost:9092' is not a host name or an IP address; write it without a port")]
+    [InlineData("cert node 10.0.0.300", "'10.0.0.300' is not a host name")]
+    [InlineData("cert node localhost 10.1", "'10.1' is not a host name")]
     [InlineData("cert node localhost --days 0", "--days 0: expected 1 to 3650")]
-    [InlineData("cert user ../alice", "'../alice' cannot be the name of a user and of a file")]
-    [InlineData("user add alice --save f --password-file p", "--save makes a password, and --password-file has one")]
+    [InlineData("cert user ../alice", "'../alice' is not a valid user and file name")]
+    [InlineData("user add alice --save f --password-file p", "--save generates a password, so it cannot be combined with --password-file")]
     [InlineData("user add al\\\"ice --save f", "write the file yourself")]
     public async Task What_cannot_be_is_refused_before_anything_is_made(string call, string reason)
     {

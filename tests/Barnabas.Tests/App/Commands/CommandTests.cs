@@ -33,7 +33,7 @@ public sealed class CommandTests : IAsyncLifetime
         var lines = output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.Single(lines[..3], line => line.Contains("\"lag\":1", StringComparison.Ordinal));
         Assert.Equal(["k1=one", "k2=two", "\"lag\":0", "\"lag\":1", "\"lag\":1", "TOPIC   PARTITIONS  RECORDS", "copies           1        2"], lines[3..]);
-        Assert.Contains("Nothing was changed: --execute does it.", errors);
+        Assert.Contains("Nothing was changed. Add --execute to apply this plan.", errors);
     }
 
     [PeerFact(Need.Linux)]
@@ -55,7 +55,7 @@ public sealed class CommandTests : IAsyncLifetime
 
         var beside = await _shell.RunAsync(Consume);
         Assert.Equal(["3", "4"], beside.Lines);
-        Assert.Contains("billing has 1 member already", beside.Errors);
+        Assert.Contains("billing already has 1 member", beside.Errors);
         await member.DisposeAsync();
         await reading;
     }
@@ -64,8 +64,8 @@ public sealed class CommandTests : IAsyncLifetime
     [InlineData("barnabas consume ordres", "there is no topic 'ordres'; did you mean 'orders'?")]
     [InlineData("barnabas topic list --internla", "list has no option --internla; did you mean --internal?")]
     [InlineData("barnabas produce orders --partitoin 1", "produce has no option --partitoin; did you mean --partition?")]
-    [InlineData("echo x | barnabas produce orders -f '%k %v'", "standard input, line 1: the line does not match -f: it lacks ' ' after %k")]
-    [InlineData("barnabas topic list --brokers $CLOSED", "(connection refused); 'barnabas start' starts one")]
+    [InlineData("echo x | barnabas produce orders -f '%k %v'", "standard input, line 1: the line does not match -f: expected ' ' after %k")]
+    [InlineData("barnabas topic list --brokers $CLOSED", "(connection refused); start a broker with 'barnabas start'")]
     [InlineData("barnabas consume orders --from yesterday", "'yesterday' is not a position")]
     public async Task What_is_wrong_is_one_line(string line, string sentence)
     {

@@ -59,6 +59,6 @@ public sealed class CompletionTests(CommandShell shell)
             """);
         Assert.Equal(["1", "1", "1", "1"], result.Lines);
         Assert.Contains("consume <topic>", (await shell.RunAsync("barnabas --help")).Output);
-        Assert.Contains("there are bash, zsh, fish and powershell", (await shell.RunAsync("barnabas completion sh")).Errors);
+        Assert.Contains("expected bash, zsh, fish or powershell", (await shell.RunAsync("barnabas completion sh")).Errors);
     }
 }

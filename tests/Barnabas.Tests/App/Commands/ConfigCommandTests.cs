@@ -41,13 +41,13 @@ public sealed class ConfigCommandTests(CommandShell shell)
     }
 
     [PeerTheory(Need.Linux)]
-    [InlineData("set topic near retention.sm=1", "there is no setting retention.sm; did you mean retention.ms?")]
-    [InlineData("set broker all log.retention.sm=1", "there is no setting log.retention.sm; did you mean log.retention.ms?")]
+    [InlineData("set topic near retention.sm=1", "unknown configuration key retention.sm; did you mean retention.ms?")]
+    [InlineData("set broker all log.retention.sm=1", "unknown configuration key log.retention.sm; did you mean log.retention.ms?")]
     [InlineData("unset topic near retentoin.ms", "did you mean retention.ms?")]
     [InlineData("set topic near retention.ms", "retention.ms: expected KEY=VALUE")]
     [InlineData("get topic naer", "there is no topic 'naer'; did you mean 'near'?")]
-    [InlineData("get broker 7", "broker 7 does not run; these do: 1")]
-    [InlineData("get topics near", "nothing of the kind 'topics' has settings; there are those of topic NAME, broker ID, broker all or group NAME")]
+    [InlineData("get broker 7", "broker 7 is not running; the running brokers are 1")]
+    [InlineData("get topics near", "unknown resource type 'topics'; expected topic NAME, broker ID, broker all or group NAME")]
     [InlineData("", "config needs one of get, set, unset")]
     [InlineData("gte topic near", "config has no command 'gte'; did you mean 'get'?")]
     public async Task What_is_wrong_is_one_line_and_changes_nothing(string words, string sentence)

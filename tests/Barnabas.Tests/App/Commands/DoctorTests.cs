@@ -25,7 +25,7 @@ public sealed class DoctorTests(CommandShell shell)
             printf 'y\nz\n' | barnabas produce left
             barnabas doctor
             """);
-        Assert.Contains("note: group leavers has no members and is 2 records behind: start its consumers, or delete it ('barnabas group delete leavers')", result.Output);
+        Assert.Contains("note: group leavers has no members and a lag of 2 records: start its consumers, or delete it ('barnabas group delete leavers')", result.Output);
         Assert.Contains("there is no group 'laevers'; did you mean 'leavers'?", (await shell.RunAsync("barnabas group lag laevers")).Errors);
         Assert.Contains(@"'x\x1b[31m'", (await shell.RunAsync("barnabas group lag $'x\\x1b[31m'", "/bin/bash")).Errors);
         var healed = await shell.RunAsync("""
@@ -54,8 +54,8 @@ public sealed class DoctorTests(CommandShell shell)
         Assert.StartsWith("broker 2 is down", result.Lines[0]);
         Assert.Contains(result.Lines, line => Regex.IsMatch(line, "^thin-. has no leader, .* start broker 2$"));
         Assert.Contains(
-            "wide is not in sync on broker 2, and takes no records from producers that wait for all replicas, as min.insync.replicas is 3: "
-            + "start what is down, or wait until it has caught up",
+            "wide is under-replicated: the ISR lacks broker 2, and writes with acks=all fail because min.insync.replicas is 3; "
+            + "start the brokers that are down, or wait until they catch up",
             result.Lines);
     }
 
@@ -147,7 +147,7 @@ public sealed class DoctorTests(CommandShell shell)
         });
         var result = await shell.RunAsync($"barnabas doctor -b 127.0.0.1:{port}");
         Assert.Equal(1, result.Code);
-        Assert.StartsWith("broker 1 tells clients to connect to 127.0.0.1:1 (connection refused): set advertised.listeners", Assert.Single(result.Output.TrimEnd().Split('\n')));
+        Assert.StartsWith("broker 1 advertises an unreachable address, 127.0.0.1:1 (connection refused): set its advertised.listeners", Assert.Single(result.Output.TrimEnd().Split('\n')));
     }
 
     [PeerFact(Need.Linux)]

@@ -35,10 +35,10 @@ public sealed class LogCommandTests(CommandShell shell)
     [PeerTheory(Need.Linux)]
     [InlineData("dump no-such", "no-such does not exist; specify a file, a partition directory or a data directory")]
     [InlineData("dump /dev", "there are no logs in /dev")]
-    [InlineData("dump /etc/passwd", "/etc/passwd is no file of a log")]
+    [InlineData("dump /etc/passwd", "/etc/passwd is not a log file")]
     [InlineData("verify /dev", "/dev contains no log and is not a data directory")]
     [InlineData("verify \"$DATA\"", "stop the broker first, or check a copy")]
-    [InlineData("dump x -o xml", "-o xml: there is jsonl")]
+    [InlineData("dump x -o xml", "-o xml: expected jsonl")]
     public async Task What_is_wrong_is_one_line(string words, string sentence)
     {
         var (code, output, errors) = await shell.RunAsync($"DATA={shell.Broker.DataDirectory}; barnabas log {words}");

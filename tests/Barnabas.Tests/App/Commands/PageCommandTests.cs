@@ -33,7 +33,7 @@ public sealed partial class PageCommandTests : IAsyncLifetime
         var calls = (
             from file in Sources.All
             where file.Path.EndsWith(".md", StringComparison.Ordinal)
-            from line in Snippets.In(file.Path, "").SelectMany(Snippets.Commands)
+            from line in Snippets.In(file.Path, "").Concat(Snippets.In(file.Path, "sh")).SelectMany(Snippets.Commands)
             from call in Call().Matches(line)
             select (file.Path, Line: line, Fault: CommandLine.FindFault([.. call.Groups["word"].Captures.Select(word => word.Value.Trim('\''))]))).ToList();
         Assert.NotEmpty(calls);

@@ -60,12 +60,12 @@ public sealed class QuotaCommandTests(CommandShell shell)
     }
 
     [PeerTheory(Need.Linux)]
-    [InlineData("set producer_byte_rate=1", "for whom? --user NAME, --client ID, both of them, or --ip ADDRESS")]
-    [InlineData("set --user a producer_byte_rat=1", "there is no quota producer_byte_rat; did you mean producer_byte_rate?")]
+    [InlineData("set producer_byte_rate=1", "select an entity with --user NAME, --client ID, both, or --ip ADDRESS")]
+    [InlineData("set --user a producer_byte_rat=1", "unknown quota producer_byte_rat; did you mean producer_byte_rate?")]
     [InlineData("set --user a producer_byte_rate=1MB", "producer_byte_rate=1MB: expected a number")]
     [InlineData("set --user a producer_byte_rate", "producer_byte_rate: expected KEY=VALUE")]
-    [InlineData("set --user a --user-defaults producer_byte_rate=1", "--user and --user-defaults: one of them")]
-    [InlineData("set --user '' producer_byte_rate=1", "--user needs a name; --user-defaults is for all that have none")]
+    [InlineData("set --user a --user-defaults producer_byte_rate=1", "--user cannot be combined with --user-defaults")]
+    [InlineData("set --user '' producer_byte_rate=1", "--user needs a name; use --user-defaults for the default")]
     [InlineData("remove --user a", "user a has no quotas")]
     [InlineData("remove --user a producer_byte_rate", "user a has no producer_byte_rate")]
     public async Task What_is_wrong_is_one_line_and_changes_nothing(string words, string sentence)

@@ -45,9 +45,9 @@ public sealed class RecordTextTests
     }
 
     [Theory]
-    [InlineData("%k%v", "nothing stands between %k and %v")]
-    [InlineData("%o %v", "%o cannot be read from a line")]
-    [InlineData("x", "it names neither %k nor %v")]
+    [InlineData("%k%v", "%k and %v need a separator")]
+    [InlineData("%o %v", "%o is not an input field")]
+    [InlineData("x", "the template needs %k or %v")]
     public void A_template_that_cannot_be_read_with_says_why(string template, string problem)
     {
         Assert.True(RecordTemplate.TryParse(template, out var parsed, out _));

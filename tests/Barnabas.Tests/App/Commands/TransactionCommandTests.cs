@@ -31,11 +31,11 @@ public sealed class TransactionCommandTests(CommandShell shell)
         Assert.Matches("""^{"topic":"paid","partition":0,"firstOffset":0,"lastWritten":"20.*Z"}$""", result.Lines[1]);
         Assert.Matches("^paid +0 +0 +20", result.Lines[3]);
         Assert.Matches("till.*Ongoing", result.Lines[4]);
-        Assert.Contains("Nothing was changed: --execute does it.", result.Errors);
+        Assert.Contains("Nothing was changed. Add --execute to apply this plan.", result.Errors);
         await Assert.ThrowsAnyAsync<BarnabasException>(() => transaction.CommitAsync());
         var again = await shell.RunAsync("barnabas txn abort till --execute");
         Assert.Equal((1, ""), (again.Code, again.Output));
-        Assert.Contains("till has no transaction open", again.Errors);
+        Assert.Contains("till has no open transaction", again.Errors);
         Assert.Contains("there is no transactional id 'tilll'; did you mean 'till'?", (await shell.RunAsync("barnabas txn describe tilll")).Errors);
     }
 
@@ -62,7 +62,7 @@ public sealed class TransactionCommandTests(CommandShell shell)
         var result = await shell.RunAsync("barnabas txn abort --topic lost; barnabas txn abort --topic lost --execute");
         Assert.Equal(4, result.Lines.Length);
         Assert.All([result.Lines[1], result.Lines[3]], line => Assert.Matches("^lost +0 +4711 +1 +20", line));
-        Assert.Contains("no transaction hangs in lost", (await shell.RunAsync("barnabas txn abort --topic lost")).Errors);
+        Assert.Contains("lost has no hanging transaction", (await shell.RunAsync("barnabas txn abort --topic lost")).Errors);
         await transaction.CommitAsync();
     }
 }

@@ -62,14 +62,14 @@ public sealed class FleetStarterTests : IDisposable
         await Next(process, "ready");
         var victim = Children(process).First(id => File.ReadAllText($"/proc/{id}/cmdline").Contains("node.id=2\0"));
         Send("KILL", victim);
-        Assert.Equal("warn", (await Next(process, "node 2 has ended by signal 9; it starts again in 1 s, and the others go on"))
+        Assert.Equal("warn", (await Next(process, "node 2 exited on signal 9; restarting it in 1 s while the other nodes keep running"))
             .GetProperty("level").GetString());
-        await Next(process, "node 2 serves clients again");
+        await Next(process, "node 2 is ready again");
 
         // Asked to end by itself, it waits for no other.
         Send("TERM", Children(process).First());
-        await Next(process, "with exit code 0; it starts again in 1 s, and the others go on");
-        await Next(process, "serves clients again");
+        await Next(process, "with exit code 0; restarting it in 1 s while the other nodes keep running");
+        await Next(process, "is ready again");
 
         var children = Children(process);
         Assert.Equal(3, children.Length);
@@ -91,7 +91,7 @@ public sealed class FleetStarterTests : IDisposable
         var errors = await process.StandardError.ReadToEndAsync();
         await process.WaitForExitAsync().WaitAsync(Patience);
         Assert.Equal(1, process.ExitCode);
-        Assert.Contains("node.id cannot be set for 3 nodes together", Assert.Single(errors.TrimEnd('\n').Split('\n')));
+        Assert.Contains("node.id cannot be set for 3 nodes", Assert.Single(errors.TrimEnd('\n').Split('\n')));
 
         // Only the nodes themselves see this.
         Directory.CreateDirectory(Path.Combine(Data, "node-1", "strange"));

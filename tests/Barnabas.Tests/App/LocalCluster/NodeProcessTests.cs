@@ -14,9 +14,9 @@ public sealed class NodeProcessTests
     {
         var (node, output) = Node("""echo '{"level":"info","source":"program","message":"ready"}'; exit 3""");
         await node.RunAsync().WaitAsync(TimeSpan.FromSeconds(60));
-        var lines = output().Split('\n', StringSplitOptions.RemoveEmptyEntries).Where(line => line.Contains("has ended")).ToList();
+        var lines = output().Split('\n', StringSplitOptions.RemoveEmptyEntries).Where(line => line.Contains("exited")).ToList();
         Assert.Equal(5, lines.Count);
-        Assert.Contains("node 2 has ended 5 times in a row, now with exit code 3, and is not started again", lines[^1]);
+        Assert.Contains("node 2 exited 5 times in a row, last with exit code 3, and will not be restarted", lines[^1]);
     }
 
     [PeerFact(Need.Linux)]

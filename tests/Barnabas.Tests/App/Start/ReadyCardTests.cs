@@ -28,7 +28,7 @@ public sealed class ReadyCardTests
     public void The_card_says_that_a_listener_was_narrowed_or_is_public()
     {
         var narrowed = BrokerConfig.Of(new KeyValuePair<string, string>("listeners", "PLAINTEXT://:9092"));
-        Assert.Contains("open to this machine only; --insecure-allow-public", ReadyCard.Text(narrowed, Broker(), 1));
+        Assert.Contains("only local connections; to accept remote ones, pass --insecure-allow-public", ReadyCard.Text(narrowed, Broker(), 1));
         var open = ConfigLoader.Load(new ConfigInputs { AllowPublic = true });
         Assert.Contains("without authentication", ReadyCard.Text(open, Broker(), 1));
     }

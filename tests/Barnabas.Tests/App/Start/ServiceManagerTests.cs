@@ -36,7 +36,7 @@ public sealed class ServiceManagerTests : IDisposable
         {
             line = (await program.StandardOutput.ReadLineAsync().WaitAsync(Patience))!;
         }
-        while (!line.Contains("the service manager was not told READY=1", StringComparison.Ordinal));
+        while (!line.Contains("cannot send READY=1 to the service manager", StringComparison.Ordinal));
         using var kill = Programs.Start("kill", ["-TERM", program.Id.ToString()]);
         await program.WaitForExitAsync().WaitAsync(Patience);
         Assert.Equal(0, program.ExitCode);

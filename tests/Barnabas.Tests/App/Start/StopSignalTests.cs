@@ -69,7 +69,7 @@ public sealed class StopSignalTests : IDisposable
             Send(signal, int.Parse(first));
             await container.WaitForExitAsync().WaitAsync(Patience);
             Assert.Equal(code, container.ExitCode);
-            Assert.Contains("came during the start", await container.StandardError.ReadToEndAsync());
+            Assert.Contains("during startup", await container.StandardError.ReadToEndAsync());
         }
         finally
         {

@@ -50,8 +50,8 @@ public sealed class FleetPlanTests : IDisposable
     }
 
     [Theory]
-    [InlineData("cannot be set for 3 nodes together: each gets its own", "node.id=1", "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0")]
-    [InlineData("log.dirs names 2 directories, but 3 nodes together have one", "log.dirs=a,b")]
+    [InlineData("cannot be set for 3 nodes, because each node needs a different value", "node.id=1", "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0")]
+    [InlineData("log.dirs names 2 directories, but a cluster of 3 nodes needs exactly one", "log.dirs=a,b")]
     public void Per_node_settings_are_rejected(string sentence, params string[] settings) => Refuses(sentence, 3, settings);
 
     [Fact]
@@ -62,7 +62,7 @@ public sealed class FleetPlanTests : IDisposable
         Assert.Contains("holds the data of 5 nodes: start it with --nodes 5", Assert.Throws<StartupException>(() => FleetPlan.CheckSingle(single)).Message);
         Refuses("holds the data of 5 nodes, not of 3: start it with --nodes 5", 3);
         Directory.Delete(_folder.At("data/node-4"));
-        Refuses("node-4 is missing beside the other nodes' folders", 5);
+        Refuses("node-4 is missing", 5);
         Directory.Delete(_folder.At("data/node-5"));
         Refuses("holds the data of 3 nodes, not of 5: start it with --nodes 3", 5);
         File.WriteAllText(_folder.At("data/meta.properties"), "");
@@ -78,7 +78,7 @@ public sealed class FleetPlanTests : IDisposable
         var port = ((IPEndPoint)taken.LocalEndpoint).Port;
         var config = ConfigLoader.Load(new ConfigInputs { Data = _folder.At("data"), Listen = $"{port - 4}" });
         var refused = Assert.Throws<StartupException>(() => FleetPlan.Make(config, 3));
-        Assert.Contains($"port {port} is in use, and 3 nodes take those from {port - 4} to {port + 1}", refused.Message);
+        Assert.Contains($"port {port} is in use, and 3 nodes need the ports {port - 4} to {port + 1}", refused.Message);
         Assert.False(Directory.Exists(_folder.At("data")));
     }
 
