@@ -29,10 +29,10 @@ public sealed class BannedTests
         ("LogManagement/", "Random.Shared"),
 
         // SCRAM nonces and salts must be unpredictable.
-        ("Node/", "RandomNumberGenerator.GetBytes"),
+        ("Security/Sasl/", "RandomNumberGenerator.GetBytes"),
 
         // These caches are shared between threads. The simulator uses no quotas, SCRAM or OAuth.
-        ("Node/", "ConcurrentDictionary"), ("Quotas/", "ConcurrentDictionary"), ("Security/", "ConcurrentDictionary"),
+        ("Quotas/", "ConcurrentDictionary"), ("Security/Sasl/", "ConcurrentDictionary"),
 
         // Key stores are read from the host's file system. The simulator passes certificates as configuration values.
         ("Security/Tls/", "File"),
