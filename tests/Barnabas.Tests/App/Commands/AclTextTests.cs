@@ -5,7 +5,7 @@ namespace Barnabas.Tests.App.Commands;
 
 public sealed class AclTextTests
 {
-    /// <summary>Clusters take all of these, and people wonder why nobody may do anything.</summary>
+    /// <summary>The cluster accepts all of these ACLs, although some can never match a request.</summary>
     [Theory]
     [InlineData("*", true, "*", "User:alice", "no name begins with '*'")]
     [InlineData("orders", false, "client.example.org", "User:alice", "host names are not resolved")]

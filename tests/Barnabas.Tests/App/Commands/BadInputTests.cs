@@ -9,7 +9,9 @@ using Barnabas.App.Records;
 
 namespace Barnabas.Tests.App.Commands;
 
-/// <summary>Seeded wrong arguments and files: every command ends with a message of its own, never with an exception.</summary>
+/// <summary>
+/// Runs commands with seeded invalid arguments and files. Each must end with an error message, never with an unhandled exception.
+/// </summary>
 [Trait("Category", "Slow")]
 public sealed class BadInputTests : IAsyncLifetime
 {
@@ -136,7 +138,7 @@ public sealed class BadInputTests : IAsyncLifetime
             ShellResult? result = null;
             var fault = await Record.ExceptionAsync(async () => result = await InProcessCommands.RunAsync(args));
 
-            // The second text ends the framework's messages about arguments, which mean nothing to a user.
+            // "(Parameter '" identifies a .NET argument exception message, which means nothing to a user.
             if (result is not { Code: 0 or 1 } || result.Errors.Contains("   at ") || result.Errors.Contains("(Parameter '"))
             {
                 var shown = string.Join(' ', args.Select(arg => $"'{arg[..Math.Min(arg.Length, 60)]}'"));
@@ -147,7 +149,7 @@ public sealed class BadInputTests : IAsyncLifetime
         Assert.True(findings.Count == 0, $"BARNABAS_SEED={_seed}\n{string.Join('\n', findings)}");
     }
 
-    /// <summary>Every call names the test's broker, writes only into the test's folder, and does not wait for input.</summary>
+    /// <summary>Generates arguments that use the test's broker, write only to the test's directory and do not wait for input.</summary>
     private string[] Generate(string[] words, Command command, Random random)
     {
         var args = new List<string>(words);

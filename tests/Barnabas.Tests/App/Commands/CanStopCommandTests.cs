@@ -38,7 +38,7 @@ public sealed class CanStopCommandTests
         var has = asking.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = "alone" }] }, 12).Topics[0].Partitions[0].LeaderId;
         Assert.Equal(["1", "no", "  alone-0 would lose its last in-sync replica"], Ask($"{has}"));
 
-        // One that is down already is missed by nobody else, but no other may follow it.
+        // A node that is already down can be stopped, but then no second node can.
         var (down, next) = (1 + (has % 3), 1 + ((has + 1) % 3));
         await cluster.KillAsync(down);
         Assert.Equal(["0", "yes"], Patiently.Ask(() => Ask($"{down}"), answer => answer[0] != "0"));
@@ -64,7 +64,7 @@ public sealed class CanStopCommandTests
         silent.Listen();
         Assert.Equal(CanStopCommand.Unknown, CanStop("1", "--brokers", $"{silent.LocalEndPoint}").Code);
 
-        // Whoever answers is enough.
+        // One responsive address is sufficient.
         Assert.Equal(CanStopCommand.No, CanStop("1", "--brokers", $"{silent.LocalEndPoint},{broker.BootstrapServers}").Code);
     }
 

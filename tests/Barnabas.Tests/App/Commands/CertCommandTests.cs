@@ -33,7 +33,9 @@ public sealed class CertCommandTests(CommandShell shell)
         string At(string name) => Path.Join(shell.Folder, "certificates", name);
     }
 
-    /// <summary>Elsewhere a wrong backslash made user r of user sr, and nobody saw it before he was refused.</summary>
+    /// <summary>
+    /// A mistake in a mapping rule can silently produce the wrong principal, which is otherwise noticed only when access is denied.
+    /// </summary>
     [PeerFact(Need.Linux)]
     public async Task The_user_that_brokers_see_in_a_certificate_is_shown_before_he_connects()
     {

@@ -11,7 +11,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.App.Commands;
 
-/// <summary>Which cluster a command uses, and what becomes of its client settings.</summary>
+/// <summary>Tests which cluster a command connects to, and how it applies client settings.</summary>
 [Collection(CommandsCollection.Name)]
 public sealed class ClientSettingsTests(CommandShell shell)
 {
@@ -99,7 +99,7 @@ public sealed class ClientSettingsTests(CommandShell shell)
         Assert.Contains("the TLS handshake did not finish", await health);
     }
 
-    /// <summary>For every key and kind of command: the key is rejected, or some value of it changes the options of a client.</summary>
+    /// <summary>For every key and kind of command, either the key is rejected or some value of it changes the client's options.</summary>
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
@@ -119,7 +119,7 @@ public sealed class ClientSettingsTests(CommandShell shell)
             .Append("no.such.key").Distinct().ToList();
         Assert.True(keys.Count > 100);
 
-        // A key that accepts only one value, which names what the client does anyway, is honored.
+        // A key that accepts only one value describes the client's fixed behavior, so it does not count as ignored.
         var unchanged = Describe([])!;
         var ignored =
             keys.Where(key => values.Select(value => Describe([$"{key}={value}"])).OfType<string>().ToList() is [_, _, ..] accepted

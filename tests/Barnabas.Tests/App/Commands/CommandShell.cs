@@ -6,12 +6,14 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.App.Commands;
 
-/// <summary>A shell in which <c>barnabas</c> is a command, a folder to work in, and a broker that it finds. Owned by a test or a collection.</summary>
+/// <summary>
+/// Runs shell scripts in which <c>barnabas</c> is a command, with a working directory and a broker. Owned by a test or a collection.
+/// </summary>
 public sealed class CommandShell : IAsyncLifetime
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(120);
 
-    // Bound and not listening: connections are refused, and no other program can take the port.
+    // The socket is bound but not listening, so connections are refused and no other process can take the port.
     private readonly Socket _closed = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
 
     public CommandShell() => _closed.Bind(new IPEndPoint(IPAddress.Loopback, 0));
@@ -19,16 +21,16 @@ public sealed class CommandShell : IAsyncLifetime
     /// <summary>An address that refuses connections; <c>$CLOSED</c> in scripts.</summary>
     public string ClosedAddress => $"{_closed.LocalEndPoint}";
 
-    /// <summary>Where commands run.</summary>
+    /// <summary>The working directory of commands.</summary>
     public string Folder { get; } = Directory.CreateTempSubdirectory("barnabas-commands-").FullName;
 
-    /// <summary>The broker that commands talk to.</summary>
+    /// <summary>The broker that commands connect to.</summary>
     public EmbeddedBroker Broker { get; private set; } = null!;
 
     /// <inheritdoc/>
     public async Task InitializeAsync() => Broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
     {
-        // So that a test can leave a transaction behind that no coordinator knows.
+        // Allows a test to create a hanging transaction that no coordinator knows.
         Config = new Dictionary<string, string> { ["transaction.partition.verification.enable"] = "false" },
     });
 
@@ -40,7 +42,7 @@ public sealed class CommandShell : IAsyncLifetime
         Directory.Delete(Folder, recursive: true);
     }
 
-    /// <summary>Runs lines until one fails.</summary>
+    /// <summary>Runs a script and stops at the first command that fails.</summary>
     internal async Task<ShellResult> RunAsync(string script, string shell = "/bin/sh")
     {
         var info = new ProcessStartInfo(shell, ["-e", "-c", "barnabas() { \"$PROGRAM\" \"$@\"; }\n" + script])
@@ -59,17 +61,17 @@ public sealed class CommandShell : IAsyncLifetime
         }
         finally
         {
-            process.Kill(entireProcessTree: true); // nothing for one that has ended
+            process.Kill(entireProcessTree: true); // Has no effect if the process has exited.
         }
 
         return new ShellResult(process.ExitCode, await output, await errors);
     }
 }
 
-/// <summary>What came of a script.</summary>
+/// <summary>The exit code and output of a script.</summary>
 internal sealed record ShellResult(int Code, string Output, string Errors)
 {
-    /// <summary>The lines of the output, of a script that did not fail.</summary>
+    /// <summary>The lines of standard output. Asserts that the script succeeded.</summary>
     public string[] Lines
     {
         get
@@ -80,7 +82,7 @@ internal sealed record ShellResult(int Code, string Output, string Errors)
     }
 }
 
-/// <summary>Tests that share one broker: each has names of its own.</summary>
+/// <summary>Tests that share one broker. Each test uses unique topic and group names.</summary>
 [CollectionDefinition(Name)]
 public sealed class CommandsCollection : ICollectionFixture<CommandShell>
 {

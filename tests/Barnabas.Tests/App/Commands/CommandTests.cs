@@ -4,7 +4,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.App.Commands;
 
-/// <summary>What a newcomer types, as it stands in the manual, in a shell of its own.</summary>
+/// <summary>Runs the introductory commands of the manual, each test in a separate shell.</summary>
 [Trait("Category", "Slow")]
 public sealed class CommandTests : IAsyncLifetime
 {
@@ -44,7 +44,7 @@ public sealed class CommandTests : IAsyncLifetime
         Assert.Equal(["1", "2"], alone.Lines);
         Assert.DoesNotContain("member", alone.Errors);
 
-        // It reads another topic, so that the records go to the command.
+        // The other member subscribes to a different topic, so that the command receives all records.
         await using var admin = new Admin(new AdminOptions { BootstrapServers = _shell.Broker.BootstrapServers });
         await admin.Topics.CreateAsync(new NewTopic("others"));
         await using var member = new Consumer<string, string>(

@@ -5,7 +5,7 @@ namespace Barnabas.Tests.App.Commands;
 [Collection(CommandsCollection.Name)]
 public sealed class CompletionTests(CommandShell shell)
 {
-    // As bash calls it when the tabulator key is pressed at the end of a line.
+    // Calls the completion function as bash does when Tab is pressed at the end of a line.
     private const string Tab = """
         tab() {
           COMP_LINE=$1 COMP_POINT=${#1} COMP_WORDS=($1) COMP_CWORD=$((${#COMP_WORDS[@]} - 1))

@@ -8,7 +8,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.App.Commands;
 
-/// <summary>What <c>consume</c> commits, and when it ends.</summary>
+/// <summary>Tests which offsets <c>consume</c> commits, and when it exits.</summary>
 [Collection(CommandsCollection.Name)]
 public sealed class ConsumeCommitTests(CommandShell shell)
 {
@@ -24,7 +24,7 @@ public sealed class ConsumeCommitTests(CommandShell shell)
             var failing = new FailingStream(limit, isPipe ? new BrokenPipeException() : new IOException("disk full"));
             await Assert.ThrowsAnyAsync<IOException>(() => PrintAsync(topic, group, failing));
 
-            // A line without its end is not written.
+            // A line without its terminator does not count as written.
             var written = Numbers(failing).ToList();
             var committed = await shell.CommittedAsync(group);
             Assert.All(committed.Index(), each => Assert.InRange(each.Item, 0, written.Count(number => number % 2 == each.Index)));
@@ -60,7 +60,7 @@ public sealed class ConsumeCommitTests(CommandShell shell)
         await shell.RunAsync($"T={topic}; (barnabas {command} || echo $? > $T) {redirection}");
         Assert.Equal($"{code}\n", File.ReadAllText(Path.Join(shell.Folder, topic)));
 
-        // A periodic commit on a busy machine may cover what the pipe holds, which is less than half.
+        // On a busy host, a periodic commit may include the records buffered in the pipe, which are fewer than half.
         Assert.InRange((await shell.CommittedAsync(topic)).Sum(), 0, code == 1 ? 0 : 15_000);
     }
 
@@ -133,7 +133,7 @@ public sealed class ConsumeCommitTests(CommandShell shell)
         Assert.Equal(["a b c d ", "b c d ", "d open "], result.Lines);
         Assert.Contains("stopping at offset 12, where an open transaction begins", result.Errors);
 
-        // The recovery that the manual describes.
+        // This is the recovery procedure that the manual describes.
         var copy = await shell.CreateTopicAsync();
         result = await shell.RunAsync(
             $"barnabas log dump {shell.Broker.DataDirectory}/{topic}-0 -o jsonl | barnabas produce {copy} -i jsonl");
@@ -178,7 +178,7 @@ public sealed class ConsumeCommitTests(CommandShell shell)
         }.RunAsync(default);
     }
 
-    /// <summary>Accepts a number of bytes, also within a write, and then fails.</summary>
+    /// <summary>Accepts a limited number of bytes and then throws, possibly in the middle of a write.</summary>
     private sealed class FailingStream(int limit, Exception failure) : MemoryStream
     {
         public override void Write(ReadOnlySpan<byte> buffer)

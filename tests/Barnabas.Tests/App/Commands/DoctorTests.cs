@@ -72,7 +72,7 @@ public sealed class DoctorTests(CommandShell shell)
             """);
         Assert.Contains(result.Lines, line => Regex.IsMatch(line, "group idlers has no members.*\"severity\":\"note\""));
 
-        // The machine's own disk or file limit may be a problem.
+        // The host's free disk space or open file limit may be reported as a problem.
         Assert.Equal(result.Output.Contains("\"severity\":\"problem\"", StringComparison.Ordinal) ? 1 : 0, result.Code);
     }
 
@@ -172,7 +172,7 @@ public sealed class DoctorTests(CommandShell shell)
         Assert.True(result.Output.StartsWith('['), result.Errors);
     }
 
-    // Holds each connection for longer than the connection timeout of the other commands. Ends when the listener is disposed.
+    // Delays each connection for longer than the connection timeout of other commands. Ends when the listener is disposed.
     private static async Task DelayConnectionsAsync(TcpListener listener, int port)
     {
         while (true)
@@ -184,7 +184,7 @@ public sealed class DoctorTests(CommandShell shell)
         {
             using var accepted = client;
             using var broker = new TcpClient();
-            await Task.Delay(4_500); // longer than the connection timeout of commands without TLS
+            await Task.Delay(4_500); // Longer than the connection timeout of commands without TLS.
             await broker.ConnectAsync(IPAddress.Loopback, port);
             await Task.WhenAny(client.GetStream().CopyToAsync(broker.GetStream()), broker.GetStream().CopyToAsync(client.GetStream()));
         }

@@ -49,7 +49,7 @@ public sealed class HealthCommandTests
         }
     }
 
-    // Until the socket is closed.
+    // Responds to every connection until the socket is closed.
     private static async Task AnswerAsync(Socket socket, string answer)
     {
         try

@@ -28,7 +28,7 @@ internal static class InProcessCommands
         return result.Errors;
     }
 
-    /// <summary>Runs a command. The output of the result is that of Kafka's tools, the help and the cluster commands only.</summary>
+    /// <summary>Runs a command. The result contains standard output only for Kafka's tools, the help and the cluster commands.</summary>
     public static async Task<ShellResult> RunAsync(string[] args)
     {
         var errors = Errors.Value = new StringBuilder();
@@ -45,7 +45,7 @@ internal static class InProcessCommands
     /// <summary>Creates an admin client of the shell's broker.</summary>
     public static Admin NewAdmin(this CommandShell shell) => new(new AdminOptions { BootstrapServers = shell.Broker.BootstrapServers });
 
-    /// <summary>Writes a file with a new name, and returns its path.</summary>
+    /// <summary>Writes a file with a unique name, and returns its path.</summary>
     public static string Save(this CommandShell shell, byte[] content)
     {
         var path = Path.Join(shell.Folder, $"{Guid.NewGuid():N}.txt");
@@ -56,7 +56,7 @@ internal static class InProcessCommands
     /// <inheritdoc cref="Save(CommandShell, byte[])"/>
     public static string Save(this CommandShell shell, string content) => shell.Save(Encoding.UTF8.GetBytes(content));
 
-    /// <summary>Creates a topic with a new name, and writes the numbers from 0 to its partitions in turn.</summary>
+    /// <summary>Creates a topic with a unique name, and writes the numbers from 0 to its partitions round-robin.</summary>
     public static async Task<string> CreateTopicAsync(this CommandShell shell, int partitions = 1, int records = 0)
     {
         var topic = $"t{Guid.NewGuid():N}";
@@ -66,14 +66,14 @@ internal static class InProcessCommands
         return topic;
     }
 
-    /// <summary>The committed offsets of a group, by partition.</summary>
+    /// <summary>Returns the committed offsets of a group, ordered by partition.</summary>
     public static async Task<List<long>> CommittedAsync(this CommandShell shell, string group)
     {
         await using var admin = shell.NewAdmin();
         return [.. (await admin.Groups.GetOffsetsAsync(group)).OrderBy(each => each.Key).Select(each => each.Value.Offset)];
     }
 
-    /// <summary>The committed records of a topic by partition and offset, as <c>key=value headers</c>.</summary>
+    /// <summary>Returns the committed records of a topic, ordered by partition and offset, as <c>key=value headers</c>.</summary>
     public static async Task<List<string>> ReadAllAsync(this CommandShell shell, string topic, bool withPartition = false)
     {
         await using var admin = shell.NewAdmin();
@@ -97,7 +97,7 @@ internal static class InProcessCommands
 
     private static string Text(byte[]? bytes) => bytes is null ? "null" : Terminal.Escape(bytes);
 
-    /// <summary>Gives each test the errors of its own command, while tests run concurrently.</summary>
+    /// <summary>Routes standard error to the test that runs the command, because tests run concurrently.</summary>
     private sealed class RoutingWriter(TextWriter original) : TextWriter
     {
         public override Encoding Encoding => Encoding.UTF8;

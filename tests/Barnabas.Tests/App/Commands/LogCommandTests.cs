@@ -2,7 +2,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.App.Commands;
 
-/// <summary>What is read is compared with Kafka's own tool in the black-box tests; what is judged, in DataCheckTests.</summary>
+/// <summary>The conformance tests compare the dump with the output of Kafka's tool. DataCheckTests covers verification.</summary>
 [Collection(CommandsCollection.Name)]
 public sealed class LogCommandTests(CommandShell shell)
 {

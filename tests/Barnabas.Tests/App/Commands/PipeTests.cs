@@ -4,7 +4,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.App.Commands;
 
-/// <summary>Records through pipes and files, and exit codes that scripts may trust.</summary>
+/// <summary>Tests records that pass through pipes and files, and the exit codes that scripts depend on.</summary>
 [Collection(CommandsCollection.Name)]
 public sealed class PipeTests(CommandShell shell)
 {

@@ -4,13 +4,13 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.App.Commands;
 
-/// <summary>What <c>produce</c> writes for each form of its input.</summary>
+/// <summary>Tests which records <c>produce</c> writes for each input format.</summary>
 [Collection(CommandsCollection.Name)]
 public sealed class ProduceInputTests(CommandShell shell)
 {
     private static readonly string[] Expected = ["käse=1 € ਊ", "gone=null"];
 
-    /// <summary>A text in the forms that editors, PowerShell and spreadsheets save.</summary>
+    /// <summary>Returns a text in the encodings and line endings that editors, PowerShell and spreadsheets use.</summary>
     internal static IEnumerable<byte[]> SavedForms(string text) =>
         from encoding in (Encoding[])[new UTF8Encoding(false), Encoding.UTF8, Encoding.Unicode, Encoding.BigEndianUnicode]
         from saved in (string[])[text, text.TrimEnd('\n'), text.ReplaceLineEndings("\r\n"), $"\n{text}\n\n".ReplaceLineEndings("\r\n")]
