@@ -16,7 +16,7 @@ public sealed class AclTextTests
     [InlineData("*", false, "*", "User:alice", null)]
     [InlineData("orders-", true, "10.0.0.1", "User:alice", null)]
     [InlineData("orders", false, "10.0.0.0/8", "User:alice", null)]
-    public void A_rule_that_matches_nothing_is_named(string name, bool isPrefix, string host, string principal, string? oddity)
+    public void Acl_that_can_never_match_causes_a_warning(string name, bool isPrefix, string host, string principal, string? oddity)
     {
         var told = AclText.Oddity(new Acl(AclResource.Topic, name, principal, AclOperation.Read) { IsPrefix = isPrefix, Host = host });
         Assert.Equal(oddity is null, told is null);
@@ -24,7 +24,7 @@ public sealed class AclTextTests
     }
 
     [Fact]
-    public void A_rule_for_what_cannot_be_done_with_it_is_named_too()
+    public void Operation_that_does_not_apply_to_the_resource_causes_a_warning()
     {
         Assert.Equal("Write does not apply to the resource type Cluster", AclText.Oddity(new Acl(AclResource.Cluster, Acl.ClusterName, "User:alice", AclOperation.Write)));
         Assert.Null(AclText.Oddity(new Acl(AclResource.Cluster, Acl.ClusterName, "User:alice", AclOperation.All)));
@@ -38,7 +38,7 @@ public sealed class AclTextTests
     [InlineData("-5", null)]
     [InlineData("unknown", null)]
     [InlineData("", null)]
-    public void An_operation_is_one_word(string text, AclOperation? operation)
+    public void Operation_must_be_a_single_known_name(string text, AclOperation? operation)
     {
         if (operation is null)
         {

@@ -63,7 +63,7 @@ public sealed class BadInputTests : IAsyncLifetime
     public Task DisposeAsync() => _shell.DisposeAsync();
 
     [Fact]
-    public async Task Commands_report_wrong_arguments_and_files()
+    public async Task Commands_report_invalid_arguments_and_files()
     {
         var random = new Random(_seed);
         var commands = CommandLine.NewRoot().Subcommands.SelectMany(noun => noun.Subcommands.Count == 0 ? [([noun.Name], noun)]
@@ -76,7 +76,7 @@ public sealed class BadInputTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Kafka_tools_report_wrong_arguments_and_files()
+    public async Task Kafka_tools_report_invalid_arguments_and_files()
     {
         var random = new Random(_seed);
         await CheckAsync(Tools.SelectMany(name => Enumerable.Range(0, 50).Select(_ =>
@@ -103,7 +103,7 @@ public sealed class BadInputTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Damaged_json_is_parsed_or_rejected()
+    public void Corrupt_json_is_parsed_or_rejected()
     {
         var random = new Random(_seed);
         for (var i = 0; i < 3000; i++)
@@ -115,7 +115,7 @@ public sealed class BadInputTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Bug_is_reported_with_its_own_exit_code()
+    public void Internal_error_has_a_distinct_exit_code()
     {
         Assert.Equal(LastResort.InternalError, LastResort.Report(new KeyNotFoundException()));
         Assert.Equal(ToolRun.BrokenPipe, LastResort.Report(new BrokenPipeException()));

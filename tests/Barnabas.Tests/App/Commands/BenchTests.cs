@@ -8,7 +8,7 @@ public sealed class BenchTests(CommandShell shell)
 {
     [PeerFact(Need.Linux)]
     [Trait("Category", "Slow")]
-    public async Task It_measures_with_a_topic_that_is_gone_afterwards()
+    public async Task Bench_reports_each_step_and_deletes_its_topic()
     {
         var result = await shell.RunAsync("barnabas bench --seconds 1 --partitions 2 --size 100 -o jsonl; barnabas topic list");
         var steps = result.Lines[..4].Select(line => JsonDocument.Parse(line).RootElement).ToList();
@@ -23,7 +23,7 @@ public sealed class BenchTests(CommandShell shell)
     }
 
     [PeerFact(Need.Linux)]
-    public async Task Its_topic_goes_also_when_it_is_interrupted()
+    public async Task Interrupted_bench_deletes_its_topic()
     {
         var result = await shell.RunAsync("""
             "$PROGRAM" bench --seconds 60 2> progress &

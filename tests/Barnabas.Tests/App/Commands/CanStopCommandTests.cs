@@ -13,7 +13,7 @@ public sealed class CanStopCommandTests
 {
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task It_names_the_partitions_and_the_voters_that_a_cluster_would_lack()
+    public async Task Can_stop_lists_partitions_and_voters_that_would_be_unavailable()
     {
         await using var cluster = await EmbeddedCluster.StartAsync();
         string[] Ask(params string[] nodes)
@@ -52,7 +52,7 @@ public sealed class CanStopCommandTests
 
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task Without_an_answer_it_says_neither_yes_nor_no()
+    public async Task Result_is_unknown_without_a_response()
     {
         await using var broker = await EmbeddedBroker.StartAsync();
         Assert.Equal(CanStopCommand.Unknown, CanStop("7", "--brokers", broker.BootstrapServers).Code);
@@ -75,7 +75,7 @@ public sealed class CanStopCommandTests
     [InlineData("1", "--bogus")]
     [InlineData("1", "--brokers")]
     [InlineData("1", "--brokers", "9092")]
-    public void A_call_that_is_wrong_is_no_answer(params string[] arguments) =>
+    public void Invalid_arguments_give_the_unknown_exit_code(params string[] arguments) =>
         Assert.Equal(CanStopCommand.Unknown, CanStop(arguments).Code);
 
     private static ShellResult CanStop(params string[] arguments) => InProcessCommands.Run(["cluster", "can-stop", .. arguments]);

@@ -7,7 +7,7 @@ namespace Barnabas.Tests.App.Commands;
 public sealed class CertCommandTests(CommandShell shell)
 {
     [PeerFact(Need.Linux)]
-    public async Task One_authority_signs_for_nodes_and_users_and_its_key_is_nobody_elses()
+    public async Task One_CA_signs_node_and_user_certificates_and_keys_are_private()
     {
         var result = await shell.RunAsync("""
             barnabas cert node localhost kafka.example.org 10.0.0.7 --folder certificates --days 7
@@ -37,7 +37,7 @@ public sealed class CertCommandTests(CommandShell shell)
     /// A mistake in a mapping rule can silently produce the wrong principal, which is otherwise noticed only when access is denied.
     /// </summary>
     [PeerFact(Need.Linux)]
-    public async Task The_user_that_brokers_see_in_a_certificate_is_shown_before_he_connects()
+    public async Task Cert_show_prints_the_mapped_principal()
     {
         var result = await shell.RunAsync("""
             barnabas cert user Alice --folder shown --days 7
@@ -65,7 +65,7 @@ public sealed class CertCommandTests(CommandShell shell)
     [InlineData("cert user ../alice", "'../alice' is not a valid user and file name")]
     [InlineData("user add alice --save f --password-file p", "--save generates a password, so it cannot be combined with --password-file")]
     [InlineData("user add al\\\"ice --save f", "write the file yourself")]
-    public async Task What_cannot_be_is_refused_before_anything_is_made(string call, string reason)
+    public async Task Invalid_arguments_are_rejected_before_files_are_created(string call, string reason)
     {
         var result = await shell.RunAsync($"mkdir -p none; cd none; barnabas {call} || ls; cd ..; rmdir none");
         Assert.Contains(reason, result.Errors);

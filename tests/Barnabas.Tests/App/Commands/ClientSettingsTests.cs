@@ -43,7 +43,7 @@ public sealed class ClientSettingsTests(CommandShell shell)
     [InlineData(null, "bootstrap.server=a:1", "line 1: the key bootstrap.server is unknown")]
     [InlineData(null, "\"bootstrap.servers=a:1\"", "line 1: the key \"bootstrap.servers is unknown")]
     [InlineData(null, "#\nbootstrap.servers=\"a:1\"", "line 2: '\"a:1\"' is not a list of brokers")]
-    public void Unclear_address_never_falls_back_to_another_cluster(string? flag, string? file, string error) => Assert.Contains(
+    public void Invalid_address_never_falls_back_to_another_cluster(string? flag, string? file, string error) => Assert.Contains(
         error, Assert.Throws<ArgumentException>(() => new ClientSettings(flag, file is null ? null : shell.Save(file), [], default))
             .Message);
 

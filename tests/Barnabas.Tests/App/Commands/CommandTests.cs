@@ -15,7 +15,7 @@ public sealed class CommandTests : IAsyncLifetime
     public Task DisposeAsync() => _shell.DisposeAsync();
 
     [PeerFact(Need.Linux)]
-    public async Task Topics_records_and_groups_are_made_read_and_moved()
+    public async Task Topic_produce_consume_and_group_commands_work_together()
     {
         var (code, output, errors) = await _shell.RunAsync("""
             barnabas topic create orders --partitions 3
@@ -37,7 +37,7 @@ public sealed class CommandTests : IAsyncLifetime
     }
 
     [PeerFact(Need.Linux)]
-    public async Task A_group_goes_on_behind_what_was_printed_and_its_members_are_warned_of()
+    public async Task Group_resumes_after_printed_records_and_warns_about_other_members()
     {
         const string Consume = "barnabas consume orders --group billing --from start -n 2";
         var alone = await _shell.RunAsync($"seq 10 | barnabas produce orders\n{Consume}");
@@ -67,7 +67,7 @@ public sealed class CommandTests : IAsyncLifetime
     [InlineData("echo x | barnabas produce orders -f '%k %v'", "standard input, line 1: the line does not match -f: expected ' ' after %k")]
     [InlineData("barnabas topic list --brokers $CLOSED", "(connection refused); start a broker with 'barnabas start'")]
     [InlineData("barnabas consume orders --from yesterday", "'yesterday' is not a position")]
-    public async Task What_is_wrong_is_one_line(string line, string sentence)
+    public async Task Error_is_reported_in_one_line(string line, string sentence)
     {
         await _shell.RunAsync("barnabas topic create orders");
         var (code, output, errors) = await _shell.RunAsync(line);

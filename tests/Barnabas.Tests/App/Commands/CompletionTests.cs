@@ -19,7 +19,7 @@ public sealed class CompletionTests(CommandShell shell)
 
     [PeerFact(Need.Linux)]
     [Trait("Category", "Slow")]
-    public async Task Bash_completes_commands_options_and_names_that_there_are()
+    public async Task Bash_completes_commands_options_and_existing_names()
     {
         var result = await shell.RunAsync(
             """
@@ -50,7 +50,7 @@ public sealed class CompletionTests(CommandShell shell)
     }
 
     [PeerFact(Need.Linux)]
-    public async Task Each_shell_gets_its_own_and_no_broker_is_no_hindrance()
+    public async Task Each_shell_has_a_script_and_completion_works_without_a_broker()
     {
         var result = await shell.RunAsync("""
             for shell in bash zsh fish powershell; do barnabas completion $shell | grep -c 'suggest:'; done

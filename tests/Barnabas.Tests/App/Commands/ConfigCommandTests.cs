@@ -7,7 +7,7 @@ namespace Barnabas.Tests.App.Commands;
 public sealed class ConfigCommandTests(CommandShell shell)
 {
     [PeerFact(Need.Linux)]
-    public async Task Settings_are_shown_with_their_source_changed_and_taken_back()
+    public async Task Config_is_set_unset_and_shown_with_its_source()
     {
         var result = await shell.RunAsync("""
             barnabas topic create stock --config retention.ms=5000000
@@ -50,7 +50,7 @@ public sealed class ConfigCommandTests(CommandShell shell)
     [InlineData("get topics near", "unknown resource type 'topics'; expected topic NAME, broker ID, broker all or group NAME")]
     [InlineData("", "config needs one of get, set, unset")]
     [InlineData("gte topic near", "config has no command 'gte'; did you mean 'get'?")]
-    public async Task What_is_wrong_is_one_line_and_changes_nothing(string words, string sentence)
+    public async Task Invalid_config_command_fails_with_a_one_line_error(string words, string sentence)
     {
         await shell.RunAsync("barnabas topic create near");
         var (code, output, errors) = await shell.RunAsync($"barnabas config {words}");

@@ -16,7 +16,7 @@ public sealed class DoctorTests(CommandShell shell)
 {
     [PeerFact(Need.Linux)]
     [Trait("Category", "Slow")]
-    public async Task Each_finding_is_a_sentence_that_says_what_to_do()
+    public async Task Finding_includes_a_remedy()
     {
         var result = await shell.RunAsync("""
             barnabas topic create left
@@ -37,7 +37,7 @@ public sealed class DoctorTests(CommandShell shell)
 
     [PeerFact(Need.Linux)]
     [Trait("Category", "Slow")]
-    public async Task A_node_that_is_gone_is_told_with_what_lacks_it()
+    public async Task Stopped_broker_is_reported_with_the_affected_partitions()
     {
         await using var cluster = await EmbeddedCluster.StartAsync();
         await shell.RunAsync($"""
@@ -135,7 +135,7 @@ public sealed class DoctorTests(CommandShell shell)
     }
 
     [PeerFact(Need.Linux)]
-    public async Task An_address_that_leads_nowhere_is_told_within_seconds()
+    public async Task Unreachable_advertised_address_is_reported()
     {
         var port = Ports.Take();
         await using var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions

@@ -34,7 +34,7 @@ public sealed class HealthCommandTests
 
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task What_is_silent_or_no_broker_is_not_ready()
+    public async Task Silent_or_non_Kafka_listener_is_unhealthy()
     {
         foreach (var answer in new[] { null, "", "HTTP/1.1 400 Bad Request", "\0\0\0\u0008\0\0\0\u0001\u007f\u007f\u007f\u007f" })
         {
@@ -72,6 +72,6 @@ public sealed class HealthCommandTests
     [InlineData("--bootstrap", "9092")]
     [InlineData("--bootstrap=host")]
     [InlineData("--port", "9092")]
-    public void A_call_that_is_wrong_is_no_good_health(params string[] arguments) =>
+    public void Invalid_arguments_give_exit_code_1(params string[] arguments) =>
         Assert.Equal(1, InProcessCommands.Run(["health", .. arguments]).Code);
 }

@@ -9,7 +9,7 @@ public sealed class LogCommandTests(CommandShell shell)
     private static readonly string Value = "7".PadLeft(100, '0');
 
     [PeerFact(Need.Linux)]
-    public async Task Records_are_read_from_files_and_can_be_written_again()
+    public async Task Dumped_records_can_be_produced_again()
     {
         var data = shell.Broker.DataDirectory;
         var result = await shell.RunAsync($"""
@@ -39,7 +39,7 @@ public sealed class LogCommandTests(CommandShell shell)
     [InlineData("verify /dev", "/dev contains no log and is not a data directory")]
     [InlineData("verify \"$DATA\"", "stop the broker first, or check a copy")]
     [InlineData("dump x -o xml", "-o xml: expected jsonl")]
-    public async Task What_is_wrong_is_one_line(string words, string sentence)
+    public async Task Invalid_log_command_fails_with_a_one_line_error(string words, string sentence)
     {
         var (code, output, errors) = await shell.RunAsync($"DATA={shell.Broker.DataDirectory}; barnabas log {words}");
         Assert.Equal((1, ""), (code, output));

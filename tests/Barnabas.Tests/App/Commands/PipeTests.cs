@@ -9,7 +9,7 @@ namespace Barnabas.Tests.App.Commands;
 public sealed class PipeTests(CommandShell shell)
 {
     [PeerFact(Need.Linux)]
-    public async Task A_copy_through_a_pipe_has_every_byte_header_and_time()
+    public async Task Copy_through_a_pipe_preserves_bytes_headers_and_timestamps()
     {
         var random = new Random(7);
         byte[]? Bytes() => random.Next(4) == 0 ? null : [.. Enumerable.Range(0, random.Next(20)).Select(_ => (byte)random.Next(256))];
@@ -29,7 +29,7 @@ public sealed class PipeTests(CommandShell shell)
     }
 
     [PeerFact(Need.Linux)]
-    public async Task Reading_to_the_end_ends_behind_a_marker_and_beside_an_empty_partition()
+    public async Task Exit_stops_with_a_trailing_marker_and_empty_partitions()
     {
         await shell.RunAsync("barnabas topic create marked --partitions 3");
         await using (var producer = new Producer<string, string>(new ProducerOptions { BootstrapServers = shell.Broker.BootstrapServers, TransactionalId = "marker" }))
@@ -44,7 +44,7 @@ public sealed class PipeTests(CommandShell shell)
 
     [PeerFact(Need.Linux)]
     [Trait("Category", "Slow")]
-    public async Task Tombstones_the_text_null_and_files_of_PowerShell_are_told_apart_and_read()
+    public async Task Tombstone_literal_null_and_utf16_input_are_produced_correctly()
     {
         File.WriteAllText(Path.Join(shell.Folder, "saved.jsonl"), "{\"key\":\"utf-16\",\"value\":\"ä\"}\r\n", Encoding.Unicode);
         var result = await shell.RunAsync("""
@@ -57,7 +57,7 @@ public sealed class PipeTests(CommandShell shell)
     }
 
     [PeerFact(Need.Linux)]
-    public async Task One_thing_that_fails_among_others_is_a_failure()
+    public async Task Partial_failure_gives_a_nonzero_exit_code()
     {
         var result = await shell.RunAsync("""
             barnabas topic create kept --partitions 1
