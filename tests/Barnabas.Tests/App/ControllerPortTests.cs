@@ -11,7 +11,7 @@ using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.App;
 
-/// <summary>The controller's port: moved where nobody named it, named where it is taken, and shown as it is.</summary>
+/// <summary>Tests how the controller port is chosen, and how a port conflict is reported.</summary>
 public sealed class ControllerPortTests : IDisposable
 {
     private const string Servers = "controller.quorum.bootstrap.servers";
@@ -64,7 +64,7 @@ public sealed class ControllerPortTests : IDisposable
         _folder.Dispose();
     }
 
-    /// <summary>A free port whose next one is taken by the listener.</summary>
+    /// <summary>Returns a free port, and binds the listener to the next port.</summary>
     private static int TakeAbove(TcpListener taken)
     {
         for (var tries = 0; tries < 50; tries++)
@@ -80,11 +80,11 @@ public sealed class ControllerPortTests : IDisposable
             }
             catch (SocketException)
             {
-                // Somebody has the next one.
+                // The next port is in use.
             }
         }
 
-        throw new InvalidOperationException("no two free ports beside each other");
+        throw new InvalidOperationException("cannot find two adjacent free ports");
     }
 
     private Dictionary<string, string?> Describe()

@@ -9,7 +9,7 @@ using Microsoft.Diagnostics.NETCore.Client;
 
 namespace Barnabas.Tests.App;
 
-/// <summary>Reads the meters of the running program from outside, over EventPipe, as dotnet-counters does.</summary>
+/// <summary>Reads the meters of the running process over EventPipe, as dotnet-counters does.</summary>
 public sealed class EventPipeTests : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
@@ -48,7 +48,7 @@ public sealed class EventPipeTests : IDisposable
         session.Dispose();
     }
 
-    /// <summary>Reads the trace until every text has come; strings in events are UTF-16.</summary>
+    /// <summary>Reads the trace until it contains all of the texts. Strings in events are UTF-16.</summary>
     private static async Task ReadUntil(Stream events, params string[] texts)
     {
         var seen = new MemoryStream();
@@ -56,7 +56,7 @@ public sealed class EventPipeTests : IDisposable
         while (texts.Any(text => seen.GetBuffer().AsSpan(0, (int)seen.Length).IndexOf(Encoding.Unicode.GetBytes(text)) < 0))
         {
             var count = await events.ReadAsync(buffer);
-            Assert.True(count > 0, "the trace ended before the meters came");
+            Assert.True(count > 0, "the trace ended before the meters were reported");
             seen.Write(buffer.AsSpan(0, count));
         }
     }

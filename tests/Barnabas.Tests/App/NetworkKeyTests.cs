@@ -9,7 +9,7 @@ using Barnabas.Tests.Broker.Network;
 
 namespace Barnabas.Tests.App;
 
-/// <summary>Keys of the network, set as an operator sets them, and what a client then meets.</summary>
+/// <summary>Tests the effect of network configuration keys on clients.</summary>
 public sealed class NetworkKeyTests : IAsyncLifetime
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("barnabas-keys-").FullName;

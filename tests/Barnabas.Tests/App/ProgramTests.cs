@@ -6,7 +6,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.App;
 
-/// <summary>The program itself, in processes of its own.</summary>
+/// <summary>Runs the executable in separate processes.</summary>
 public sealed class ProgramTests : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
@@ -109,7 +109,7 @@ public sealed class ProgramTests : IDisposable
         await client.ConnectAsync(address).WaitAsync(Patience);
         var thread = Directory.GetDirectories($"/proc/{process.Id}/task").First(t => File.ReadAllText(Path.Combine(t, "comm")) == "io-0\n");
 
-        // It may be about to wait, or hold a lock for a moment.
+        // The thread may be about to wait, or briefly blocked on a lock.
         var waiting = Patiently.Ask(
             () => File.ReadAllText(Path.Combine(thread, "wchan")),
             where => where == "0" || (waitsInEpoll && !where.Contains("epoll", StringComparison.Ordinal)));
@@ -128,7 +128,7 @@ public sealed class ProgramTests : IDisposable
             "-c", $"sleep {BeforeMs / 1000}; exec \"$0\" \"$@\"",
             Program, "start", "--listen", "127.0.0.1:0", "--data", Path.Combine(_folder, "d")]);
         var readyMs = (await ReadyLine(process)).GetProperty("readyMs").GetInt64();
-        Assert.InRange(readyMs, 0, clock.ElapsedMilliseconds - BeforeMs + 20); // the kernel counts in steps of 10 ms
+        Assert.InRange(readyMs, 0, clock.ElapsedMilliseconds - BeforeMs + 20); // The kernel counts in steps of 10 ms.
         process.Kill();
         await process.WaitForExitAsync().WaitAsync(Patience);
     }
@@ -149,7 +149,9 @@ public sealed class ProgramTests : IDisposable
         }
     }
 
-    /// <summary>The program that BARNABAS_PROGRAM names, which is the native one in a whole run of ./test; else the build of these tests.</summary>
+    /// <summary>
+    /// The executable under test: BARNABAS_PROGRAM if set (the native build in a full run of ./test), otherwise the managed build.
+    /// </summary>
     internal static string Program { get; } = Environment.GetEnvironmentVariable("BARNABAS_PROGRAM")
         ?? Path.Combine(AppContext.BaseDirectory, OperatingSystem.IsWindows() ? "barnabas.exe" : "barnabas");
 

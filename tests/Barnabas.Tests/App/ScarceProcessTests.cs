@@ -9,7 +9,7 @@ using Barnabas.Tests.Broker.Network;
 
 namespace Barnabas.Tests.App;
 
-/// <summary>The program itself where the system gives it little.</summary>
+/// <summary>Runs the executable with low resource limits.</summary>
 public sealed class ScarceProcessTests : IDisposable
 {
     private const int FilesMax = 250;
@@ -70,7 +70,7 @@ public sealed class ScarceProcessTests : IDisposable
                 using var late = new TestClient(address);
                 return IsServed(late);
             },
-            "a connection behind those that went");
+            "a new connection is accepted after the others were closed");
         var (code, output, errors) = await Terminate(process);
         Assert.Equal((0, ""), (code, errors));
         Assert.Equal(2, output.Split("rejecting new connections:").Length);
@@ -79,7 +79,7 @@ public sealed class ScarceProcessTests : IDisposable
     [PeerFact(Need.Linux)]
     public async Task Where_the_memory_does_not_suffice_the_process_ends_with_one_line()
     {
-        var process = Start("export DOTNET_GCHeapHardLimit=3000000"); // 48 MiB; the number is hexadecimal
+        var process = Start("export DOTNET_GCHeapHardLimit=3000000"); // 48 MiB; the number is hexadecimal.
         using var client = new TestClient(await Ready(process));
         var errors = process.StandardError.ReadToEndAsync();
         client.SendMessage(
@@ -120,7 +120,7 @@ public sealed class ScarceProcessTests : IDisposable
         while (true)
         {
             var line = await process.StandardOutput.ReadLineAsync().WaitAsync(Patience);
-            Assert.True(line is not null, "it ended: " + (line is null ? await process.StandardError.ReadToEndAsync() : ""));
+            Assert.True(line is not null, "the process exited: " + (line is null ? await process.StandardError.ReadToEndAsync() : ""));
             var told = JsonDocument.Parse(line!).RootElement;
             if (told.GetProperty("message").GetString() == "ready")
             {

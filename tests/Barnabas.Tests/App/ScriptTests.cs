@@ -6,8 +6,8 @@ using Barnabas.Tests.Broker.Platform;
 namespace Barnabas.Tests.App;
 
 /// <summary>
-/// The scripts that people start, in a small checkout of the test's own. In place of the SDK stands a command that writes down how it was
-/// called, for a build takes a minute.
+/// Runs the repository's scripts in a minimal temporary checkout. A real build takes a minute, so a fake <c>dotnet</c> command records its
+/// arguments instead.
 /// </summary>
 public sealed class ScriptTests : IDisposable
 {
@@ -24,7 +24,8 @@ public sealed class ScriptTests : IDisposable
             File.Copy(Checkout.At(name), At($"checkout/{name}"));
         }
 
-        // A build is a program that says how it was called; managed ones have a file more. Machine code can be forbidden.
+        // The fake build produces a script that prints its arguments. A managed build also produces a DLL. A marker file makes native
+        // builds fail.
         Script("bin/dotnet", """
             echo "dotnet $*" >>"$CALLS"
             [ "$1" = publish ] || exit 0
@@ -194,7 +195,8 @@ public sealed class ScriptTests : IDisposable
     [Fact]
     public void A_publish_for_another_platform_leaves_the_code_generator_to_this_one()
     {
-        // A project that says so is built without the platform of who refers to it; the compiler could not load it otherwise.
+        // A RID-agnostic project does not inherit the runtime identifier of the project that references it. Otherwise the compiler could
+        // not load the generator.
         string[] arguments = ["msbuild", Checkout.At("src/Barnabas.Messages.Generator"), "-getProperty:IsRidAgnostic"];
         using var process = Programs.Start(new ProcessStartInfo("dotnet", arguments) { RedirectStandardOutput = true })!;
         Assert.Equal("true", process.StandardOutput.ReadToEnd().Trim());
@@ -211,7 +213,7 @@ public sealed class ScriptTests : IDisposable
         _folder.SetMode(path, 0x1C0);
     }
 
-    /// <summary>What a script says, on both streams in the order in which it says it.</summary>
+    /// <summary>Runs a script and returns its standard output and standard error, interleaved.</summary>
     private string Run(string script, params string[] arguments) => Run([], script, arguments);
 
     private string Run(KeyValuePair<string, string>[] environment, string script, params string[] arguments)

@@ -5,7 +5,7 @@ using Barnabas.App.Records;
 
 namespace Barnabas.Tests.App.Commands;
 
-/// <summary>Records as text, and text as records.</summary>
+/// <summary>Tests formatting records as text and parsing them back.</summary>
 public sealed class RecordTextTests
 {
     [Fact]

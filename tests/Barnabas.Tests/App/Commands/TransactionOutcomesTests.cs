@@ -4,7 +4,7 @@ using Barnabas.Client;
 
 namespace Barnabas.Tests.App.Commands;
 
-/// <summary>How <c>log dump</c> decides whether a record was committed.</summary>
+/// <summary>Tests how <c>log dump</c> determines whether a record was committed.</summary>
 [Collection(CommandsCollection.Name)]
 public sealed class TransactionOutcomesTests(CommandShell shell)
 {
@@ -21,7 +21,7 @@ public sealed class TransactionOutcomesTests(CommandShell shell)
             await (commits ? transaction.CommitAsync() : transaction.AbortAsync());
         }
 
-        // One segment per batch, so that every marker is in another file than its records. The last transaction is left out.
+        // Each batch gets a separate segment, so that no marker is in the same file as its records. The last transaction is omitted.
         var path = Path.Join(shell.Broker.DataDirectory, $"{topic}-0", "00000000000000000000.log");
         using var file = new BatchFile(path);
         using var stream = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);

@@ -9,7 +9,7 @@ using Barnabas.Tests.Broker.Network;
 
 namespace Barnabas.Tests.App.LocalCluster;
 
-/// <summary><c>barnabas start --nodes 3</c>: one program and three below it.</summary>
+/// <summary>Tests <c>barnabas start --nodes 3</c>, which runs a supervisor and three child processes.</summary>
 public sealed class FleetStarterTests : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
@@ -36,7 +36,8 @@ public sealed class FleetStarterTests : IDisposable
                 Assert.Equal((1, 3), (topic.Partitions.Count, topic.Partitions[0].ReplicaNodes.Count));
             }
 
-            // The terminal sends it to all of them. Where the tests run in the background it is ignored, and so it is by what they start.
+            // A terminal sends SIGINT to the whole process group. Tests that run in the background ignore SIGINT, and their children
+            // inherit that.
             var children = Children(process);
             Assert.Equal(3, children.Length);
             Array.ForEach(children, id => Send("INT", id));
@@ -66,7 +67,7 @@ public sealed class FleetStarterTests : IDisposable
             .GetProperty("level").GetString());
         await Next(process, "node 2 is ready again");
 
-        // Asked to end by itself, it waits for no other.
+        // A node that is terminated individually does not wait for the other nodes.
         Send("TERM", Children(process).First());
         await Next(process, "with exit code 0; restarting it in 1 s while the other nodes keep running");
         await Next(process, "is ready again");
@@ -93,7 +94,7 @@ public sealed class FleetStarterTests : IDisposable
         Assert.Equal(1, process.ExitCode);
         Assert.Contains("node.id cannot be set for 3 nodes", Assert.Single(errors.TrimEnd('\n').Split('\n')));
 
-        // Only the nodes themselves see this.
+        // Only the nodes detect this error, not the supervisor.
         Directory.CreateDirectory(Path.Combine(Data, "node-1", "strange"));
         Directory.CreateDirectory(Path.Combine(Data, "node-2", "strange"));
         Directory.CreateDirectory(Path.Combine(Data, "node-3", "strange"));
@@ -106,7 +107,7 @@ public sealed class FleetStarterTests : IDisposable
 
     private Process Start(params string[] more) => ProgramTests.Start(["start", "--nodes", "3", "--listen", "0", "--data", Data, .. more]);
 
-    // Made by the first who asks, as the nodes are set up for it.
+    // The first request creates the topic, because automatic topic creation is enabled.
     private static MetadataResponse.MetadataResponseTopic Topic(TestClient client) => client.Call<MetadataResponse>(
         new MetadataRequest { Topics = [new() { Name = "t" }], AllowAutoTopicCreation = true }, 12).Topics[0];
 
@@ -137,7 +138,7 @@ public sealed class FleetStarterTests : IDisposable
             .Split(' ', StringSplitOptions.RemoveEmptyEntries)).Select(int.Parse),
     ];
 
-    // One that has ended and that nobody has asked for has no words any more.
+    // A zombie process has an empty command line.
     private static bool IsRunning(int process)
     {
         try

@@ -10,7 +10,7 @@ public sealed class ProcessAgeTests
         const string Stat = "7 (a b) c) S 1 7 7 0 -1 4194560 100 0 0 0 1 2 0 0 20 0 5 0 527333 1000 20 1 1 1";
         Assert.Equal(670, ProcessAge.Between(Stat, 5274.0));
 
-        // As with the time that a container runs in place of the machine's.
+        // A container can report its own uptime instead of the host's.
         Assert.Equal(0, ProcessAge.Between(Stat, 12.5));
     }
 

@@ -5,7 +5,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.App.Start;
 
-/// <summary>What systemd hears from the program; the test has a socket of its own in its place.</summary>
+/// <summary>Tests the systemd notifications. A socket of the test replaces systemd.</summary>
 public sealed class ServiceManagerTests : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);

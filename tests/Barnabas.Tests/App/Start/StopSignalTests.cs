@@ -4,12 +4,15 @@ using Barnabas.Tests.Broker.Network;
 
 namespace Barnabas.Tests.App.Start;
 
-/// <summary>Every signal that asks for an end gets a clean one, at any time.</summary>
+/// <summary>Tests that every termination signal causes a clean shutdown, whenever it arrives.</summary>
 public sealed class StopSignalTests : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
-    /// <summary>Whoever runs the tests beside other work may have them ignore some signals, and what they start would too.</summary>
+    /// <summary>
+    /// Resets signal handling to the defaults. A test run in the background may ignore some signals, and child processes would inherit
+    /// that.
+    /// </summary>
     private static readonly string[] Hearing = ["env", "--default-signal", ProgramTests.Program];
     private readonly string _folder = Directory.CreateTempSubdirectory("barnabas-signals-").FullName;
 
@@ -26,7 +29,7 @@ public sealed class StopSignalTests : IDisposable
         {
         }
 
-        // A terminal that was closed takes nothing more either.
+        // A closed terminal also stops accepting output.
         process.StandardOutput.Close();
         Array.ForEach(signals.Split(' '), signal => Send(signal, process.Id));
         await process.WaitForExitAsync().WaitAsync(Patience);
@@ -53,7 +56,7 @@ public sealed class StopSignalTests : IDisposable
     [Trait("Category", "Slow")]
     public async Task The_first_process_of_a_container_ends_though_it_still_starts(string signal, int code)
     {
-        // Its configuration comes from a pipe that nobody writes to.
+        // The configuration file is a pipe that is never written, so startup blocks.
         var pipe = Path.Combine(_folder, "server.properties");
         using (var make = Run("mkfifo", pipe))
         {
@@ -63,7 +66,7 @@ public sealed class StopSignalTests : IDisposable
         using var container = Run("unshare", ["--pid", "--fork", "--kill-child", .. Hearing, "start", pipe]);
         try
         {
-            // Opened when the program has come to read it.
+            // Opening the pipe completes when the broker opens it for reading.
             await using var open = await Task.Run(() => new FileStream(pipe, FileMode.Open, FileAccess.Write)).WaitAsync(Patience);
             var first = File.ReadAllText($"/proc/{container.Id}/task/{container.Id}/children").Trim();
             Send(signal, int.Parse(first));
@@ -81,7 +84,7 @@ public sealed class StopSignalTests : IDisposable
     [Trait("Category", "Slow")]
     public async Task The_launcher_loses_no_signal_that_comes_before_the_program_asks_for_it()
     {
-        // The launcher over the program of this test, and sources that are older.
+        // Sets up the launcher with the executable under test, and with older sources so that it does not rebuild.
         File.Copy(Checkout.At("barnabas"), Path.Combine(_folder, "barnabas"));
         Directory.CreateDirectory(Path.Combine(_folder, "src"));
         Directory.CreateDirectory(Path.Combine(_folder, "artifacts"));
