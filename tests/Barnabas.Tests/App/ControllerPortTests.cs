@@ -19,7 +19,7 @@ public sealed class ControllerPortTests : IDisposable
     private StartedBroker? _broker;
 
     [Fact]
-    public void A_port_that_nobody_named_is_moved_when_it_is_taken()
+    public void Default_controller_port_changes_when_it_is_in_use()
     {
         using var taken = new TcpListener(IPAddress.Loopback, 0);
         var port = TakeAbove(taken);
@@ -34,7 +34,7 @@ public sealed class ControllerPortTests : IDisposable
     }
 
     [Fact]
-    public void A_port_that_was_named_for_the_controller_is_said_to_be_its_own()
+    public void Configured_controller_port_in_use_is_reported()
     {
         using var taken = new TcpListener(IPAddress.Loopback, 0);
         taken.Start();
@@ -47,7 +47,7 @@ public sealed class ControllerPortTests : IDisposable
     }
 
     [Fact]
-    public void Both_families_of_addresses_are_served_where_every_interface_is()
+    public void Wildcard_listener_accepts_IPv4_and_IPv6()
     {
         KeyValuePair<string, string> listeners = new("listeners", "PLAINTEXT://:0,CONTROLLER://127.0.0.1:0");
         Start(new ConfigInputs { Data = _folder.Path, AllowPublic = true, Flags = [listeners] });

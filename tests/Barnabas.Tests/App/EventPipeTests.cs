@@ -18,7 +18,7 @@ public sealed class EventPipeTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
-    public async Task Meters_can_be_read_from_outside()
+    public async Task Meters_are_readable_over_EventPipe()
     {
         using var process = ProgramTests.Start("start", "--listen", "127.0.0.1:0", "--data", Path.Combine(_folder, "d"));
         var line = await process.StandardOutput.ReadLineAsync().WaitAsync(Patience);

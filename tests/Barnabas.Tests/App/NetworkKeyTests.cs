@@ -30,7 +30,7 @@ public sealed class NetworkKeyTests : IAsyncLifetime
     [Fact]
     [ConfigKey("listeners")]
     [ConfigKey("listener.security.protocol.map")]
-    public void Every_listener_for_clients_answers()
+    public void Every_client_listener_responds()
     {
         var broker = Start("listeners=A://127.0.0.1:0,B://127.0.0.1:0", "listener.security.protocol.map=A:PLAINTEXT,B:PLAINTEXT");
         Assert.Equal(2, broker.Clients.Count);
@@ -43,7 +43,7 @@ public sealed class NetworkKeyTests : IAsyncLifetime
 
     [Fact]
     [ConfigKey("controller.listener.names")]
-    public void A_listener_of_the_controller_is_not_for_clients()
+    public void Controller_listener_is_not_a_client_listener()
     {
         var broker = Start(
             "listeners=A://127.0.0.1:0,B://127.0.0.1:0", "listener.security.protocol.map=A:PLAINTEXT,B:PLAINTEXT",
@@ -53,7 +53,7 @@ public sealed class NetworkKeyTests : IAsyncLifetime
 
     [Fact]
     [ConfigKey("socket.request.max.bytes")]
-    public void A_larger_request_closes_its_connection()
+    public void Oversized_request_closes_the_connection()
     {
         var broker = Start("socket.request.max.bytes=200");
         using var client = Connect(broker.Clients[0]);
@@ -67,7 +67,7 @@ public sealed class NetworkKeyTests : IAsyncLifetime
     [InlineData("max.connections.per.ip.overrides=127.0.0.1:1")]
     [ConfigKey("max.connections.per.ip")]
     [ConfigKey("max.connections.per.ip.overrides")]
-    public void One_connection_more_from_an_address_is_closed(string setting)
+    public void Connection_over_the_per_ip_limit_is_closed(string setting)
     {
         var broker = Start(setting);
         using var first = Connect(broker.Clients[0]);
@@ -79,7 +79,7 @@ public sealed class NetworkKeyTests : IAsyncLifetime
 
     [Fact]
     [ConfigKey("connections.max.idle.ms")]
-    public void An_idle_connection_is_closed()
+    public void Idle_connection_is_closed()
     {
         var broker = Start("connections.max.idle.ms=50", "connection.failed.authentication.delay.ms=0");
         using var client = Connect(broker.Clients[0]);

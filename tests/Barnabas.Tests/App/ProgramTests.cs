@@ -15,7 +15,7 @@ public sealed class ProgramTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
-    public async Task Version_and_help_are_told()
+    public async Task Version_and_help_are_printed()
     {
         Assert.Equal((0, $"barnabas {Barnabas.App.ProgramVersion.Text}\n", ""), await Run("version"));
         Assert.Contains("--insecure-allow-public", (await Run("help", "start")).Output);
@@ -31,7 +31,7 @@ public sealed class ProgramTests : IDisposable
     [InlineData("is a directory; specify a properties file, or use --data", "start", "/")]
     [InlineData("file 9092 does not exist; to listen on that address, use --listen 9092", "start", "9092")]
     [InlineData("does not exist; specify a properties file", "start", "no-such.properties")]
-    public async Task A_call_that_is_wrong_is_explained_in_a_line(string explanation, params string[] arguments)
+    public async Task Usage_error_is_reported_in_one_line(string explanation, params string[] arguments)
     {
         var (code, output, errors) = await Run(arguments);
         Assert.Equal((1, ""), (code, output));
@@ -39,7 +39,7 @@ public sealed class ProgramTests : IDisposable
     }
 
     [Fact]
-    public async Task A_mistake_in_the_configuration_is_one_line_and_exit_code_1()
+    public async Task Configuration_error_is_one_line_with_exit_code_1()
     {
         var file = Path.Combine(_folder, "server.properties");
         File.WriteAllText(file, "\nlog.retension.ms=5");
@@ -49,7 +49,7 @@ public sealed class ProgramTests : IDisposable
     }
 
     [Fact]
-    public async Task The_id_of_a_new_cluster_is_CLUSTER_ID_and_an_old_one_keeps_its_own()
+    public async Task CLUSTER_ID_applies_only_to_a_new_cluster()
     {
         var data = Path.Combine(_folder, "d");
         string[] arguments = ["start", "--listen", "0", "--data", data, "--config", "foo.bar=1"];
@@ -68,7 +68,7 @@ public sealed class ProgramTests : IDisposable
     }
 
     [Fact]
-    public async Task A_port_in_use_is_one_line_and_a_stack_trace_only_when_asked_for()
+    public async Task Port_in_use_is_one_line_with_a_stack_trace_only_if_verbose()
     {
         using var taken = new TcpListener(IPAddress.Loopback, 0);
         taken.Start();
@@ -81,7 +81,7 @@ public sealed class ProgramTests : IDisposable
     }
 
     [Fact]
-    public async Task A_broker_says_in_JSON_that_it_is_ready_answers_and_stops_at_a_signal()
+    public async Task Broker_logs_ready_as_json_accepts_connections_and_stops_on_SIGTERM()
     {
         using var process = Start("start", "--listen", "127.0.0.1:0", "--data", Path.Combine(_folder, "d"));
         var address = await Ready(process);
@@ -100,7 +100,7 @@ public sealed class ProgramTests : IDisposable
     [InlineData("epoll", true)]
     [InlineData("sockets", false)]
     [ConfigKey("barnabas.network.transport")]
-    public async Task Its_threads_wait_in_epoll_unless_sockets_of_NET_are_wanted(string wire, bool waitsInEpoll)
+    public async Task Network_threads_wait_in_epoll_only_with_the_epoll_transport(string wire, bool waitsInEpoll)
     {
         using var process = Start(
             "start", "--listen", "127.0.0.1:0", "--data", Path.Combine(_folder, "d"), "--config", $"barnabas.network.transport={wire}");
@@ -120,7 +120,7 @@ public sealed class ProgramTests : IDisposable
 
     [PeerFact(Need.Linux)]
     [Trait("Category", "Slow")]
-    public async Task The_time_of_its_start_does_not_count_what_its_process_did_before()
+    public async Task Startup_time_excludes_the_time_before_exec()
     {
         const int BeforeMs = 4000;
         var clock = Stopwatch.StartNew();

@@ -35,7 +35,7 @@ public sealed class ScarceProcessTests : IDisposable
     }
 
     [PeerFact(Need.Linux)]
-    public async Task With_few_files_connections_and_large_topics_are_refused_and_the_logs_go_on()
+    public async Task Low_file_limit_rejects_connections_and_large_topics_but_not_writes()
     {
         var process = Start($"ulimit -n {FilesMax}");
         var address = await Ready(process);
@@ -77,7 +77,7 @@ public sealed class ScarceProcessTests : IDisposable
     }
 
     [PeerFact(Need.Linux)]
-    public async Task Where_the_memory_does_not_suffice_the_process_ends_with_one_line()
+    public async Task Out_of_memory_ends_the_process_with_one_line()
     {
         var process = Start("export DOTNET_GCHeapHardLimit=3000000"); // 48 MiB; the number is hexadecimal.
         using var client = new TestClient(await Ready(process));

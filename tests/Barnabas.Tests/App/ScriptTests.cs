@@ -41,7 +41,7 @@ public sealed class ScriptTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [PeerFact(Need.Linux)]
-    public void The_first_start_says_what_it_does_and_a_later_one_says_nothing()
+    public void Launcher_reports_builds_and_is_silent_when_up_to_date()
     {
         var first = Run("checkout/barnabas", "version");
         Assert.Contains("building for the first time; this takes 2 to 3 minutes", first);
@@ -79,7 +79,7 @@ public sealed class ScriptTests : IDisposable
     }
 
     [PeerFact(Need.Linux)]
-    public void Every_script_is_found_through_links()
+    public void Scripts_work_through_symbolic_links()
     {
         foreach (var name in new[] { "barnabas", "test", "package", "bench/cleaner-latency", "bench/coordinators" })
         {
@@ -104,7 +104,7 @@ public sealed class ScriptTests : IDisposable
     [InlineData("Linux", "x86_64", "musl libc (x86_64)", "linux-musl-x64")]
     [InlineData("Linux", "aarch64", "ldd (GNU libc) 2.36", "linux-arm64")]
     [InlineData("Darwin", "arm64", "", "osx-arm64")]
-    public void The_program_is_compiled_for_the_platform_that_runs_it(string system, string machine, string library, string platform)
+    public void Launcher_builds_for_the_host_platform(string system, string machine, string library, string platform)
     {
         Script("bin/uname", $"if [ \"$1\" = -s ]; then echo {system}; else echo {machine}; fi");
         Script("bin/ldd", $"echo '{library}' >&2; exit 1");
@@ -113,7 +113,7 @@ public sealed class ScriptTests : IDisposable
     }
 
     [PeerFact(Need.Linux)]
-    public void Where_no_machine_code_can_be_made_the_program_is_a_managed_one_and_is_built_once()
+    public void Launcher_falls_back_to_one_managed_build_when_native_build_fails()
     {
         File.WriteAllText(At("calls.no-native"), "");
         var first = Run("checkout/barnabas", "version");
@@ -125,7 +125,7 @@ public sealed class ScriptTests : IDisposable
     }
 
     [PeerFact(Need.Linux)]
-    public void A_managed_program_is_built_where_asked_for_and_gives_way_to_a_native_one()
+    public void Managed_build_is_used_on_request_until_a_native_build_exists()
     {
         Run([new("BARNABAS_BUILD", "managed")], "checkout/barnabas", "version");
         Run([new("BARNABAS_BUILD", "managed")], "checkout/barnabas", "version");
@@ -137,7 +137,7 @@ public sealed class ScriptTests : IDisposable
     }
 
     [PeerFact(Need.Linux)]
-    public void A_run_of_the_tests_that_matches_none_says_so()
+    public void Filter_that_matches_no_test_is_reported()
     {
         var said = Run("checkout/test", "--only", "tests", "--filter", "NoSuchTest");
         Assert.Contains("no test matches 'NoSuchTest'", said);
@@ -145,7 +145,7 @@ public sealed class ScriptTests : IDisposable
     }
 
     [PeerFact(Need.Linux)]
-    public void A_test_that_hangs_is_named()
+    public void Hanging_test_is_named()
     {
         Script("bin/dotnet", """
             [ "$1" = test ] || exit 0
@@ -177,7 +177,7 @@ public sealed class ScriptTests : IDisposable
     }
 
     [PeerFact(Need.Linux)]
-    public void Package_builds_what_this_machine_can_and_names_the_rest()
+    public void Package_builds_supported_targets_and_reports_the_others()
     {
         Directory.CreateDirectory(At("checkout/packaging"));
         Script("checkout/packaging/archive.sh", "echo $1 >>\"$CALLS\"; [ $1 != osx-x64 ]");
@@ -193,7 +193,7 @@ public sealed class ScriptTests : IDisposable
     }
 
     [Fact]
-    public void A_publish_for_another_platform_leaves_the_code_generator_to_this_one()
+    public void Code_generator_is_built_for_the_host_when_cross_publishing()
     {
         // A RID-agnostic project does not inherit the runtime identifier of the project that references it. Otherwise the compiler could
         // not load the generator.

@@ -7,7 +7,7 @@ namespace Barnabas.Tests.App.Commands;
 public sealed class QuotaCommandTests(CommandShell shell)
 {
     [PeerFact(Need.Linux)]
-    public async Task Quotas_are_set_listed_and_taken_back()
+    public async Task Quotas_are_set_listed_and_removed()
     {
         var result = await shell.RunAsync("""
             barnabas quota set --user alice producer_byte_rate=1000000 consumer_byte_rate=2000000
@@ -68,7 +68,7 @@ public sealed class QuotaCommandTests(CommandShell shell)
     [InlineData("set --user '' producer_byte_rate=1", "--user needs a name; use --user-defaults for the default")]
     [InlineData("remove --user a", "user a has no quotas")]
     [InlineData("remove --user a producer_byte_rate", "user a has no producer_byte_rate")]
-    public async Task What_is_wrong_is_one_line_and_changes_nothing(string words, string sentence)
+    public async Task Invalid_quota_command_fails_with_a_one_line_error(string words, string sentence)
     {
         var (code, output, errors) = await shell.RunAsync($"barnabas quota {words}");
         Assert.Equal((1, ""), (code, output));

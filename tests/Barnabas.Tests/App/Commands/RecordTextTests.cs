@@ -9,7 +9,7 @@ namespace Barnabas.Tests.App.Commands;
 public sealed class RecordTextTests
 {
     [Fact]
-    public void A_line_of_json_carries_all_of_a_record()
+    public void Json_line_round_trips_every_record_field()
     {
         var random = new Random(1);
         byte[]? Bytes()
@@ -36,7 +36,7 @@ public sealed class RecordTextTests
     [InlineData("%p:%v", "7:x", null, "x")]
     [InlineData("%v", "", null, "")]
     [InlineData("<%k>%%%v\\x21", "<>%v!", "", "v")]
-    public void A_template_reads_what_it_writes(string template, string line, string? key, string value)
+    public void Template_round_trips_a_line(string template, string line, string? key, string value)
     {
         Assert.True(RecordTemplate.TryParse(template, out var parsed, out var problem), problem);
         Assert.True(parsed.TryRead(Encoding.UTF8.GetBytes(line), out var record, out problem), problem);
@@ -48,19 +48,19 @@ public sealed class RecordTextTests
     [InlineData("%k%v", "%k and %v need a separator")]
     [InlineData("%o %v", "%o is not an input field")]
     [InlineData("x", "the template needs %k or %v")]
-    public void A_template_that_cannot_be_read_with_says_why(string template, string problem)
+    public void Template_that_cannot_parse_input_reports_the_reason(string template, string problem)
     {
         Assert.True(RecordTemplate.TryParse(template, out var parsed, out _));
         Assert.Contains(problem, parsed.ProblemOfReading());
     }
 
     [Fact]
-    public void A_terminal_gets_nothing_that_it_would_act_on() =>
+    public void Terminal_output_escapes_control_characters() =>
         Assert.Equal("a\\x1b[2J\\x07\\xc2\\x9b\\xff ü\\xe2\\x80\\xae\tb\n", Written(output =>
             Terminal.Write([.. "a\u001b[2J\u0007\u009b"u8, 0xff, .. " ü\u202e\tb\n"u8], output)));
 
     [Fact]
-    public async Task Lines_keep_every_byte()
+    public async Task Line_reader_preserves_every_byte()
     {
         byte[] bytes = [1, 0, (byte)'\r', (byte)'\n', (byte)'\n', 0xff, .. new byte[200_000], (byte)'\n', 5];
         var reader = new LineReader(new MemoryStream(bytes));

@@ -12,7 +12,7 @@ namespace Barnabas.Tests.App.Commands;
 public sealed class TransactionCommandTests(CommandShell shell)
 {
     [PeerFact(Need.Linux)]
-    public async Task An_open_transaction_is_shown_and_ended_when_that_is_meant()
+    public async Task Open_transaction_is_listed_and_aborted_only_with_execute()
     {
         await shell.RunAsync("barnabas topic create paid");
         await using var producer = new Producer<string, string>(new ProducerOptions { BootstrapServers = shell.Broker.BootstrapServers, TransactionalId = "till" });
@@ -40,7 +40,7 @@ public sealed class TransactionCommandTests(CommandShell shell)
     }
 
     [PeerFact(Need.Linux)]
-    public async Task A_transaction_that_no_coordinator_knows_is_found_by_its_topic_and_ended()
+    public async Task Hanging_transaction_is_found_by_topic_and_aborted()
     {
         await shell.RunAsync("barnabas topic create lost");
         await using var producer = new Producer<string, string>(new ProducerOptions { BootstrapServers = shell.Broker.BootstrapServers, TransactionalId = "known" });

@@ -21,7 +21,7 @@ public sealed class FleetStarterTests : IDisposable
 
     [PeerFact(Need.Linux)]
     [Trait("Category", "Slow")]
-    public async Task They_stop_cleanly_together_and_come_back_as_they_were()
+    public async Task Nodes_stop_cleanly_and_restart_with_their_data()
     {
         var clusters = new HashSet<string>();
         for (var start = 0; start < 2; start++)
@@ -57,7 +57,7 @@ public sealed class FleetStarterTests : IDisposable
 
     [PeerFact(Need.Linux)]
     [Trait("Category", "Slow")]
-    public async Task One_that_dies_is_started_again_and_none_outlives_the_program_that_started_them()
+    public async Task Killed_node_is_restarted_and_no_node_outlives_the_supervisor()
     {
         using var process = Start();
         await Next(process, "ready");
@@ -86,7 +86,7 @@ public sealed class FleetStarterTests : IDisposable
     }
 
     [Fact]
-    public async Task What_keeps_them_from_starting_is_said_once()
+    public async Task Startup_error_is_reported_once()
     {
         using var process = Start("--config", "node.id=7");
         var errors = await process.StandardError.ReadToEndAsync();

@@ -10,7 +10,7 @@ namespace Barnabas.Tests.App.LocalCluster;
 public sealed class NodeProcessTests
 {
     [PeerFact(Need.Linux)]
-    public async Task A_node_that_keeps_dying_is_left_alone_after_a_while()
+    public async Task Node_that_keeps_exiting_is_not_restarted_after_five_attempts()
     {
         var (node, output) = Node("""echo '{"level":"info","source":"program","message":"ready"}'; exit 3""");
         await node.RunAsync().WaitAsync(TimeSpan.FromSeconds(60));
@@ -20,7 +20,7 @@ public sealed class NodeProcessTests
     }
 
     [PeerFact(Need.Linux)]
-    public async Task One_that_does_not_come_up_at_first_is_not_tried_again()
+    public async Task Node_that_fails_its_first_start_is_not_restarted()
     {
         var (node, output) = Node("echo 'barnabas: the disk is gone' >&2; exit 1");
         await node.RunAsync().WaitAsync(TimeSpan.FromSeconds(60));
@@ -29,7 +29,7 @@ public sealed class NodeProcessTests
     }
 
     [PeerFact(Need.Linux)]
-    public async Task What_it_logs_is_handed_on_with_its_number()
+    public async Task Node_log_is_forwarded_with_the_node_id()
     {
         var (node, output) = Node("""
             echo '{"level":"warn","source":"storage","message":"the disk is slow","fault":"it waits"}'; echo 'no json'; exit 1

@@ -9,7 +9,7 @@ namespace Barnabas.Tests.App.Start;
 public sealed class ReadyCardTests
 {
     [Fact]
-    public void The_card_says_where_to_connect_where_the_data_is_and_what_an_acknowledgement_means()
+    public void Banner_shows_address_data_directory_and_durability()
     {
         var config = ConfigLoader.Load(new ConfigInputs { Data = "/d" });
         var card = ReadyCard.Text(config, Broker(new HostAndPort("127.0.0.1", 9092)), 98);
@@ -25,7 +25,7 @@ public sealed class ReadyCardTests
     }
 
     [Fact]
-    public void The_card_says_that_a_listener_was_narrowed_or_is_public()
+    public void Banner_shows_whether_a_listener_is_local_or_public()
     {
         var narrowed = BrokerConfig.Of(new KeyValuePair<string, string>("listeners", "PLAINTEXT://:9092"));
         Assert.Contains("only local connections; to accept remote ones, pass --insecure-allow-public", ReadyCard.Text(narrowed, Broker(), 1));
@@ -34,7 +34,7 @@ public sealed class ReadyCardTests
     }
 
     [Fact]
-    public void The_card_says_where_metrics_are_when_they_are_served()
+    public void Banner_shows_the_metrics_address_when_enabled()
     {
         var config = ConfigLoader.Load(new ConfigInputs());
         Assert.Contains("  metrics     http://127.0.0.1:9080/metrics\n", ReadyCard.Text(config, Broker() with { Http = [IPEndPoint.Parse("127.0.0.1:9080")] }, 1));
@@ -42,14 +42,14 @@ public sealed class ReadyCardTests
     }
 
     [Fact]
-    public void The_card_says_when_acknowledgements_wait_for_the_disk()
+    public void Banner_shows_flush_on_ack()
     {
         var config = BrokerConfig.Of(new KeyValuePair<string, string>("barnabas.flush.on.ack", "true"));
         Assert.Contains("disk: acknowledged when flushed", ReadyCard.Text(config, Broker(), 1));
     }
 
     [Fact]
-    public void The_card_of_several_nodes_has_an_address_for_each()
+    public void Banner_of_a_local_cluster_shows_every_address()
     {
         var three = Broker(new HostAndPort("127.0.0.1", 9092), new HostAndPort("127.0.0.1", 9093), new HostAndPort("127.0.0.1", 9094));
         Assert.Contains(

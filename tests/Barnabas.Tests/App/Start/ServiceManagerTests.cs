@@ -14,7 +14,7 @@ public sealed class ServiceManagerTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [PeerTheory(Need.Linux), InlineData("socket"), InlineData("abstract")]
-    public async Task It_hears_when_the_broker_answers_and_when_it_stops(string kind)
+    public async Task Service_manager_is_notified_of_ready_and_stopping(string kind)
     {
         var path = Path.Combine(_folder, "notify");
         using var manager = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
@@ -28,7 +28,7 @@ public sealed class ServiceManagerTests : IDisposable
     }
 
     [PeerFact(Need.Linux)]
-    public async Task A_broker_runs_though_nobody_listens()
+    public async Task Broker_runs_when_the_notify_socket_is_missing()
     {
         using var program = Start(Path.Combine(_folder, "nobody"));
         string line;

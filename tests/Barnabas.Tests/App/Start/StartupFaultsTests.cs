@@ -8,7 +8,7 @@ namespace Barnabas.Tests.App.Start;
 public sealed class StartupFaultsTests
 {
     [Fact]
-    public void A_fault_of_the_world_says_what_to_do()
+    public void Environment_error_includes_a_remedy()
     {
         var cause = new SocketException((int)SocketError.AddressAlreadyInUse);
         var inUse = new IOException("cannot listen on 127.0.0.1:9092: the port is in use", cause);
@@ -24,5 +24,5 @@ public sealed class StartupFaultsTests
     }
 
     [Fact]
-    public void A_bug_is_not_explained_away() => Assert.Null(StartupFaults.Explain(new InvalidOperationException("x")));
+    public void Unexpected_exception_has_no_explanation() => Assert.Null(StartupFaults.Explain(new InvalidOperationException("x")));
 }

@@ -22,7 +22,7 @@ public sealed class StopSignalTests : IDisposable
 
     [PeerTheory(Need.Linux), InlineData("TERM"), InlineData("INT"), InlineData("HUP"), InlineData("STOP HUP TERM CONT")]
     [Trait("Category", "Slow")]
-    public async Task A_broker_that_runs_is_closed_cleanly(string signals)
+    public async Task Running_broker_shuts_down_cleanly(string signals)
     {
         using var process = Run(Hearing[0], [.. Hearing[1..], "start", "--listen", "127.0.0.1:0", "--data", Data]);
         while (!(await process.StandardOutput.ReadLineAsync().WaitAsync(Patience))!.Contains("\"ready\"", StringComparison.Ordinal))
@@ -38,7 +38,7 @@ public sealed class StopSignalTests : IDisposable
     }
 
     [PeerFact(Need.Linux)]
-    public async Task A_closed_terminal_does_not_end_what_nohup_has_started()
+    public async Task SIGHUP_is_ignored_under_nohup()
     {
         using var process = Run("nohup", ProgramTests.Program, "start", "--listen", "127.0.0.1:0", "--data", Data);
         while (!(await process.StandardOutput.ReadLineAsync().WaitAsync(Patience))!.Contains("\"ready\"", StringComparison.Ordinal))
@@ -54,7 +54,7 @@ public sealed class StopSignalTests : IDisposable
 
     [PeerTheory(Need.Linux, Need.Root), InlineData("TERM", 143), InlineData("INT", 130), InlineData("HUP", 129)]
     [Trait("Category", "Slow")]
-    public async Task The_first_process_of_a_container_ends_though_it_still_starts(string signal, int code)
+    public async Task Pid_1_exits_on_a_signal_during_startup(string signal, int code)
     {
         // The configuration file is a pipe that is never written, so startup blocks.
         var pipe = Path.Combine(_folder, "server.properties");
@@ -82,7 +82,7 @@ public sealed class StopSignalTests : IDisposable
 
     [PeerFact(Need.Linux, Need.Root)]
     [Trait("Category", "Slow")]
-    public async Task The_launcher_loses_no_signal_that_comes_before_the_program_asks_for_it()
+    public async Task Launcher_loses_no_signal_before_the_broker_installs_its_handlers()
     {
         // Sets up the launcher with the executable under test, and with older sources so that it does not rebuild.
         File.Copy(Checkout.At("barnabas"), Path.Combine(_folder, "barnabas"));
