@@ -6,9 +6,9 @@ using Barnabas.Conformance.Support;
 namespace Barnabas.Conformance.Faults;
 
 /// <summary>
-/// The machine loses its power under mixed load: the file system takes nothing more, and what is not on the disk is gone. With flush on
-/// acknowledgement nothing acknowledged is lost; with Kafka's defaults nothing below the recovery point, and no metadata.
-/// <c>BARNABAS_POWER_CUTS</c> says how often; without it they are skipped.
+/// Simulates power loss under mixed load: the file system stops accepting writes and discards unflushed data. With flush on
+/// acknowledgement, no acknowledged record may be lost. With Kafka's defaults, metadata and records below the recovery point must survive.
+/// <c>BARNABAS_POWER_CUTS</c> sets the number of rounds. The tests are skipped if it is unset.
 /// </summary>
 public sealed class PowerCutTests
 {
@@ -43,12 +43,12 @@ public sealed class PowerCutTests
             safe = Math.Max(safe, SafeEnd(promise));
         });
         Assert.True(safe > 0, "no recovery point was ever written");
-        Assert.True(lost > 0, "the cut took nothing that was not synced: it proves nothing about what was");
+        Assert.True(lost > 0, "no unflushed record was lost, so the simulated power loss had no effect");
     }
 
     private static long SafeEnd(Promise promise) => promise.RecoveryPoints!.Values.DefaultIfEmpty().Max();
 
-    // Each cut comes a while after the broker is ready for it.
+    // Each power loss happens after a random number of responses, once the broker meets the precondition.
     private static void Run(
         Dictionary<string, string> settings, int answersMin, Func<BrokerProcess, bool> isReady,
         Action<MixedLoad, LoopFileSystem, BrokerProcess> round)
@@ -69,7 +69,7 @@ public sealed class PowerCutTests
                     var answers = answersMin + random.Next(answersMin * 2);
                     SpinWait.SpinUntil(() => (load.Answered >= answers && isReady(broker)) || load.HasEnded, Limit);
                     LossException.Unless(
-                        load.Answered >= answers && isReady(broker), $"cut {i}: {load.Answered} answers of {answers}, or nothing flushed");
+                        load.Answered >= answers && isReady(broker), $"round {i}: {load.Answered} of {answers} responses, or nothing was flushed");
                     round(load, disk, broker);
                 }
             }
@@ -93,7 +93,7 @@ public sealed class PowerCutTests
         disk.Remount();
     }
 
-    /// <summary>How soon the kernel writes what nobody syncs, for a while; put back at the end.</summary>
+    /// <summary>Sets the kernel's writeback interval for dirty pages, and restores it when disposed.</summary>
     private sealed class Writeback : IDisposable
     {
         private const string Path = "/proc/sys/vm/dirty_writeback_centisecs";

@@ -11,13 +11,14 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Groups;
 
 /// <summary>
-/// Groups drawn from a seed are assigned by Kafka's assignors and by ours. `range` is the same; `uniform` has loads that are as equal or
-/// more so, and where they are as equal, it moves no more, and matches fewer racks in some groups only, of which there may not be more.
+/// Compares our assignors with Kafka's on randomly generated groups. The range assignor must match exactly. The uniform assignor must be at
+/// least as balanced. When it is equally balanced, it must not move more partitions, and may have fewer rack matches only in a fixed number
+/// of groups.
 /// </summary>
 public sealed class AssignorTests
 {
     private const int Groups = 1_000;
-    private const int GroupsWithFewerMatches = 2; // they move one partition less for it
+    private const int GroupsWithFewerMatches = 2; // these groups move one partition fewer in exchange
     private const ulong Seed = 848;
 
     [BrokerFact(Need.Peer)]
@@ -88,14 +89,14 @@ public sealed class AssignorTests
     private sealed record DrawnMember(
         string Id, string? Instance, string? Rack, List<int> Topics, List<(int Topic, int Partition)> Had);
 
-    /// <summary>What an assignment is worth.</summary>
-    /// <param name="Loads">Partitions of each member, in order of their number.</param>
-    /// <param name="Unevenness">The sum of their squares: the more equal, the smaller.</param>
-    /// <param name="Moved">Partitions that are new to their member.</param>
-    /// <param name="Near">Partitions with a replica in the rack of their member.</param>
+    /// <summary>Quality measures of an assignment.</summary>
+    /// <param name="Loads">The partition counts of the members, in ascending order.</param>
+    /// <param name="Unevenness">The sum of the squared counts. Smaller is more balanced.</param>
+    /// <param name="Moved">The number of partitions that are new to their member.</param>
+    /// <param name="Near">The number of partitions with a replica in their member's rack.</param>
     private sealed record Weight(string Loads, int Unevenness, int Moved, int Near);
 
-    /// <summary>A group that has been assigned before and has changed since.</summary>
+    /// <summary>A random group that has changed since its previous assignment.</summary>
     private sealed class DrawnGroup
     {
         private readonly List<(Uuid Id, List<string[]> Racks)> _topics = [];

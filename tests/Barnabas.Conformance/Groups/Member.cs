@@ -4,7 +4,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Groups;
 
-/// <summary>A consumer in a process of its own (clients/python/member.py) and what it said so far. Owned by the test.</summary>
+/// <summary>A consumer in a separate process (clients/python/member.py) and its output so far. Owned by the test.</summary>
 internal sealed class Member : IDisposable
 {
     private readonly Child child;
@@ -15,13 +15,13 @@ internal sealed class Member : IDisposable
         child = Child.Start("/usr/bin/python3", instance is null ? arguments : [.. arguments, instance]);
     }
 
-    /// <summary>The partitions it owns, or null before the first rebalance.</summary>
+    /// <summary>The assigned partitions, or null before the first rebalance.</summary>
     public int[]? Owned => Said("owned").Select(line => line.Deserialize<int[]>()).LastOrDefault();
 
-    /// <summary>How many times its partitions were changed.</summary>
+    /// <summary>The number of assignment changes.</summary>
     public int Rebalances => Said("owned").Count();
 
-    /// <summary>Every value that it read.</summary>
+    /// <summary>All consumed values.</summary>
     public IEnumerable<int> Values => Said("values").SelectMany(line => line.Deserialize<int[]>()!);
 
     public void Kill()
@@ -34,7 +34,7 @@ internal sealed class Member : IDisposable
 
     public void Thaw() => child.Signal(Child.SigContinue);
 
-    /// <summary>Lets it leave the group in good order.</summary>
+    /// <summary>Makes the consumer leave the group gracefully.</summary>
     public void Leave()
     {
         child.EndInput();

@@ -6,8 +6,8 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Groups;
 
 /// <summary>
-/// Three members over six partitions join, die by SIGKILL, freeze and come back while records keep coming. Every record is delivered
-/// to somebody, and committed offsets never go back.
+/// Tests three members on six partitions that join, are killed, freeze and return while records are produced. Every record must be
+/// delivered, and committed offsets must never decrease.
 /// </summary>
 public sealed class RebalanceTests
 {
@@ -139,7 +139,7 @@ public sealed class RebalanceTests
         watch.EndInput();
         Assert.True(watch.WaitForExit() == 0, watch.Errors);
         var numbers = watch.Output.Trim().Split('\n')[^1].Split(' ').Select(int.Parse).ToArray();
-        Assert.True(numbers[0] > 10, $"asked only {numbers[0]} times");
+        Assert.True(numbers[0] > 10, $"the offsets were polled only {numbers[0]} times");
         Assert.Equal(sent, numbers[1..].Sum());
     }
 
@@ -155,7 +155,7 @@ public sealed class RebalanceTests
         }
     }
 
-    /// <summary>Numbers as records, spread over the partitions by librdkafka's partitioner.</summary>
+    /// <summary>Produces numbered records, which librdkafka's partitioner spreads across the partitions.</summary>
     private sealed class Load
     {
         private readonly BrokerProcess broker;

@@ -8,8 +8,8 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Groups;
 
 /// <summary>
-/// A classic group becomes a consumer group while it rebalances: what its members worked on is theirs until they give it up. Kafka is asked
-/// the same.
+/// Tests upgrading a classic group to a consumer group during a rebalance. Members keep their partitions until they revoke them. The same
+/// test runs against Kafka.
 /// </summary>
 [Trait("Category", "Slow")]
 public sealed class UpgradeInRebalanceTests

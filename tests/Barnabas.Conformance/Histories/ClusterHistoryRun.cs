@@ -4,12 +4,12 @@ using Barnabas.Conformance.Support;
 
 namespace Barnabas.Conformance.Histories;
 
-/// <summary>One history of three nodes: clients that write down what they do, and every few seconds a node that is no use to them. Stateless.</summary>
+/// <summary>Records a client history against three nodes while injecting a node fault every few seconds. Stateless.</summary>
 internal static class ClusterHistoryRun
 {
     private const int Nodes = 3, DiskMegabytes = 400;
 
-    /// <summary>Writes a history into <paramref name="folder"/>, and gives its file and how often something went wrong.</summary>
+    /// <summary>Writes a history to <paramref name="folder"/> and returns the file path and the number of injected faults.</summary>
     public static (string File, int Faults) Write(HistoryClients clients, string folder, ulong seed, int seconds)
     {
         var file = Path.Combine(folder, "history.jsonl");
@@ -25,7 +25,7 @@ internal static class ClusterHistoryRun
             var faults = 0;
             for (var watch = Stopwatch.StartNew(); watch.Elapsed < TimeSpan.FromSeconds(seconds) && !writing.HasExited; faults++)
             {
-                // The time between two faults is what is tried, not something that is waited for.
+                // The delay between faults is a test input. It does not wait for a condition.
                 Thread.Sleep(1_000 + random.Next(4_000));
                 Strike(random, nodes, machines, disk);
             }
@@ -35,7 +35,7 @@ internal static class ClusterHistoryRun
         }
         finally
         {
-            // For who looks for the cause of a failure: the folder is kept then.
+            // Save the node output for diagnosis. The directory is kept if the test fails.
             for (var node = 0; node < nodes.Length; node++)
             {
                 File.WriteAllText(Path.Combine(folder, $"node-{node + 1}.txt"), $"{nodes[node].Process.Output}{nodes[node].Process.Errors}");
@@ -82,7 +82,7 @@ internal static class ClusterHistoryRun
         }
     }
 
-    // Silent nodes are given up after seconds, so that much happens.
+    // Use short timeouts, so that unresponsive nodes are fenced within seconds.
     private static Dictionary<string, string> Settings(ulong seed) => new(HistoryRun.Settings(seed, BrokerKind.Barnabas))
     {
         ["default.replication.factor"] = "3",

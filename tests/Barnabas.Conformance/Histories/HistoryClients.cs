@@ -3,12 +3,12 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Histories;
 
-/// <summary>The clients that write histories (clients/java/history), compiled once. Owned by the tests of one class.</summary>
+/// <summary>Compiles and starts the Java clients that record histories (clients/java/history). Owned by one test class.</summary>
 public sealed class HistoryClients : IDisposable
 {
     private readonly TemporaryFolder _classes = new();
 
-    /// <summary>Compiles them, without the compiler's own program, which a Java to run programs with may not bring along.</summary>
+    /// <summary>Compiles the clients through the compiler module, because a Java runtime may not include the javac executable.</summary>
     public HistoryClients()
     {
         if (Needs.Missing([Need.Peer]) is null)
@@ -20,14 +20,14 @@ public sealed class HistoryClients : IDisposable
         }
     }
 
-    /// <summary>Starts them against brokers; they print "ready" and then go on until they are told to stop.</summary>
-    /// <param name="bootstrap">The brokers.</param>
-    /// <param name="acks">Of the writer without idempotence: what is enough that nothing is lost.</param>
-    /// <param name="file">Takes the history.</param>
-    /// <param name="seed">What they do follows from it.</param>
+    /// <summary>Starts the clients. They print "ready" and run until they are told to stop.</summary>
+    /// <param name="bootstrap">The bootstrap servers.</param>
+    /// <param name="acks">The acks setting that prevents data loss for the non-idempotent producer.</param>
+    /// <param name="file">The path of the history file.</param>
+    /// <param name="seed">The seed that determines the clients' operations.</param>
     internal Child Start(string bootstrap, string acks, string file, ulong seed) => Child.Start("java",
     [
-        // The same error line may come a thousand times a second, without end.
+        // The clients can log the same error a thousand times per second indefinitely.
         "-Dorg.apache.logging.log4j.level=FATAL", "-Xmx384m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp",
         string.Join(Path.PathSeparator, _classes.Path, ApacheKafka.ClassPath),
         "HistoryClients", bootstrap, file, $"{seed}", acks,

@@ -5,12 +5,12 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Histories;
 
-/// <summary>One history: a broker, clients that write down what they do, and SIGKILL every few seconds. Stateless.</summary>
+/// <summary>Records a client history against one broker that is killed with SIGKILL every few seconds. Stateless.</summary>
 internal static class HistoryRun
 {
     private const int ErrorCharsMax = 4 << 20;
 
-    /// <summary>Writes a history into <paramref name="folder"/>, and gives its file and how often the broker was killed.</summary>
+    /// <summary>Writes a history to <paramref name="folder"/> and returns the file path and the number of kills.</summary>
     public static (string File, int Kills) Write(HistoryClients clients, string folder, ulong seed, int seconds, BrokerKind kind)
     {
         var file = Path.Combine(folder, "history.jsonl");
@@ -21,7 +21,7 @@ internal static class HistoryRun
         var kills = 0;
         for (var watch = Stopwatch.StartNew(); watch.Elapsed < TimeSpan.FromSeconds(seconds) && !writing.HasExited;)
         {
-            // The time between two kills is what is tried, not something that is waited for. Kafka takes longer to be there again.
+            // The delay between kills is a test input. It does not wait for a condition. Kafka takes longer to restart.
             Thread.Sleep((kind == BrokerKind.Kafka ? 7_000 : 2_000) + random.Next(4_000));
             if (random.Chance(0.15))
             {
@@ -44,21 +44,21 @@ internal static class HistoryRun
         return (file, kills);
     }
 
-    /// <summary>Returns when the clients are at work.</summary>
+    /// <summary>Waits until the clients are ready.</summary>
     public static void AwaitWork(Child clients) =>
-        Assert.True(SpinWait.SpinUntil(() => clients.HasExited || clients.Output.Contains("ready"), Patiently.Limit), "no client is at work");
+        Assert.True(SpinWait.SpinUntil(() => clients.HasExited || clients.Output.Contains("ready"), Patiently.Limit), "the clients did not become ready");
 
-    /// <summary>Has the clients write the end of their history.</summary>
+    /// <summary>Stops the clients and waits for them to finish their history.</summary>
     public static void End(Child clients, string folder)
     {
         clients.WriteLine("stop");
         var code = clients.WaitForExit();
         File.WriteAllText(Path.Combine(folder, "clients.txt"), $"{clients.Output}\n{clients.Errors}");
-        Assert.True(code == 0, $"the clients ended with {code}\n{clients.Errors}");
-        Assert.True(clients.Errors.Length < ErrorCharsMax, $"the clients complain without end:\n{clients.Errors[..Math.Min(clients.Errors.Length, 2_000)]}");
+        Assert.True(code == 0, $"the clients exited with code {code}\n{clients.Errors}");
+        Assert.True(clients.Errors.Length < ErrorCharsMax, $"the clients logged too many errors:\n{clients.Errors[..Math.Min(clients.Errors.Length, 2_000)]}");
     }
 
-    /// <summary>Short times, so that much happens; every second history begins a new segment every three seconds.</summary>
+    /// <summary>Returns settings with short timeouts. Histories with an odd seed also roll a segment every three seconds.</summary>
     public static Dictionary<string, string> Settings(ulong seed, BrokerKind kind)
     {
         var settings = new Dictionary<string, string>
@@ -73,7 +73,7 @@ internal static class HistoryRun
         };
         if (kind == BrokerKind.Kafka)
         {
-            // A Kafka that was killed waits with its start until its controller believes that it is gone.
+            // After a kill, Kafka cannot start until the controller expires its previous session.
             settings["broker.session.timeout.ms"] = "2000";
             settings["broker.heartbeat.interval.ms"] = "500";
         }

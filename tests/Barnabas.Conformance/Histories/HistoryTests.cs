@@ -7,26 +7,26 @@ using Xunit.Abstractions;
 
 namespace Barnabas.Conformance.Histories;
 
-/// <summary>A fact about nodes on machines of their own; skipped, with the reason, where none can be had.</summary>
+/// <summary>A test that needs a separate simulated host for each node. It is skipped with a reason if none are available.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class ClusterHistoryFactAttribute : FactAttribute
 {
     public ClusterHistoryFactAttribute() =>
-        Skip = Target.Kind != BrokerKind.Barnabas ? "is about Barnabas" : Target.Missing([Need.Peer], []) ?? Machines.Missing;
+        Skip = Target.Kind != BrokerKind.Barnabas ? "applies only to Barnabas" : Target.Missing([Need.Peer], []) ?? Machines.Missing;
 }
 
 /// <summary>
-/// Kafka's clients write down what they do and are told while the broker is killed every few seconds: BARNABAS_HISTORIES histories (3) of
-/// BARNABAS_HISTORY_SECONDS (60), BARNABAS_HISTORIES_AT_ONCE (3) at a time. Nothing in them is what the semantics do not allow. Of three nodes,
-/// BARNABAS_CLUSTER_HISTORIES (6).
+/// Records the operations and results of Kafka's clients while the broker is killed every few seconds, and checks the histories for
+/// anomalies. BARNABAS_HISTORIES sets their number (default 3), BARNABAS_HISTORY_SECONDS their duration (60) and BARNABAS_HISTORIES_AT_ONCE
+/// the concurrency (3). BARNABAS_CLUSTER_HISTORIES sets the number of three-node histories (6).
 /// </summary>
 public sealed class HistoryTests(HistoryClients clients, ITestOutputHelper output) : IClassFixture<HistoryClients>
 {
     private const int Kinds = 6;
 
     /// <summary>
-    /// What Apache Kafka 4.3.1 does when it is killed: a transaction whose time is up when its coordinator is there again is called aborted
-    /// though its partitions got no marker, and holds readers of committed records back for ever.
+    /// Known anomalies of Apache Kafka 4.3.1 after a kill. A transaction that has timed out when its coordinator restarts is reported as
+    /// aborted although its partitions have no marker, which blocks read_committed consumers indefinitely.
     /// </summary>
     private static readonly string[] Known = Target.Kind == BrokerKind.Kafka ? ["HangingTransactions"] : [];
 
@@ -41,7 +41,9 @@ public sealed class HistoryTests(HistoryClients clients, ITestOutputHelper outpu
     public void Nothing_happens_that_the_semantics_do_not_allow() =>
         WriteAll(Count, (folder, seed) => HistoryRun.Write(clients, folder, seed, Seconds, Target.Kind));
 
-    /// <summary>The same clients with three nodes, of which one is killed, stands still, is cut off, or has a full or a silent disk.</summary>
+    /// <summary>
+    /// Runs the same clients against three nodes, one of which is killed, frozen, partitioned, or has a full or stalled disk.
+    /// </summary>
     [ClusterHistoryFact]
     [Trait("Category", "Slow")]
     public void Nothing_happens_in_a_cluster_that_the_semantics_do_not_allow() => WriteAll(
@@ -49,7 +51,7 @@ public sealed class HistoryTests(HistoryClients clients, ITestOutputHelper outpu
         (folder, seed) => ClusterHistoryRun.Write(clients, folder, seed, Seconds),
         IsAllowedInClusters);
 
-    // What nodes that stand still or are cut off do not hear in time: docs/internals/history.md.
+    // Frozen or partitioned nodes may act on stale state. See docs/internals/history.md.
     private static bool IsAllowedInClusters(Anomaly anomaly) => anomaly.Kind switch
     {
         nameof(OffsetRegressions) => anomaly.Text.StartsWith("the end of", StringComparison.Ordinal)
@@ -98,12 +100,12 @@ public sealed class HistoryTests(HistoryClients clients, ITestOutputHelper outpu
         }
     }
 
-    /// <summary>What proves nothing does not pass; a machine that is busy with other things reaches far more.</summary>
+    /// <summary>Fails if the histories contain too few operations to be meaningful. Even a busy host far exceeds these minimums.</summary>
     private void AssertEnough(int count)
     {
         double seconds = Seconds * count;
         void AtLeast(double perSecond, string what, Func<(int Faults, Coverage Of), int> count) =>
-            Assert.True(totals.Sum(count) >= perSecond * seconds, $"too little happened in {seconds} s: {totals.Sum(count)} {what}");
+            Assert.True(totals.Sum(count) >= perSecond * seconds, $"insufficient coverage in {seconds} s: {totals.Sum(count)} {what}");
 
         AtLeast(0.01, "faults", total => total.Faults);
         AtLeast(1, "records acknowledged", total => total.Of.Acknowledged);
@@ -111,7 +113,7 @@ public sealed class HistoryTests(HistoryClients clients, ITestOutputHelper outpu
         AtLeast(0.02, "aborts", total => total.Of.Aborts);
         AtLeast(0.05, "copies", total => total.Of.Copies);
         AtLeast(2, "records read", total => total.Of.Read);
-        AtLeast(0.03, "commits of offsets", total => total.Of.OffsetCommits);
+        AtLeast(0.03, "offset commits", total => total.Of.OffsetCommits);
         AtLeast(0.03, "holdings", total => total.Of.Holdings);
     }
 }

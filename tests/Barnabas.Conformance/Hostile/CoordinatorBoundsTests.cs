@@ -11,8 +11,8 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Hostile;
 
 /// <summary>
-/// Groups and transactions in numbers and sizes that no client means: the answer is an error of Kafka's or the work is done, memory stays
-/// bounded, and whoever comes next is served.
+/// Tests the coordinators with extreme numbers and sizes of groups and transactions. Each request must succeed or return a Kafka error,
+/// memory must stay bounded, and later clients must be served.
 /// </summary>
 [Trait("Category", "Slow")]
 public sealed class CoordinatorBoundsTests : IDisposable
@@ -61,7 +61,7 @@ public sealed class CoordinatorBoundsTests : IDisposable
             silent.Send(Join("silent"), 3);
         }
 
-        // One that means it comes into their group.
+        // A well-behaved member joins the same group.
         using var connection = Connect();
         var member = "";
         Until(() =>
@@ -108,7 +108,7 @@ public sealed class CoordinatorBoundsTests : IDisposable
         using var connection = Connect();
         for (var i = 0; i < 40; i++)
         {
-            new TransactionProducer(connection).Begin($"first-{i}"); // waits for the coordinators, each of which has some
+            new TransactionProducer(connection).Begin($"first-{i}"); // waits for the coordinators; the ids cover all of them
         }
 
         Each<InitProducerIdResponse>(connection, producers, 4,
@@ -165,7 +165,7 @@ public sealed class CoordinatorBoundsTests : IDisposable
         return synced is { ErrorCode: ErrorCode.None, Assignment: not [1] } ? ErrorCode.UnknownServerError : synced.ErrorCode;
     }
 
-    // Whoever connects first makes the topic, and the coordinators.
+    // The first connection creates the topic and starts the coordinators.
     private MessageConnection Connect()
     {
         var connection = new MessageConnection(broker.Port, (int)Patiently.Limit.TotalMilliseconds);
@@ -174,7 +174,7 @@ public sealed class CoordinatorBoundsTests : IDisposable
         var found = new FindCoordinatorRequest { KeyType = 0, CoordinatorKeys = ["g"] };
         Until(() => connection.Call<FindCoordinatorResponse>(found, 4).Coordinators[0].ErrorCode == ErrorCode.None);
 
-        // They come up one by one: these have groups on all of them.
+        // The coordinators load one at a time. These group ids cover all of them.
         var fetch = new OffsetFetchRequest();
         for (var i = 0; i < 40; i++)
         {
@@ -185,7 +185,7 @@ public sealed class CoordinatorBoundsTests : IDisposable
         return connection;
     }
 
-    // Version 4 has a time after which an offset expires; -1 for the broker's.
+    // OffsetCommit v4 has a retention time. A value of -1 selects the broker's default.
     private static void Commit(MessageConnection connection, int count, Func<int, string> group, long retentionMs) =>
         Each<OffsetCommitResponse>(
             connection, count, 4,
@@ -196,7 +196,7 @@ public sealed class CoordinatorBoundsTests : IDisposable
             },
             answer => answer.Topics[0].Partitions[0].ErrorCode);
 
-    // Many requests, some on their way at once.
+    // Sends many pipelined requests and asserts that each succeeds.
     private static void Each<T>(MessageConnection connection, int count, short version, Func<int, IMessage> ask, Func<T, ErrorCode> errorOf)
         where T : IMessage<T>
     {
@@ -229,7 +229,7 @@ public sealed class CoordinatorBoundsTests : IDisposable
         };
     }
 
-    // A segment may go while it is counted.
+    // A segment may be deleted during the enumeration.
     private long OffsetsBytes() => broker.PartitionFolders("__consumer_offsets")
         .SelectMany(folder => new DirectoryInfo(folder).EnumerateFiles("*.log")).Sum(file => file.Exists ? file.Length : 0);
 

@@ -4,7 +4,7 @@ using Barnabas.Conformance.Support;
 
 namespace Barnabas.Conformance.Hostile;
 
-/// <summary>What connections cost that say nothing.</summary>
+/// <summary>Measures the resource usage of idle connections.</summary>
 public sealed class IdleConnectionTests
 {
     private const int Connections = 2000;
@@ -22,11 +22,11 @@ public sealed class IdleConnectionTests
             var before = ResidentBytes(broker);
             Open(connections, broker, Connections);
             var each = (ResidentBytes(broker) - before) / (Connections - 200);
-            Assert.True(each <= BytesEachMax, $"{each} bytes for each idle connection");
+            Assert.True(each <= BytesEachMax, $"{each} bytes per idle connection");
 
             var used = broker.ProcessorSeconds();
-            Thread.Sleep(3000); // what is measured is a time of doing nothing
-            Assert.True(broker.ProcessorSeconds() - used < 0.3, $"{broker.ProcessorSeconds() - used} CPU s in 3 s of idleness");
+            Thread.Sleep(3000); // the idle period being measured
+            Assert.True(broker.ProcessorSeconds() - used < 0.3, $"{broker.ProcessorSeconds() - used} s of CPU time in 3 s of idle time");
             RawConnection.ApiVersions(broker.Port);
         }
         finally
@@ -35,7 +35,7 @@ public sealed class IdleConnectionTests
         }
     }
 
-    /// <summary>Opens connections until there are so many; each has asked once.</summary>
+    /// <summary>Opens connections until there are <paramref name="count"/>. Each sends one request.</summary>
     private static void Open(List<RawConnection> connections, BrokerProcess broker, int count)
     {
         while (connections.Count < count)

@@ -7,10 +7,9 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Faults.Load;
 
 /// <summary>
-/// A bit of everything at once: writers that are idempotent or not, with acks 1 and all; keys put and deleted, in transactions and not,
-/// while their topics and the offsets are compacted; retention by size and time over small segments; DeleteRecords; topics created,
-/// configured and deleted; offsets committed. A function of its seed as far as the broker's speed is not in it. Owned by the test; in a
-/// round each actor has a thread.
+/// A mixed workload: idempotent and non-idempotent producers with acks=1 and acks=all, transactional and non-transactional writes to
+/// compacted topics, size and time retention with small segments, DeleteRecords, topic administration and offset commits. The seed
+/// determines the workload, except for effects of the broker's speed. Owned by the test. During a round, each actor has a dedicated thread.
 /// </summary>
 internal sealed class MixedLoad
 {
@@ -43,7 +42,7 @@ internal sealed class MixedLoad
         AddKeyed("ledger", isTransactional: true);
     }
 
-    /// <summary>Settings of a broker under this load, so that little time brings much.</summary>
+    /// <summary>Broker settings with short intervals, so that a short run exercises the background tasks.</summary>
     public static Dictionary<string, string> BrokerSettings => new()
     {
         ["log.retention.check.interval.ms"] = "300",
@@ -55,24 +54,24 @@ internal sealed class MixedLoad
         ["log.cleaner.backoff.ms"] = "20",
         ["log.cleaner.min.cleanable.ratio"] = "0.01",
         ["offsets.topic.segment.bytes"] = "50000",
-        ["transaction.partition.verification.enable"] = "false", // no coordinator stands behind the load's transactions
+        ["transaction.partition.verification.enable"] = "false", // the load's transactions bypass the coordinator
         ["metadata.log.max.record.bytes.between.snapshots"] = "60000",
         ["metadata.max.retention.bytes"] = "200000",
     };
 
-    /// <summary>Answers of this round.</summary>
+    /// <summary>The number of responses received in this round.</summary>
     public long Answered => _actors.Sum(actor => actor.Answered);
 
-    /// <summary>Requests of this round that have no answer.</summary>
+    /// <summary>The number of requests in this round that have no response.</summary>
     public long Unanswered => _actors.Sum(actor => actor.Sent - actor.Answered);
 
-    /// <summary>Batches that were acknowledged and lost where that is allowed.</summary>
+    /// <summary>The number of acknowledged batches whose loss was permitted.</summary>
     public int Lost => _partitions.Sum(partition => partition.Lost);
 
-    /// <summary>True when somebody has stopped working.</summary>
+    /// <summary>Whether any actor has stopped.</summary>
     public bool HasEnded => Array.Exists(_threads, thread => !thread.IsAlive);
 
-    /// <summary>Makes the topics, on a broker that has none.</summary>
+    /// <summary>Creates the topics on an empty broker.</summary>
     public void Create(int port)
     {
         using var connection = new MessageConnection(port);
@@ -103,10 +102,10 @@ internal sealed class MixedLoad
         }
     }
 
-    /// <summary>A clean stop was begun.</summary>
+    /// <summary>Notifies the writers that a clean shutdown has started.</summary>
     public void StopBegun() => _partitions.ForEach(partition => partition.Writers.ForEach(writer => writer.MayBeForgotten()));
 
-    /// <summary>Everybody begins to work.</summary>
+    /// <summary>Starts all actors.</summary>
     public void Begin(int port)
     {
         _actors.ForEach(actor => actor.Reset());
@@ -114,22 +113,22 @@ internal sealed class MixedLoad
         Array.ForEach(_threads, thread => thread.Start());
     }
 
-    /// <summary>What is answered from now on counts as unanswered, until <see cref="End"/>.</summary>
+    /// <summary>Ignores all responses from now until <see cref="End"/>.</summary>
     public void PowerGoesOff() => _actors.ForEach(actor => actor.PowerIsOff(true));
 
-    /// <summary>The broker is gone: everybody comes to an end.</summary>
+    /// <summary>Waits for all actors to finish after the broker has stopped.</summary>
     public void End()
     {
-        Array.ForEach(_threads, thread => Assert.True(thread.Join(Patiently.Limit), "a client does not end with its broker"));
+        Array.ForEach(_threads, thread => Assert.True(thread.Join(Patiently.Limit), "a client did not stop after the broker was killed"));
         _actors.ForEach(actor => actor.PowerIsOff(false));
         var failed = _actors.Find(actor => actor.Failure is not null);
         LossException.Unless(failed is null, $"{failed?.Name} failed: {failed?.Failure}");
     }
 
-    /// <summary>Asks a broker that has come back for everything that was acknowledged.</summary>
-    /// <param name="port">Where it listens.</param>
-    /// <param name="promise">What may be gone.</param>
-    /// <param name="isWhole">True to read everything again, not only what is new.</param>
+    /// <summary>Verifies that a restarted broker retained everything it acknowledged.</summary>
+    /// <param name="port">The broker's port.</param>
+    /// <param name="promise">Specifies which records may be lost.</param>
+    /// <param name="isWhole">Whether to read all records instead of only the new ones.</param>
     public void Verify(int port, Promise promise, bool isWhole)
     {
         using var connection = new MessageConnection(port);
@@ -137,18 +136,18 @@ internal sealed class MixedLoad
         _actors.ForEach(actor => actor.Verify(connection, promise));
     }
 
-    /// <summary>True when records were deleted and compacted away; some of that comes with time.</summary>
+    /// <summary>Whether retention and compaction have removed records. Some of this work runs on timers.</summary>
     public bool HasDoneEnough =>
         _partitions.TrueForAll(partition => !partition.IsTrimmed || partition.Start > 0)
         && _keyed.TrueForAll(writer => writer.Model.HasShrunk);
 
-    /// <summary>A load that did not do what it is made for proves nothing.</summary>
+    /// <summary>Fails unless the load exercised deletion, compaction and aborted transactions.</summary>
     public void CheckFloor()
     {
-        var starts = string.Join(", ", _partitions.Select(partition => $"{partition} begins at {partition.Start}"));
+        var starts = string.Join(", ", _partitions.Select(partition => $"{partition} starts at {partition.Start}"));
         var shrunk = string.Join(", ", _keyed.Where(writer => writer.Model.HasShrunk).Select(writer => writer.Topic));
-        LossException.Unless(HasDoneEnough, $"too little was deleted: {starts}; compacted are {shrunk}");
-        LossException.Unless(_keyed.Exists(writer => writer.Model.HasAborted), "no reader met an aborted transaction");
+        LossException.Unless(HasDoneEnough, $"too few records were deleted: {starts}; compacted topics: {shrunk}");
+        LossException.Unless(_keyed.Exists(writer => writer.Model.HasAborted), "no aborted transaction was read");
     }
 
     private void Add(string topic, int number, Trimming trimming, params WriterKind[] writers)

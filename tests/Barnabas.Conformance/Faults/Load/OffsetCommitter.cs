@@ -6,7 +6,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Faults.Load;
 
-/// <summary>Commits offsets that only grow, for a group without members, some at a time.</summary>
+/// <summary>Commits increasing offsets for a group without members, with several requests in flight.</summary>
 internal sealed class OffsetCommitter(string group, string topic, Randomness random) : LoadActor($"group {group}", random)
 {
     private const short Version = 8;
@@ -25,10 +25,10 @@ internal sealed class OffsetCommitter(string group, string topic, Randomness ran
         var request = new OffsetFetchRequest { GroupId = group, Topics = [new() { Name = topic, PartitionIndexes = [0] }] };
         var answer = Patiently.Ask(() => connection.Call<OffsetFetchResponse>(request, 7), answer => IsTooEarly(answer.ErrorCode));
         var partition = answer.Topics[0].Partitions[0];
-        CheckDone(partition.ErrorCode, "its offset");
+        CheckDone(partition.ErrorCode, "offset fetch");
         LossException.Unless(
             partition.CommittedOffset <= _lastSent && (partition.CommittedOffset >= _lastAcknowledged || promise.MayLose),
-            $"{Name}: committed {partition.CommittedOffset}, was told that {_lastAcknowledged} is, and asked for {_lastSent}");
+            $"{Name}: the committed offset is {partition.CommittedOffset}, last acknowledged {_lastAcknowledged}, last sent {_lastSent}");
         _lastAcknowledged = partition.CommittedOffset;
     }
 
@@ -55,15 +55,15 @@ internal sealed class OffsetCommitter(string group, string topic, Randomness ran
         }
     }
 
-    // Makes the topic of the offsets where there is none yet.
+    // FindCoordinator creates the offsets topic if it does not exist yet.
     private void FindCoordinator(MessageConnection connection)
     {
         var error = Patiently.Ask(
             () => connection.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { Key = group }, 3).ErrorCode, IsTooEarly);
-        CheckDone(error, "its coordinator");
+        CheckDone(error, "coordinator lookup");
         error = Patiently.Ask(
             () => connection.Call<OffsetCommitResponse>(Request(_lastSent), Version).Topics[0].Partitions[0].ErrorCode, IsTooEarly);
-        CheckDone(error, "its first commit");
+        CheckDone(error, "first commit");
     }
 
     private static bool IsTooEarly(ErrorCode error) =>

@@ -3,19 +3,20 @@ using Barnabas.Conformance.Support;
 
 namespace Barnabas.Conformance.Faults.Load;
 
-/// <summary>What may take the first records of a partition away.</summary>
-/// <param name="RetentionBytes">Kept at least, or 0 when size takes nothing.</param>
-/// <param name="RetentionMs">Kept at least so long, or 0 when time takes nothing.</param>
+/// <summary>The retention limits of a partition.</summary>
+/// <param name="RetentionBytes">The minimum size retained, or 0 for no size limit.</param>
+/// <param name="RetentionMs">The minimum time retained, or 0 for no time limit.</param>
 internal sealed record Trimming(long RetentionBytes = 0, long RetentionMs = 0);
 
 /// <summary>
-/// A partition with the writers that share it, and what has to be in it. Belongs to the test between rounds; the writers read its name.
+/// Models the expected contents of a partition that several writers share. Owned by the test between rounds. The writers only read its
+/// name.
 /// </summary>
 internal sealed class PartitionModel(string topic, int number, Trimming trimming)
 {
     private static readonly TimeSpan ShowsWithin = TimeSpan.FromSeconds(10);
 
-    // Offsets that power cuts took out of what was not flushed.
+    // Ranges of unflushed offsets that were lost in power failures.
     private readonly List<(long From, long To)> _holes = [];
     private long _seenEnd;
 
@@ -25,27 +26,27 @@ internal sealed class PartitionModel(string topic, int number, Trimming trimming
 
     public List<RecordWriter> Writers { get; } = [];
 
-    /// <summary>No client has asked to delete records from this offset on.</summary>
+    /// <summary>The highest offset requested in DeleteRecords.</summary>
     public long DeletesBelow { get; set; }
 
-    /// <summary>The first offset at the last look.</summary>
+    /// <summary>The log start offset at the last verification.</summary>
     public long Start { get; private set; }
 
-    /// <summary>True where records go from the front by themselves.</summary>
+    /// <summary>Whether the partition has a retention limit.</summary>
     public bool IsTrimmed => trimming.RetentionBytes > 0 || trimming.RetentionMs > 0;
 
-    /// <summary>Acknowledged batches that were lost where that is allowed.</summary>
+    /// <summary>The number of acknowledged batches whose loss was permitted.</summary>
     public int Lost { get; private set; }
 
     /// <summary>
-    /// Reads what is new since the last look, or all with <paramref name="isWhole"/>, and finds every acknowledged record at its offset,
-    /// every writer's records in order and once.
+    /// Reads the records added since the last verification, or all records if <paramref name="isWhole"/> is set. Checks that each
+    /// acknowledged record is at its offset, and that each writer's records appear once and in order.
     /// </summary>
     public void Verify(MessageConnection connection, Promise promise, bool isWhole)
     {
         var safeEnd = promise.SafeEnd(topic, number, Math.Max(_seenEnd, Writers.Max(writer => writer.AcknowledgedEnd)));
         var (start, from, end, seen) = Read(connection, (safeEnd, promise.MayLose ? safeEnd : long.MaxValue), isWhole || promise.MayLose);
-        LossException.Unless(end >= safeEnd, $"{this}: ends at {end}, and {safeEnd} was safe");
+        LossException.Unless(end >= safeEnd, $"{this}: the log ends at {end}, but offsets below {safeEnd} were durable");
         if (end < _seenEnd || promise.MayLose)
         {
             Lost += Writers.Sum(writer => writer.Forget(end, _holes));
@@ -60,7 +61,7 @@ internal sealed class PartitionModel(string topic, int number, Trimming trimming
         foreach (var record in seen)
         {
             var writer = Writers.Find(w => w.Id == record.Writer);
-            LossException.Unless(writer is not null, $"{this}: record {record.Number} at {record.Offset} is of {record.Writer}");
+            LossException.Unless(writer is not null, $"{this}: record {record.Number} at {record.Offset} is from unknown writer {record.Writer}");
             writer!.See(record.Number, record.Offset, from == start && first.Add(record.Writer));
         }
 
@@ -86,12 +87,12 @@ internal sealed class PartitionModel(string topic, int number, Trimming trimming
             }
             catch (RecordsGoneException) when (IsTrimmed)
             {
-                // Retention goes on while it is read.
+                // Retention deleted records during the read, so start again.
             }
         }
     }
 
-    /// <summary>A hole is one that is known, or reaches over what was not safe.</summary>
+    /// <summary>Records a gap in the offsets. Fails unless the gap is already known or covers only offsets that were not durable.</summary>
     private void NoteHole(long from, long to, long safeFrom)
     {
         var at = from;
@@ -100,14 +101,14 @@ internal sealed class PartitionModel(string topic, int number, Trimming trimming
             at = known.To;
         }
 
-        LossException.Unless(at >= Math.Min(to, safeFrom), $"{this}: a hole from {from} to {to}, and {safeFrom} was safe");
+        LossException.Unless(at >= Math.Min(to, safeFrom), $"{this}: gap from {from} to {to}, but offsets below {safeFrom} were durable");
         if (at < to)
         {
             _holes.Add((from, to));
         }
     }
 
-    // Where acknowledgements wait for the disk, a broker that has come back shows what it found once that is flushed.
+    // With flush on acknowledgement, a restarted broker exposes recovered records only after it has flushed them.
     private (long Start, long End) Bounds(MessageConnection connection, long safeEnd)
     {
         var watch = Stopwatch.StartNew();
@@ -128,7 +129,7 @@ internal sealed class PartitionModel(string topic, int number, Trimming trimming
         {
             LossException.Unless(
                 batch.Offset + batch.Count <= read.End,
-                $"{writer.Name}: {batch.First} was acknowledged at {batch.Offset}, behind {read.End}");
+                $"{writer.Name}: record {batch.First} was acknowledged at {batch.Offset}, beyond the log end {read.End}");
             for (var i = 0; i < batch.Count; i++)
             {
                 var offset = batch.Offset + i;
@@ -141,7 +142,7 @@ internal sealed class PartitionModel(string topic, int number, Trimming trimming
                     var at = Array.BinarySearch(seen, new SeenRecord(offset, 0, 0), ByOffset.Instance);
                     LossException.Unless(
                         at >= 0 && seen[at].Writer == writer.Id && seen[at].Number == batch.First + i,
-                        $"{writer.Name}: {batch.First + i} was acknowledged at {offset}, where {(at < 0 ? "nothing" : seen[at])} is");
+                        $"{writer.Name}: record {batch.First + i} was acknowledged at {offset}, but found {(at < 0 ? "nothing" : seen[at])}");
                 }
             }
         }
@@ -156,8 +157,8 @@ internal sealed class PartitionModel(string topic, int number, Trimming trimming
         var isMuch = trimming.RetentionBytes > 0 && (read.From > read.Start || bytes >= trimming.RetentionBytes / 2);
         LossException.Unless(
             isOld || isMuch || offset < DeletesBelow,
-            $"{writer.Name}: {batch.First} was acknowledged at {offset}, and {this} begins at {read.Start}; {trimming}, "
-            + $"{DeletesBelow} deleted");
+            $"{writer.Name}: record {batch.First} was acknowledged at {offset}, but {this} starts at {read.Start}; {trimming}, "
+            + $"deleted below {DeletesBelow}");
     }
 
     private sealed class ByOffset : IComparer<SeenRecord>

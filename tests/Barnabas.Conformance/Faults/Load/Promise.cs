@@ -1,19 +1,17 @@
 namespace Barnabas.Conformance.Faults.Load;
 
-/// <summary>What the end of a broker may take away.</summary>
-/// <param name="RecoveryPoints">
-/// By topic and partition, as the checkpoint said before the restart: below these nothing may be gone, above everything. Null where all
-/// that was acknowledged has to be there.
-/// </param>
+/// <summary>Specifies which records must survive a broker failure.</summary>
+/// <param name="RecoveryPoints">The recovery points by topic and partition, read from the checkpoint before the restart. Records below them
+/// must survive, and later records may be lost. Null if every acknowledged record must survive.</param>
 internal sealed record Promise(IReadOnlyDictionary<string, long>? RecoveryPoints = null)
 {
-    /// <summary>Everything acknowledged is there.</summary>
+    /// <summary>Every acknowledged record must survive.</summary>
     public static readonly Promise All = new();
 
-    /// <summary>True where what was acknowledged may be gone.</summary>
+    /// <summary>Whether acknowledged records may be lost.</summary>
     public bool MayLose => RecoveryPoints is not null;
 
-    /// <summary>The recovery points that a data folder holds; none before the first checkpoint.</summary>
+    /// <summary>Reads the recovery points from a data directory. There are none before the first checkpoint.</summary>
     public static Promise FromCheckpoint(string dataFolder)
     {
         var path = Path.Combine(dataFolder, "recovery-point-offset-checkpoint");
@@ -21,7 +19,9 @@ internal sealed record Promise(IReadOnlyDictionary<string, long>? RecoveryPoints
             .ToDictionary(fields => $"{fields[0]}-{fields[1]}", fields => long.Parse(fields[2])));
     }
 
-    /// <summary>The end of what must be there of a partition that was shown up to <paramref name="end"/>.</summary>
+    /// <summary>
+    /// Returns the offset below which records must survive, for a partition that was visible up to <paramref name="end"/>.
+    /// </summary>
     public long SafeEnd(string topic, int partition, long end) =>
         RecoveryPoints is null ? end : Math.Min(end, RecoveryPoints.GetValueOrDefault($"{topic}-{partition}"));
 }

@@ -4,13 +4,13 @@ using Barnabas.Messages;
 
 namespace Barnabas.Conformance.Faults.Load;
 
-/// <summary>Deletes the first records of a partition, again and again, up to some way before its end.</summary>
+/// <summary>Repeatedly deletes a leading part of a partition's records.</summary>
 internal sealed class RecordDeleter(PartitionModel partition, Randomness random) : LoadActor($"deleter of {partition}", random)
 {
     /// <inheritdoc/>
     public override void Verify(MessageConnection connection, Promise promise)
     {
-        // A deletion that no checkpoint has seen may be undone, as in Kafka; what was not asked for is for the partition to judge.
+        // As in Kafka, a deletion that was not checkpointed may be undone. The partition model detects deletions that were never requested.
     }
 
     /// <inheritdoc/>

@@ -8,12 +8,12 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Conformance.Faults.Load;
 
-/// <summary>How a writer asks.</summary>
+/// <summary>The producer settings of a writer.</summary>
 /// <param name="Acks">1 or -1.</param>
-/// <param name="IsIdempotent">True to send again, after a restart, what nobody answered.</param>
+/// <param name="IsIdempotent">Whether the writer retries unacknowledged batches after a restart.</param>
 internal sealed record WriterKind(short Acks, bool IsIdempotent);
 
-/// <summary>One batch of numbered records.</summary>
+/// <summary>A batch of numbered records.</summary>
 internal sealed class SentBatch(long first, int count, int sequence)
 {
     public long First => first;
@@ -22,19 +22,19 @@ internal sealed class SentBatch(long first, int count, int sequence)
 
     public int Sequence => sequence;
 
-    /// <summary>When it was made, wall-clock milliseconds.</summary>
+    /// <summary>The creation time in Unix milliseconds.</summary>
     public long TimestampMs { get; } = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
 
-    /// <summary>Where the broker says that it lies, once it was acknowledged.</summary>
+    /// <summary>The base offset, once the batch is acknowledged.</summary>
     public long Offset { get; set; } = -1;
 }
 
-/// <summary>Writes numbered records to one partition, some batches at a time, and knows which were acknowledged where.</summary>
+/// <summary>Writes numbered records to one partition with several batches in flight, and tracks the acknowledged offsets.</summary>
 internal sealed class RecordWriter(int id, PartitionModel partition, WriterKind kind, Randomness random)
     : LoadActor($"writer {id} of {partition}", random)
 {
     private const short Version = 9;
-    private const int WindowMax = 5; // what an idempotent producer of Kafka has on its way
+    private const int WindowMax = 5; // the in-flight limit of Kafka's idempotent producer
     private readonly Queue<SentBatch> _unanswered = new();
     private long _producerId = -1;
     private short _producerEpoch = -1;
@@ -47,22 +47,22 @@ internal sealed class RecordWriter(int id, PartitionModel partition, WriterKind 
 
     public int Id => id;
 
-    /// <summary>Acknowledged batches that are still to be looked for, in the order of their offsets.</summary>
+    /// <summary>The acknowledged batches that must still be verified, in offset order.</summary>
     public List<SentBatch> Acknowledged { get; } = [];
 
-    /// <summary>The offset behind the last acknowledged record.</summary>
+    /// <summary>The offset after the last acknowledged record.</summary>
     public long AcknowledgedEnd => Acknowledged.Count == 0 ? 0 : Acknowledged[^1].Offset + Acknowledged[^1].Count;
 
     /// <inheritdoc/>
     public override void Verify(MessageConnection connection, Promise promise)
     {
-        // The partition looks for the records of all its writers.
+        // The partition model verifies the records of all its writers.
     }
 
-    /// <summary>Reading begins again from the partition's first record, so what was seen comes again.</summary>
+    /// <summary>Resets the order check, because reading restarts at the beginning of the partition.</summary>
     public void LooksAgain() => _lastSeen = -1;
 
-    /// <summary>A record of this writer is there.</summary>
+    /// <summary>Checks that a fetched record of this writer is in order.</summary>
     public void See(long number, long offset, bool isFirstOfLog)
     {
         var isNext = number == _lastSeen + 1 || (number > _lastSeen && _behindUnknown.Contains(number));
@@ -72,13 +72,14 @@ internal sealed class RecordWriter(int id, PartitionModel partition, WriterKind 
     }
 
     /// <summary>
-    /// A clean stop was begun: its snapshot holds the last batch of a producer, as Kafka's does, and so the broker may not know the others
-    /// again that were on their way.
+    /// Notes that a clean shutdown has started. As in Kafka, the producer snapshot holds only the last batch of each producer, so the
+    /// broker may not recognize retries of the other in-flight batches.
     /// </summary>
     public void MayBeForgotten() => _mayBeForgotten = true;
 
     /// <summary>
-    /// The end of the log was lost, and what is in holes, as it may be: what was acknowledged there is forgotten, and sequences begin anew.
+    /// Discards the acknowledged batches that were in the lost tail of the log or in a gap, and restarts with a new producer id. Returns
+    /// the number of discarded batches.
     /// </summary>
     public int Forget(long end, List<(long From, long To)> holes)
     {
@@ -98,7 +99,7 @@ internal sealed class RecordWriter(int id, PartitionModel partition, WriterKind 
             Introduce(connection);
         }
 
-        // An idempotent producer sends again what it has no answer for; another does not know, and goes on behind it.
+        // An idempotent producer retries unacknowledged batches. Other producers skip them, because their outcome is unknown.
         var again = new Queue<SentBatch>(kind.IsIdempotent ? _unanswered : []);
         _unanswered.Clear();
         while (true)
@@ -128,7 +129,7 @@ internal sealed class RecordWriter(int id, PartitionModel partition, WriterKind 
         }
     }
 
-    /// <summary>Some of what is on its way is there and some is not, and nobody will know: another producer goes on behind it.</summary>
+    /// <summary>Abandons the in-flight batches, whose outcome is unknown, and continues with a new producer id.</summary>
     private void GoOnBehind(MessageConnection connection)
     {
         for (var i = 1; i < _unanswered.Count; i++)

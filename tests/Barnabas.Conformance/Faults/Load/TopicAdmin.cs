@@ -6,7 +6,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Conformance.Faults.Load;
 
-/// <summary>Creates topics, configures and deletes them, and makes some again under their name; one request at a time.</summary>
+/// <summary>Creates, configures and deletes topics, and recreates some with the same name. Sends one request at a time.</summary>
 internal sealed class TopicAdmin(Randomness random) : LoadActor("admin", random)
 {
     private const int NamesMax = 8;
@@ -28,7 +28,7 @@ internal sealed class TopicAdmin(Randomness random) : LoadActor("admin", random)
             {
                 LossException.Unless(
                     there is not null == topic.IsThere && (there is null || there.TopicId == topic.Id),
-                    $"{name} is {(there is null ? "gone" : $"{there.TopicId}")}, and was {(topic.IsThere ? $"{topic.Id}" : "gone")}");
+                    $"{name} is {(there is null ? "missing" : $"{there.TopicId}")}, expected {(topic.IsThere ? $"{topic.Id}" : "deleted")}");
             }
         }
 
@@ -124,19 +124,19 @@ internal sealed class TopicAdmin(Randomness random) : LoadActor("admin", random)
         var value = answer.Configs[0].Value;
         LossException.Unless(
             value == Value(topic.RetentionMs) || (topic.NextRetentionMs > 0 && value == Value(topic.NextRetentionMs)),
-            $"{name}: retention.ms is {value}, not {topic.RetentionMs} nor {topic.NextRetentionMs}");
+            $"{name}: retention.ms is {value}, expected {topic.RetentionMs} or {topic.NextRetentionMs}");
         (topic.RetentionMs, topic.NextRetentionMs) = (long.Parse(value!, CultureInfo.InvariantCulture), 0);
     }
 
     private static void Learn(string name, MadeTopic topic, MetadataResponse.MetadataResponseTopic? there)
     {
-        // Creating: whatever is there is the new one. Deleting: the old one or none.
+        // After an interrupted creation, any existing topic is the new one. After an interrupted deletion, it must be the old one.
         LossException.Unless(
             !topic.IsThere || there is null || there.TopicId == topic.Id, $"{name} became {there?.TopicId} when {topic.Id} was deleted");
         (topic.IsThere, topic.Id, topic.IsUnanswered) = (there is not null, there?.TopicId ?? default, false);
     }
 
-    /// <summary>A name, and what the last answers about it said.</summary>
+    /// <summary>The state of a topic according to the latest responses.</summary>
     private sealed class MadeTopic
     {
         public bool IsThere { get; set; }
