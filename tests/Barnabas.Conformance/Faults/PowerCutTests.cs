@@ -18,7 +18,7 @@ public sealed class PowerCutTests
     [InlineData("log.flush.interval.messages", "1")]
     [InlineData("barnabas.flush.on.ack", "true")]
     [Trait("Category", "Slow")]
-    public void Nothing_acknowledged_is_lost_where_acknowledgements_wait_for_the_disk(string key, string value) =>
+    public void Flush_before_acknowledgement_loses_no_acknowledged_record(string key, string value) =>
         Run(new Dictionary<string, string>(MixedLoad.BrokerSettings) { [key] = value }, 100, _ => true, (load, disk, broker) =>
         {
             Cut(load, disk, broker);

@@ -22,7 +22,7 @@ public sealed class AssignorTests
     private const ulong Seed = 848;
 
     [BrokerFact(Need.Peer)]
-    public void Range_is_what_Kafka_assigns()
+    public void Range_assignment_matches_Kafka()
     {
         var groups = Draw();
         var kafka = Judge("range", groups);
@@ -34,7 +34,7 @@ public sealed class AssignorTests
     }
 
     [BrokerFact(Need.Peer)]
-    public void Uniform_is_at_least_as_equal_as_what_Kafka_assigns()
+    public void Uniform_assignment_is_at_least_as_balanced_as_Kafka()
     {
         var groups = Draw();
         var kafka = Judge("uniform", groups);

@@ -18,7 +18,7 @@ public sealed class RebalanceTests
     [InlineData("roundrobin")]
     [InlineData("cooperative-sticky")]
     [Trait("Category", "Slow")]
-    public void Members_join_die_and_come_back(string strategy)
+    public void Members_that_join_die_and_rejoin_receive_every_record(string strategy)
     {
         using var broker = StartBroker();
         var load = new Load(broker, "six");
@@ -58,7 +58,7 @@ public sealed class RebalanceTests
     [BrokerTheory(Need.ConfluentPython, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets, Api.JoinGroup])]
     [InlineData("range")]
     [InlineData("cooperative-sticky")]
-    public void A_static_member_comes_back_to_its_partitions_without_a_rebalance(string strategy)
+    public void Static_member_regains_its_partitions_without_a_rebalance(string strategy)
     {
         using var broker = StartBroker();
         var load = new Load(broker, "six");
@@ -87,7 +87,7 @@ public sealed class RebalanceTests
     }
 
     [BrokerFact(Need.ConfluentPython, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets, Api.JoinGroup])]
-    public void The_group_and_its_offsets_outlive_a_kill_of_the_broker()
+    public void Group_and_offsets_survive_a_broker_kill()
     {
         using var broker = StartBroker();
         var load = new Load(broker, "six");

@@ -24,7 +24,7 @@ public sealed class UpgradeInRebalanceTests
     [InlineData("Kafka", false)]
     [InlineData("Barnabas", true)]
     [InlineData("Kafka", true)]
-    public async Task Members_keep_what_they_worked_on(string kind, bool hasJoinedAgain)
+    public async Task Members_keep_their_partitions_during_the_upgrade(string kind, bool hasJoinedAgain)
     {
         using var broker = BrokerProcess.Start(Enum.Parse<BrokerKind>(kind), Settings);
         using var first = new MessageConnection(broker.Port);

@@ -38,7 +38,7 @@ public sealed class HistoryTests(HistoryClients clients, ITestOutputHelper outpu
 
     [BrokerFact(Need.Peer, Apis = [Api.EndTxn, Api.TxnOffsetCommit, Api.ConsumerGroupHeartbeat])]
     [Trait("Category", "Slow")]
-    public void Nothing_happens_that_the_semantics_do_not_allow() =>
+    public void Single_node_histories_contain_no_anomalies() =>
         WriteAll(Count, (folder, seed) => HistoryRun.Write(clients, folder, seed, Seconds, Target.Kind));
 
     /// <summary>
@@ -46,7 +46,7 @@ public sealed class HistoryTests(HistoryClients clients, ITestOutputHelper outpu
     /// </summary>
     [ClusterHistoryFact]
     [Trait("Category", "Slow")]
-    public void Nothing_happens_in_a_cluster_that_the_semantics_do_not_allow() => WriteAll(
+    public void Cluster_histories_contain_no_anomalies() => WriteAll(
         Option("BARNABAS_CLUSTER_HISTORIES", 6),
         (folder, seed) => ClusterHistoryRun.Write(clients, folder, seed, Seconds),
         IsAllowedInClusters);

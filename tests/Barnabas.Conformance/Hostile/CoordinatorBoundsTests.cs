@@ -36,7 +36,7 @@ public sealed class CoordinatorBoundsTests : IDisposable
     public void Dispose() => broker.Dispose();
 
     [ProgramFact(Api.JoinGroup)]
-    public void A_client_id_of_which_no_member_id_can_be_made_is_refused()
+    public void Client_id_too_long_for_a_member_id_is_rejected()
     {
         using var connection = Connect();
         foreach (var version in new short[] { 3, 5, 9 })
@@ -53,7 +53,7 @@ public sealed class CoordinatorBoundsTests : IDisposable
     }
 
     [ProgramFact(Api.JoinGroup)]
-    public void Members_that_join_and_never_sync_are_out_and_the_others_go_on()
+    public void Members_that_never_sync_are_removed_from_the_group()
     {
         using var silent = Connect();
         for (var i = 0; i < 500; i++)
@@ -74,7 +74,7 @@ public sealed class CoordinatorBoundsTests : IDisposable
     }
 
     [ProgramFact(Api.OffsetCommit, Api.ListGroups)]
-    public void A_hundred_thousand_empty_groups_are_listed_expire_and_leave_room()
+    public void Hundred_thousand_empty_groups_are_listed_and_expire()
     {
         const int groups = 100_000;
         using var connection = Connect();
@@ -91,7 +91,7 @@ public sealed class CoordinatorBoundsTests : IDisposable
     }
 
     [ProgramFact(Api.OffsetCommit)]
-    public void A_million_commits_of_a_thousand_groups_leave_little_behind()
+    public void Million_commits_from_a_thousand_groups_are_compacted()
     {
         using var connection = Connect();
         Commit(connection, 1_000_000, i => $"busy-{i % 1000}", -1);
@@ -102,7 +102,7 @@ public sealed class CoordinatorBoundsTests : IDisposable
     }
 
     [ProgramFact(Api.InitProducerId, Api.ListTransactions, Api.DescribeProducers)]
-    public void Producers_that_come_and_go_are_forgotten()
+    public void Idle_producers_and_transactional_ids_expire()
     {
         const int producers = 30_000;
         using var connection = Connect();
@@ -122,7 +122,7 @@ public sealed class CoordinatorBoundsTests : IDisposable
     }
 
     [ProgramFact(Api.AddPartitionsToTxn, Api.EndTxn)]
-    public void A_transaction_over_ten_thousand_partitions_is_committed()
+    public void Transaction_with_ten_thousand_partitions_commits()
     {
         const int partitions = 10_000;
         using var connection = Connect();

@@ -26,7 +26,7 @@ public sealed class HostileInputTests(BrokerFixture fixture)
 
     [BrokerTheory(Apis = [Api.ApiVersions])]
     [MemberData(nameof(Garbage))]
-    public void Closes_the_connection_and_goes_on(string what, byte[] bytes)
+    public void Malformed_input_closes_only_its_own_connection(string what, byte[] bytes)
     {
         using var bystander = new RawConnection(fixture.Broker.Port);
         using (var connection = new RawConnection(fixture.Broker.Port))
@@ -40,7 +40,7 @@ public sealed class HostileInputTests(BrokerFixture fixture)
     }
 
     [BrokerFact(Apis = [Api.ApiVersions])]
-    public void Half_frames_and_connections_that_vanish_harm_nobody()
+    public void Connections_closed_in_the_middle_of_a_frame_do_not_affect_the_broker()
     {
         for (var i = 0; i < 200; i++)
         {
@@ -52,7 +52,7 @@ public sealed class HostileInputTests(BrokerFixture fixture)
     }
 
     [BrokerFact(Apis = [Api.ApiVersions])]
-    public void A_frame_that_comes_byte_by_byte_is_answered()
+    public void Frame_sent_byte_by_byte_gets_a_response()
     {
         using var connection = new RawConnection(fixture.Broker.Port);
         foreach (var each in new byte[] { 0, 0, 0, 11, 0, 18, 0, 0, 0, 0, 0, 9, 0, 1, (byte)'c' })
@@ -64,7 +64,7 @@ public sealed class HostileInputTests(BrokerFixture fixture)
     }
 
     [BrokerFact(Apis = [Api.ApiVersions])]
-    public void Random_frames_never_end_the_broker()
+    public void Random_frames_never_crash_the_broker()
     {
         var random = new Random(20261121);
         for (var i = 0; i < 500; i++)

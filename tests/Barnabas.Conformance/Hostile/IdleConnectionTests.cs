@@ -12,7 +12,7 @@ public sealed class IdleConnectionTests
 
     [ProgramTheory]
     [InlineData(false), InlineData(true)]
-    public void Two_thousand_idle_connections_cost_little_memory_and_no_processor_logged_in_or_not(bool wantsLogin)
+    public void Two_thousand_idle_connections_use_little_memory_and_CPU(bool wantsLogin)
     {
         using var broker = BrokerProcess.Start(BrokerKind.Barnabas, wantsLogin ? SaslSettings.Broker() : null);
         var connections = new List<RawConnection>();
