@@ -1,6 +1,6 @@
 namespace Barnabas.Cluster.Quotas;
 
-/// <summary>The usage of all clients that share one quota. Thread-safe through interlocked operations.</summary>
+/// <summary>The usage of all clients that share one quota. Any thread may use it, through interlocked operations.</summary>
 /// <param name="kind">The quota type, which determines the unit of <see cref="Take"/>: bytes, thread microseconds, partitions or
 /// connections.</param>
 /// <param name="rule">The quota and the clients that share it.</param>
