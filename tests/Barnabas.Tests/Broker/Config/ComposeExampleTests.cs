@@ -145,7 +145,9 @@ public sealed class ComposeExampleTests : IDisposable
         return variables;
     }
 
-    /// <summary>The example with a file has the stores in the file, and overrides its roles with a variable.</summary>
+    /// <summary>
+    /// Loads the configuration. The file-based example sets the stores in the file and overrides the roles with a variable.
+    /// </summary>
     private BrokerConfig Load(Dictionary<string, string> variables, bool hasFile)
     {
         if (!hasFile)

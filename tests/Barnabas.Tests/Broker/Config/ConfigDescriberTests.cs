@@ -29,7 +29,7 @@ public sealed class ConfigDescriberTests
         Assert.Equal(("20", ConfigSource.DynamicDefaultBroker), (forAll.Value, forAll.Source));
     }
 
-    /// <summary>As Kafka 4.3.1 answers for the same file.</summary>
+    /// <summary>The expected values are Kafka 4.3.1's responses for the same file.</summary>
     [Theory]
     [InlineData("log.retention.ms", "StaticBroker:log.retention.ms=-1, Default:log.retention.hours=168")]
     [InlineData("log.retention.minutes", "")]

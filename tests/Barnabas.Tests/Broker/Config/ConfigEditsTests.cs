@@ -5,7 +5,7 @@ using Barnabas.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Config;
 
-/// <summary>Codes and texts are those of Kafka 4.3.1 for the same requests.</summary>
+/// <summary>The expected error codes and messages are Kafka 4.3.1's for the same requests.</summary>
 public sealed class ConfigEditsTests
 {
     private static readonly KeyValuePair<string, string>[] None = [];

@@ -28,7 +28,7 @@ public sealed class ConfigProvidersTests : IDisposable
         foreach (var row in File.ReadLines(Checkout.At("tests/Barnabas.Tests/Broker/Config/kafka-placeholders.tsv")).Skip(1))
         {
             var (setup, value, wanted) = row.Split('\t') is [var a, var b, var c] ? (a, b, c) : throw new FormatException(row);
-            // What Kafka cannot resolve it takes as it is written, so that a directory gets the placeholder's name.
+            // Kafka uses an unresolved placeholder literally, for example as a directory name. Barnabas rejects it.
             wanted = wanted.Contains("${", StringComparison.Ordinal) ? "refused" : wanted;
             var got = Resolve(setup, value.Replace("@", _folder, StringComparison.Ordinal).Replace("\\n", "\n", StringComparison.Ordinal));
             got = got.Replace(_folder, "@", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal);

@@ -5,7 +5,9 @@ using Barnabas.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Config;
 
-/// <summary>What may stand beside each other: refused at start, refused at run time, and passed over where an old directory has it.</summary>
+/// <summary>
+/// Invalid combinations of settings are rejected at startup and at run time, and ignored if they are already in the metadata.
+/// </summary>
 public sealed class ConfigRelationsTests
 {
     private static readonly KeyValuePair<string, string>[] None = [];

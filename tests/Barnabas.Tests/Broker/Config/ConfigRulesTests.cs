@@ -5,7 +5,7 @@ namespace Barnabas.Tests.Broker.Config;
 
 public sealed class ConfigRulesTests
 {
-    // Texts as Kafka 4.3.1 answers them.
+    // The expected messages are Kafka 4.3.1's.
     [Theory]
     [InlineData("retention.ms", "abc", "Invalid value abc for configuration retention.ms: Not a number of type LONG")]
     [InlineData("retention.ms", "-5", "Invalid value -5 for configuration retention.ms: Value must be at least -1")]

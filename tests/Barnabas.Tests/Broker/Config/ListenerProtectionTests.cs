@@ -5,7 +5,9 @@ using Barnabas.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Config;
 
-/// <summary>No listener is more open than its operator has been told. Only configurations are made: nothing listens.</summary>
+/// <summary>
+/// Checks that no listener is exposed without the operator's consent. These tests only load configurations and open no sockets.
+/// </summary>
 public sealed class ListenerProtectionTests
 {
     private const string Allowed = BrokerConfig.AllowPublicKey + "=true", Tokens = "listener.name.sasl_ssl.sasl.enabled.mechanisms=SCRAM-SHA-512,oauthbearer",
@@ -38,7 +40,7 @@ public sealed class ListenerProtectionTests
             config, isForAll: false, [], [.. Pairs(changes).Select(pair => new ConfigChange(pair.Key, ConfigChangeKind.Set, pair.Value))]).Message;
     }
 
-    /// <summary>Another node's controller has taken it, or it was set while only this machine reached the listener.</summary>
+    /// <summary>Such a setting was accepted by another node, or was stored while the listener was bound to loopback.</summary>
     [Theory]
     [InlineData("listener.name.ssl.ssl.client.auth=none")]
     [InlineData("ssl.client.auth=requested")]

@@ -5,7 +5,7 @@ using Barnabas.Broker.Config.Loading;
 
 namespace Barnabas.Tests.Broker.Config;
 
-/// <summary>What clients are told where a listener names no host.</summary>
+/// <summary>Tests the bind and advertised addresses of listeners without a host.</summary>
 public sealed class ListenerReaderTests
 {
     [Theory]

@@ -7,7 +7,7 @@ using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Broker.Config;
 
-/// <summary>How the keys about SASL are read, and in which sentence a start is refused.</summary>
+/// <summary>Tests how SASL settings are read, and the errors that they cause at startup.</summary>
 public sealed class LoginReaderTests
 {
     private const string Security = "org.apache.kafka.common.security.", Plain = Security + "plain.PlainLoginModule required ",

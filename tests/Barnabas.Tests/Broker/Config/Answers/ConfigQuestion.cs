@@ -3,12 +3,12 @@ using Barnabas.Broker.Config.Dynamic;
 
 namespace Barnabas.Tests.Broker.Config.Answers;
 
-/// <summary>Whether a key takes each of some values, beside other settings.</summary>
-/// <param name="Kind">What is asked: <c>start</c> for a broker that starts, or a resource that changes while it runs.</param>
-/// <param name="Beside">Other settings, as <c>key=value</c> with blanks between them.</param>
+/// <summary>Asks whether a key accepts each of several values in combination with other settings.</summary>
+/// <param name="Kind">The context: <c>start</c> for broker startup, or the type of resource that is altered at run time.</param>
+/// <param name="Beside">The other settings, as space-separated <c>key=value</c> pairs.</param>
 internal sealed record ConfigQuestion(string Kind, string Beside, string Key, string[] Values)
 {
-    /// <summary>Settings of which one bears on the other, found by asking Kafka about every pair of keys.</summary>
+    /// <summary>Pairs of settings that constrain each other, found by testing every pair of keys against Kafka.</summary>
     private static readonly (string Beside, string Key)[] Related =
     [
         ("log.retention.ms=5", "log.retention.minutes"), ("log.retention.ms=5", "log.retention.hours"),
@@ -29,13 +29,13 @@ internal sealed record ConfigQuestion(string Kind, string Beside, string Key, st
         ("group.share.max.size=5", "group.share.max.share.sessions"), ("broker.heartbeat.interval.ms=5000", "broker.session.timeout.ms"),
     ];
 
-    /// <summary>Every key that is a number, with its least, its greatest and what is often wrong, and the related ones together.</summary>
+    /// <summary>Returns cases for every numeric key, with extreme and commonly mistaken values, and for the related pairs.</summary>
     public static List<ConfigQuestion> All()
     {
         var questions = new List<ConfigQuestion>();
         foreach (var key in ConfigTable.Broker.Keys.Where(key => !key.IsOwn && ValuesOf(key).Length > 0))
         {
-            // What protects is refused for as long as it has no effect, whatever Kafka says.
+            // Barnabas rejects protective settings that it does not enforce, even if Kafka accepts them.
             if (key.Name is "max.connection.creation.rate" or "connections.max.reauth.ms")
             {
                 continue;
@@ -46,7 +46,7 @@ internal sealed record ConfigQuestion(string Kind, string Beside, string Key, st
                 questions.Add(new ConfigQuestion("start", "", key.Name, ValuesOf(key)));
             }
 
-            // Logins need a listener that has them. Kafka keeps the cluster's own minimum of replicas where it counts eligible leaders.
+            // SASL keys need a SASL listener. With eligible leader replicas enabled, Kafka restricts changes to min.insync.replicas.
             if (key.Update != ConfigUpdate.ReadOnly && !key.Name.StartsWith("sasl.") && key.Name != "min.insync.replicas")
             {
                 questions.Add(new ConfigQuestion("broker", "", key.Name, ValuesOf(key)));
@@ -72,7 +72,7 @@ internal sealed record ConfigQuestion(string Kind, string Beside, string Key, st
         return questions;
     }
 
-    /// <summary>The settings that a value is asked with, the value last.</summary>
+    /// <summary>Returns the other settings, followed by the key with the given value.</summary>
     public IEnumerable<KeyValuePair<string, string>> With(string value) =>
     [
         .. Beside.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(each => each.Split('='))
@@ -80,7 +80,7 @@ internal sealed record ConfigQuestion(string Kind, string Beside, string Key, st
         KeyValuePair.Create(Key, value),
     ];
 
-    /// <summary>The line of the file with the answers.</summary>
+    /// <summary>Formats this case as a line of refused.txt.</summary>
     public string Line(IEnumerable<string> refused) =>
         $"{Kind} {(Beside.Length > 0 ? Beside + " " : "")}{Key}: {string.Join(' ', refused)}";
 

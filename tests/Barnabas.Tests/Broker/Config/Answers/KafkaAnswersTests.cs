@@ -9,7 +9,9 @@ using Barnabas.Tests.Log;
 
 namespace Barnabas.Tests.Broker.Config.Answers;
 
-/// <summary>Some 5,000 settings are taken or refused as Apache Kafka 4.4 takes or refuses them; refused.txt has its answers.</summary>
+/// <summary>
+/// Checks that about 5,000 settings are accepted or rejected as in Apache Kafka 4.4. refused.txt records Kafka's results.
+/// </summary>
 public sealed class KafkaAnswersTests
 {
     private static readonly KeyValuePair<string, string>[] None = [];
@@ -107,7 +109,7 @@ public sealed class KafkaAnswersTests
         }
 
         process.StandardInput.Close();
-        Assert.True(process.WaitForExit(TimeSpan.FromMinutes(3)), "Kafka does not answer");
+        Assert.True(process.WaitForExit(TimeSpan.FromMinutes(3)), "Kafka did not respond");
         Assert.True(process.ExitCode == 0, errors.Result);
         return output.Result.Split('\n', StringSplitOptions.RemoveEmptyEntries);
     }
