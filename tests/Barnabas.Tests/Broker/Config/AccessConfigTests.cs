@@ -17,18 +17,18 @@ public sealed class AccessConfigTests
     [InlineData("super.users has no effect without an authorizer", "super.users=User:admin")]
     [InlineData("has no effect without an authorizer", "allow.everyone.if.no.acl.found=false")]
     [InlineData("barnabas.authorizer.shadow has no effect", "barnabas.authorizer.shadow=true")]
-    public void A_guard_that_would_lock_out_its_owner_or_nobody_refuses_the_start(string reason, params string[] settings) =>
+    public void Ineffective_or_locking_authorizer_settings_fail_startup(string reason, params string[] settings) =>
         Assert.Contains(reason, Assert.Throws<StartupException>(() => Of(settings)).Message);
 
     [Fact]
-    public void Names_of_certificates_have_commas()
+    public void Super_users_may_contain_commas()
     {
         var access = Of(Authorizer, "super.users=User:CN=a,OU=b ; User:admin;").Access;
         Assert.Equal(["User:CN=a,OU=b", "User:admin"], access.Settings.SuperUsers.Order());
     }
 
     [Fact]
-    public void A_node_that_may_not_act_for_the_cluster_names_the_line_that_lacks_it()
+    public void Node_without_cluster_permission_suggests_the_super_users_setting()
     {
         var config = Of(Authorizer, "super.users=User:admin");
         var rules = AccessRules.None(config.Access.Settings);

@@ -8,7 +8,7 @@ public sealed class ConfigDescriberTests
     private static readonly KeyValuePair<string, string>[] None = [];
 
     [Fact]
-    public void A_broker_lists_all_public_keys_of_Kafka()
+    public void Broker_lists_all_public_Kafka_keys()
     {
         var entries = ConfigDescriber.Broker(BrokerConfig.Of());
         Assert.Equal(350, entries.Count);
@@ -16,7 +16,7 @@ public sealed class ConfigDescriberTests
     }
 
     [Fact]
-    public void Synonyms_are_named_from_the_nearest_to_the_default()
+    public void Synonyms_are_listed_in_order_of_precedence()
     {
         var config = BrokerConfig.Of(Pair("log.retention.bytes", "10"))
             .WithDynamic([Pair("log.retention.bytes", "20")], [Pair("log.retention.bytes", "30")]);
@@ -41,7 +41,7 @@ public sealed class ConfigDescriberTests
     [InlineData("listener.name.plaintext.max.connections",
         "StaticBroker:listener.name.plaintext.max.connections=800, StaticBroker:max.connections=900, Default:max.connections=2147483647")]
     [InlineData("listener.name.plaintext.num.network.threads", "StaticBroker:listener.name.plaintext.num.network.threads=2, Default:num.network.threads=3")]
-    public void Behind_a_key_stands_what_counts_without_it(string name, string synonyms)
+    public void Synonyms_list_the_fallback_values(string name, string synonyms)
     {
         var config = BrokerConfig.Of(
             Pair("log.retention.ms", "-1"), Pair("log.roll.hours", "100"), Pair("log.flush.scheduler.interval.ms", "900000"), Pair("max.connections", "900"),
@@ -51,7 +51,7 @@ public sealed class ConfigDescriberTests
     }
 
     [Fact]
-    public void A_topic_shows_its_own_value_and_the_broker_keys_behind_it()
+    public void Topic_shows_its_override_and_the_broker_synonyms()
     {
         var config = BrokerConfig.Of(Pair("log.retention.hours", "48"), Pair("log.cleanup.policy", "compact"));
         var entries = ConfigDescriber.Topic(config, config.Topic([Pair("retention.ms", "1000"), Pair("cleanup.policy", "compact,delete")]));
@@ -71,7 +71,7 @@ public sealed class ConfigDescriberTests
     }
 
     [Fact]
-    public void A_group_shows_the_broker_key_or_its_own_default()
+    public void Group_shows_the_broker_synonym_or_its_default()
     {
         var entries = ConfigDescriber.Group(
             BrokerConfig.Of(), new Dictionary<string, string> { ["consumer.session.timeout.ms"] = "50000" });
@@ -92,14 +92,14 @@ public sealed class ConfigDescriberTests
     }
 
     [Fact]
-    public void Own_keys_are_shown_when_set_or_asked_for()
+    public void Barnabas_keys_are_shown_only_when_set_or_requested()
     {
         Assert.Single(ConfigDescriber.Broker(BrokerConfig.Of(), ["barnabas.flush.on.ack"]));
         Assert.Equal(351, ConfigDescriber.Broker(BrokerConfig.Of(Pair("barnabas.flush.on.ack", "true"))).Count);
     }
 
     [Fact]
-    public void Values_set_at_run_time_are_in_force_where_they_may_be()
+    public void Dynamic_values_apply_only_if_valid_and_updatable()
     {
         var config = BrokerConfig.Of(Pair("log.segment.bytes", "2000000"));
         var changed = config.WithDynamic(

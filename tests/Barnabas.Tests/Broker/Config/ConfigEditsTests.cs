@@ -20,7 +20,7 @@ public sealed class ConfigEditsTests
     [InlineData("retention.ms", null, ErrorCode.InvalidRequest, "Null value not supported for : retention.ms")]
     [InlineData("remote.storage.enable", "true", ErrorCode.InvalidConfig,
         "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.")]
-    public void A_topic_refuses_what_Kafka_refuses(string name, string? value, ErrorCode code, string? message)
+    public void Topic_config_is_validated_as_in_Kafka(string name, string? value, ErrorCode code, string? message)
     {
         var result = ConfigEdits.Topic(Config, None, [new ConfigChange(name, ConfigChangeKind.Set, value)]);
         Assert.Equal((code, message), (result.Error, result.Message));
@@ -46,7 +46,7 @@ public sealed class ConfigEditsTests
     [InlineData("max.connections", "0", "max.connections is 0, which would reject all connections; set it to 1 or more")]
     [InlineData("num.io.threads", "9", null)]
     [InlineData("foo", "1", null)]
-    public void A_broker_refuses_what_Kafka_refuses(string name, string value, string? message)
+    public void Broker_config_is_validated_as_in_Kafka(string name, string value, string? message)
     {
         var result = ConfigEdits.Broker(Config, isForAll: false, None, [new ConfigChange(name, ConfigChangeKind.Set, value)]);
         Assert.Equal((message is null ? ErrorCode.None : ErrorCode.InvalidRequest, message), (result.Error, result.Message));
@@ -59,7 +59,7 @@ public sealed class ConfigEditsTests
         "consumer.heartbeat.interval.ms must be less than or equal to group.consumer.max.heartbeat.interval.ms")]
     [InlineData("foo", "1", "Unknown group config name: foo")]
     [InlineData("consumer.session.timeout.ms", "50000", null)]
-    public void A_group_stays_within_the_bounds_of_the_broker(string name, string value, string? message)
+    public void Group_config_must_be_within_the_broker_limits(string name, string value, string? message)
     {
         var result = ConfigEdits.Group(Config, None, [new ConfigChange(name, ConfigChangeKind.Set, value)]);
         Assert.Equal((message is null ? ErrorCode.None : ErrorCode.InvalidConfig, message), (result.Error, result.Message));
@@ -71,11 +71,11 @@ public sealed class ConfigEditsTests
     [InlineData("foo", "1", ErrorCode.InvalidRequest)]
     [InlineData("match", "x", ErrorCode.InvalidConfig)]
     [InlineData("metrics", "x", ErrorCode.None)]
-    public void A_subscription_refuses_what_Kafka_refuses(string name, string value, ErrorCode code) =>
+    public void Client_metrics_config_is_validated_as_in_Kafka(string name, string value, ErrorCode code) =>
         Assert.Equal(code, ConfigEdits.ClientMetrics(None, [new ConfigChange(name, ConfigChangeKind.Set, value)]).Error);
 
     [Fact]
-    public void Lists_are_appended_to_and_taken_from_what_is_in_force()
+    public void Append_and_subtract_start_from_the_effective_value()
     {
         Assert.Equal("delete,compact", Topic(None, "cleanup.policy", ConfigChangeKind.Append, "compact").Values!["cleanup.policy"]);
         Assert.Equal("delete", Topic(None, "cleanup.policy", ConfigChangeKind.Append, "delete").Values!["cleanup.policy"]);
@@ -86,7 +86,7 @@ public sealed class ConfigEditsTests
     }
 
     [Fact]
-    public void A_deletion_removes_and_never_fails()
+    public void Delete_removes_the_key_and_never_fails()
     {
         var current = new Dictionary<string, string> { ["retention.ms"] = "5" };
         Assert.Empty(Topic(current, "retention.ms", ConfigChangeKind.Delete, null).Values!);
@@ -94,7 +94,7 @@ public sealed class ConfigEditsTests
     }
 
     [Fact]
-    public void Unknown_operations_and_keys_that_come_twice_are_refused()
+    public void Unknown_operations_and_duplicate_keys_are_rejected()
     {
         Assert.Equal(ErrorCode.UnknownServerError, Topic(None, "retention.ms", (ConfigChangeKind)9, "1").Error);
         var edit = new ConfigChange("retention.ms", ConfigChangeKind.Set, "1");
@@ -102,7 +102,7 @@ public sealed class ConfigEditsTests
     }
 
     [Fact]
-    public void Values_that_contradict_each_other_are_refused()
+    public void Conflicting_values_are_rejected()
     {
         var result = ConfigEdits.Topic(Config, None,
         [

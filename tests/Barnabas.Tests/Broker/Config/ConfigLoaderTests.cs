@@ -14,7 +14,7 @@ public sealed class ConfigLoaderTests : IDisposable
     [InlineData("admin", null, "SASL_PLAINTEXT://127.0.0.1:9092")]
     [InlineData("admin", "node.pem", "SASL_SSL://127.0.0.1:9092")]
     [InlineData(null, "node.pem", "SSL://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093")]
-    public void Flags_protect_a_node_with_a_login_and_TLS(string? user, string? tls, string listeners)
+    public void Flags_enable_SASL_and_TLS(string? user, string? tls, string listeners)
     {
         var config = ConfigLoader.Load(new ConfigInputs { User = user, Tls = tls });
         Assert.Equal((listeners, tls), (config.Text("listeners"), config.Text("ssl.keystore.location")));
@@ -23,7 +23,7 @@ public sealed class ConfigLoaderTests : IDisposable
     }
 
     [Fact]
-    public void Without_a_file_it_is_a_single_node_on_loopback()
+    public void Default_is_a_single_node_on_loopback()
     {
         var config = ConfigLoader.Load(new ConfigInputs());
         Assert.Equal(1, config.NodeId);
@@ -35,7 +35,7 @@ public sealed class ConfigLoaderTests : IDisposable
     }
 
     [Fact]
-    public void The_stock_file_of_a_single_node_loads_unchanged()
+    public void Stock_single_node_file_loads_unchanged()
     {
         var config = Load("""
             process.roles=broker,controller
@@ -72,7 +72,7 @@ public sealed class ConfigLoaderTests : IDisposable
     }
 
     [Fact]
-    public void Flags_go_before_the_environment_which_goes_before_the_file_which_goes_before_defaults()
+    public void Precedence_is_flags_then_environment_then_file_then_defaults()
     {
         var file = Write("num.partitions=2\nlog.retention.ms=20\nmessage.max.bytes=200");
         var config = ConfigLoader.Load(new ConfigInputs
@@ -113,22 +113,22 @@ public sealed class ConfigLoaderTests : IDisposable
     [InlineData("inter.broker.listener.name=OTHER", "inter.broker.listener.name refers to OTHER")]
     [ConfigKey("process.roles")]
     [ConfigKey("controller.quorum.voters")]
-    public void A_mistake_is_named_with_its_place(string text, string problem) =>
+    public void Error_includes_its_location(string text, string problem) =>
         Assert.Contains(problem, Assert.Throws<StartupException>(() => Load(text)).Message);
 
     [Fact]
-    public void Every_mistake_is_named_at_once()
+    public void All_errors_are_reported_together()
     {
         var message = Assert.Throws<StartupException>(() => Load("num.io.threads=0\nnum.partitions=x\nnode.id=1")).Message;
         Assert.Equal(2, message.Split('\n').Length);
     }
 
     [Fact]
-    public void A_mistake_in_a_flag_is_named_too() =>
+    public void Invalid_flag_is_reported() =>
         Assert.StartsWith("--config: Invalid value x", Assert.Throws<StartupException>(() => BrokerConfig.Of(Pairs("num.partitions=x"))).Message);
 
     [Fact]
-    public void What_a_later_source_replaces_is_not_looked_at()
+    public void Overridden_values_are_not_validated()
     {
         var file = Write("num.partitions=x\nlog.dirs=/a,");
         var config = ConfigLoader.Load(new ConfigInputs { File = file, Environment = Pairs("KAFKA_NUM_PARTITIONS=2"), Data = _folder });
@@ -136,7 +136,7 @@ public sealed class ConfigLoaderTests : IDisposable
     }
 
     [Fact]
-    public void Keys_of_listeners_and_plug_ins_are_known_by_their_prefix()
+    public void Listener_and_plugin_keys_are_recognized_by_prefix()
     {
         var config = Load("""
             listener.name.client.ssl.keystore.location=/a
@@ -173,7 +173,7 @@ public sealed class ConfigLoaderTests : IDisposable
     [InlineData("advertised.listeners=PLAINTEXT://a.example:1,C://a.example:2\ncontroller.listener.names=C", "PLAINTEXT", "a.example:1")]
     [InlineData("inter.broker.listener.name=IN\nlistener.security.protocol.map=IN:PLAINTEXT", "IN", "127.0.0.1:20100")]
     [ConfigKey("inter.broker.listener.name")]
-    public void Listen_and_what_clients_are_told_both_hold(string file, string name, string told)
+    public void Listen_keeps_the_advertised_listeners(string file, string name, string told)
     {
         var config = ConfigLoader.Load(new ConfigInputs { File = Write(file), Listen = "127.0.0.1:20100" });
         Assert.Equal((name, "127.0.0.1:20100", told),
@@ -182,14 +182,14 @@ public sealed class ConfigLoaderTests : IDisposable
     }
 
     [Fact]
-    public void Listen_says_when_clients_are_sent_to_another_port_of_this_machine()
+    public void Listen_warns_if_another_local_port_is_advertised()
     {
         var inputs = new ConfigInputs { File = Write("advertised.listeners=PLAINTEXT://localhost:9092"), Listen = "9095" };
         Assert.Contains("tells clients to connect to localhost:9092", Assert.Single(Warnings(inputs)));
     }
 
     [Fact]
-    public void Listen_cannot_stand_for_several_listeners() => Assert.Contains("has 2; set listeners instead of --listen",
+    public void Listen_is_rejected_with_multiple_advertised_listeners() => Assert.Contains("has 2; set listeners instead of --listen",
         FaultOf(new ConfigInputs { File = Write("advertised.listeners=A://a:1,B://a:2"), Listen = "9095" }).Message);
 
     [Fact]
@@ -206,7 +206,7 @@ public sealed class ConfigLoaderTests : IDisposable
     }
 
     [Fact]
-    public void Data_goes_before_log_dirs()
+    public void Data_flag_overrides_log_dirs()
     {
         var config = ConfigLoader.Load(new ConfigInputs { File = Write("log.dirs=/a,/b"), Data = Path.Combine(_folder, "d") });
         Assert.Equal([Path.Combine(_folder, "d")], config.LogDirs);
@@ -214,7 +214,7 @@ public sealed class ConfigLoaderTests : IDisposable
 
     [Fact]
     [ConfigKey("log.dir")]
-    public void The_older_name_of_log_dirs_holds_where_that_is_not_set()
+    public void Log_dir_applies_if_log_dirs_is_not_set()
     {
         Assert.Equal(["/a"], Load("log.dir=/a").LogDirs);
         Assert.Equal(["/b"], Load("log.dir=/a\nlog.dirs=/b").LogDirs);
@@ -227,16 +227,16 @@ public sealed class ConfigLoaderTests : IDisposable
     [InlineData("metadata.log.dir=$HOME/data", "metadata.log.dir: $HOME/data: shell expansion")]
     [InlineData("log.dir=%APPDATA%/kafka", "log.dir: %APPDATA%/kafka: shell expansion")]
     [InlineData("log.dirs=C:\\data\\kafka", "log.dirs: C:datakafka: a properties file drops single backslashes; write C:/data")]
-    public void A_directory_does_not_get_a_name_that_nobody_means(string text, string problem) =>
+    public void Directory_with_quotes_or_shell_syntax_is_rejected(string text, string problem) =>
         Assert.StartsWith($"{Path.Combine(_folder, "server.properties")}, line 1: {problem}", Assert.Throws<StartupException>(() => Load(text)).Message);
 
     [Fact]
-    public void A_missing_file_is_one_sentence() =>
+    public void Missing_file_is_reported() =>
         Assert.Contains("does not exist", FaultOf(new ConfigInputs { File = "no-such.properties" }).Message);
 
     [Fact]
     [ConfigKey("broker.id")]
-    public void Broker_id_and_node_id_stand_for_each_other()
+    public void Broker_id_and_node_id_are_synonyms()
     {
         Assert.Equal(7, Load("broker.id=7").NodeId);
         Assert.Equal("7", Load("node.id=7").Text("broker.id"));
@@ -253,7 +253,7 @@ public sealed class ConfigLoaderTests : IDisposable
     [InlineData("log.cleaner.io.buffer.load.factor", " 0.5 ")]
     [InlineData("auto.create.topics.enable", "True ")]
     [InlineData("ssl.key.password", " x ")]
-    public void Blanks_and_line_breaks_around_a_value_do_not_matter(string key, string value)
+    public void Whitespace_around_a_static_value_is_ignored(string key, string value)
     {
         var inputs = new ConfigInputs { Environment = [new("KAFKA_" + key.ToUpperInvariant().Replace('.', '_'), value)] };
         Assert.Equal(value.Trim(), ConfigLoader.Load(inputs).Text(key));
@@ -261,7 +261,7 @@ public sealed class ConfigLoaderTests : IDisposable
     }
 
     [Fact]
-    public void Nor_do_they_around_a_value_that_is_set_at_run_time()
+    public void Whitespace_around_a_dynamic_value_is_ignored()
     {
         var config = BrokerConfig.Of().WithDynamic([new("compression.type", "gzip ")], [new("log.cleaner.min.cleanable.ratio", " 0.4\n")]);
         Assert.Equal(("gzip", "0.4"), (config.Text("compression.type"), config.Text("log.cleaner.min.cleanable.ratio")));

@@ -22,7 +22,7 @@ public sealed class ConfigProvidersTests : IDisposable
 
     [Fact]
     [ConfigKey("config.providers")]
-    public void Placeholders_are_resolved_as_Kafka_does_or_refused_where_Kafka_leaves_them_as_they_are()
+    public void Placeholders_resolve_as_in_Kafka_and_unresolved_ones_are_rejected()
     {
         var wrong = new List<string>();
         foreach (var row in File.ReadLines(Checkout.At("tests/Barnabas.Tests/Broker/Config/kafka-placeholders.tsv")).Skip(1))
@@ -52,7 +52,7 @@ public sealed class ConfigProvidersTests : IDisposable
     [InlineData("${plug:a}", "config.providers.plug.class is com.example.Vault, a Java plugin that Barnabas cannot load")]
     [InlineData("${DATA_DIR}", "unresolved placeholder ${DATA_DIR}; write the value, or use ${env:NAME} with config.providers=env")]
     [InlineData("${env:NESTED}", "the value of ${env:NESTED} contains another placeholder")]
-    public void What_cannot_be_resolved_is_one_sentence(string value, string sentence)
+    public void Unresolved_placeholder_is_reported_in_one_line(string value, string sentence)
     {
         var settings = Providers("all");
         settings["config.providers"] += ",plug";
@@ -64,7 +64,7 @@ public sealed class ConfigProvidersTests : IDisposable
     }
 
     [Fact]
-    public void A_provider_that_is_not_in_the_list_of_providers_fills_nothing_in()
+    public void Provider_missing_from_config_providers_is_not_used()
     {
         var settings = Providers("all");
         settings["config.providers"] = "file,directory";
@@ -73,7 +73,7 @@ public sealed class ConfigProvidersTests : IDisposable
     }
 
     [Fact]
-    public void A_directory_whose_name_only_begins_like_an_allowed_one_is_not_allowed()
+    public void Allowed_path_does_not_match_a_sibling_with_the_same_prefix()
     {
         Write("subway/o.properties", "k=v\n");
         var settings = Providers("allowed-several");
@@ -91,7 +91,7 @@ public sealed class ConfigProvidersTests : IDisposable
     [InlineData("max.connections.per.ip.overrides")]
     [InlineData("listener.security.protocol.map")]
     [InlineData("controller.quorum.voters")]
-    public void A_secret_in_the_wrong_place_is_not_shown(string key)
+    public void Secret_in_the_wrong_key_is_not_printed(string key)
     {
         var settings = Providers("all");
         settings[key] = $"${{file:{_folder}/secrets.properties:number}}";
@@ -101,7 +101,7 @@ public sealed class ConfigProvidersTests : IDisposable
     }
 
     [Fact]
-    public void A_short_value_from_a_provider_does_not_garble_what_is_wrong_elsewhere()
+    public void Redacting_a_short_value_does_not_garble_other_errors()
     {
         var settings = Providers("all");
         settings["ssl.key.password"] = "${env:HOME_ON}";
@@ -112,7 +112,7 @@ public sealed class ConfigProvidersTests : IDisposable
     }
 
     [Fact]
-    public void Providers_of_the_file_fill_in_what_a_flag_says()
+    public void Providers_from_the_file_resolve_placeholders_in_flags()
     {
         var file = Path.Combine(_folder, "server.properties");
         File.WriteAllLines(file, Providers("all").Select(pair => $"{pair.Key}={pair.Value}"));

@@ -17,7 +17,7 @@ public sealed class ConfigRelationsTests
     [InlineData("log.retention.minutes=0")]
     [InlineData("log.retention.ms=0")]
     [InlineData("log.retention.hours=5 log.retention.minutes=0")]
-    public void No_start_takes_a_retention_that_would_delete_every_record(string settings)
+    public void Zero_retention_fails_startup(string settings)
     {
         var fault = Assert.Throws<StartupException>(() => Of(settings));
         Assert.Contains("is 0, which would delete every record at the next check; set it to 1 or more, or to -1", fault.Message);
@@ -25,11 +25,11 @@ public sealed class ConfigRelationsTests
     }
 
     [Fact]
-    public void A_retention_that_a_finer_key_takes_the_place_of_may_be_zero() =>
+    public void Zero_retention_is_allowed_if_a_finer_key_overrides_it() =>
         Assert.Equal("5", Of("log.retention.hours=0 log.retention.ms=5").TopicDefaults.Value("retention.ms"));
 
     [Fact]
-    public void A_change_at_run_time_is_held_to_what_was_set_at_start()
+    public void Dynamic_change_is_validated_against_static_settings()
     {
         var config = Of("log.cleaner.dedupe.buffer.size=3000000 log.cleaner.threads=2");
         Assert.Equal(ErrorCode.InvalidRequest, Change(config, "log.cleaner.threads", "3").Error);
@@ -38,7 +38,7 @@ public sealed class ConfigRelationsTests
     }
 
     [Fact]
-    public void What_an_old_directory_has_set_against_the_rules_is_passed_over_and_hinders_no_other_change()
+    public void Invalid_stored_settings_are_ignored_and_do_not_block_other_changes()
     {
         var config = Of("").WithDynamic([new("log.roll.ms", "0"), new("log.retention.bytes", "7")], [new("log.roll.jitter.ms", "-4")]);
         Assert.Equal(("604800000", "7", "0"),

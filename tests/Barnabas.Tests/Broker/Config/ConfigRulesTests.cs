@@ -31,7 +31,7 @@ public sealed class ConfigRulesTests
         + "literal '*' or a list of replicas in the following format: [partitionId]:[brokerId],[partitionId]:[brokerId],...")]
     [InlineData("leader.replication.throttled.replicas", "1:1,0:2", null)]
     [InlineData("leader.replication.throttled.replicas", "*", null)]
-    public void A_topic_value_is_judged_as_Kafka_judges_it(string name, string value, string? problem) =>
+    public void Topic_value_is_validated_as_in_Kafka(string name, string value, string? problem) =>
         Assert.Equal(problem, ConfigRules.Problem(ConfigTable.Topic.Find(name)!, value));
 
     [Theory]
@@ -43,11 +43,11 @@ public sealed class ConfigRulesTests
     [InlineData("by_duration:PT1M2H", false)]
     [InlineData("by_duration:PT1.5H", false)]
     [InlineData("never", false)]
-    public void A_share_group_begins_at_a_point_in_time(string value, bool isValid) =>
+    public void Share_auto_offset_reset_accepts_ISO_8601_durations(string value, bool isValid) =>
         Assert.Equal(isValid, ConfigRules.Problem(ConfigTable.Group.Find("share.auto.offset.reset")!, value) is null);
 
     [Fact]
-    public void Names_in_any_case_are_taken_where_the_table_says_so()
+    public void Case_insensitive_key_accepts_any_case()
     {
         var key = ConfigTable.Broker.Find("group.consumer.migration.policy")!;
         Assert.Null(ConfigRules.Problem(key, "Upgrade"));
@@ -59,11 +59,11 @@ public sealed class ConfigRulesTests
     [InlineData("num.partitions", " 3 ", "3")]
     [InlineData("auto.create.topics.enable", "TRUE", "true")]
     [InlineData("compression.type", "gzip \n", "gzip")]
-    public void A_value_is_shown_in_its_normal_form(string name, string value, string shown) =>
+    public void Values_are_normalized(string name, string value, string shown) =>
         Assert.Equal(shown, ConfigRules.Normal(ConfigTable.Broker.Find(name)!, value));
 
     [Fact]
-    public void The_nearest_name_is_found_and_nothing_is_made_up()
+    public void Nearest_name_is_suggested_only_if_similar()
     {
         string[] known = ["log.retention.ms", "log.retention.bytes", "num.partitions"];
         Assert.Equal("log.retention.ms", NearestName.Find("log.retension.ms", known));

@@ -7,7 +7,7 @@ public sealed class ConfigTableTests
     public static TheoryData<ConfigTable> Tables => [ConfigTable.Broker, ConfigTable.Topic, ConfigTable.Group, ConfigTable.ClientMetrics];
 
     [Fact]
-    public void The_tables_have_the_keys_of_Kafka_4_4_and_our_own()
+    public void Tables_contain_the_keys_of_Kafka_4_4()
     {
         Assert.Equal(384, ConfigTable.Broker.Keys.Count(key => !key.IsOwn));
         Assert.Equal(350, ConfigTable.Broker.Keys.Count(key => !key.IsOwn && !key.IsInternal && !key.IsListedWhenSet));
@@ -31,7 +31,7 @@ public sealed class ConfigTableTests
     }
 
     [Fact]
-    public void A_row_says_everything_about_its_key()
+    public void Table_row_defines_all_key_attributes()
     {
         var key = ConfigTable.Broker.Find("log.segment.bytes")!;
         Assert.Equal((ConfigType.Int, "1073741824", ConfigUpdate.ClusterWide, "[1048576,...]", null),

@@ -6,7 +6,7 @@ namespace Barnabas.Tests.Broker.Config;
 public sealed class ListValuesTests
 {
     [Fact]
-    public void Every_list_refuses_what_Kafka_refuses_in_the_same_words()
+    public void List_values_are_rejected_with_Kafkas_messages()
     {
         var wrong = new List<string>();
         foreach (var row in File.ReadLines(Checkout.At("tests/Barnabas.Tests/Broker/Config/kafka-lists.tsv")).Skip(1))
@@ -34,7 +34,7 @@ public sealed class ListValuesTests
     [InlineData("listeners", "PLAINTEXT://:9092,")]
     [InlineData("cordoned.log.dirs", ",")]
     [InlineData("log.cleanup.policy", "delete,")]
-    public void A_comma_too_many_is_named_at_the_start(string key, string value) =>
+    public void Extra_comma_is_reported_at_startup(string key, string value) =>
         Assert.Equal($"--config: {key} has an empty item; remove the extra comma",
             Assert.Throws<StartupException>(() => BrokerConfig.Of(KeyValuePair.Create(key, value))).Message);
 }

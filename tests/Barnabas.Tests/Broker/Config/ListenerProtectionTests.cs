@@ -16,7 +16,7 @@ public sealed class ListenerProtectionTests
     [Theory]
     [InlineData(Unsigned)]
     [InlineData("sasl.server.callback.handler.class=unsecured.OAuthBearerUnsecuredValidatorCallbackHandler")]
-    public void Tokens_without_a_signature_are_no_authentication(string how)
+    public void Unsigned_tokens_do_not_count_as_authentication(string how)
     {
         const string Public = "listeners=SASL_SSL://0.0.0.0:9092";
         Assert.Contains("it accepts unsigned tokens", Assert.Throws<StartupException>(() => Of(Public, Tokens, how)).Message);
@@ -30,7 +30,7 @@ public sealed class ListenerProtectionTests
     [InlineData("SSL", "ssl.client.auth=required", "listener.name.ssl.ssl.client.auth=none")]
     [InlineData("SSL", "listener.name.ssl.ssl.client.auth=required", "listener.name.ssl.ssl.client.auth=requested")]
     [InlineData("SASL_SSL", "sasl.enabled.mechanisms=SCRAM-SHA-512", Tokens, Unsigned)]
-    public void A_listener_that_others_reach_is_not_opened_while_it_runs(string name, string protection, params string[] changes)
+    public void Dynamic_change_cannot_remove_authentication_from_a_public_listener(string name, string protection, params string[] changes)
     {
         Assert.Contains($"would expose listener {name} to other hosts", Refusal(Of($"listeners={name}://:9092", protection)));
         Assert.Null(Refusal(Of($"listeners={name}://:9092", protection, Allowed)));
@@ -45,7 +45,7 @@ public sealed class ListenerProtectionTests
     [InlineData("listener.name.ssl.ssl.client.auth=none")]
     [InlineData("ssl.client.auth=requested")]
     [InlineData(Tokens, Unsigned)]
-    public void What_lies_in_the_metadata_and_would_open_it_is_passed_over_and_the_rest_holds(params string[] kept)
+    public void Stored_settings_that_would_expose_a_listener_are_ignored_and_the_rest_apply(params string[] kept)
     {
         string[] rest = ["listener.name.ssl.ssl.truststore.location=new.pem", "listener.name.sasl_ssl.plain.sasl.jaas.config=PlainLoginModule required user_a=b;"];
         var config = Of("listeners=SSL://0.0.0.0:9092,SASL_SSL://0.0.0.0:9093", "ssl.client.auth=required", "sasl.enabled.mechanisms=SCRAM-SHA-512");
@@ -57,7 +57,7 @@ public sealed class ListenerProtectionTests
     [InlineData(true, "ssl.client.auth=required")]
     [InlineData(false, "ssl.client.auth=required", "listener.name.sasl_ssl.ssl.client.auth=none")]
     [InlineData(false, "listener.name.ssl.ssl.client.auth=required")]
-    public void A_listener_that_is_exempt_from_certificates_for_all_is_named(bool isNamed, params string[] settings)
+    public void Warns_if_global_client_auth_does_not_apply_to_a_listener(bool isNamed, params string[] settings)
     {
         var warnings = new List<string>();
         ConfigLoader.Load(new ConfigInputs { Flags = Pairs(["listeners=SSL://127.0.0.1:0,SASL_SSL://127.0.0.1:0", .. settings]) }, warnings.Add);
@@ -65,7 +65,7 @@ public sealed class ListenerProtectionTests
     }
 
     [Fact]
-    public void A_broker_alone_may_be_told_that_controllers_with_TLS_ask_for_certificates()
+    public void Dedicated_broker_accepts_client_auth_for_a_TLS_controller_listener()
     {
         Assert.False(Broker("SSL").HasController);
         Assert.Contains("no TLS listener with that name", Assert.Throws<StartupException>(() => Broker("PLAINTEXT")).Message);

@@ -12,14 +12,14 @@ public sealed class ListenerReaderTests
     [InlineData("PLAINTEXT://:9092")]
     [InlineData("PLAINTEXT://0.0.0.0:9092")]
     [InlineData("PLAINTEXT://[::]:9092")]
-    public void The_full_name_of_the_machine_is_advertised(string listener)
+    public void Fully_qualified_host_name_is_advertised(string listener)
     {
         var names = new HostNames { ShortName = "kafka-0", Complete = host => host + ".kafka.default.svc" };
         Assert.Equal("kafka-0.kafka.default.svc:9092", Told(listener, names));
     }
 
     [Fact]
-    public void The_short_name_is_advertised_where_nothing_knows_a_full_one()
+    public void Short_host_name_is_advertised_if_no_qualified_name_resolves()
     {
         var unknown = new HostNames { ShortName = "box", Complete = _ => throw new SocketException((int)SocketError.HostNotFound) };
         Assert.Equal("box:9092", Told("PLAINTEXT://:9092", unknown));
@@ -27,7 +27,7 @@ public sealed class ListenerReaderTests
     }
 
     [Fact]
-    public void Without_permission_a_listener_without_a_host_is_open_to_this_machine_only()
+    public void Listener_without_a_host_binds_to_loopback_by_default()
     {
         var listener = ListenerReader.Read(BrokerConfig.Of([new("listeners", "PLAINTEXT://:9092")]), HostNames.System)[0];
         Assert.Equal(
@@ -41,18 +41,18 @@ public sealed class ListenerReaderTests
     [InlineData(":9080", true, "0.0.0.0:9080")]
     [InlineData("0.0.0.0:9080", true, "0.0.0.0:9080")]
     [InlineData("[::1]:0", false, "[::1]:0")]
-    public void HTTP_is_served_to_this_machine_unless_others_are_allowed_and_named(string listen, bool allowPublic, string bound) =>
+    public void HTTP_binds_to_loopback_unless_public_access_is_allowed_and_requested(string listen, bool allowPublic, string bound) =>
         Assert.Equal(bound, Http(listen, allowPublic)?.ToString());
 
     [Theory]
     [InlineData("0.0.0.0:9080", "barnabas.http.listen on 0.0.0.0:9080 would be reachable from other hosts without authentication")]
     [InlineData("localhost", "'localhost' is not PORT or HOST:PORT")]
     [InlineData("70000", "'70000' is not PORT or HOST:PORT")]
-    public void An_address_for_HTTP_that_cannot_be_is_refused(string listen, string reason) =>
+    public void Invalid_HTTP_address_is_rejected(string listen, string reason) =>
         Assert.Contains(reason, Assert.Throws<StartupException>(() => Http(listen, allowPublic: false)).Message);
 
     [Fact]
-    public void HTTP_is_served_nowhere_unless_asked_for() => Assert.Null(BrokerConfig.Of([]).HttpListen);
+    public void HTTP_is_disabled_by_default() => Assert.Null(BrokerConfig.Of([]).HttpListen);
 
     private static IPEndPoint? Http(string listen, bool allowPublic) => BrokerConfig.Of(
         [new("barnabas.http.listen", listen), new(BrokerConfig.AllowPublicKey, allowPublic ? "true" : "false")]).HttpListen;

@@ -14,7 +14,7 @@ public sealed class LoginReaderTests
         Jaas = "listener.name.sasl_plaintext.plain.sasl.jaas.config=" + Plain;
 
     [Fact]
-    public void The_narrowest_key_counts()
+    public void Most_specific_key_takes_precedence()
     {
         var login = Read(
             "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256", Jaas + "user_a=b user_c=\"d e\" username=f password=g;", "connections.max.reauth.ms=1",
@@ -39,7 +39,7 @@ public sealed class LoginReaderTests
     [InlineData("expected.issuer is not set", "sasl.enabled.mechanisms=OAUTHBEARER", "sasl.oauthbearer.jwks.endpoint.url=https://id.example.org/keys")]
     [InlineData("expected.audience is not set", "sasl.enabled.mechanisms=OAUTHBEARER", "sasl.oauthbearer.jwks.endpoint.url=https://id.example.org/keys",
         "sasl.oauthbearer.expected.issuer=x")]
-    public void What_cannot_be_is_refused_in_a_sentence_without_a_secret(string reason, params string[] settings)
+    public void Invalid_settings_are_rejected_in_one_line_without_secrets(string reason, params string[] settings)
     {
         var message = Assert.Throws<StartupException>(() => Read(settings)).Message;
         Assert.Contains(reason, message);
@@ -50,7 +50,7 @@ public sealed class LoginReaderTests
     [Fact]
     [ConfigKey("sasl.server.callback.handler.class"), ConfigKey("sasl.oauthbearer.expected.issuer"), ConfigKey("sasl.oauthbearer.expected.audience")]
     [ConfigKey("sasl.oauthbearer.jwks.endpoint.url"), ConfigKey("sasl.oauthbearer.clock.skew.seconds"), ConfigKey("sasl.oauthbearer.sub.claim.name")]
-    public void Tokens_are_checked_by_what_the_keys_say_and_unsigned_ones_are_taken_only_where_they_say_so()
+    public void Token_validation_follows_the_settings_and_unsigned_tokens_are_opt_in()
     {
         var signed = Read("sasl.enabled.mechanisms=OAUTHBEARER", "sasl.oauthbearer.jwks.endpoint.url=file:///keys.json", "sasl.oauthbearer.expected.issuer=x",
             "sasl.oauthbearer.expected.audience=a,b", "sasl.oauthbearer.clock.skew.seconds=7", "sasl.oauthbearer.sub.claim.name=upn").Offered[0].Bearer!;
@@ -63,7 +63,7 @@ public sealed class LoginReaderTests
     [Theory]
     [InlineData("issuer", "audience"), InlineData("audience", "issuer")]
     [ConfigKey("sasl.oauthbearer.allow.unverified.issuer"), ConfigKey("sasl.oauthbearer.allow.unverified.audience")]
-    public void A_claim_goes_unchecked_only_where_that_is_allowed(string claim, string other)
+    public void Claim_is_unverified_only_if_explicitly_allowed(string claim, string other)
     {
         string[] settings = ["sasl.enabled.mechanisms=OAUTHBEARER", "sasl.oauthbearer.jwks.endpoint.url=file:///keys.json", $"sasl.oauthbearer.expected.{other}=x"];
         Assert.Throws<StartupException>(() => Read(settings));
@@ -72,7 +72,7 @@ public sealed class LoginReaderTests
 
     [Fact]
     [ConfigKey("barnabas.jaas.file")]
-    public void Entries_come_from_the_file_that_Java_is_told_of()
+    public void JAAS_entries_are_read_from_the_file_in_KAFKA_OPTS()
     {
         using var folder = new TempFolder();
         File.WriteAllText(folder.At("jaas.conf"), $"KafkaServer {{ {Plain}user_a=\"b\"; }}; sasl_plaintext.KafkaServer {{ {Plain}user_c=\"d\"; }};");
@@ -86,7 +86,7 @@ public sealed class LoginReaderTests
 
     [Theory]
     [InlineData("listener.name.plaintext.sasl.enabled.mechanisms", "PLAIN"), InlineData("listener.name.plaintext.plain.sasl.jaas.config", "x required a=s3cret;")]
-    public void A_key_for_logins_where_nobody_has_to_log_in_is_refused(string key, string value)
+    public void SASL_key_for_a_listener_without_SASL_is_rejected(string key, string value)
     {
         var message = Assert.Throws<StartupException>(() => BrokerConfig.Of([new(key, value)])).Message;
         Assert.Contains("listener PLAINTEXT does not use SASL", message);
@@ -94,7 +94,7 @@ public sealed class LoginReaderTests
     }
 
     [Fact]
-    public void A_listener_with_logins_may_be_reached_by_other_machines()
+    public void SASL_listener_may_bind_to_a_public_address()
     {
         var config = BrokerConfig.Of([new("listeners", "SASL_PLAINTEXT://0.0.0.0:9092")]);
         Assert.Equal("0.0.0.0:9092", config.Listeners[0].Bind.ToString());
@@ -102,7 +102,7 @@ public sealed class LoginReaderTests
     }
 
     [PeerFact(Need.Unix), UnsupportedOSPlatform("windows")]
-    public void A_file_with_passwords_that_everybody_can_read_is_named()
+    public void World_readable_file_with_passwords_causes_a_warning()
     {
         using var folder = new TempFolder();
         var file = folder.At("server.properties");
@@ -138,7 +138,7 @@ public sealed class LoginReaderTests
     }
 
     [Fact]
-    public void Limit_of_one_listener_on_SASL_messages_is_applied() => Assert.Equal(
+    public void Per_listener_SASL_message_size_limit_is_applied() => Assert.Equal(
         1000, Read("sasl.enabled.mechanisms=SCRAM-SHA-256",
             "listener.name.sasl_plaintext.sasl.server.max.receive.size=1000").FrameBytesMax);
 

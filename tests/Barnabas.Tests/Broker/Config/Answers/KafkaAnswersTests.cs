@@ -20,7 +20,7 @@ public sealed class KafkaAnswersTests
     private static readonly string Answers = Checkout.At("tests/Barnabas.Tests/Broker/Config/Answers/refused.txt");
 
     [Fact]
-    public void What_Kafka_refuses_is_refused_and_nothing_else()
+    public void Rejects_exactly_the_values_that_Kafka_rejects()
     {
         var lines = new List<string>();
         foreach (var question in ConfigQuestion.All())
@@ -36,7 +36,7 @@ public sealed class KafkaAnswersTests
 
     [PeerFact(Need.Peer)]
     [Trait("Category", "Slow")]
-    public void The_answers_are_those_of_Kafka()
+    public void Recorded_results_match_Kafka()
     {
         using var folder = new TempFolder();
         using var kafka = new Kafka(folder.Path) { Version = "4.4.0" };
