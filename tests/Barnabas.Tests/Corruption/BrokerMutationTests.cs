@@ -10,8 +10,8 @@ using Barnabas.Tests.Broker.Platform;
 namespace Barnabas.Tests.Corruption;
 
 /// <summary>
-/// Seeded damage as in <see cref="MutationTests"/>, with a whole broker over each directory: BARNABAS_BROKER_MUTATIONS of them (20 by
-/// default); BARNABAS_BROKER_MUTATION=N runs the one that a failure names.
+/// Applies seeded corruption as <see cref="MutationTests"/> does, and starts a complete broker on each directory. BARNABAS_BROKER_MUTATIONS
+/// sets the number of seeds (20 by default). BARNABAS_BROKER_MUTATION=N reproduces one failure.
 /// </summary>
 [Trait("Category", "Slow")]
 public sealed class BrokerMutationTests
@@ -47,7 +47,7 @@ public sealed class BrokerMutationTests
             }
         });
         Assert.True(failures.IsEmpty, string.Join("\n", failures.Order(StringComparer.Ordinal)));
-        Assert.True(Only is not null || refused < seeds.Length / 3, $"{refused} of {seeds.Length} directories were refused");
+        Assert.True(Only is not null || refused < seeds.Length / 3, $"{refused} of {seeds.Length} directories were rejected");
     }
 
     private static async Task<EmbeddedBroker> StartAsync(CorpusEntry corpus, string path, Stream? log = null)
@@ -64,9 +64,9 @@ public sealed class BrokerMutationTests
 
     private static bool IsTopic(string line) => line.StartsWith("topic ", StringComparison.Ordinal);
 
-    /// <summary>A directory as it was written. Immutable.</summary>
-    /// <param name="Entry">Where it is.</param>
-    /// <param name="Records">Every record in its files, also those before the log starts.</param>
+    /// <summary>An uncorrupted directory. Immutable.</summary>
+    /// <param name="Entry">The corpus entry.</param>
+    /// <param name="Records">Every record in its files, including those below the log start offset.</param>
     private sealed record Sound(CorpusEntry Entry, HashSet<string> Records)
     {
         public static async Task<Sound> OfAsync(CorpusEntry entry, string path)
@@ -78,7 +78,7 @@ public sealed class BrokerMutationTests
         }
     }
 
-    /// <summary>One damaged directory and the broker over it. Used once.</summary>
+    /// <summary>Corrupts one directory and runs a broker on it. Used once.</summary>
     private sealed class Round(Sound sound, string path, int seed)
     {
         private readonly MemoryStream _log = new();
@@ -106,7 +106,7 @@ public sealed class BrokerMutationTests
                 WasRefused = true;
                 Assert.Contains(path, e.Message);
 
-                // What a partition holds keeps nobody from serving the others.
+                // Corruption in one partition must not prevent the broker from serving the others.
                 Assert.Contains(Mutation.Touched.Paths, IsOfTheWhole);
             }
         }
@@ -115,7 +115,7 @@ public sealed class BrokerMutationTests
         {
             foreach (var line in served.Where(IsRecord).Where(line => !line.EndsWith(" CorruptMessage", StringComparison.Ordinal)))
             {
-                Assert.True(sound.Records.Contains(line) || IsOfAnother(line.Split(' ')[1]), $"served, and never written: {line}");
+                Assert.True(sound.Records.Contains(line) || IsOfAnother(line.Split(' ')[1]), $"served a record that was never written: {line}");
             }
 
             if (!Mutation!.Touched.Paths.Any(IsOfTheWhole))
@@ -124,7 +124,9 @@ public sealed class BrokerMutationTests
             }
         }
 
-        /// <summary>A file in another's place brings the records of another partition, or of a snapshot.</summary>
+        /// <summary>
+        /// Returns whether a segment of the partition was replaced. It may then contain records of another partition or of a snapshot.
+        /// </summary>
         private bool IsOfAnother(string partition) => Mutation!.Touched.Replaced.Any(file =>
             file.EndsWith(".log", StringComparison.Ordinal) && Path.GetDirectoryName(file) == Path.Join(path, partition));
 

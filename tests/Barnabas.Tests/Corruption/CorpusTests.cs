@@ -6,8 +6,8 @@ using Barnabas.Tests.Broker.Platform;
 namespace Barnabas.Tests.Corruption;
 
 /// <summary>
-/// Directories that earlier commits of Barnabas, and Kafka, wrote keep opening, and everything in them comes out as it was recorded.
-/// BARNABAS_MAKE_CORPUS=NAME makes two new ones of this commit, NAME-clean and NAME-killed; those that are there are never made anew.
+/// Checks that directories written by Kafka and by earlier versions of Barnabas still open and serve their recorded contents.
+/// BARNABAS_MAKE_CORPUS=NAME creates the archives NAME-clean and NAME-killed from this commit. Existing archives are never regenerated.
 /// </summary>
 public sealed class CorpusTests
 {
@@ -21,7 +21,7 @@ public sealed class CorpusTests
         var entry = Corpus.Unpack(name, folder.At("corpus"));
         Assert.Contains(entry.Picture, line => line.StartsWith("record ", StringComparison.Ordinal));
 
-        // The clock stands where it stood then: retention, producers and committed offsets go by it.
+        // The clock is set to the time of the archive, because retention, producer expiration and offset expiration depend on it.
         var time = new ManualTime();
         time.Advance(DateTimeOffset.FromUnixTimeMilliseconds(entry.NowMs) - time.GetUtcNow());
         var log = new MemoryStream();
@@ -41,7 +41,7 @@ public sealed class CorpusTests
         var history = new BrokerHistory(new HistoryOptions(1, DateTimeOffset.UtcNow.AddMinutes(-30).ToUnixTimeMilliseconds(), false));
         var options = new EmbeddedBrokerOptions { DataDirectory = folder.At("data"), Config = HistorySettings.OfBroker };
 
-        // Two lives, so that there is more than one leader epoch, and a clean stop in the past of the killed one.
+        // The broker runs twice, so that there are multiple leader epochs and the killed directory has an earlier clean shutdown.
         await using (var first = await EmbeddedBroker.StartAsync(options))
         {
             history.Run(60, first.Port);
@@ -56,7 +56,7 @@ public sealed class CorpusTests
             picture = BrokerPicture.Take(second.Port);
             nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
 
-            // Every byte that the process has written is in the files, as it would be after SIGKILL.
+            // The files contain every byte that the process has written, as they would after SIGKILL.
             CopyFolder(options.DataDirectory, folder.At("killed"));
         }
 

@@ -12,8 +12,8 @@ using Barnabas.Log.Segments;
 namespace Barnabas.Tests.Corruption;
 
 /// <summary>
-/// Opens a damaged copy of a data directory as a broker does, and holds what it serves against what was written: nothing else is served,
-/// nothing that the damage did not reach is lost, what cannot be used is named. Used once.
+/// Opens a corrupted copy of a data directory as a broker does, and compares what it serves with what was written. It must serve only
+/// written data, retain all data that the corruption did not reach, and report what is unusable. Used once.
 /// </summary>
 internal sealed class DamagedDirectory(WrittenDirectory written, MemoryDisk disk, string path, TouchedFiles touched)
 {
@@ -25,13 +25,13 @@ internal sealed class DamagedDirectory(WrittenDirectory written, MemoryDisk disk
 
     private Dictionary<string, long>? _recoveryPoints;
 
-    /// <summary>Partitions that were opened, and those that were refused by name.</summary>
+    /// <summary>The numbers of partitions that were opened and that were rejected with an error.</summary>
     public (int Opened, int Refused) Logs { get; private set; }
 
-    /// <summary>False when the whole directory was refused, by name.</summary>
+    /// <summary>Whether the directory was opened, rather than rejected as a whole.</summary>
     public bool IsOpen { get; private set; }
 
-    /// <summary>Fails when anything is served that was not written, or something is lost without need.</summary>
+    /// <summary>Fails if the directory serves data that was not written, or loses data unnecessarily.</summary>
     public void Check()
     {
         LogDirectory directory;
@@ -39,7 +39,7 @@ internal sealed class DamagedDirectory(WrittenDirectory written, MemoryDisk disk
         {
             if (LogDirectory.Inspect(disk, path) == DirectoryKind.Empty)
             {
-                Assert.Fail("a directory that holds partitions was taken for an empty one");
+                Assert.Fail("a directory with partitions was classified as empty");
             }
 
             directory = LogDirectory.Open(disk, path, NewId);
@@ -75,7 +75,7 @@ internal sealed class DamagedDirectory(WrittenDirectory written, MemoryDisk disk
         catch (IOException e)
         {
             Logs = Logs with { Refused = Logs.Refused + 1 };
-            Assert.True(IsTouched(found.Path), $"{found.Path} was not touched, and is refused: {e.Message}");
+            Assert.True(IsTouched(found.Path), $"{found.Path} was not modified but was rejected: {e.Message}");
             Assert.Contains(found.Path, e.Message);
             return;
         }
@@ -89,7 +89,7 @@ internal sealed class DamagedDirectory(WrittenDirectory written, MemoryDisk disk
         opened.Log.Close();
     }
 
-    /// <summary>Reads as a consumer does. Gives the first bytes of all batches that came.</summary>
+    /// <summary>Reads the log as a consumer does, and returns the base offsets of the batches that were served.</summary>
     private HashSet<long> Read(LogView view, string folder, bool wasClean)
     {
         var served = new HashSet<long>();
@@ -114,11 +114,15 @@ internal sealed class DamagedDirectory(WrittenDirectory written, MemoryDisk disk
         return served;
     }
 
-    /// <summary>Where a reader that cannot go on begins again: behind there may be a very large hole.</summary>
+    /// <summary>
+    /// Returns the next written offset, at which a blocked reader resumes. Incrementing is too slow, because the gap may be huge.
+    /// </summary>
     private long NextWritten(string folder, long offset) =>
         written.Batches[folder].Select(batch => batch.BaseOffset).FirstOrDefault(next => next > offset, long.MaxValue);
 
-    /// <summary>Every batch was written so, or lies in a file that nobody had reason to read when the log was opened.</summary>
+    /// <summary>
+    /// Asserts that every batch is as written, or is in a file that recovery had no reason to read. Returns the next offset to read.
+    /// </summary>
     private long Judge(ReadOnlySpan<byte> bytes, string file, string folder, bool wasClean, HashSet<long> served)
     {
         var next = -1L;
@@ -138,7 +142,7 @@ internal sealed class DamagedDirectory(WrittenDirectory written, MemoryDisk disk
             }
 
             Assert.True(isWritten || (IsTrusted(file, folder, wasClean) && touched.Contains(file)),
-                $"{file} serves offset {frame.BaseOffset}, which was not written so");
+                $"{file} serves a batch at offset {frame.BaseOffset} that differs from what was written");
             if (isWritten)
             {
                 served.Add(frame.BaseOffset);
@@ -148,12 +152,13 @@ internal sealed class DamagedDirectory(WrittenDirectory written, MemoryDisk disk
             bytes = bytes[batch.Length..];
         }
 
-        Assert.True(bytes.IsEmpty || IsTrusted(file, folder, wasClean), $"{file} serves {bytes.Length} bytes that are no batch");
+        Assert.True(bytes.IsEmpty || IsTrusted(file, folder, wasClean), $"{file} serves {bytes.Length} bytes that are not a batch");
         return next;
     }
 
     /// <summary>
-    /// A batch at the end of what is served whose offset alone was raised: the checksum does not cover it, and nothing behind it tells.
+    /// Finds the written batch if corruption only increased its base offset. The CRC does not cover the offset, so this is undetectable in
+    /// the last batch of a read.
     /// </summary>
     private WrittenBatch? Moved(string folder, long offset, byte[] bytes) => written.Batches[folder].FirstOrDefault(known =>
         touched.Contains(known.File) && offset > known.BaseOffset && known.Bytes.AsSpan(8).SequenceEqual(bytes.AsSpan(8)));
@@ -174,7 +179,7 @@ internal sealed class DamagedDirectory(WrittenDirectory written, MemoryDisk disk
             var isReached = touched.Overlaps(batch.File, batch.Position, batch.Position + batch.Bytes.Length)
                 || (touched.Contains(batch.File) && IsTrusted(batch.File, folder, wasClean));
             Assert.True(isReached || served.Contains(batch.BaseOffset),
-                $"{batch.File} lost offset {batch.BaseOffset} at {batch.Position}, which the damage did not reach");
+                $"{batch.File} lost offset {batch.BaseOffset} at {batch.Position}, which was not corrupted");
         }
 
         if (!touched.Paths.Any(file => file.StartsWith(folder + "/", StringComparison.Ordinal) && IsData(file)))
@@ -184,8 +189,8 @@ internal sealed class DamagedDirectory(WrittenDirectory written, MemoryDisk disk
     }
 
     /// <summary>
-    /// A list of aborted transactions has no checksum: what is not read again is believed where it may be true, and missed where the file
-    /// is gone. A producer snapshot that is whole is believed too, also another partition's.
+    /// Checks the aborted transactions. The transaction index has no checksum, so unless its segment is recovered, plausible entries are
+    /// trusted and a missing file goes unnoticed. A valid producer snapshot is also trusted, even if it belongs to another partition.
     /// </summary>
     private void CheckAborted(string folder, LogView view, IReadOnlyList<AbortedTransaction> sound, bool wasClean)
     {
@@ -214,7 +219,7 @@ internal sealed class DamagedDirectory(WrittenDirectory written, MemoryDisk disk
     private bool HasLostFirst(string folder) => written.Batches[folder] is [var first, ..] && touched.Contains(first.File);
 
     /// <summary>
-    /// What a log that was closed properly, or flushed, holds between its two ends is not read when it is opened.
+    /// Returns whether recovery skips the file, because the log was closed cleanly or the segment is below the recovery point.
     /// </summary>
     private bool IsTrusted(string file, string folder, bool wasClean)
     {

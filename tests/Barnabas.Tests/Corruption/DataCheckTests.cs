@@ -3,7 +3,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.Corruption;
 
-/// <summary>What <c>barnabas log verify</c> says of a directory is what a start does with it, and saying so changes nothing.</summary>
+/// <summary>Checks that <c>barnabas log verify</c> predicts what startup does with a directory, and that it modifies nothing.</summary>
 public sealed class DataCheckTests : IDisposable
 {
     private const string Clean = "barnabas-0.1.0-first-clean", Killed = "barnabas-0.1.0-first-killed";
@@ -24,7 +24,7 @@ public sealed class DataCheckTests : IDisposable
     [Theory]
     [InlineData(Clean, Rolling, "truncates them", "truncated 100 bytes")]
     [InlineData(Killed, Rolling, "truncates them", "truncated 100 bytes")]
-    [InlineData(Killed, Metadata, "repairs this and continues", "cut 100 bytes")]
+    [InlineData(Killed, Metadata, "repairs this and continues", "truncated 100 bytes")]
     public async Task A_torn_tail_is_told_before_a_start_cuts_it(string corpus, string folder, string start, string log)
     {
         _opened = new OpenedDirectory(corpus);

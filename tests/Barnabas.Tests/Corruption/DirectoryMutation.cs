@@ -2,14 +2,14 @@ using System.Text;
 
 namespace Barnabas.Tests.Corruption;
 
-/// <summary>Files that a mutation changed: which bytes of each may be anything now. Owned by one round of a test.</summary>
+/// <summary>The files and byte ranges that a mutation changed. Owned by one round of a test.</summary>
 internal sealed class TouchedFiles
 {
     private readonly Dictionary<string, List<(long From, long To)>> _ranges = new(StringComparer.Ordinal);
 
     public IEnumerable<string> Paths => _ranges.Keys;
 
-    /// <summary>Files that hold another file's bytes.</summary>
+    /// <summary>The files whose entire contents were replaced.</summary>
     public HashSet<string> Replaced { get; } = [];
 
     public void Add(string path, long from, long to)
@@ -20,14 +20,14 @@ internal sealed class TouchedFiles
 
     public bool Contains(string path) => _ranges.ContainsKey(path);
 
-    /// <summary>True when bytes in [<paramref name="from"/>, <paramref name="to"/>) of the file may be wrong.</summary>
+    /// <summary>Returns whether any byte in [<paramref name="from"/>, <paramref name="to"/>) of the file may be corrupt.</summary>
     public bool Overlaps(string path, long from, long to) =>
         _ranges.TryGetValue(path, out var ranges) && ranges.Exists(range => range.From < to && from < range.To);
 }
 
 /// <summary>
-/// One seeded change to the files of a data directory: bits flipped, cut, zeroed, swapped, replaced by a foreign file, deleted, extended.
-/// Every kind of file has the same chance, however many there are. Used once.
+/// Applies a seeded corruption to a data directory: it flips bits in, truncates, overwrites, swaps, replaces, deletes or extends files.
+/// Every kind of file is equally likely to be chosen, regardless of how many files of that kind exist. Used once.
 /// </summary>
 internal sealed class DirectoryMutation(WrittenDirectory written, MemoryDisk disk, Random random)
 {
@@ -35,10 +35,10 @@ internal sealed class DirectoryMutation(WrittenDirectory written, MemoryDisk dis
 
     public TouchedFiles Touched { get; } = new();
 
-    /// <summary>What was done.</summary>
+    /// <summary>Describes the changes.</summary>
     public override string ToString() => string.Join("; ", _told);
 
-    /// <summary>The kind of a file: what its name says it holds.</summary>
+    /// <summary>Classifies a file by its name and directory.</summary>
     public static string KindOf(string path)
     {
         var name = Path.GetFileName(path);
@@ -47,7 +47,7 @@ internal sealed class DirectoryMutation(WrittenDirectory written, MemoryDisk dis
         return char.IsDigit(name[0]) ? $"{place}{Path.GetExtension(name)}" : name;
     }
 
-    /// <summary>Changes one file, now and then two or three.</summary>
+    /// <summary>Corrupts one file, or occasionally two or three.</summary>
     public DirectoryMutation Apply()
     {
         for (var count = random.Next(10) switch { < 7 => 1, < 9 => 2, _ => 3 }; count > 0; count--)
@@ -91,7 +91,7 @@ internal sealed class DirectoryMutation(WrittenDirectory written, MemoryDisk dis
             case 4:
                 var length = random.Next(bytes.Length);
                 disk.Put(path, bytes[..length]);
-                Tell($"cut {path} to {length} bytes");
+                Tell($"truncated {path} to {length} bytes");
                 Touched.Add(path, length, long.MaxValue);
                 break;
             case 5:
@@ -122,7 +122,7 @@ internal sealed class DirectoryMutation(WrittenDirectory written, MemoryDisk dis
             _ => RandomBytes(random.Next(5000)),
         };
         disk.Put(path, foreign);
-        Tell($"replaced {path} by {foreign.Length} foreign bytes");
+        Tell($"replaced {path} with {foreign.Length} unrelated bytes");
         Touched.Replaced.Add(path);
         Touched.Add(path, 0, Math.Max(bytes.Length, foreign.Length) + 1);
     }
@@ -137,7 +137,7 @@ internal sealed class DirectoryMutation(WrittenDirectory written, MemoryDisk dis
 
     private void Swap(string path, byte[] bytes)
     {
-        // With one of its own kind, or with any.
+        // The other file is either of the same kind or arbitrary.
         var alike = written.Kinds.First(kind => kind.Contains(path));
         var other = alike[random.Next(alike.Length)];
         other = random.Next(2) == 0 && disk.FileExists(other) ? other : Pick();

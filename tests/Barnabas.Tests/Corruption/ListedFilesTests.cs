@@ -3,8 +3,8 @@ using Barnabas.Shared;
 namespace Barnabas.Tests.Corruption;
 
 /// <summary>
-/// Unknown and damaged files, one kind after the other: what a broker does with each is Kafka's treatment, but that records and topics are
-/// never lost with a file beside them.
+/// Tests each kind of unknown or corrupt file. The broker handles them as Kafka does, except that a corrupt auxiliary file never causes the
+/// loss of records or topics.
 /// </summary>
 public sealed class ListedFilesTests : IDisposable
 {
@@ -114,7 +114,7 @@ public sealed class ListedFilesTests : IDisposable
     [Theory, InlineData(Clean), InlineData(Killed)]
     public async Task Zeros_behind_the_records_are_cut(string corpus)
     {
-        // What a power cut leaves, and what log.preallocate does.
+        // A power loss and log.preallocate both leave trailing zeros.
         var directory = Unpack(corpus);
         foreach (var name in new[] { Rolling, Metadata })
         {
@@ -134,7 +134,7 @@ public sealed class ListedFilesTests : IDisposable
         var first = Path.GetFileNameWithoutExtension(files[0]);
         var lengths = files.Select(file => new FileInfo(file).Length).ToList();
         directory.Flip($"{Rolling}/{first}.log", 70);
-        File.Delete(directory.At($"{Rolling}/{first}.index")); // so that it is looked at
+        File.Delete(directory.At($"{Rolling}/{first}.index")); // Forces a scan of the segment.
         if (!wasFlushed)
         {
             File.Delete(directory.At("recovery-point-offset-checkpoint"));
@@ -144,14 +144,14 @@ public sealed class ListedFilesTests : IDisposable
         var records = served.Where(line => line.StartsWith($"record {Rolling} ", StringComparison.Ordinal)).ToList();
         if (wasFlushed)
         {
-            // Rot: it stays, and whoever reads it is told.
+            // Corrupt flushed data is kept, and consumers that read it get an error.
             Assert.Contains($"{Rolling} is corrupt", directory.Log);
             Assert.StartsWith($"record {Rolling} 0: CorruptMessage", Assert.Single(records));
             Assert.Equal(lengths, files.Select(file => new FileInfo(file).Length));
         }
         else
         {
-            // A hole that a power cut may leave: it is closed, and what is behind it is there.
+            // A power loss can leave a gap in unflushed data. Recovery removes the gap and keeps the records after it.
             Assert.Contains($"{Rolling} lost the records from 0 to ", directory.Log);
             Assert.Contains(directory.Written.Last(line => line.StartsWith($"record {Rolling} ", StringComparison.Ordinal)), records);
             Assert.Empty(records.Except(directory.Written));
@@ -183,7 +183,7 @@ public sealed class ListedFilesTests : IDisposable
         var directory = Unpack(Killed);
         directory.Change(Path.Join(Metadata, "00000000000000000000.log"), bytes => [.. bytes, .. bytes[..50]]);
         Assert.Equal("", await directory.OpenAsync());
-        Assert.Contains("cut 50 bytes", directory.Log);
+        Assert.Contains("truncated 50 bytes", directory.Log);
     }
 
     [Fact]

@@ -2,20 +2,17 @@ using Barnabas.Base.Seams;
 
 namespace Barnabas.Tests.Corruption;
 
-/// <summary>
-/// Files in memory, copied in no time: a copy shares the bytes until one side writes them. Nothing is lost at a crash. Owned by one thread
-/// at a time.
-/// </summary>
+/// <summary>An in-memory disk with copy-on-write files. It does not simulate data loss in a crash. Owned by one thread at a time.</summary>
 internal sealed class MemoryDisk : IDisk
 {
     private readonly Dictionary<string, SortedDictionary<string, Node>> _folders = new(StringComparer.Ordinal);
     private readonly HashSet<string> _locks = [];
 
-    /// <summary>Paths of all files, in order.</summary>
+    /// <summary>The paths of all files, sorted.</summary>
     public IEnumerable<string> Files => _folders.OrderBy(folder => folder.Key, StringComparer.Ordinal)
         .SelectMany(folder => folder.Value.Keys.Select(name => Path.Join(folder.Key, name)));
 
-    /// <summary>All files below a folder of the real disk, under their paths relative to it.</summary>
+    /// <summary>Loads all files under a real directory, and mounts them at the given path.</summary>
     public static MemoryDisk Load(string folder, string mountedAt)
     {
         var disk = new MemoryDisk();
@@ -49,7 +46,7 @@ internal sealed class MemoryDisk : IDisk
         return copy;
     }
 
-    /// <summary>Writes all files to the real disk, under their own paths.</summary>
+    /// <summary>Writes all files to the same paths on the real disk.</summary>
     public void Store()
     {
         foreach (var (folder, files) in _folders)

@@ -10,8 +10,8 @@ using Barnabas.Tests.Broker.Platform;
 namespace Barnabas.Tests.Corruption;
 
 /// <summary>
-/// Seeded damage to real data directories, BARNABAS_MUTATIONS of them (5,000 by default); BARNABAS_MUTATION=N runs the one that a failure
-/// names.
+/// Applies seeded corruption to real data directories. BARNABAS_MUTATIONS sets the number of seeds (5,000 by default). BARNABAS_MUTATION=N
+/// reproduces one failure.
 /// </summary>
 [Trait("Category", "Slow")]
 public sealed class MutationTests
@@ -52,9 +52,9 @@ public sealed class MutationTests
         });
         Assert.True(failures.IsEmpty, string.Join("\n", failures.Order(StringComparer.Ordinal)));
 
-        // Of all these, the damage left nearly everything usable.
+        // Nearly all partitions and most directories must remain usable.
         var isMostUsable = opened > 10 * refused && whole < seeds.Length / 4;
-        Assert.True(Only is not null || isMostUsable, $"{opened} opened, {refused} and {whole} refused");
+        Assert.True(Only is not null || isMostUsable, $"{opened} partitions opened, {refused} partitions and {whole} directories rejected");
     }
 
     private static List<WrittenDirectory> Directories()

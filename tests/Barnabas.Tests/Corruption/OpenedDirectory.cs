@@ -7,7 +7,7 @@ using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Corruption;
 
-/// <summary>A corpus directory that a test damages and a broker then opens. Owned by its test.</summary>
+/// <summary>A corpus directory that a test corrupts and then opens with a broker. Owned by its test.</summary>
 internal sealed class OpenedDirectory : IDisposable
 {
     private readonly TempFolder _folder = new();
@@ -18,14 +18,14 @@ internal sealed class OpenedDirectory : IDisposable
         _entry = Corpus.Unpack(corpus, _folder.At("corpus"));
     }
 
-    /// <summary>What the broker told its operator.</summary>
+    /// <summary>The broker's log output.</summary>
     public string Log { get; private set; } = "";
 
     public string At(string name) => Path.Join(_entry.DataDirectory, name);
 
     public void Write(string name, string text) => File.WriteAllText(At(name), text);
 
-    /// <summary>Changes the bytes of a file, read-only or not.</summary>
+    /// <summary>Changes the contents of a file, even if it is read-only.</summary>
     public void Change(string name, Func<byte[], byte[]> change)
     {
         var bytes = change(File.ReadAllBytes(At(name)));
@@ -40,8 +40,8 @@ internal sealed class OpenedDirectory : IDisposable
     });
 
     /// <summary>
-    /// Starts a broker with the clock of then, and gives what differs from what was recorded: nothing, or lines of <see
-    /// cref="PictureDifference"/>.
+    /// Starts a broker at the time of the archive, and returns the <see cref="PictureDifference"/> from the recorded state, or an empty
+    /// string.
     /// </summary>
     public async Task<string> OpenAsync(Func<string, bool>? isNotCompared = null)
     {
@@ -51,10 +51,10 @@ internal sealed class OpenedDirectory : IDisposable
         return PictureDifference.AfterRestart(Kept(_entry.Picture), Kept(picture));
     }
 
-    /// <summary>Lines that were served when the directory was written.</summary>
+    /// <summary>The state that was recorded when the directory was written.</summary>
     public IReadOnlyList<string> Written => _entry.Picture;
 
-    /// <summary>Starts a broker with the clock of then, and gives all that it serves.</summary>
+    /// <summary>Starts a broker at the time of the archive, and returns everything that it serves.</summary>
     public async Task<List<string>> PictureAsync()
     {
         using var log = new MemoryStream();
@@ -72,7 +72,7 @@ internal sealed class OpenedDirectory : IDisposable
         }
     }
 
-    /// <summary>The sentence with which a broker refuses the directory, which it leaves as it was.</summary>
+    /// <summary>Asserts that startup fails without modifying the directory, and returns the error message.</summary>
     public async Task<string> RefusalAsync()
     {
         var before = FolderPicture.Of(_entry.DataDirectory);

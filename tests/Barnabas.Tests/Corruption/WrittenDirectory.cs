@@ -5,19 +5,19 @@ using Barnabas.Log.Segments;
 
 namespace Barnabas.Tests.Corruption;
 
-/// <summary>One batch as it was written.</summary>
-/// <param name="File">Its data file.</param>
-/// <param name="Position">First byte in it.</param>
-/// <param name="Bytes">All of it.</param>
+/// <summary>A batch as it was originally written.</summary>
+/// <param name="File">The segment file.</param>
+/// <param name="Position">The byte position in the file.</param>
+/// <param name="Bytes">The complete batch.</param>
 internal sealed record WrittenBatch(string File, int Position, long BaseOffset, long LastOffset, byte[] Bytes)
 {
-    /// <summary>True for the same bytes; the leader epoch lies outside of the checksum, and is another matter.</summary>
+    /// <summary>Compares all bytes except the leader epoch, which the CRC does not cover.</summary>
     public bool IsSameAs(ReadOnlySpan<byte> other) =>
         Bytes.AsSpan(0, 12).SequenceEqual(other[..12]) && Bytes.AsSpan(16).SequenceEqual(other[16..]);
 }
 
 /// <summary>
-/// What a sound data directory holds, read straight from its files: the truth that damaged copies are held against. Immutable.
+/// The contents of an intact data directory, read directly from its files. Corrupted copies are compared with it. Immutable.
 /// </summary>
 internal sealed class WrittenDirectory
 {
@@ -39,22 +39,24 @@ internal sealed class WrittenDirectory
 
     public MemoryDisk Disk { get; }
 
-    /// <summary>Paths of all files, in order.</summary>
+    /// <summary>The paths of all files, sorted.</summary>
     public string[] Files { get; }
 
-    /// <summary>The same, by kind.</summary>
+    /// <summary>The paths of all files, grouped by kind.</summary>
     public string[][] Kinds { get; }
 
-    /// <summary>Batches in their order, by partition directory.</summary>
+    /// <summary>The batches of each partition directory, in order.</summary>
     public Dictionary<string, List<WrittenBatch>> Batches { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>The batches of all files that begin at an offset: a file in another's place holds what was written there.</summary>
+    /// <summary>
+    /// The batches of all files by base offset. After a swap, a partition may contain batches that were written to another file.
+    /// </summary>
     public ILookup<long, WrittenBatch> ByOffset { get; }
 
-    /// <summary>Log start, and aborted transactions, that a partition has when nothing is damaged; filled by the test.</summary>
+    /// <summary>The log start offset and aborted transactions of each intact partition. The test fills this in.</summary>
     public Dictionary<string, (long Start, IReadOnlyList<AbortedTransaction> Aborted)> Sound { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>A directory that waits to be removed, and files beside the data, hold no partition's records.</summary>
+    /// <summary>Reads the batches of a file. Auxiliary files and directories that await deletion do not count toward a partition.</summary>
     private void Read(string path)
     {
         var folder = Path.GetDirectoryName(path)!;

@@ -6,7 +6,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.Broker.Config;
 
-/// <summary>How the keys about a node's own token are read, and in which sentence a start is refused.</summary>
+/// <summary>Tests how the settings for a node's OAuth token are read, and the errors that they cause at startup.</summary>
 public sealed class OwnTokenReaderTests
 {
     private const string At = "sasl.oauthbearer.token.endpoint.url=https://id.example.org/token", Id = "sasl.oauthbearer.client.credentials.client.id=a",
@@ -68,7 +68,7 @@ public sealed class OwnTokenReaderTests
             Assert.Contains("not among the URLs that environment variable KAFKA_OPTS allows", message);
         }
 
-        // The keys of issuers too.
+        // The list also applies to the JWKS endpoint.
         var keys = Load([Allows("https://id.example.org/token")], "sasl.enabled.mechanisms=OAUTHBEARER", "sasl.oauthbearer.jwks.endpoint.url=https://id.example.org/keys");
         Assert.Contains("not among the URLs", Assert.Throws<StartupException>(() => LoginReader.Read(keys, "INSIDE")).Message);
     }

@@ -4,7 +4,9 @@ using Barnabas.Broker.Config.Loading;
 
 namespace Barnabas.Tests.Broker.Config;
 
-/// <summary>Files as people have them: of distributions and images, saved by editors, and some that are no configuration.</summary>
+/// <summary>
+/// Tests realistic properties files: from distributions and images, in various encodings, and files that are not configurations at all.
+/// </summary>
 public sealed class PropertiesFileTests : IDisposable
 {
     private const string Single = """
@@ -22,19 +24,19 @@ public sealed class PropertiesFileTests : IDisposable
     public void Dispose() => File.Delete(_file);
 
     [Theory]
-    // An image that writes keys of SASL for open brokers too, and settings of clients
+    // From an image that writes SASL keys even for plaintext brokers, along with client settings.
     [InlineData(Single + "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256\nsasl.mechanism.inter.broker.protocol=\nmax.request.size=1048576\n"
         + "max.partition.fetch.bytes=1048576", "max.request.size", "max.partition.fetch.bytes")]
-    // A distribution with plug-ins
+    // From a distribution with plugins.
     [InlineData(Single + "metric.reporters=com.example.Reporter\nexample.reporter.bootstrap.servers=localhost:9092\n"
         + "example.license.topic.replication.factor=1\nexample.balancer.enable=false",
         "example.reporter.bootstrap.servers", "example.license.topic.replication.factor", "example.balancer.enable")]
-    // An operator that declares its providers in every file
+    // From a Kubernetes operator that declares its providers in every file.
     [InlineData(Single + "config.providers=e,f,d\nconfig.providers.e.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n"
         + "config.providers.e.param.allowlist.pattern=.*\nconfig.providers.f.class=org.apache.kafka.common.config.provider.FileConfigProvider\n"
         + "config.providers.f.param.allowed.paths=/opt\nconfig.providers.d.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider\n"
         + "sasl.enabled.mechanisms=\nbroker.rack=${e:PATH}")]
-    // A package of the days of ZooKeeper
+    // From a ZooKeeper-era package.
     [InlineData("broker.id=0\nlisteners=PLAINTEXT://localhost:9092\nlog.dirs=/var/lib/kafka\nzookeeper.connect=localhost:2181\n"
         + "zookeeper.connection.timeout.ms=18000\ninter.broker.protocol.version=2.8",
         "zookeeper.connect", "zookeeper.connection.timeout.ms", "inter.broker.protocol.version")]

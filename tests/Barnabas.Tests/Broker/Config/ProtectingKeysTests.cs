@@ -28,7 +28,7 @@ public sealed class ProtectingKeysTests
         Assert.DoesNotContain('\n', message);
     }
 
-    /// <summary>CVE-2023-30450: a key for TLS that was misspelt had no effect.</summary>
+    /// <summary>In CVE-2023-30450, a misspelled TLS key was silently ignored.</summary>
     [Theory]
     [InlineData("authorizer.class.nam")]
     [InlineData("authorizer.class")]
@@ -94,22 +94,22 @@ public sealed class ProtectingKeysTests
         Assert.Equal(isRefused, outcome.Message?.Contains($"{key} has a value that Barnabas does not support") == true);
     }
 
-    /// <summary>Who adds a key has to say whether it protects.</summary>
+    /// <summary>Forces the author of a new key to decide whether it is protective.</summary>
     [Fact]
     public void Every_key_whose_name_sounds_of_protection_was_decided_on()
     {
         string[] sounds = ["authoriz", ".auth", "reauth", "policy", "quota", "acl", "super", "rate", "callback", "allow", "expected"];
         string[] harmless =
         [
-            // How wide a window is that something is measured over
+            // Sizes of measurement windows.
             "quota.window", "replication.quota", "copy.quota", "fetch.quota",
-            // Waits, roles and groups
+            // Delays and policies that are unrelated to security.
             "connection.failed.authentication.delay.ms", "group.consumer.migration.policy", "log.cleanup.policy",
-            // This node as a client
+            // Settings for this node as a client.
             "sasl.client.callback.handler.class", "sasl.login.callback.handler.class",
-            // They loosen what another key tightens
+            // These relax a check that another key enables.
             "allow.unverified",
-            // How far replicas and the cleaner may go
+            // Replication throttles and explicit opt-outs.
             "replication.throttled.rate", "barnabas.insecure.allow.public", "barnabas.authorizer.shadow", "ssl.allow.", "allow.unverified.",
         ];
         var undecided = ConfigTable.Broker.Keys.Select(key => key.Name)

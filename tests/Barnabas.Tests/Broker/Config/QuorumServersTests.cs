@@ -5,12 +5,14 @@ using Barnabas.Broker.Config.Loading;
 
 namespace Barnabas.Tests.Broker.Config;
 
-/// <summary>Which servers of a list are other nodes: none for a single node, whatever that calls itself.</summary>
+/// <summary>Tests which bootstrap servers are other nodes. A single node must find none, whichever name it uses for itself.</summary>
 public sealed class QuorumServersTests
 {
     private const string Listeners = "PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093";
 
-    /// <summary>A machine in a network of containers: its own name leads to it, another's elsewhere, and the rest nowhere.</summary>
+    /// <summary>
+    /// Simulates DNS in a container network: one name resolves to this host, one to another host, and the rest do not resolve.
+    /// </summary>
     private static readonly HostNames Names = new()
     {
         Resolve = host => host switch
@@ -82,7 +84,7 @@ public sealed class QuorumServersTests
         Assert.Equal([5000, 6000], config.Listeners.Select(listener => listener.Bind.Port));
     }
 
-    // Beside a configuration that names itself, so that the machine's own resolver is not asked.
+    // The configuration lists only its own address, so loading it does not use the system resolver.
     private static string OthersOf(string servers) =>
         string.Join(',', QuorumServers.Others(ConfigRules.Items(servers), Of("127.0.0.1:9093"), Names));
 

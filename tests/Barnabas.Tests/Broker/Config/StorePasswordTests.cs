@@ -5,7 +5,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.Broker.Config;
 
-/// <summary>The passwords of the configuration reach the stores that they are for.</summary>
+/// <summary>Checks that each configured password is used for the correct store.</summary>
 public sealed class StorePasswordTests
 {
     [Theory]

@@ -50,7 +50,7 @@ public sealed class StoredConfigTests
     {
         await using var node = Format(Records.Config(ConfigKind.Broker, "1", key, value));
 
-        // The first start learns of the setting from the quorum, and the second from its own directory.
+        // The first start reads the setting from the quorum, and the second from the local metadata log.
         Assert.Contains(key, (await Assert.ThrowsAsync<StartupException>(node.Start)).Message);
         Assert.Contains(key, await node.Refusal());
         node.Settings.Add($"{key}={settled}");
@@ -97,7 +97,7 @@ public sealed class StoredConfigTests
         return node;
     }
 
-    /// <summary>Responds as a Kafka leader does whose oldest segments are only remote.</summary>
+    /// <summary>Responds like a Kafka leader whose oldest segments exist only in remote storage.</summary>
     private sealed class TieredLeader : IRequestHandler
     {
         private int _rejections;

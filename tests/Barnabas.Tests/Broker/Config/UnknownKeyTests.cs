@@ -3,7 +3,7 @@ using Barnabas.Broker.Config.Loading;
 
 namespace Barnabas.Tests.Broker.Config;
 
-/// <summary>What becomes of keys that nobody knows, in files, flags and the environment.</summary>
+/// <summary>Tests the handling of unknown keys in files, flags and the environment.</summary>
 public sealed class UnknownKeyTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("barnabas-unknown-").FullName;
@@ -32,7 +32,7 @@ public sealed class UnknownKeyTests : IDisposable
         Assert.Equal(2, Warnings(new ConfigInputs { Flags = [new("foo.bar", "1"), new("foo.baz", "2")] }).Count);
 
     [Theory]
-    // A Kubernetes service that is called kafka, and others whose names begin so
+    // Variables that Kubernetes sets for services whose names begin with "kafka".
     [InlineData("KAFKA_SERVICE_HOST", "10.0.0.1", false)]
     [InlineData("KAFKA_PORT", "tcp://10.0.0.1:9092", false)]
     [InlineData("KAFKA_PORT_9092_TCP_ADDR", "10.0.0.1", false)]
@@ -43,7 +43,7 @@ public sealed class UnknownKeyTests : IDisposable
     [InlineData("KAFKA_UI_PORT_8080_TCP", "tcp://10.0.0.1:8080", false)]
     [InlineData("KAFKA_UI_PORT_8080_TCP_PROTO", "tcp", false)]
     [InlineData("KAFKA_LISTENERS_SERVICE_HOST", "10.0.0.1", false)]
-    // Java, the images of Apache, Confluent and Bitnami
+    // Variables for Java and for the Apache, Confluent and Bitnami images.
     [InlineData("KAFKA_HOME", "/opt/kafka", false)]
     [InlineData("KAFKA_HEAP_OPTS", "-Xmx1G", false)]
     [InlineData("KAFKA_JVM_PERFORMANCE_OPTS", "-server", false)]
@@ -54,7 +54,7 @@ public sealed class UnknownKeyTests : IDisposable
     [InlineData("KAFKA_TLS_CLIENT_AUTH", "required", true)]
     [InlineData("KAFKA_CLIENT_USERS", "user", true)]
     [InlineData("KAFKA_ENABLE_KRAFT", "yes", true)]
-    // Clients on the same machine, and a compose file's own
+    // Variables for clients on the same host, and for the Compose file itself.
     [InlineData("KAFKA_BOOTSTRAP_SERVERS", "localhost:9092", true)]
     [InlineData("KAFKA_BROKERS", "localhost:9092", true)]
     [InlineData("KAFKA_BROKER", "localhost:9092", true)]
