@@ -21,7 +21,7 @@ public sealed class BrokerMutationTests
         int.Parse(Environment.GetEnvironmentVariable("BARNABAS_BROKER_MUTATIONS") ?? "20", CultureInfo.InvariantCulture);
 
     [Fact]
-    public async Task A_broker_starts_over_what_is_good_and_names_what_is_not()
+    public async Task Broker_serves_intact_data_and_reports_corruption()
     {
         using var folder = new TempFolder();
         var corpora = new List<Sound>();

@@ -15,7 +15,7 @@ public sealed class CorpusTests
 
     [Theory, MemberData(nameof(Archives))]
     [Trait("Category", "Slow")]
-    public async Task What_was_written_once_is_read_for_ever(string name)
+    public async Task Archived_directory_is_still_readable(string name)
     {
         using var folder = new TempFolder();
         var entry = Corpus.Unpack(name, folder.At("corpus"));
@@ -34,7 +34,7 @@ public sealed class CorpusTests
     }
 
     [Fact]
-    public async Task New_archives_are_made_by_a_switch()
+    public async Task New_archives_are_created_on_request()
     {
         using var folder = new TempFolder();
         var name = Environment.GetEnvironmentVariable("BARNABAS_MAKE_CORPUS");

@@ -15,7 +15,7 @@ public sealed class DataCheckTests : IDisposable
     [Theory]
     [InlineData(Clean), InlineData(Killed), InlineData("kafka-4.3.1-clean"), InlineData("kafka-4.3.1-killed"), InlineData("kafka-4.4.0-clean")]
     [InlineData("kafka-4.4.0-killed")]
-    public void Nothing_is_damaged_in_a_sound_directory(string corpus)
+    public void Intact_directory_has_no_findings(string corpus)
     {
         _opened = new OpenedDirectory(corpus);
         Assert.Empty(Check(""));
@@ -25,7 +25,7 @@ public sealed class DataCheckTests : IDisposable
     [InlineData(Clean, Rolling, "truncates them", "truncated 100 bytes")]
     [InlineData(Killed, Rolling, "truncates them", "truncated 100 bytes")]
     [InlineData(Killed, Metadata, "repairs this and continues", "truncated 100 bytes")]
-    public async Task A_torn_tail_is_told_before_a_start_cuts_it(string corpus, string folder, string start, string log)
+    public async Task Torn_write_is_reported_before_startup_truncates_it(string corpus, string folder, string start, string log)
     {
         _opened = new OpenedDirectory(corpus);
         var last = Directory.GetFiles(_opened.At(folder), "*.log").Order().Last();
@@ -42,7 +42,7 @@ public sealed class DataCheckTests : IDisposable
     [InlineData(Clean, false, "does not detect this, and consumers that read these records get an error")]
     [InlineData(Killed, false, "does not detect this, and consumers that read these records get an error")]
     [InlineData(Killed, true, "keeps the records after them")]
-    public void Rot_is_found_where_a_start_would_not_look(string corpus, bool wasNotFlushed, string start)
+    public void Finds_corruption_in_segments_that_startup_skips(string corpus, bool wasNotFlushed, string start)
     {
         _opened = new OpenedDirectory(corpus);
         var first = Directory.GetFiles(_opened.At(Rolling), "*.log").Order().First();
@@ -68,7 +68,7 @@ public sealed class DataCheckTests : IDisposable
     [InlineData("*.snapshot", "rebuilds it from the records")]
     [InlineData("leader-epoch-checkpoint", "rebuilds it from the records")]
     [InlineData("partition.metadata", "leaves the partition offline")]
-    public void A_file_beside_the_records_is_named(string pattern, string start)
+    public void Corrupt_auxiliary_file_is_reported(string pattern, string start)
     {
         _opened = new OpenedDirectory(Clean);
         var file = Directory.GetFiles(_opened.At(Rolling), pattern).Order().Last();
@@ -79,7 +79,7 @@ public sealed class DataCheckTests : IDisposable
     }
 
     [Fact]
-    public void An_index_that_points_elsewhere_is_found_in_its_middle()
+    public void Wrong_entry_in_the_middle_of_an_index_is_found()
     {
         _opened = new OpenedDirectory(Clean);
         var file = Directory.GetFiles(_opened.At(""), "*.index", SearchOption.AllDirectories).Order().First(file => new FileInfo(file).Length >= 16);
@@ -90,7 +90,7 @@ public sealed class DataCheckTests : IDisposable
 
     [Theory]
     [InlineData("recovery-point-offset-checkpoint"), InlineData($"{Metadata}/quorum-state")]
-    public async Task What_a_start_refuses_is_told_in_its_words(string name)
+    public async Task Startup_failure_is_reported_with_the_same_message(string name)
     {
         _opened = new OpenedDirectory(Clean);
         _opened.Write(name, "x");

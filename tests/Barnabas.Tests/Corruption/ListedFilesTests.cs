@@ -15,7 +15,7 @@ public sealed class ListedFilesTests : IDisposable
     public void Dispose() => _opened?.Dispose();
 
     [Theory, InlineData(Clean), InlineData(Killed)]
-    public async Task Unknown_files_are_nobodys_business(string corpus)
+    public async Task Unknown_files_are_left_untouched(string corpus)
     {
         var directory = Unpack(corpus);
         string[] names = ["letter.txt", $"{Rolling}/letter.txt", $"{Rolling}/letter.tmp", $"{Rolling}/42.log", $"{Metadata}/letter.txt"];
@@ -29,7 +29,7 @@ public sealed class ListedFilesTests : IDisposable
     }
 
     [Fact]
-    public async Task A_folder_that_is_no_partition_is_refused_by_name()
+    public async Task Directory_that_is_not_a_partition_fails_startup()
     {
         var directory = Unpack(Clean);
         Directory.CreateDirectory(directory.At("holiday pictures"));
@@ -37,7 +37,7 @@ public sealed class ListedFilesTests : IDisposable
     }
 
     [Fact]
-    public async Task A_partition_of_a_topic_that_nobody_knows_is_set_aside_whole()
+    public async Task Partition_of_an_unknown_topic_is_renamed_as_stray()
     {
         var directory = Unpack(Clean);
         CorpusTests.CopyFolder(directory.At(Rolling), directory.At("unknown-7"));
@@ -48,7 +48,7 @@ public sealed class ListedFilesTests : IDisposable
     }
 
     [Fact]
-    public async Task Deleted_folders_go_and_copies_without_a_topic_are_set_aside_as_strays()
+    public async Task Deleted_directories_are_removed_and_orphaned_future_replicas_become_strays()
     {
         var directory = Unpack(Clean);
         string[] suffixes = ["delete", "stray", "future"];
@@ -67,7 +67,7 @@ public sealed class ListedFilesTests : IDisposable
 
     [Theory]
     [InlineData("recovery-point-offset-checkpoint"), InlineData("replication-offset-checkpoint"), InlineData("cleaner-offset-checkpoint")]
-    public async Task An_empty_checkpoint_has_no_entries(string name)
+    public async Task Empty_checkpoint_has_no_entries(string name)
     {
         var directory = Unpack(Clean);
         directory.Write(name, "");
@@ -76,7 +76,7 @@ public sealed class ListedFilesTests : IDisposable
 
     [Theory]
     [InlineData("recovery-point-offset-checkpoint"), InlineData("replication-offset-checkpoint"), InlineData("log-start-offset-checkpoint")]
-    public async Task A_malformed_checkpoint_takes_the_directory_out_of_service_by_name(string name)
+    public async Task Malformed_checkpoint_fails_startup_with_its_path(string name)
     {
         var directory = Unpack(Clean);
         directory.Write(name, "0\n2\nrolling 0 five\n");
@@ -86,7 +86,7 @@ public sealed class ListedFilesTests : IDisposable
     [Theory]
     [InlineData(Clean, ".index"), InlineData(Clean, ".timeindex"), InlineData(Killed, ".index"), InlineData(Killed, ".timeindex")]
     [Trait("Category", "Slow")]
-    public async Task Missing_indexes_and_those_of_a_wrong_size_are_made_anew(string corpus, string suffix)
+    public async Task Missing_or_wrongly_sized_indexes_are_rebuilt(string corpus, string suffix)
     {
         var directory = Unpack(corpus);
         var files = Directory.GetFiles(directory.At(Rolling), "*" + suffix).Order().ToList();
@@ -98,7 +98,7 @@ public sealed class ListedFilesTests : IDisposable
     }
 
     [Theory, InlineData(Clean), InlineData(Killed)]
-    public async Task Damaged_epochs_and_producer_snapshots_are_made_anew(string corpus)
+    public async Task Corrupt_epoch_checkpoints_and_producer_snapshots_are_rebuilt(string corpus)
     {
         var directory = Unpack(corpus);
         directory.Write($"{Rolling}/leader-epoch-checkpoint", "0\nfive\n");
@@ -112,7 +112,7 @@ public sealed class ListedFilesTests : IDisposable
     }
 
     [Theory, InlineData(Clean), InlineData(Killed)]
-    public async Task Zeros_behind_the_records_are_cut(string corpus)
+    public async Task Trailing_zeros_are_truncated(string corpus)
     {
         // A power loss and log.preallocate both leave trailing zeros.
         var directory = Unpack(corpus);
@@ -127,7 +127,7 @@ public sealed class ListedFilesTests : IDisposable
     }
 
     [Theory, InlineData(true), InlineData(false)]
-    public async Task Damage_inside_a_log_is_told_and_read_around(bool wasFlushed)
+    public async Task Corruption_inside_a_log_is_reported_and_later_records_are_kept(bool wasFlushed)
     {
         var directory = Unpack(Killed);
         var files = Directory.GetFiles(directory.At(Rolling), "*.log").Order().ToList();
@@ -159,7 +159,7 @@ public sealed class ListedFilesTests : IDisposable
     }
 
     [Fact]
-    public async Task A_damaged_quorum_state_is_refused_by_name()
+    public async Task Corrupt_quorum_state_fails_startup_with_its_path()
     {
         var directory = Unpack(Clean);
         directory.Write($"{Metadata}/quorum-state", "{\"leaderId\":1,\"lead");
@@ -167,7 +167,7 @@ public sealed class ListedFilesTests : IDisposable
     }
 
     [Fact]
-    public async Task Metadata_that_is_rotten_in_its_middle_is_refused_by_name()
+    public async Task Corruption_inside_the_metadata_log_fails_startup_with_its_path()
     {
         var directory = Unpack(Clean);
         var log = Path.Join(Metadata, "00000000000000000000.log");
@@ -178,7 +178,7 @@ public sealed class ListedFilesTests : IDisposable
     }
 
     [Fact]
-    public async Task A_torn_tail_of_the_metadata_is_cut_and_told()
+    public async Task Torn_write_in_the_metadata_log_is_truncated_and_logged()
     {
         var directory = Unpack(Killed);
         directory.Change(Path.Join(Metadata, "00000000000000000000.log"), bytes => [.. bytes, .. bytes[..50]]);
@@ -187,7 +187,7 @@ public sealed class ListedFilesTests : IDisposable
     }
 
     [Fact]
-    public async Task A_metadata_log_that_is_gone_is_refused_while_there_are_partitions()
+    public async Task Missing_metadata_log_fails_startup_if_partitions_exist()
     {
         var directory = Unpack(Clean);
         foreach (var file in Directory.GetFiles(directory.At(Metadata), "0*.*"))

@@ -22,7 +22,7 @@ public sealed class MutationTests
         int.Parse(Environment.GetEnvironmentVariable("BARNABAS_MUTATIONS") ?? "5000", CultureInfo.InvariantCulture);
 
     [Fact]
-    public void Damaged_directories_serve_what_was_written_and_lose_only_what_the_damage_reached()
+    public void Corrupted_directories_serve_only_written_data_and_lose_only_corrupted_data()
     {
         var directories = Directories();
         var seeds = Only is { } one ? [int.Parse(one, CultureInfo.InvariantCulture)] : Enumerable.Range(0, Count).ToArray();

@@ -17,7 +17,7 @@ public sealed class OwnTokenReaderTests
     [ConfigKey("sasl.oauthbearer.scope"), ConfigKey("sasl.login.refresh.window.factor"), ConfigKey("sasl.login.refresh.buffer.seconds")]
     [ConfigKey("sasl.login.refresh.min.period.seconds"), ConfigKey("sasl.login.retry.backoff.max.ms"), ConfigKey("sasl.login.read.timeout.ms")]
     [ConfigKey("sasl.login.refresh.window.jitter"), ConfigKey("sasl.login.retry.backoff.ms"), ConfigKey("sasl.login.connect.timeout.ms")]
-    public void Keys_go_before_the_options_of_JAAS()
+    public void Config_keys_override_JAAS_options()
     {
         var token = Read(At, Id, Jaas + "clientId=b clientSecret=\"s 3\" scope=x ssl.truststore.location=\"/ca.pem\";", "listener.name.inside.oauthbearer.sasl.oauthbearer.scope=y z",
             "sasl.login.refresh.window.factor=0.5", "sasl.login.refresh.window.jitter=0.2", "sasl.login.refresh.buffer.seconds=7", "sasl.login.refresh.min.period.seconds=6",
@@ -28,7 +28,7 @@ public sealed class OwnTokenReaderTests
     }
 
     [Fact]
-    public void A_file_needs_no_secret_and_a_token_without_a_signature_no_provider()
+    public void Token_file_needs_no_secret_and_unsigned_token_needs_no_endpoint()
     {
         Assert.True(Read("sasl.oauthbearer.token.endpoint.url=file:///run/token").At!.IsFile);
         var unsigned = Read(Jaas + "unsecuredLoginStringClaim_upn=node unsecuredLoginPrincipalClaimName=upn unsecuredLoginListClaim_scope=\"|a|b\" unsecuredLoginNumberClaim_n=\"1.5\";");
@@ -48,7 +48,7 @@ public sealed class OwnTokenReaderTests
     [InlineData("JwtBearerJwtRetriever, a Java plugin that Barnabas cannot load", At, Id, Secret,
         "sasl.oauthbearer.jwt.retriever.class=org.apache.kafka.common.security.oauthbearer.JwtBearerJwtRetriever")]
     [InlineData("cannot sign client assertions", At, Id, Secret, "sasl.oauthbearer.assertion.claim.iss=a")]
-    public void What_cannot_be_is_refused_in_a_sentence_without_a_secret(string reason, params string[] settings)
+    public void Invalid_settings_are_rejected_in_one_line_without_secrets(string reason, params string[] settings)
     {
         var message = Assert.Throws<StartupException>(() => Read(settings)).Message;
         Assert.Contains(reason, message);
@@ -58,7 +58,7 @@ public sealed class OwnTokenReaderTests
 
     [Fact]
     [ConfigKey("barnabas.oauth.allowed.urls")]
-    public void Only_addresses_are_asked_that_Java_is_told_of_where_it_is_told_of_any()
+    public void Allowed_URLs_in_KAFKA_OPTS_are_enforced()
     {
         KeyValuePair<string, string> Allows(string addresses) => new("KAFKA_OPTS", $"-Xmx1G -Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={addresses} -Dx=y");
         Assert.NotNull(OwnTokenReader.Read(Load([Allows("https://id.example.org/keys,https://id.example.org/token")], At, Id, Secret), "INSIDE").At);

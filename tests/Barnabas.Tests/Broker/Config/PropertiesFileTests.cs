@@ -40,7 +40,7 @@ public sealed class PropertiesFileTests : IDisposable
     [InlineData("broker.id=0\nlisteners=PLAINTEXT://localhost:9092\nlog.dirs=/var/lib/kafka\nzookeeper.connect=localhost:2181\n"
         + "zookeeper.connection.timeout.ms=18000\ninter.broker.protocol.version=2.8",
         "zookeeper.connect", "zookeeper.connection.timeout.ms", "inter.broker.protocol.version")]
-    public void A_real_file_loads_and_its_strange_keys_are_named(string text, params string[] strangers)
+    public void Real_file_loads_with_warnings_for_unknown_keys(string text, params string[] strangers)
     {
         File.WriteAllText(_file, text);
         var warnings = new List<string>();
@@ -51,7 +51,7 @@ public sealed class PropertiesFileTests : IDisposable
     }
 
     [Fact]
-    public void The_variables_of_a_compose_file_make_a_broker()
+    public void Compose_variables_configure_a_broker()
     {
         var warnings = new List<string>();
         var config = ConfigLoader.Load(new ConfigInputs
@@ -75,7 +75,7 @@ public sealed class PropertiesFileTests : IDisposable
     [InlineData("utf-16BE", "is in UTF-16; save it as UTF-8 and start again")]
     [InlineData("utf-8", null)]
     [InlineData("iso-8859-1", null)]
-    public void Text_that_is_not_read_says_what_it_is(string encoding, string? sentence)
+    public void Unsupported_encoding_is_reported(string encoding, string? sentence)
     {
         foreach (var hasMark in new[] { true, false })
         {
@@ -92,7 +92,7 @@ public sealed class PropertiesFileTests : IDisposable
     [InlineData("# Kafka\nA text about it.\n", "is not a broker properties file: it contains no known key")]
     [InlineData("KAFKA_LOG_DIRS=/a\n", "is not a broker properties file: it contains no known key")]
     [InlineData("# only a comment\n", null)]
-    public void What_is_no_properties_file_is_one_sentence(string text, string? sentence)
+    public void File_that_is_not_a_properties_file_is_reported(string text, string? sentence)
     {
         File.WriteAllText(_file, text, Encoding.Latin1);
         Assert.Equal(sentence is null, FaultOfFile() is null);

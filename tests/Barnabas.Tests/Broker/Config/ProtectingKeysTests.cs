@@ -21,7 +21,7 @@ public sealed class ProtectingKeysTests
     [InlineData("ssl.trustmanager.algorithm", "SPIFFE"), InlineData("ssl.provider", "BCJSSE"), InlineData("ssl.truststore.type", "PKCS11")]
     [InlineData("security.providers", "com.example.Fips")]
     [InlineData("transaction.two.phase.commit.enable", "true")]
-    public void A_key_that_would_protect_and_does_not_refuses_the_start(string key, string value)
+    public void Unsupported_protective_setting_fails_startup(string key, string value)
     {
         var message = FaultOf(key, value);
         Assert.Contains($"{key} has a value that Barnabas does not support", message);
@@ -39,14 +39,14 @@ public sealed class ProtectingKeysTests
     [InlineData("super.user")]
     [InlineData("listener.name.external.ssl.client.aut")]
     [InlineData("listener.name.external.sasl.jaas.confg")]
-    public void So_does_one_that_is_nearly_such_a_key(string key) => Assert.Contains("resembles the safety-critical key", FaultOf(key, "com.example.Guard"));
+    public void Misspelled_protective_key_fails_startup(string key) => Assert.Contains("resembles the safety-critical key", FaultOf(key, "com.example.Guard"));
 
     [Fact]
-    public void So_does_a_misspelt_variable() => Assert.Contains("resembles the safety-critical key authorizer.class.name", Assert.Throws<StartupException>(() =>
+    public void Misspelled_protective_variable_fails_startup() => Assert.Contains("resembles the safety-critical key authorizer.class.name", Assert.Throws<StartupException>(() =>
         ConfigLoader.Load(new ConfigInputs { Environment = [new("KAFKA_AUTHORIZER_CLAS_NAME", "a")] })).Message);
 
     [Fact]
-    public void Every_protecting_key_is_taken_with_the_value_that_protects_nothing()
+    public void Every_protective_key_accepts_its_neutral_value()
     {
         foreach (var key in ProtectingKeys.All)
         {
@@ -79,7 +79,7 @@ public sealed class ProtectingKeysTests
     }
 
     [Fact]
-    public void Revocation_checks_in_the_options_of_Java_refuse_the_start() =>
+    public void Revocation_checks_in_KAFKA_OPTS_fail_startup() =>
         Assert.Contains("revoked", Assert.Throws<StartupException>(() =>
         ConfigLoader.Load(new ConfigInputs { Environment = [new("KAFKA_OPTS", "-Dcom.sun.net.ssl.checkRevocation=true")] })).Message);
 
@@ -88,7 +88,7 @@ public sealed class ProtectingKeysTests
     [InlineData("ssl.trustmanager.algorithm", "SPIFFE", true)]
     [InlineData("max.connection.creation.rate", "10", false)]
     [InlineData("listener.name.external.ssl.client.auth", "none", false)]
-    public void It_cannot_be_set_at_run_time_either(string key, string value, bool isRefused)
+    public void Unsupported_protective_setting_is_rejected_at_run_time(string key, string value, bool isRefused)
     {
         var outcome = ConfigEdits.Broker(BrokerConfig.Of(), isForAll: false, [], [new ConfigChange(key, ConfigChangeKind.Set, value)]);
         Assert.Equal(isRefused, outcome.Message?.Contains($"{key} has a value that Barnabas does not support") == true);
@@ -96,7 +96,7 @@ public sealed class ProtectingKeysTests
 
     /// <summary>Forces the author of a new key to decide whether it is protective.</summary>
     [Fact]
-    public void Every_key_whose_name_sounds_of_protection_was_decided_on()
+    public void Every_key_with_a_security_related_name_is_classified()
     {
         string[] sounds = ["authoriz", ".auth", "reauth", "policy", "quota", "acl", "super", "rate", "callback", "allow", "expected"];
         string[] harmless =

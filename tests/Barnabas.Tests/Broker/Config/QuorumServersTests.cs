@@ -30,7 +30,7 @@ public sealed class QuorumServersTests
     [InlineData("kafka:9093")]
     [InlineData("nowhere:9093")]
     [InlineData("kafka:9093,nowhere:9093")]
-    public void An_address_of_this_nodes_controller_is_its_own(string servers) => Assert.Equal("", OthersOf(servers));
+    public void Address_of_the_local_controller_is_excluded(string servers) => Assert.Equal("", OthersOf(servers));
 
     [Theory]
     [InlineData("other:9093", "other:9093")]
@@ -38,10 +38,10 @@ public sealed class QuorumServersTests
     [InlineData("kafka:9093,other:9093", "other:9093")]
     [InlineData("localhost:9093,localhost:9095,localhost:9097", "localhost:9095,localhost:9097")]
     [InlineData("nowhere1:9093,nowhere2:9093,nowhere3:9093", "nowhere1:9093,nowhere2:9093,nowhere3:9093")]
-    public void Other_controllers_are_told_from_this_nodes(string servers, string others) => Assert.Equal(others, OthersOf(servers));
+    public void Remote_controllers_are_distinguished_from_the_local_one(string servers, string others) => Assert.Equal(others, OthersOf(servers));
 
     [Fact]
-    public void A_resolver_that_does_not_answer_holds_nothing_up()
+    public void Unresponsive_resolver_does_not_block_startup()
     {
         using var never = new ManualResetEventSlim();
         var silent = new HostNames
@@ -59,11 +59,11 @@ public sealed class QuorumServersTests
 
     [Theory]
     [InlineData("9093"), InlineData(":9093")]
-    public void What_is_no_address_is_named(string server) =>
+    public void Invalid_address_is_reported(string server) =>
         Assert.Contains($"'{server}' is not host:port", Assert.Throws<StartupException>(() => OthersOf(server)).Message);
 
     [Fact]
-    public void A_port_that_is_yet_to_be_chosen_may_be_any_but_only_one()
+    public void Ephemeral_controller_port_matches_only_one_listed_port()
     {
         var config = BrokerConfig.Of([new("listeners", "PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0")]);
         Assert.Empty(QuorumServers.Others(["127.0.0.1:9093", "kafka:9093"], config, Names));
@@ -71,11 +71,11 @@ public sealed class QuorumServersTests
     }
 
     [Fact]
-    public void The_usual_file_of_a_cluster_names_its_controllers_by_their_addresses_alone() =>
+    public void Controllers_are_derived_from_the_bootstrap_servers() =>
         Assert.Equal([new HostAndPort("127.0.0.1", 9095)], Of("127.0.0.1:9093,127.0.0.1:9095").Controllers);
 
     [Fact]
-    public void A_flag_that_names_the_controllers_port_gives_it_to_the_controller()
+    public void Controller_uses_the_port_from_the_bootstrap_servers_flag()
     {
         var config = ConfigLoader.Load(new ConfigInputs
         {

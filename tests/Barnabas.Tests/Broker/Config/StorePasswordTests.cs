@@ -16,7 +16,7 @@ public sealed class StorePasswordTests
     [InlineData("barnabas.ssl.client.keystore.location", "ec-aes256.pem", "barnabas.ssl.client.key.password")]
     [ConfigKey("ssl.keystore.password"), ConfigKey("ssl.key.password"), ConfigKey("ssl.truststore.password")]
     [ConfigKey("barnabas.ssl.client.keystore.password"), ConfigKey("barnabas.ssl.client.key.password")]
-    public void A_store_opens_with_its_password_and_no_other(string locationKey, string file, string passwordKey)
+    public void Store_opens_only_with_its_password(string locationKey, string file, string passwordKey)
     {
         var location = KeyValuePair.Create(locationKey, Checkout.At($"tests/Barnabas.Tests/Protocol/Certificates/Stores/{file}"));
         void Open(string password) => new TlsSource("links", null, config => TlsSettings.OfLinks(config, "SSL"), OperatorLog.None)

@@ -45,7 +45,7 @@ public sealed class StoredConfigTests
     [Theory]
     [InlineData("listener.name.plaintext.principal.builder.class", "com.example.Strict", "")]
     [InlineData("listener.name.plaintext.ssl.principal.mapping.rules", "RULE:CN=(.*)/$1/", "RULE:CN=(.*)/$1/")]
-    public async Task Dynamic_protection_that_cannot_be_applied_is_refused_until_a_static_value_settles_it(string key, string value,
+    public async Task Unsupported_dynamic_protection_fails_startup_until_it_is_set_statically(string key, string value,
         string settled)
     {
         await using var node = Format(Records.Config(ConfigKind.Broker, "1", key, value));

@@ -19,7 +19,7 @@ public sealed class UnknownKeyTests : IDisposable
         "unknown key 'listener.name.a.ssl.keystore.locaton' has no effect; did you mean 'listener.name.a.ssl.keystore.location'?")]
     [InlineData("retention.ms=5", "'retention.ms' is a topic configuration and has no effect here; set the broker default with log.retention.ms")]
     [InlineData("zookeeper.connect=a", "the key 'zookeeper.connect' does not exist in Kafka 4: KRaft has replaced ZooKeeper; remove the line")]
-    public void An_unknown_key_in_a_file_is_a_warning_and_a_mistake_where_that_is_wanted(string line, string sentence)
+    public void Unknown_key_in_a_file_is_a_warning_or_an_error_in_strict_mode(string line, string sentence)
     {
         var file = Write("node.id=1\n" + line);
         Assert.Equal([$"{file}, line 2: {sentence}"], Warnings(new ConfigInputs { File = file }));
@@ -28,7 +28,7 @@ public sealed class UnknownKeyTests : IDisposable
     }
 
     [Fact]
-    public void Each_unknown_key_has_a_line() =>
+    public void Each_unknown_key_gets_a_separate_warning() =>
         Assert.Equal(2, Warnings(new ConfigInputs { Flags = [new("foo.bar", "1"), new("foo.baz", "2")] }).Count);
 
     [Theory]
@@ -71,7 +71,7 @@ public sealed class UnknownKeyTests : IDisposable
     [InlineData("KAFKA_CREATE_TOPICS", "a:1:1", true)]
     [InlineData("KAFKA_PATH", "/opt/kafka", true)]
     [InlineData("KAFKA_", "x", false)]
-    public void Variables_that_are_no_keys_never_stop_a_start(string variable, string value, bool isNamed)
+    public void Unrelated_variables_never_fail_startup(string variable, string value, bool isNamed)
     {
         foreach (var isStrict in new[] { false, true })
         {
@@ -83,7 +83,7 @@ public sealed class UnknownKeyTests : IDisposable
     }
 
     [Fact]
-    public void Strange_variables_share_a_line_and_misspelt_ones_have_their_own()
+    public void Unknown_variables_share_a_warning_and_misspelled_ones_get_their_own()
     {
         var warnings = Warnings(new ConfigInputs { Environment = [new("KAFKA_Z", "1"), new("KAFKA_NUM_PARTITONS", "1"), new("KAFKA_A", "1")] });
         Assert.Equal(
@@ -94,11 +94,11 @@ public sealed class UnknownKeyTests : IDisposable
     }
 
     [Fact]
-    public void Underscores_in_variables_stand_for_dots_underscores_and_hyphens() =>
+    public void Underscores_in_variables_map_to_dots_underscores_and_hyphens() =>
         Assert.Equal("a.b_c-d", KafkaEnvironment.KeyOf("KAFKA_A_B__C___D", ""));
 
     [Fact]
-    public void Keys_in_the_spelling_of_Bitnamis_image_are_taken_and_the_usual_spelling_is_told()
+    public void Bitnami_prefix_is_accepted_with_a_warning()
     {
         var warnings = new List<string>();
         foreach (var isFirst in new[] { true, false })
@@ -117,11 +117,11 @@ public sealed class UnknownKeyTests : IDisposable
     [InlineData("CLUSTER_ID", "", null)]
     [InlineData("KAFKA_KRAFT_CLUSTER_ID", "abc", "abc")]
     [InlineData("KAFKA_CLUSTER_ID", "not an id", null)]
-    public void The_id_of_a_new_cluster_comes_from_where_images_have_it(string variable, string value, string? id) =>
+    public void New_cluster_id_is_read_from_image_variables(string variable, string value, string? id) =>
         Assert.Equal(id, ConfigLoader.Load(new ConfigInputs { Environment = [new(variable, value)] }).NewClusterId);
 
     [Fact]
-    public void An_id_that_a_directory_could_not_keep_is_refused() => Assert.Contains("'a b' is not a valid cluster ID",
+    public void Invalid_cluster_id_is_rejected() => Assert.Contains("'a b' is not a valid cluster ID",
         Assert.Throws<StartupException>(() => ConfigLoader.Load(new ConfigInputs { Environment = [new("CLUSTER_ID", "a b")] })).Message);
 
     private static List<string> Warnings(ConfigInputs inputs)
