@@ -40,7 +40,7 @@ public sealed partial class PageCommandTests : IAsyncLifetime
         Sources.AssertNone("The program does not take these:", calls.Where(call => call.Fault is not null).Select(call => call.ToString()));
     }
 
-    // Kafka's tools have options of their own.
+    // Excludes Kafka's tools, which parse their options separately.
     [GeneratedRegex(@"(^|\| |^dnx )(\./)?barnabas(?! kafka-)( +(?<word>'[^']*'|[^ #|<>]+))+")]
     private static partial Regex Call();
 
