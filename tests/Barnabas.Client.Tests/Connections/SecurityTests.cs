@@ -19,7 +19,7 @@ public sealed class SecurityTests(BrokersFixture brokers)
         var options = Tls(kind);
         options.Security.CaFile = null;
         var error = await Assert.ThrowsAsync<BarnabasException>(() => Send(kind, options));
-        Assert.Contains("signed by nobody whom this client trusts; ssl.ca.location", error.Message, StringComparison.Ordinal);
+        Assert.Contains("not signed by a trusted CA; set ssl.ca.location", error.Message, StringComparison.Ordinal);
     }
 
     [Theory, OnBarnabas, OnKafka]
@@ -62,7 +62,7 @@ public sealed class SecurityTests(BrokersFixture brokers)
         var plain = new ProducerOptions { BootstrapServers = $"127.0.0.1:{brokers.Secure(kind).SaslPort}" };
         await Refused(plain, ": set security.protocol=SASL_PLAINTEXT, sasl.mechanism and sasl.jaas.config");
         plain.BootstrapServers = $"127.0.0.1:{brokers.Secure(kind).TlsPort}";
-        await Refused(plain, "wants TLS: set security.protocol=SSL");
+        await Refused(plain, "requires TLS: set security.protocol=SSL");
         var noLogin = Tls(kind);
         noLogin.Security.Sasl = SaslMechanism.None;
         await Refused(noLogin, "wants a login by PLAIN: set security.protocol=SASL_SSL");
@@ -70,7 +70,7 @@ public sealed class SecurityTests(BrokersFixture brokers)
         tls.BootstrapServers = $"127.0.0.1:{brokers.Port(kind)}";
         await Refused(tls, "does not use TLS: set security.protocol=PLAINTEXT");
         tls.Security.UseTls = false;
-        await Refused(tls, "takes no login: set security.protocol=PLAINTEXT");
+        await Refused(tls, "does not use SASL: set security.protocol=PLAINTEXT");
 
         async Task Refused(ProducerOptions options, string cause)
         {

@@ -190,7 +190,7 @@ public sealed class HandleTests(BrokersFixture brokers)
         var handling = consumer.HandleAsync(
             async (record, cancel) =>
             {
-                await Task.Delay(record.Offset == 1 && !WasTold("the handler is cancelled") ? Timeout.Infinite : 0, cancel);
+                await Task.Delay(record.Offset == 1 && !WasTold("the handler was canceled") ? Timeout.Infinite : 0, cancel);
                 done.Enqueue(record.Offset);
             },
             concurrency: 1);
@@ -198,7 +198,7 @@ public sealed class HandleTests(BrokersFixture brokers)
         await consumer.DisposeAsync();
         await handling;
         Assert.Equal([0, 1, 2], done.Distinct());
-        Assert.True(WasTold("a record is handled for"));
+        Assert.True(WasTold("the handler has been running for"));
 
         bool WasTold(string what) => notices.Any(notice => notice.StartsWith($"{topic}-0 at offset 1: {what}", StringComparison.Ordinal));
     }

@@ -115,7 +115,7 @@ public sealed class MemberLifeTests(BrokersFixture brokers)
         {
             // The record in progress is also delivered to the other member, because it was never marked as processed.
             Assert.Equal(["0:3", "0:4"], await Reader.Take(other, 2));
-            Assert.Contains(notices, notice => notice.Contains($"{topic}-0 at offset 3: a record is worked on", StringComparison.Ordinal));
+            Assert.Contains(notices, notice => notice.Contains($"{topic}-0 at offset 3: a record has been in progress", StringComparison.Ordinal));
             await other.CommitAsync();
         }
 

@@ -103,7 +103,7 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
             records, (record, cancel) => new(Task.Delay(record.Value == "hangs" ? Timeout.Infinite : 0, cancel)),
             options => (options.MaxAttempts, options.AttemptTimeoutMs, options.Consumer.MaxPollIntervalMs) = (2, attemptMsMax, pollIntervalMs));
         Assert.Equal("hangs", letter.Value);
-        Assert.Contains("has not ended within", letter.Error);
+        Assert.Contains("did not finish within", letter.Error);
     }
 
     [Fact]
@@ -114,7 +114,7 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
         var letter = await FirstLetterAsync(
             [("1", "small"), ("2", large), ("3", large)], (_, cancel) => new(Task.Delay(Timeout.Infinite, cancel)),
             options => (options.MaxAttempts, options.AttemptTimeoutMs, options.Consumer.MaxPollIntervalMs, options.Consumer.BufferBytes) = (8, 100, 1000, 32_768));
-        Assert.Contains("has not ended within", letter.Error);
+        Assert.Contains("did not finish within", letter.Error);
     }
 
     [Fact]
@@ -131,7 +131,7 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
                     return default;
                 },
                 options => (options.MaxAttempts, options.AttemptTimeoutMs, options.Consumer.MaxPollIntervalMs) = (int.MaxValue, 1, 2000));
-            Assert.Contains("does not heed its token", letter.Error);
+            Assert.Contains("ignores its cancellation token", letter.Error);
         }
         finally
         {

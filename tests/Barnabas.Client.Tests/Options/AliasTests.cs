@@ -145,7 +145,7 @@ public sealed class AliasTests
         await using var admin = new Admin(new() { BootstrapServers = servers });
         await using var producer = new Producer<string, string>(new() { BootstrapServers = servers });
         await using var consumer = new Consumer<string, string>(new() { BootstrapServers = servers, GroupId = "g" });
-        await admin.Topics.CreateAsync(new NewTopic("t", 1));
+        await admin.Topics.CreateAsync(new NewTopic("t", 1, 1));
         for (var i = 0; i < 5; i++)
         {
             await producer.SendAsync(new ProduceRecord<string, string>("t", "k", "v") { Timestamp = time.AddSeconds(i) });

@@ -214,7 +214,7 @@ public sealed class FaultTests : IAsyncLifetime
         var cancelled = Record.Exception(() => { _ = producer.SendAsync(Topic, null, new string('x', 1000), cancel.Token); });
         relay.IsMute = false;
         Assert.IsAssignableFrom<OperationCanceledException>(cancelled);
-        Assert.Contains("no room for a record", error.Message, StringComparison.Ordinal);
+        Assert.Contains("no buffer space for a record", error.Message, StringComparison.Ordinal);
         Assert.InRange(sent, 100, 200);
         await producer.FlushAsync();
         Assert.Equal(sent + 1, Values(Topic).Count);

@@ -25,7 +25,7 @@ public sealed class ProducerApiTests
             throw new FormatException();
         });
 
-        Assert.Contains(notices, notice => notice.Contains("1 records that nobody awaited were not written", StringComparison.Ordinal));
+        Assert.Contains(notices, notice => notice.Contains("1 records that were not awaited were not written", StringComparison.Ordinal));
     }
 
     [Fact]

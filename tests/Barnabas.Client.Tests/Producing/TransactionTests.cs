@@ -63,7 +63,7 @@ public sealed class TransactionTests(BrokersFixture brokers)
         }
 
         var error = await Assert.ThrowsAsync<BarnabasException>(async () => await first.SendAsync(topic, null, "late"));
-        Assert.Contains($"another producer with the transactional.id {topic} has begun after this one", error.Message, StringComparison.Ordinal);
+        Assert.Contains($"another producer with the transactional.id {topic} has fenced this one", error.Message, StringComparison.Ordinal);
         await Assert.ThrowsAsync<BarnabasException>(() => transaction.CommitAsync());
         Assert.Equal(["second"], Seen(brokers.Port(kind), topic));
     }

@@ -34,7 +34,7 @@ public sealed class PromisedProgramTests
         {
             using var log = new MemoryStream();
             var options = new EmbeddedBrokerOptions { Config = new Dictionary<string, string> { ["num.partitions"] = "3" } };
-            options = options with { DataDirectory = folder.FullName, EnableControllerListener = true, LogOutput = log };
+            options = options with { DataDirectory = folder.FullName, OpensController = true, LogOutput = log };
             string cluster;
             await using (var broker = await EmbeddedBroker.StartAsync(options))
             {
@@ -79,7 +79,7 @@ public sealed class PromisedProgramTests
         broker.Faults.Add(ApiKey.Produce, new RequestFault { Error = ErrorCode.NotLeaderOrFollower }, times: 2);
         broker.Faults.Add(ApiKey.Produce, new RequestFault { LosesResponse = true });            // Processed, but never responded to.
         broker.Faults.Add(ApiKey.Metadata, new RequestFault { DropsConnection = true });         // Not processed.
-        broker.Faults.Add(ApiKey.Fetch, new RequestFault { TruncatesResponseAfterBytes = 100 });
+        broker.Faults.Add(ApiKey.Fetch, new RequestFault { CutsResponseAfterBytes = 100 });
         broker.Faults.Add(ApiKey.Heartbeat, new RequestFault { Delay = TimeSpan.FromSeconds(10) });
 
         Assert.Equal(6, broker.Faults.Pending);
@@ -109,12 +109,12 @@ public sealed class PromisedProgramTests
 
         await cluster.KillAsync(1);                              // Like kill -9. The other nodes take over within seconds.
         await cluster.RestartAsync(1);
-        cluster.Isolate(2);                                          // Isolated from the other nodes, but not from clients.
-        cluster.Heal();
-        cluster.GetFaults(3).Add("Produce", RequestFault.WithError(ErrorCode.NotLeaderOrFollower));
+        cluster.Cut(2);                                          // Isolated from the other nodes, but not from clients.
+        cluster.Mend();
+        cluster.FaultsOf(3).Add("Produce", RequestFault.WithError(ErrorCode.NotLeaderOrFollower));
 
-        Assert.Equal($"127.0.0.1:{cluster.GetPort(1)},127.0.0.1:{cluster.GetPort(2)},127.0.0.1:{cluster.GetPort(3)}", bootstrapServers);
-        using var client = new WireClient(cluster.GetPort(1));
+        Assert.Equal($"127.0.0.1:{cluster.PortOf(1)},127.0.0.1:{cluster.PortOf(2)},127.0.0.1:{cluster.PortOf(3)}", bootstrapServers);
+        using var client = new WireClient(cluster.PortOf(1));
         Assert.Equal(cluster.ClusterId, client.Call<MetadataResponse>(new MetadataRequest { Topics = [] }, 9).ClusterId);
     }
 }
