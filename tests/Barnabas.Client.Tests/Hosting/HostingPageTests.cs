@@ -27,7 +27,7 @@ public sealed class HostingPageTests
     [Fact]
     public void Program_on_the_page_compiles()
     {
-        var parts = Snippets.In("docs/hosting.md", "csharp").ToLookup(text => text.StartsWith("public class", StringComparison.Ordinal));
+        var parts = Snippets.In("docs/develop/hosted-consumers.md", "csharp").ToLookup(text => text.StartsWith("public class", StringComparison.Ordinal));
         Assert.Equal((7, 2), (parts[false].Count(), parts[true].Count()));
         var assemblies = ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator);
         var compilation = CSharpCompilation.Create(
@@ -43,7 +43,7 @@ public sealed class HostingPageTests
     {
         await using var broker = await EmbeddedBroker.StartAsync();
         var builder = Host.CreateEmptyApplicationBuilder(null);
-        foreach (var json in Snippets.In("docs/hosting.md", "json"))
+        foreach (var json in Snippets.In("docs/develop/hosted-consumers.md", "json"))
         {
             builder.Configuration.AddJsonStream(new MemoryStream(Encoding.UTF8.GetBytes(json.Replace("localhost:9092", broker.BootstrapServers))));
         }

@@ -58,7 +58,7 @@ public sealed class PackageTests(PackedPackages packages) : IClassFixture<Packed
     public void File_based_app_example_runs()
     {
         var folder = packages.Folder("file");
-        File.WriteAllText(Path.Join(folder, "orders.cs"), Snippets.With("docs/embedding.md", "#:package"));
+        File.WriteAllText(Path.Join(folder, "orders.cs"), Snippets.With("docs/develop/embedded-broker.md", "#:package"));
         Assert.Equal("a book", packages.Dotnet(folder, "run", "orders.cs").Trim());
     }
 

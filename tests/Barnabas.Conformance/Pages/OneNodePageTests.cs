@@ -98,7 +98,7 @@ public sealed partial class OneNodePageTests : IDisposable
         using var reader = new Reader(hasProgram: false);
         Directory.CreateSymbolicLink(reader.At("barnabas"), Checkout.Root);
         reader.Write("orders/orders.csproj", """<Project Sdk="Microsoft.NET.Sdk"><PropertyGroup><TargetFramework>net10.0</TargetFramework></PropertyGroup></Project>""");
-        reader.Run(string.Join('\n', Snippets.Commands(Snippets.With("docs/embedding.md", "git clone URL")).Skip(1)));
+        reader.Run(string.Join('\n', Snippets.Commands(Snippets.With("docs/develop/embedded-broker.md", "git clone URL")).Skip(1)));
         Assert.Contains("Barnabas.Broker.csproj", File.ReadAllText(reader.At("orders/orders.csproj")));
     }
 
