@@ -24,8 +24,8 @@ public sealed record EmbeddedClusterOptions
     public TimeProvider TimeProvider { get; init; } = TimeProvider.System;
 
     /// <summary>
-    /// Broker configuration keys, such as <c>num.partitions</c>, for every node. By default, a cluster of three or five nodes has a
-    /// replication factor of 3 and <c>min.insync.replicas=2</c>. <c>broker.session.timeout.ms</c> defaults to 3000.
+    /// Broker configuration keys, such as <c>num.partitions</c>, for every node. The defaults are a replication factor of 3,
+    /// <c>min.insync.replicas=2</c> and <c>broker.session.timeout.ms=3000</c>, even for one node.
     /// </summary>
     public IReadOnlyDictionary<string, string> Config { get; init; } = new Dictionary<string, string>();
 

@@ -16,6 +16,8 @@ public sealed class SnippetTests
         ("docs/deploy/docker.md", "image: barnabas", "needs Docker; a test starts a broker with its environment variables"),
         ("docs/deploy/kubernetes.md", "svc.cluster.local", "needs Kubernetes; a test starts a broker with its environment variables"),
         ("docs/develop/other-clients.md", "package main", "needs Go and franz-go's source, which the suite does not install"),
+        ("docs/get-started/tutorial-dotnet.md", "dotnet nuget add source", "changes the user's NuGet configuration"),
+        ("docs/get-started/tutorial-dotnet.md", "dotnet new console", "needs nuget.org; TutorialTests compile and run the sources"),
         ("docs/develop/embedded-broker.md", "git clone URL", "the repository has no public URL yet; a test runs the other line"),
         ("docs/reference/benchmarks.md", "bench/", "runs for minutes and needs an idle host"),
         ("docs/reference/benchmarks.md", "side-by-side", "runs for minutes and needs an idle host"),
