@@ -195,7 +195,7 @@ public sealed class FaultTests : IAsyncLifetime
         _broker.Faults.Add(ApiKey.Produce, new RequestFault { Error = ErrorCode.TopicAuthorizationFailed });
         _ = producer.SendAsync(Topic, null, "lost");
         var error = await Assert.ThrowsAsync<BarnabasException>(() => producer.FlushAsync());
-        Assert.StartsWith("1 records that nobody awaited were not written; the first: orders-0: TOPIC_AUTHORIZATION_FAILED", error.Message, StringComparison.Ordinal);
+        Assert.StartsWith("1 records that were not awaited were not written; the first failure: orders-0: TOPIC_AUTHORIZATION_FAILED", error.Message, StringComparison.Ordinal);
         await producer.FlushAsync();
     }
 
