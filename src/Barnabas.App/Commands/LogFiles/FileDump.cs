@@ -48,7 +48,7 @@ internal sealed class FileDump(bool isJson, CancellationToken cancel) : IDisposa
 
         if (!Directory.Exists(path))
         {
-            throw new IOException($"{path} does not exist; name a file, a partition directory or a data directory");
+            throw new IOException($"{path} does not exist; specify a file, a partition directory or a data directory");
         }
 
         var files = Directory.EnumerateFiles(path, Logs).Order(StringComparer.Ordinal).ToList();

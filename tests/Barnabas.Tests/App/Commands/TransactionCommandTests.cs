@@ -36,7 +36,7 @@ public sealed class TransactionCommandTests(CommandShell shell)
         var again = await shell.RunAsync("barnabas txn abort till --execute");
         Assert.Equal((1, ""), (again.Code, again.Output));
         Assert.Contains("till has no open transaction", again.Errors);
-        Assert.Contains("there is no transactional id 'tilll'; did you mean 'till'?", (await shell.RunAsync("barnabas txn describe tilll")).Errors);
+        Assert.Contains("there is no transactional ID 'tilll'; did you mean 'till'?", (await shell.RunAsync("barnabas txn describe tilll")).Errors);
     }
 
     [PeerFact(Need.Linux)]
