@@ -38,7 +38,7 @@ public sealed class FollowerNote
     }
 }
 
-/// <summary>Applies a follower's fetch positions on one shard. Used once, and owned in the same way as its notes.</summary>
+/// <summary>Applies a follower's fetch positions on one shard, once. Owned by its creator, and by the shard while it runs.</summary>
 /// <param name="shard">The shard of all added partitions.</param>
 /// <param name="follower">The follower's broker ID and broker epoch.</param>
 /// <param name="outside">Called on the shard for each partition whose ISR excludes the follower, which may have caught up.</param>

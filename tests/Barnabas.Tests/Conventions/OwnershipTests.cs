@@ -1,15 +1,16 @@
+using System.Text.RegularExpressions;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace Barnabas.Tests.Conventions;
 
-/// <summary>Every class that changes says who may touch it.</summary>
+/// <summary>Checks that every class with mutable fields documents which loop or thread may use it.</summary>
 public sealed class OwnershipTests
 {
     private static readonly string[] Folders = ["src/Barnabas.Log", "src/Barnabas.Cluster", "src/Barnabas.Broker/Network"];
 
-    private static readonly string[] Words = ["own", "immutable", "any thread", "any loop"];
+    private static readonly Regex Statement = new(@"\b(owned by|immutable|stateless|thread-safe|any thread)\b", RegexOptions.IgnoreCase);
 
     [Fact]
     public void Stateful_classes_name_their_owner()
@@ -19,7 +20,7 @@ public sealed class OwnershipTests
             from type in file.Tree.DescendantNodes().OfType<ClassDeclarationSyntax>()
             where IsStateful(type) && type.Parent is not ClassDeclarationSyntax && !NamesAnOwner(type)
             select $"{file.At(type)}: {type.Identifier.Text}";
-        Sources.AssertNone("The summary of a class with changing fields says which loop or thread owns it:", findings);
+        Sources.AssertNone("Add \"Owned by ...\", \"Immutable\", \"Stateless\", \"Thread-safe\" or \"Any thread\" to the summary of:", findings);
     }
 
     private static bool IsStateful(ClassDeclarationSyntax type) => type.Members.OfType<FieldDeclarationSyntax>()
@@ -29,6 +30,6 @@ public sealed class OwnershipTests
     private static bool NamesAnOwner(ClassDeclarationSyntax type)
     {
         var comment = string.Concat(type.GetLeadingTrivia().Where(t => t.HasStructure).Select(t => t.ToFullString()));
-        return Words.Any(word => comment.Contains(word, StringComparison.OrdinalIgnoreCase));
+        return Statement.IsMatch(Regex.Replace(comment, @"\s*///\s*", " "));
     }
 }
