@@ -124,7 +124,7 @@ internal sealed class ClusterFounding(
     }
 
     // A voter that was formatted in advance, as every Kafka controller is, has an empty log until a majority runs. Only such a voter grants
-    // a pre-vote for an empty log, and a pre-vote binds nobody. The request must have the voter's epoch, which a first rejection reveals.
+    // a pre-vote for an empty log, and a pre-vote changes no state. The request must have the voter's epoch, which a first rejection reveals.
     private void CheckUnused(Peer peer, string cluster, int epoch = 0)
     {
         const short PreVoteVersion = 2;
