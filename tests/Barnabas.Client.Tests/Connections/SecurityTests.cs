@@ -65,7 +65,7 @@ public sealed class SecurityTests(BrokersFixture brokers)
         await Refused(plain, "requires TLS: set security.protocol=SSL");
         var noLogin = Tls(kind);
         noLogin.Security.Sasl = SaslMechanism.None;
-        await Refused(noLogin, "wants a login by PLAIN: set security.protocol=SASL_SSL");
+        await Refused(noLogin, "requires SASL authentication with PLAIN: set security.protocol=SASL_SSL");
         var tls = Tls(kind);
         tls.BootstrapServers = $"127.0.0.1:{brokers.Port(kind)}";
         await Refused(tls, "does not use TLS: set security.protocol=PLAINTEXT");

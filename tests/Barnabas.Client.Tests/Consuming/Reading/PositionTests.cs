@@ -232,7 +232,7 @@ public sealed class PositionTests(BrokersFixture brokers)
 
     [Theory]
     [InlineData(true, "checksum")]
-    [InlineData(false, "not in Lz4")]
+    [InlineData(false, "not valid Lz4")]
     public async Task Corrupt_batch_reports_its_offset_and_can_be_skipped(bool checksCrcs, string why)
     {
         var folder = Directory.CreateTempSubdirectory("barnabas-damaged-");
