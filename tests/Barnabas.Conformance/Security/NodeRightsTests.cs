@@ -47,7 +47,7 @@ public sealed class NodeRightsTests : IDisposable
         Patiently.Until(() => node.HasExited || node.Output.Contains("this node connects to other nodes as", StringComparison.Ordinal));
         Assert.True(node.Output.Contains(
             $"{file}, line {settings.IndexOf("super.users=User:admin") + 1}: this node connects to other nodes as {names}, which lacks the ClusterAction permission", StringComparison.Ordinal), node.Output + node.Errors);
-        Assert.Contains($"write super.users=User:admin;{line}\"", node.Output);
+        Assert.Contains($"set super.users=User:admin;{line}\"", node.Output);
     }
 
     public void Dispose() => folder.Dispose();

@@ -34,8 +34,8 @@ public sealed class AccessConfigTests
         var rules = AccessRules.None(config.Access.Settings);
         string? ProblemOf(params string[] names) => NodeRights.Problem(config, rules, names.Select(name => new Principal("User", name)));
         Assert.Null(ProblemOf("admin"));
-        Assert.Contains("write super.users=User:admin;User:CN=node,O=Example;User:node", ProblemOf("CN=node,O=Example", "admin", "node"));
-        Assert.Contains("write super.users=User:admin;User:ANONYMOUS", ProblemOf("ANONYMOUS"));
+        Assert.Contains("set super.users=User:admin;User:CN=node,O=Example;User:node", ProblemOf("CN=node,O=Example", "admin", "node"));
+        Assert.Contains("set super.users=User:admin;User:ANONYMOUS", ProblemOf("ANONYMOUS"));
     }
 
     private static BrokerConfig Of(params string[] settings) =>
