@@ -27,7 +27,7 @@ internal static class CommandLine
     /// <param name="cancellationToken">Interrupts the command.</param>
     public static Task<int> RunAsync(string[] args, TextWriter output, CancellationToken cancellationToken)
     {
-        var parsed = NewRoot().Parse(args.Length == 0 ? ["--help"] : args, Parsing);
+        var parsed = Parse(args);
 
         // A shell requests completions for a line that is still incomplete.
         var isCompletion = args is [var first, ..] && first.StartsWith("[suggest", StringComparison.Ordinal);
@@ -45,7 +45,7 @@ internal static class CommandLine
     }
 
     /// <summary>Returns the error in a command line without running it; null if there is none.</summary>
-    public static string? FindFault(string[] args) => UsageErrors.Find(NewRoot().Parse(args, Parsing), args);
+    public static string? FindFault(string[] args) => UsageErrors.Find(Parse(args), args);
 
     /// <summary>Creates all commands.</summary>
     public static RootCommand NewRoot()
@@ -57,7 +57,7 @@ internal static class CommandLine
             LogCommands.New(), BenchCommand.New(), DoctorCommand.New(), CompletionCommand.New(), HealthCommand.Create(),
             new Command("cluster", "Maintain a multi-node cluster")
             {
-                CanStopCommand.Create(), RecoverQuorumCommand.Create(), RecoverQuorumCommand.CreateHiddenAlias(),
+                CanStopCommand.Create(), RecoverQuorumCommand.Create(),
             },
             CreateVersionCommand(), CreateHelpCommand(),
         };
@@ -68,6 +68,16 @@ internal static class CommandLine
         help.Aliases.Remove("/?");
         return root;
     }
+
+    // The parser has no hidden aliases: it lists an alias in the help, and prints no help at all for a hidden command.
+    private static ParseResult Parse(string[] args) => NewRoot().Parse(
+        args switch
+        {
+            [] => ["--help"],
+            ["cluster", RecoverQuorumCommand.FormerName, .. var rest] => ["cluster", RecoverQuorumCommand.Name, .. rest],
+            _ => args,
+        },
+        Parsing);
 
     private static Command CreateVersionCommand()
     {

@@ -46,14 +46,16 @@ internal static class UsageErrors
     private static string Describe(ParseError error, ParseResult parsed)
     {
         var command = parsed.CommandResult.Command;
-        if (parsed.UnmatchedTokens is [var extra, ..] && command.Arguments is [{ Name: "server.properties" } file])
+        var name = command.Parents.FirstOrDefault() is Command parent and not RootCommand ? $"{parent.Name} {command.Name}" : command.Name;
+        if (parsed.UnmatchedTokens is [var extra, ..] && command is not RootCommand)
         {
-            return $"{command.Name} takes one properties file, but got {parsed.GetResult(file)?.Tokens[0].Value} and {extra}";
+            return command.Arguments is [{ Name: "server.properties" } file]
+                ? $"{name} takes one properties file, but got {parsed.GetResult(file)?.Tokens[0].Value} and {extra}"
+                : $"unexpected argument '{extra}'; see 'barnabas {name} --help'";
         }
 
         if (error.SymbolResult is ArgumentResult { Parent: CommandResult, Tokens: [] } missing)
         {
-            var name = command.Parents.FirstOrDefault() is Command parent and not RootCommand ? $"{parent.Name} {command.Name}" : command.Name;
             return $"{name} needs the argument <{missing.Argument.Name}>; see 'barnabas {name} --help'";
         }
 
@@ -65,6 +67,7 @@ internal static class UsageErrors
         var type = Nullable.GetUnderlyingType(option.ValueType) ?? option.ValueType;
         return result switch
         {
+            { IdentifierTokenCount: 0, Option.Required: true } => $"{name} needs {option.Name} {option.HelpName}",
             { Implicit: false, Tokens: [], IdentifierTokenCount: > 0 } => DescribeMissingValue(option),
             { Tokens: [var given] } when (type == typeof(int) || type == typeof(long))
                 && !error.Message.StartsWith(option.Name, StringComparison.Ordinal) => $"{option.Name} {given.Value}: expected a whole number",
@@ -72,12 +75,12 @@ internal static class UsageErrors
         };
     }
 
-    private static List<string> GetVisibleNames(Command parent) =>
-        [.. parent.Subcommands.Where(command => !command.Hidden).Select(command => command.Name)];
+    private static List<string> GetCommandNames(Command parent) =>
+        [.. parent.Subcommands.Select(command => command.Name)];
 
     private static string? FindUnknownCommand(Command root, string[] args)
     {
-        var commands = GetVisibleNames(root);
+        var commands = GetCommandNames(root);
         return args is not [var name, ..] || name.StartsWith('-') || commands.Contains(name) ? null
             : $"unknown command '{name}'; " + (Suggestions.FindCommand(name, commands) is { } nearest ? $"did you mean '{nearest}'?"
                 : File.Exists(name) ? $"did you mean 'barnabas start {name}'?"
@@ -92,7 +95,7 @@ internal static class UsageErrors
             return null;
         }
 
-        var commands = GetVisibleNames(parent);
+        var commands = GetCommandNames(parent);
         var name = parent is RootCommand ? "barnabas" : parent.Name;
         return parsed.UnmatchedTokens is not [var word, ..] || word.StartsWith('-') ? $"{name} needs one of {string.Join(", ", commands)}"
             : $"{name} has no command '{word}'; " + (Suggestions.FindCommand(word, commands) is { } nearest ? $"did you mean '{nearest}'?"

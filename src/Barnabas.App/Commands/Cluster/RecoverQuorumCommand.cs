@@ -17,18 +17,13 @@ namespace Barnabas.App.Commands.Cluster;
 /// </summary>
 internal static class RecoverQuorumCommand
 {
+    /// <summary>The name of the command, and its former name, which remains as a hidden alias.</summary>
+    public const string Name = "recover-quorum", FormerName = "rescue";
+
     /// <summary>Creates the command.</summary>
-    public static Command Create() => Create("recover-quorum", isHidden: false);
-
-    /// <summary>Creates the command under its former name. A plain alias would appear in the help.</summary>
-    public static Command CreateHiddenAlias() => Create("rescue", isHidden: true);
-
-    private static Command Create(string name, bool isHidden)
+    public static Command Create()
     {
-        var command = new Command(name, "Make a stopped controller the only voter, after a majority of the controllers is permanently lost")
-        {
-            Hidden = isHidden,
-        };
+        var command = new Command(Name, "Make a stopped controller the only voter, after a majority of the controllers is permanently lost");
 
         // All options of start are accepted, so that an operator can reuse the node's command line.
         var options = new StartOptions(command);

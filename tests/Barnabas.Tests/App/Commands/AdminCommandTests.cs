@@ -130,6 +130,9 @@ public sealed class AdminCommandTests(CommandShell shell)
     [InlineData("consume t -z zstd", "consume has no option -z; the options are --regex")]
     [InlineData("consume t --offset 5", "did you mean --from?")]
     [InlineData("produce t --partitoin=1", "did you mean --partition?")]
+    [InlineData("health localhost:9092", "unexpected argument 'localhost:9092'; see 'barnabas health --help'")]
+    [InlineData("topic add-partitions t", "topic add-partitions needs --num N")]
+    [InlineData("topic create", "topic create needs the argument <topic>")]
     [InlineData("consume -t orders", "the topic is the first argument")]
     public void Hint_names_only_a_related_option_or_command(string line, string hint) =>
         Assert.Contains(hint, CommandLine.FindFault(line.Split(' ')));

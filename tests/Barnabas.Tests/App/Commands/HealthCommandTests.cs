@@ -30,6 +30,7 @@ public sealed class HealthCommandTests
         var cluster = InProcessCommands.Run("help", "cluster").Output;
         Assert.Contains("recover-quorum", cluster);
         Assert.DoesNotContain("rescue", cluster);
+        Assert.Contains("--execute", InProcessCommands.Run("cluster", "rescue", "--help").Output);
     }
 
     [Fact]
