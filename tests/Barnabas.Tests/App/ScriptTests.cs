@@ -158,7 +158,7 @@ public sealed class ScriptTests : IDisposable
         Directory.CreateDirectory(At("checkout/artifacts/barnabas"));
         Script("checkout/artifacts/barnabas/barnabas", "");
         var said = Run("checkout/test", "--only", "tests");
-        Assert.Contains("under way were: T.Hangs\n", said);
+        Assert.Contains("these tests were running: T.Hangs\n", said);
         Assert.DoesNotContain("T.Good", said);
     }
 
