@@ -23,8 +23,11 @@ internal sealed unsafe class OffsetMap : IDisposable
     internal OffsetMap(CleaningMemory memory, KeyHash hash, long keysWanted)
     {
         var slotsMax = Math.Max(2, memory.MapBytes / EntryBytes);
-        CountMax = Math.Clamp((long)(slotsMax * Math.Clamp(memory.MapLoadFactor, 0, 1)), 1, slotsMax - 1);
-        _slots = (ulong)(keysWanted < CountMax ? Math.Min(slotsMax, Math.Max(16, keysWanted * 2)) : slotsMax);
+        var capacity = Math.Max(1, (long)(slotsMax * Math.Clamp(memory.MapLoadFactor, 0, 1)));
+        _slots = (ulong)(keysWanted < capacity ? Math.Min(slotsMax, Math.Max(16, keysWanted * 2)) : slotsMax);
+
+        // A search ends at a free slot. Records with repeated offset deltas can supply more keys than the offset range suggests.
+        CountMax = Math.Min(capacity, (long)_slots - 1);
         _hash = hash;
         _entries = (Entry*)NativeMemory.AllocZeroed((nuint)_slots, EntryBytes);
     }

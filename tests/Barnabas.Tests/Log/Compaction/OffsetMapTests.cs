@@ -45,5 +45,15 @@ public sealed class OffsetMapTests
         Assert.All(Enumerable.Range(0, count), i => Assert.Equal(i, map.OffsetOf(Key(i))));
     }
 
+    [Fact]
+    public void Map_keeps_a_free_slot_if_it_gets_more_keys_than_it_was_sized_for()
+    {
+        using var map = new OffsetMap(CleaningMemory.Default, new KeyHash(5, 6), 1);
+
+        // The 16th key would fill the smallest table, and a search for any other key would then never end.
+        Assert.Equal(15, Enumerable.Range(0, 16).Count(i => map.TryPut(Key(i), i)));
+        Assert.Equal(-1, map.OffsetOf(Key(16)));
+    }
+
     private static byte[] Key(int number) => Encoding.ASCII.GetBytes($"key number {number}");
 }
