@@ -75,7 +75,8 @@ internal sealed class LogLoading(NodeLogsSetup setup, LocalReplicas replicas, Re
                 return null;
             }
 
-            var opened = directory.Files.OpenLog(found, setup.Config.OfTopic(image, found.Partition.Topic), setup.Clock.WallMs);
+            var config = setup.Config.OfTopic(image, found.Partition.Topic);
+            var opened = directory.Files.OpenLog(found, config, setup.Clock.WallMs, CanRefetch(found, image));
             Tell(found.Partition, opened.Report);
             return new FoundLog(found.TopicId, opened.Log, directory);
         }
@@ -99,12 +100,22 @@ internal sealed class LogLoading(NodeLogsSetup setup, LocalReplicas replicas, Re
         }
     }
 
+    // Replicas in the ISR and eligible leader replicas have all committed records.
+    private bool CanRefetch(PartitionDirectory found, MetadataImage image) =>
+        found.TopicId is { } topicId && image.Topics.Find(topicId)?.Find(found.Partition.Partition) is { } partition
+        && partition.Isr.Concat(partition.EligibleLeaderReplicas).Any(id => id != setup.Config.Broker.NodeId);
+
     private void TellOffline(PartitionDirectory partition, string fault) =>
         setup.Log.Error("recovery", $"{partition.Partition} is offline: {fault}");
 
     private void Tell(TopicPartition partition, RecoveryReport report)
     {
-        if (report.BytesCut > 0)
+        if (report.HoleOffset is { } hole)
+        {
+            setup.Log.Warn("recovery", $"{partition}: truncated the log to offset {hole}, where unflushed records are missing or corrupt; "
+                + "this replica fetches the records from the leader again");
+        }
+        else if (report.BytesCut > 0)
         {
             setup.Log.Info("recovery", $"{partition}: truncated {report.BytesCut} bytes of an incomplete write at the end of the log");
         }

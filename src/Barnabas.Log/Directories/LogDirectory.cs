@@ -186,10 +186,10 @@ public sealed class LogDirectory : IDisposable
 
     /// <summary>
     /// Opens a log found at startup, and recovers it unless the shutdown was clean. The metadata log is always recovered from its recovery
-    /// point.
+    /// point. For <paramref name="canRefetch"/>, see <see cref="LogOpenRequest.TruncatesAtHole"/>.
     /// </summary>
-    public OpenedLog OpenLog(PartitionDirectory found, LogConfig config, long nowMs) =>
-        OpenLog(found.Partition, found.Path, config, nowMs, WasClean && found.Partition.Topic != MetadataTopic);
+    public OpenedLog OpenLog(PartitionDirectory found, LogConfig config, long nowMs, bool canRefetch = false) =>
+        OpenLog(found.Partition, found.Path, config, nowMs, WasClean && found.Partition.Topic != MetadataTopic, canRefetch);
 
     /// <summary>Creates the directory of a new partition, with its topic ID and an empty log.</summary>
     public OpenedLog CreateLog(TopicPartition partition, Uuid topicId, LogConfig config, long nowMs) =>
@@ -346,7 +346,7 @@ public sealed class LogDirectory : IDisposable
     /// <summary>Releases the lock without writing the clean shutdown marker, so the next startup runs recovery.</summary>
     public void Dispose() => _lock.Dispose();
 
-    private OpenedLog OpenLog(TopicPartition partition, string path, LogConfig config, long nowMs, bool isClean) =>
+    private OpenedLog OpenLog(TopicPartition partition, string path, LogConfig config, long nowMs, bool isClean, bool canRefetch = false) =>
         PartitionLog.Open(new LogOpenRequest
         {
             Disk = _disk,
@@ -356,6 +356,7 @@ public sealed class LogDirectory : IDisposable
             NowMs = nowMs,
             IsClean = isClean,
             ClosesHoles = partition.Topic != MetadataTopic,
+            TruncatesAtHole = canRefetch,
             RecoveryPoint = _recoveryPoints.GetValueOrDefault(partition),
             LogStartOffset = _logStarts.GetValueOrDefault(partition),
             HighWatermark = _highWatermarks.GetValueOrDefault(partition),

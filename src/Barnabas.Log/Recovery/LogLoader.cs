@@ -27,6 +27,7 @@ internal sealed class LogLoader(LogOpenRequest request)
     private LeaderEpochs _storedEpochs = LeaderEpochs.Empty;
     private long _logEnd;
     private long _bytesCut;
+    private long? _holeOffset;
     private bool _isEpochFileTrusted = true;
     private bool _isEpochFileWrong;
 
@@ -117,7 +118,7 @@ internal sealed class LogLoader(LogOpenRequest request)
         var damages = segments.SelectMany(s => s.Damages ?? []).ToList();
         return new OpenedLog(log, new RecoveryReport(_scanned.Count, _bytesCut, damages, _lost)
         {
-            SpoiledSwaps = _spoiledSwaps, Rebuilt = _rebuilt,
+            HoleOffset = _holeOffset, SpoiledSwaps = _spoiledSwaps, Rebuilt = _rebuilt,
         });
     }
 
@@ -204,7 +205,7 @@ internal sealed class LogLoader(LogOpenRequest request)
         var fileBytes = lease.Data.Length;
         var segment = new Segment(_disk, _directory, bases[index], lease, new SegmentIndexes()) { ModifiedMs = modifiedMs };
         var scan = new SegmentScan(segment, lease.Data, fileBytes, request.Config, NextBase(bases, index));
-        var epochs = scan.Run(_epochs, () => HasGoodBatchAfter(bases, index));
+        var epochs = scan.Run(_epochs, () => HasGoodBatchAfter(bases, index), TruncatesAtHole ? request.RecoveryPoint : long.MaxValue);
         if (segment.Damages?.Where(IsUnflushed).ToArray() is { Length: > 0 } holes)
         {
             return ScanSegment(bases, index, Close(segment, holes, NextBase(bases, index)), modifiedMs);
@@ -227,6 +228,11 @@ internal sealed class LogLoader(LogOpenRequest request)
             }
 
             return true;
+        }
+
+        if (scan.EndsAtHole || (!isTorn && HasGoodBatchAfter(bases, index)))
+        {
+            _holeOffset = _logEnd;
         }
 
         // The torn tail is the only evidence that the log ends here, so later segments are deleted before it is truncated.
@@ -277,6 +283,8 @@ internal sealed class LogLoader(LogOpenRequest request)
 
     private bool ClosesHoles => request.ClosesHoles && !request.IsClean;
 
+    private bool TruncatesAtHole => request.TruncatesAtHole && !request.IsClean;
+
     /// <summary>Removes holes from a segment's data file, and returns a lease on the new file.</summary>
     private SegmentLease Close(Segment segment, LogDamage[] holes, long nextBase)
     {
@@ -299,12 +307,12 @@ internal sealed class LogLoader(LogOpenRequest request)
     }
 
     /// <summary>
-    /// Returns whether a power failure lost the end of an unflushed segment and everything after it: the later files exist but contain no
-    /// valid data. Continuing at their offsets would leave a gap. In a compacted log, gaps are normal.
+    /// Returns whether the log must end here because a power failure lost the end of this unflushed segment. Continuing at the next
+    /// segment would leave a gap, which is only worth it for valid batches that no other replica has. In a compacted log, gaps are normal.
     /// </summary>
     private bool LosesItsEnd(List<long> bases, int index) =>
         !request.IsClean && index < bases.Count - 1 && bases[index + 1] > Math.Max(_logEnd, request.RecoveryPoint)
-        && (request.Config.Cleanup & CleanupPolicy.Compact) == 0 && !HasGoodBatchAfter(bases, index);
+        && (request.Config.Cleanup & CleanupPolicy.Compact) == 0 && (TruncatesAtHole || !HasGoodBatchAfter(bases, index));
 
     /// <summary>
     /// Returns whether a later segment starts with a valid batch. If so, invalid bytes before it are corruption, not a torn tail.

@@ -28,6 +28,12 @@ public sealed record LogOpenRequest
     /// </summary>
     public bool ClosesHoles { get; init; }
 
+    /// <summary>
+    /// Whether to truncate the log at the first hole in unflushed data, because another replica has the records. A follower fetches only
+    /// from its log end offset, so it would never fill a gap. Takes precedence over <see cref="ClosesHoles"/>.
+    /// </summary>
+    public bool TruncatesAtHole { get; init; }
+
     /// <summary>The checkpointed log start offset, or 0. A new log starts at this offset.</summary>
     public long LogStartOffset { get; init; }
 
@@ -50,6 +56,9 @@ public sealed record OpenedLog(PartitionLog Log, RecoveryReport Report);
 public sealed record RecoveryReport(
     int SegmentsScanned, long BytesCut, IReadOnlyList<LogDamage> Damages, IReadOnlyList<LostRecords> Lost)
 {
+    /// <summary>The offset of the hole at which the log was truncated, or null. See <see cref="LogOpenRequest.TruncatesAtHole"/>.</summary>
+    public long? HoleOffset { get; init; }
+
     /// <summary>The corrupt files of an interrupted compaction. The segments that they would have replaced were kept.</summary>
     public IReadOnlyList<string> SpoiledSwaps { get; init; } = [];
 

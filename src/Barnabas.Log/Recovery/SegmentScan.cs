@@ -24,8 +24,14 @@ internal sealed class SegmentScan(Segment segment, IDiskFile data, long fileByte
     /// <summary>The position of the torn tail, or the file length if there is none.</summary>
     internal long GoodBytes { get; private set; }
 
-    /// <summary>Scans the file. <paramref name="isGoodBehind"/> returns whether a later segment starts with a valid batch.</summary>
-    internal LeaderEpochs Run(LeaderEpochs epochs, Func<bool> isGoodBehind)
+    /// <summary>Whether the scan stopped at invalid bytes although valid batches follow them.</summary>
+    internal bool EndsAtHole { get; private set; }
+
+    /// <summary>Scans the file.</summary>
+    /// <param name="epochs">The leader epochs before this segment.</param>
+    /// <param name="isGoodBehind">Returns whether a later segment starts with a valid batch.</param>
+    /// <param name="stopFromOffset">The offset from which the scan stops at invalid bytes instead of skipping them.</param>
+    internal LeaderEpochs Run(LeaderEpochs epochs, Func<bool> isGoodBehind, long stopFromOffset = long.MaxValue)
     {
         var at = 0L;
         while (at < fileBytes)
@@ -42,6 +48,12 @@ internal sealed class SegmentScan(Segment segment, IDiskFile data, long fileByte
             var good = FindGoodBatch(at + 1, out var nextOffset);
             if (good < 0 && !isGoodBehind())
             {
+                break;
+            }
+
+            if (_next >= stopFromOffset)
+            {
+                EndsAtHole = true;
                 break;
             }
 

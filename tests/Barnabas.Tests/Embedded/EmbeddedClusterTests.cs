@@ -48,6 +48,30 @@ public sealed class EmbeddedClusterTests
 
     [Fact]
     [Trait("Category", "Slow")]
+    public async Task Replica_that_lost_unflushed_records_in_the_middle_of_its_log_fetches_them_again()
+    {
+        using var folder = new TempFolder();
+        await using var cluster = await EmbeddedCluster.StartAsync(3, new EmbeddedClusterOptions { DataDirectory = folder.At("data") });
+        var topic = Create(cluster, "kept");
+        var acknowledged = new List<string>();
+        using var ending = new CancellationTokenSource();
+        var load = Task.Run(() => Produce(cluster, topic, acknowledged, ending.Token));
+        await Grow(acknowledged, load);
+        await ending.CancelAsync();
+        await load;
+        await cluster.KillAsync(3);
+
+        // A power failure can lose a page and keep the later ones.
+        var path = folder.At("data/node-3/kept-0/00000000000000000000.log");
+        var intact = await File.ReadAllBytesAsync(path);
+        await File.WriteAllBytesAsync(path, [.. intact[..4096], .. new byte[4096], .. intact[8192..]]);
+
+        await cluster.RestartAsync(3);
+        Patiently.Until(() => File.ReadAllBytes(path).AsSpan().StartsWith(intact));
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
     public async Task Isolated_node_is_fenced_and_rejoins_after_healing()
     {
         await using var cluster = await EmbeddedCluster.StartAsync();

@@ -24,6 +24,8 @@ internal sealed class LogFixture : IDisposable
 
     public bool ClosesHoles { get; set; }
 
+    public bool TruncatesAtHole { get; set; }
+
     public string Directory => _folder.At("t-0");
 
     public PartitionLog Log => _log ??= Open().Log;
@@ -40,6 +42,7 @@ internal sealed class LogFixture : IDisposable
             NowMs = NowMs,
             IsClean = clean,
             ClosesHoles = ClosesHoles,
+            TruncatesAtHole = TruncatesAtHole,
             RecoveryPoint = recoveryPoint,
             LogStartOffset = logStart,
             HighWatermark = highWatermark,

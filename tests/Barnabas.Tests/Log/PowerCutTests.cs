@@ -111,8 +111,33 @@ public sealed class PowerCutTests : IDisposable
         Assert.Equal([4L, 8, 10, 12, 14, 16, 18, 20], LogFixture.ReadAll(opened.Log.View, 4).Select(h => h.BaseOffset));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Replicated_log_is_truncated_at_the_first_unflushed_hole(bool isEndMissing)
+    {
+        _fixture.TruncatesAtHole = true;
+        Zero(0, 1, 2);
+        if (isEndMissing)
+        {
+            using var file = File.OpenWrite(_fixture.PathOf(0, ".log"));
+            file.SetLength(_batchBytes * 3);
+        }
+        else
+        {
+            Zero(0, 3, 4);
+        }
+
+        var opened = _fixture.Open(recoveryPoint: 6);
+        Assert.Equal((6L, 6L), (opened.Report.HoleOffset, opened.Log.LogEndOffset));
+        Assert.Empty(opened.Report.Lost);
+        Assert.Equal(2, Assert.Single(opened.Report.Damages).FirstOffset);
+        Assert.False(File.Exists(_fixture.PathOf(10, ".log")));
+        Assert.Equal(6, _fixture.Append(2).BaseOffset);
+    }
+
     [Fact]
-    public void Hole_in_a_replicated_log_is_reported_as_corruption()
+    public void Hole_in_the_metadata_log_is_reported_as_corruption()
     {
         _fixture.ClosesHoles = false;
         Zero(0, 3, 5);
