@@ -197,9 +197,9 @@ internal sealed class ClusterWorld
     private string State() =>
         $"committed {History.End}, ISR {string.Join(' ', Controller.InSync)}, producers done {_producers.Count(p => p.IsDone)}, "
         + $"consumers {string.Join(' ', _consumers)}, "
-        + string.Join("; ", Nodes.Select(node => $"{node.Id}: {Say(node.Replica)}"));
+        + string.Join("; ", Nodes.Select(node => $"{node.Id}: {DescribeReplica(node.Replica)}"));
 
-    private static string Say(Replica? replica) => replica is null
+    private static string DescribeReplica(Replica? replica) => replica is null
         ? "nothing"
         : $"{replica.View.LogStartOffset}, {replica.View.HighWatermark} of {replica.View.LogEndOffset}, "
             + $"in epoch {replica.State.LeaderEpoch}, on disk {replica.Log.RecoveryPoint}{(replica.Flushes.HasJobs ? ", with jobs" : "")}, "
