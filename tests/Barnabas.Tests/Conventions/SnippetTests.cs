@@ -24,7 +24,6 @@ public sealed class SnippetTests
         ("docs/internals/history.md", "./test ", "runs the tests"),
         ("docs/internals/simulation.md", "./test ", "runs the tests"),
         ("docs/internals/wire.md", "api Metadata", "a part of a schema, with explanations beside it"),
-        ("docs/architecture.md", "──TCP──", "a drawing"),
     ];
 
     [Fact]
