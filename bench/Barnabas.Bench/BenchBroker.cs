@@ -31,7 +31,7 @@ internal sealed class BenchBroker : IDisposable
     /// <summary>Starts a broker of the given kind, and waits until it responds.</summary>
     public BenchBroker(BenchKind kind, string data, string settings)
     {
-        (Port, var controllerPort) = (FreePort(), FreePort());
+        (Port, var controllerPort) = (FindFreePort(), FindFreePort());
         var properties = $"{data}.properties";
         var changes = settings.Split(' ', StringSplitOptions.RemoveEmptyEntries);
         File.WriteAllLines(properties, [.. Defaults(data, Port, controllerPort), .. changes]);
@@ -44,8 +44,8 @@ internal sealed class BenchBroker : IDisposable
 
         _process = kind == BenchKind.Kafka
             ? Start(KafkaLauncher, "server", properties)
-            : Start(Path.Combine(Root(), "artifacts/barnabas/barnabas"), "start", properties);
-        WaitUntilItAnswers(data);
+            : Start(Path.Combine(FindRepositoryRoot(), "artifacts/barnabas/barnabas"), "start", properties);
+        WaitUntilReady(data);
     }
 
     /// <summary>The loopback port of the client listener.</summary>
@@ -54,7 +54,7 @@ internal sealed class BenchBroker : IDisposable
     /// <summary>Whether Kafka is available for comparison.</summary>
     public static bool HasKafka => File.Exists(KafkaLauncher);
 
-    private static string KafkaLauncher => Path.Combine(Root(), "../shared/peers/kafka/bin/kafka");
+    private static string KafkaLauncher => Path.Combine(FindRepositoryRoot(), "../shared/peers/kafka/bin/kafka");
 
     /// <summary>Returns the user and system CPU time that the broker has used, in seconds.</summary>
     public double CpuSeconds()
@@ -113,9 +113,9 @@ internal sealed class BenchBroker : IDisposable
         return process;
     }
 
-    private void WaitUntilItAnswers(string data)
+    private void WaitUntilReady(string data)
     {
-        for (var tries = 0; ; tries++)
+        for (var attempts = 0; ; attempts++)
         {
             try
             {
@@ -125,7 +125,7 @@ internal sealed class BenchBroker : IDisposable
             }
             catch (Exception e) when (e is SocketException or EndOfStreamException)
             {
-                if (_process.HasExited || tries == 1200)
+                if (_process.HasExited || attempts == 1200)
                 {
                     throw new InvalidOperationException($"the broker did not start on the data directory {data}", e);
                 }
@@ -135,14 +135,14 @@ internal sealed class BenchBroker : IDisposable
         }
     }
 
-    private static int FreePort()
+    private static int FindFreePort()
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
         return ((IPEndPoint)listener.LocalEndpoint).Port;
     }
 
-    private static string Root()
+    private static string FindRepositoryRoot()
     {
         var folder = AppContext.BaseDirectory;
         while (!File.Exists(Path.Combine(folder, "Barnabas.slnx")))

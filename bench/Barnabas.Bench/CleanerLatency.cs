@@ -37,7 +37,7 @@ internal static class CleanerLatency
         var folder = Directory.CreateTempSubdirectory("barnabas-cleaner-").FullName;
         try
         {
-            Fill(Path.Combine(folder, "filled"), Number("--megabytes"), values["--settings"]);
+            Populate(Path.Combine(folder, "filled"), Number("--megabytes"), values["--settings"]);
             Console.WriteLine("| cleaner | requests | p50 ms | p99 ms | p99.9 ms | max ms | s | MB of the topic |");
             Console.WriteLine("|---|---|---|---|---|---|---|---|");
             for (var round = 0; round < Number("--rounds"); round++)
@@ -53,7 +53,7 @@ internal static class CleanerLatency
         return 0;
     }
 
-    private static void Fill(string data, int megabytes, string settings)
+    private static void Populate(string data, int megabytes, string settings)
     {
         using var broker = new BenchBroker(data, $"log.cleaner.enable=false {settings}");
         using (var client = new LoadClient(broker.Port))
@@ -72,7 +72,7 @@ internal static class CleanerLatency
             var random = new Random(partition);
             for (var i = 0; i < batches; i++)
             {
-                client.Produce("compacted", partition, LoadClient.Batch(random, 100, Math.Max(1, batches * 100 / 3)));
+                client.Produce("compacted", partition, LoadClient.CreateBatch(random, 100, Math.Max(1, batches * 100 / 3)));
             }
         });
         broker.Stop();
@@ -91,10 +91,10 @@ internal static class CleanerLatency
         using var admin = new LoadClient(broker.Port);
         var load = new SteadyLoad(broker.Port, Threads, (double)rate / Threads);
         Thread.Sleep(TimeSpan.FromSeconds(WarmUpSeconds));
-        Show("off", load.During(() => Thread.Sleep(TimeSpan.FromSeconds(seconds))), data);
-        Show("on", load.During(() =>
+        PrintRow("off", load.MeasureDuring(() => Thread.Sleep(TimeSpan.FromSeconds(seconds))), data);
+        PrintRow("on", load.MeasureDuring(() =>
         {
-            admin.SetTopic("compacted", DirtyRatio, "0.01");
+            admin.SetTopicConfig("compacted", DirtyRatio, "0.01");
             while (!IsCleaned(data))
             {
                 Thread.Sleep(20);
@@ -105,13 +105,13 @@ internal static class CleanerLatency
         Directory.Delete(data, recursive: true);
     }
 
-    private static void Show(string cleaner, (double[] SortedMs, double Seconds) measured, string data)
+    private static void PrintRow(string cleaner, (double[] SortedMs, double Seconds) measured, string data)
     {
         var (all, seconds) = measured;
         var bytes = Directory.GetDirectories(data, "compacted-*").SelectMany(d => Directory.GetFiles(d, "*.log"))
             .Sum(f => new FileInfo(f).Length);
         Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
-            $"| {cleaner} | {all.Length} | {At(all, 0.5):F2} | {At(all, 0.99):F2} | {At(all, 0.999):F2} | {At(all, 1):F2} | "
+            $"| {cleaner} | {all.Length} | {Percentile(all, 0.5):F2} | {Percentile(all, 0.99):F2} | {Percentile(all, 0.999):F2} | {Percentile(all, 1):F2} | "
             + $"{seconds:F1} | {bytes / 1_000_000} |"));
     }
 
@@ -123,8 +123,8 @@ internal static class CleanerLatency
         return lines.Count(line => line.StartsWith("compacted ", StringComparison.Ordinal)) == Partitions;
     }
 
-    private static double At(double[] sorted, double share) =>
-        sorted.Length == 0 ? double.NaN : sorted[Math.Min(sorted.Length - 1, (int)(sorted.Length * share))];
+    private static double Percentile(double[] sorted, double quantile) =>
+        sorted.Length == 0 ? double.NaN : sorted[Math.Min(sorted.Length - 1, (int)(sorted.Length * quantile))];
 
     private static void Copy(string from, string to)
     {

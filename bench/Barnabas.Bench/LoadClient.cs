@@ -68,7 +68,7 @@ internal sealed class LoadClient : IDisposable
     public void ApiVersions() => Call<ApiVersionsResponse>(new ApiVersionsRequest(), 0);
 
     /// <summary>Waits until the coordinator of a group (0) or transactional ID (1) is available.</summary>
-    public void AwaitCoordinator(sbyte keyType, string key)
+    public void WaitForCoordinator(sbyte keyType, string key)
     {
         var request = new FindCoordinatorRequest { KeyType = keyType, CoordinatorKeys = [key] };
         while (Call<FindCoordinatorResponse>(request, 4).Coordinators[0].ErrorCode != ErrorCode.None)
@@ -84,17 +84,17 @@ internal sealed class LoadClient : IDisposable
             Name = name, NumPartitions = partitions, ReplicationFactor = 1,
             Configs = [.. configs.Select(c => new CreateTopicsRequest.CreatableTopicConfig { Name = c.Key, Value = c.Value })],
         };
-        Expect(Call<CreateTopicsResponse>(new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [topic] }, 7).Topics[0].ErrorCode);
+        EnsureSuccess(Call<CreateTopicsResponse>(new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [topic] }, 7).Topics[0].ErrorCode);
     }
 
-    public void SetTopic(string name, string key, string value)
+    public void SetTopicConfig(string name, string key, string value)
     {
         var resource = new IncrementalAlterConfigsRequest.AlterConfigsResource
         {
             ResourceType = 2, ResourceName = name, Configs = [new() { Name = key, Value = value }],
         };
         var request = new IncrementalAlterConfigsRequest { Resources = [resource] };
-        Expect(Call<IncrementalAlterConfigsResponse>(request, 1).Responses[0].ErrorCode);
+        EnsureSuccess(Call<IncrementalAlterConfigsResponse>(request, 1).Responses[0].ErrorCode);
     }
 
     /// <summary>Produces one batch with acks=all.</summary>
@@ -105,11 +105,11 @@ internal sealed class LoadClient : IDisposable
             Acks = -1, TimeoutMs = 60_000,
             TopicData = [new() { Name = topic, PartitionData = [new() { Index = partition, Records = batch }] }],
         };
-        Expect(Call<ProduceResponse>(request, ProduceVersion).Responses[0].PartitionResponses[0].ErrorCode);
+        EnsureSuccess(Call<ProduceResponse>(request, ProduceVersion).Responses[0].PartitionResponses[0].ErrorCode);
     }
 
     /// <summary>Creates a batch of 1 kB records whose keys are drawn from the given number of distinct keys.</summary>
-    public static byte[] Batch(Random random, int records, int keys)
+    public static byte[] CreateBatch(Random random, int records, int keys)
     {
         using var output = new ByteWriter();
         using var builder = new RecordBatchBuilder(output);
@@ -132,7 +132,7 @@ internal sealed class LoadClient : IDisposable
     }
 
     /// <summary>Throws if the broker returned an error.</summary>
-    public static void Expect(ErrorCode error)
+    public static void EnsureSuccess(ErrorCode error)
     {
         if (error != ErrorCode.None)
         {

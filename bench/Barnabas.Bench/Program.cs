@@ -12,7 +12,7 @@ if (args is ["cleaner", .. var options])
 
 if (args is ["access"])
 {
-    return AccessLatency.Run();
+    return AuthorizationLatency.Run();
 }
 
 if (args is ["coordinators", .. var rest])

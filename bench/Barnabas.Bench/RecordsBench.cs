@@ -34,7 +34,7 @@ public class RecordsBench
 
     /// <summary>Validates the framing, the header, the checksum and every record.</summary>
     [Benchmark]
-    public BatchVerdict Check()
+    public BatchCheckResult Check()
     {
         var frame = BatchFrame.Read(_batch, 12);
         return BatchCheck.Check(_batch.AsSpan(0, frame.SizeBytes), new BatchRules { NowMs = 1_700_000_000_000 });
@@ -45,7 +45,7 @@ public class RecordsBench
     public uint Crc() => BatchStamp.ComputeCrc(_batch);
 
     [Benchmark]
-    public int Walk()
+    public int ReadRecords()
     {
         RecordBatchHeader.TryRead(_batch, out var header);
         var reader = new RecordReader(_batch, header);
@@ -122,9 +122,9 @@ public class CompressionBench
     }
 
     [Benchmark]
-    public BatchVerdict CheckOpened()
+    public BatchCheckResult ValidateCompressed()
     {
         RecordBatchHeader.TryRead(_batch, out var header);
-        return BatchCheck.Open(_batch, header, new BatchRules { NowMs = 1_700_000_000_000 });
+        return BatchCheck.CheckCompressed(_batch, header, new BatchRules { NowMs = 1_700_000_000_000 });
     }
 }

@@ -10,9 +10,9 @@ internal sealed class SteadyLoad
 {
     private const int RecordsPerRequest = 5;
     private readonly Stopwatch _watch = Stopwatch.StartNew();
-    private readonly List<(double DueMs, double TookMs)>[] _requests;
+    private readonly List<(double DueMs, double LatencyMs)>[] _requests;
     private readonly Thread[] _threads;
-    private volatile bool _stops;
+    private volatile bool _isStopping;
 
     public SteadyLoad(int port, int threads, double requestsPerSecond)
     {
@@ -22,7 +22,7 @@ internal sealed class SteadyLoad
     }
 
     /// <summary>Runs an action, and returns the sorted latencies of the requests that were scheduled meanwhile.</summary>
-    public (double[] SortedMs, double Seconds) During(Action action)
+    public (double[] SortedMs, double Seconds) MeasureDuring(Action action)
     {
         var from = _watch.Elapsed;
         action();
@@ -34,7 +34,7 @@ internal sealed class SteadyLoad
             lock (requests)
             {
                 times.AddRange(requests.Where(r => r.DueMs >= from.TotalMilliseconds && r.DueMs < to.TotalMilliseconds)
-                    .Select(r => r.TookMs));
+                    .Select(r => r.LatencyMs));
             }
         }
 
@@ -43,7 +43,7 @@ internal sealed class SteadyLoad
 
     public void Stop()
     {
-        _stops = true;
+        _isStopping = true;
         Array.ForEach(_threads, thread => thread.Join());
     }
 
@@ -52,10 +52,10 @@ internal sealed class SteadyLoad
         using var client = new LoadClient(port);
         var random = new Random(partition);
         var startMs = _watch.Elapsed.TotalMilliseconds;
-        for (var i = 0; !_stops; i++)
+        for (var i = 0; !_isStopping; i++)
         {
             var dueMs = startMs + (i * 1000 / requestsPerSecond);
-            var batch = LoadClient.Batch(random, RecordsPerRequest, 1000);
+            var batch = LoadClient.CreateBatch(random, RecordsPerRequest, 1000);
             if (dueMs - _watch.Elapsed.TotalMilliseconds is > 0 and var earlyMs)
             {
                 Thread.Sleep(TimeSpan.FromMilliseconds(earlyMs));

@@ -10,22 +10,22 @@ var clients = (args.ElementAtOrDefault(2) ?? "barnabas,confluent").Split(',');
 var sizes = (args.ElementAtOrDefault(3) ?? "100,1000").Split(',').Select(int.Parse).ToArray();
 var codec = args.ElementAtOrDefault(4) ?? "none";
 
-const int CallersMax = 64;
+const int ConcurrentCallers = 64;
 const long ReadBytes = 300_000_000;
-Console.WriteLine($"client      bytes  records/s     MB/s  CPU s/GB  awaited/s  by {CallersMax} callers/s");
+Console.WriteLine($"client      bytes  records/s     MB/s  CPU s/GB  awaited/s  by {ConcurrentCallers} callers/s");
 foreach (var size in sizes)
 {
     foreach (var client in clients)
     {
-        await using ISubject subject = client == "confluent" ? new ConfluentSubject(broker, codec) : new BarnabasSubject(broker, codec);
+        await using IBenchProducer subject = client == "confluent" ? new ConfluentBenchProducer(broker, codec) : new BarnabasBenchProducer(broker, codec);
         var topic = $"bench-{client}-{size}";
         await subject.SendAsync(topic, new byte[size]);
         await Run(subject, topic, size, seconds / 3);
         var (rate, cpu) = await Run(subject, topic, size, seconds);
-        var awaited = await Awaited(subject, topic, size, seconds / 3);
-        var together = await Task.WhenAll(Enumerable.Range(0, CallersMax).Select(_ => Task.Run(() => Awaited(subject, topic, size, seconds / 3))));
+        var awaited = await MeasureAwaitedSends(subject, topic, size, seconds / 3);
+        var concurrent = await Task.WhenAll(Enumerable.Range(0, ConcurrentCallers).Select(_ => Task.Run(() => MeasureAwaitedSends(subject, topic, size, seconds / 3))));
         Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture, $"{client,-10}{size,7}{rate,11:N0}{rate * size / 1e6,9:N1}{cpu,10:N2}{awaited,11:N0}{together.Sum(),18:N0}"));
+            CultureInfo.InvariantCulture, $"{client,-10}{size,7}{rate,11:N0}{rate * size / 1e6,9:N1}{cpu,10:N2}{awaited,11:N0}{concurrent.Sum(),18:N0}"));
     }
 }
 
@@ -33,7 +33,7 @@ Console.WriteLine("\nreader      bytes  records/s     MB/s  CPU s/GB");
 foreach (var size in sizes)
 {
     var (topic, count) = ($"bench-read-{size}", (int)(ReadBytes / size));
-    await using (var writer = new BarnabasSubject(broker, codec))
+    await using (var writer = new BarnabasBenchProducer(broker, codec))
     {
         var value = new byte[size];
         Random.Shared.NextBytes(value);
@@ -57,7 +57,7 @@ foreach (var size in sizes)
     }
 }
 
-static async Task<(double Rate, double CpuPerGb)> Run(ISubject subject, string topic, int size, double seconds)
+static async Task<(double Rate, double CpuPerGb)> Run(IBenchProducer subject, string topic, int size, double seconds)
 {
     var value = new byte[size];
     Random.Shared.NextBytes(value);
@@ -79,7 +79,7 @@ static async Task<(double Rate, double CpuPerGb)> Run(ISubject subject, string t
     return (sent / elapsed, (process.TotalProcessorTime - cpu).TotalSeconds / (sent * (double)size / 1e9));
 }
 
-static async Task<double> Awaited(ISubject subject, string topic, int size, double seconds)
+static async Task<double> MeasureAwaitedSends(IBenchProducer subject, string topic, int size, double seconds)
 {
     var value = new byte[size];
     var watch = Stopwatch.StartNew();

@@ -3,7 +3,7 @@ using Confluent.Kafka;
 namespace Barnabas.Client.Bench;
 
 /// <summary>A producer under test, with default settings except for the codec.</summary>
-internal interface ISubject : IAsyncDisposable
+internal interface IBenchProducer : IAsyncDisposable
 {
     /// <summary>Sends a record without waiting for the acknowledgement.</summary>
     void Send(string topic, byte[] value);
@@ -14,7 +14,7 @@ internal interface ISubject : IAsyncDisposable
     Task FlushAsync();
 }
 
-internal sealed class BarnabasSubject(string broker, string codec) : ISubject
+internal sealed class BarnabasBenchProducer(string broker, string codec) : IBenchProducer
 {
     private readonly Producer<byte[]?, byte[]?> _producer =
         new(ProducerOptions.FromProperties([new("bootstrap.servers", broker), new("compression.type", codec)]));
@@ -28,7 +28,7 @@ internal sealed class BarnabasSubject(string broker, string codec) : ISubject
     public ValueTask DisposeAsync() => _producer.DisposeAsync();
 }
 
-internal sealed class ConfluentSubject(string broker, string codec) : ISubject
+internal sealed class ConfluentBenchProducer(string broker, string codec) : IBenchProducer
 {
     private readonly Confluent.Kafka.IProducer<Null, byte[]> _producer = new ProducerBuilder<Null, byte[]>(new ProducerConfig
     {

@@ -33,31 +33,31 @@ internal static class CommandLine
         var isCompletion = args is [var first, ..] && first.StartsWith("[suggest", StringComparison.Ordinal);
         if (!isCompletion && UsageErrors.Find(parsed, args) is { } error)
         {
-            var exitCode = WrongCall.Tell(error);
+            var exitCode = ErrorOutput.Report(error);
             return Task.FromResult(parsed.CommandResult.Command.Name == CanStopCommand.Name ? CanStopCommand.Unknown : exitCode);
         }
 
         var configuration = new InvocationConfiguration
         {
-            EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = ToolRun.ShutdownTimeout, Output = output,
+            EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = CommandRunner.ShutdownTimeout, Output = output,
         };
         return parsed.InvokeAsync(configuration, cancellationToken);
     }
 
     /// <summary>Returns the error in a command line without running it; null if there is none.</summary>
-    public static string? FindFault(string[] args) => UsageErrors.Find(Parse(args), args);
+    public static string? FindUsageError(string[] args) => UsageErrors.Find(Parse(args), args);
 
     /// <summary>Creates all commands.</summary>
-    public static RootCommand NewRoot()
+    public static RootCommand CreateRoot()
     {
         var root = new RootCommand("Barnabas is an event streaming platform compatible with Apache Kafka.")
         {
-            StartOptions.ForStart().Command, TopicCommands.New(), ProduceCommand.New(), ConsumeCommand.New(), GroupCommands.New(),
-            ConfigCommands.New(), UserCommands.New(), CertCommands.New(), AclCommands.New(), QuotaCommands.New(), TransactionCommands.New(),
-            LogCommands.New(), BenchCommand.New(), DoctorCommand.New(), CompletionCommand.New(), HealthCommand.Create(),
+            StartOptions.ForStart().Command, TopicCommands.CreateCommand(), ProduceCommand.CreateCommand(), ConsumeCommand.CreateCommand(), GroupCommands.CreateCommand(),
+            ConfigCommands.CreateCommand(), UserCommands.CreateCommand(), CertCommands.CreateCommand(), AclCommands.CreateCommand(), QuotaCommands.CreateCommand(), TransactionCommands.CreateCommand(),
+            LogCommands.CreateCommand(), BenchCommand.CreateCommand(), DoctorCommand.CreateCommand(), CompletionCommand.CreateCommand(), HealthCommand.CreateCommand(),
             new Command("cluster", "Maintain a multi-node cluster")
             {
-                CanStopCommand.Create(), RecoverQuorumCommand.Create(),
+                CanStopCommand.CreateCommand(), RecoverQuorumCommand.CreateCommand(),
             },
             CreateVersionCommand(), CreateHelpCommand(),
         };
@@ -70,7 +70,7 @@ internal static class CommandLine
     }
 
     // The parser has no hidden aliases: it lists an alias in the help, and prints no help at all for a hidden command.
-    private static ParseResult Parse(string[] args) => NewRoot().Parse(
+    private static ParseResult Parse(string[] args) => CreateRoot().Parse(
         args switch
         {
             [] => ["--help"],

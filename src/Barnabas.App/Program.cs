@@ -5,15 +5,15 @@ using Barnabas.App.Output;
 using Barnabas.App.Start;
 
 // Registered first, so that no signal is lost.
-using var signals = args is ["start", ..] ? new StopSignals(isMember: args is [_, StartArguments.Member, ..]) : null;
+using var signals = args is ["start", ..] ? new StopSignals(isMember: args is [_, StartArguments.MemberOption, ..]) : null;
 if (signals is not null && StartOptions.Parse(args) is { } start)
 {
     return StartCommand.Run(
-        start, start.Nodes == 1 ? BrokerStarter.Start : (config, log) => FleetStarter.Start(start, config, log), signals);
+        start, start.Nodes == 1 ? BrokerStarter.Start : (config, log) => LocalClusterStarter.Start(start, config, log), signals);
 }
 
-return LastResort.Run(() =>
+return CrashHandler.Run(() =>
 {
     Console.SetOut(StandardOutput.OpenText(autoFlush: true));
-    return KafkaName.Run(args) ?? CommandLine.RunAsync(args, Console.Out, CancellationToken.None).GetAwaiter().GetResult();
+    return KafkaScriptRunner.Run(args) ?? CommandLine.RunAsync(args, Console.Out, CancellationToken.None).GetAwaiter().GetResult();
 });

@@ -70,7 +70,7 @@ public sealed class EmbeddedBroker : IAsyncDisposable
     /// The address of the health and metrics endpoints, or null unless <c>barnabas.http.listen</c> is set. The value <c>0</c> selects a
     /// free port.
     /// </summary>
-    public Uri? HttpAddress => _node.HttpEndPoint is { } at ? new Uri($"http://{at}") : null;
+    public Uri? HttpAddress => _node.HttpEndPoint is { } endPoint ? new Uri($"http://{endPoint}") : null;
 
     /// <summary>The path of the data directory.</summary>
     public string DataDirectory { get; }
@@ -93,9 +93,9 @@ public sealed class EmbeddedBroker : IAsyncDisposable
         var directory = options.DataDirectory ?? Path.Join(Path.GetTempPath(), "barnabas-" + Path.GetRandomFileName());
         try
         {
-            var node = await BrokerNode.StartAsync(new BrokerNodeSetup
+            var node = await BrokerNode.StartAsync(new BrokerNodeOptions
             {
-                Config = BrokerConfig.Of(Settings(options, directory)),
+                Config = BrokerConfig.FromSettings(CreateSettings(options, directory)),
                 Clock = ReferenceEquals(options.TimeProvider, TimeProvider.System)
                     ? SystemClock.Instance
                     : new SystemClock(options.TimeProvider),
@@ -109,7 +109,7 @@ public sealed class EmbeddedBroker : IAsyncDisposable
         }
         catch when (options.DataDirectory is null)
         {
-            Remove(directory);
+            DeleteDirectory(directory);
             throw;
         }
     }
@@ -120,11 +120,11 @@ public sealed class EmbeddedBroker : IAsyncDisposable
         await _node.DisposeAsync().ConfigureAwait(false);
         if (_isTemporary)
         {
-            Remove(DataDirectory);
+            DeleteDirectory(DataDirectory);
         }
     }
 
-    private static Dictionary<string, string> Settings(EmbeddedBrokerOptions options, string directory)
+    private static Dictionary<string, string> CreateSettings(EmbeddedBrokerOptions options, string directory)
     {
         var settings = new Dictionary<string, string>(StringComparer.Ordinal)
         {
@@ -140,7 +140,7 @@ public sealed class EmbeddedBroker : IAsyncDisposable
         return settings;
     }
 
-    private static void Remove(string directory)
+    private static void DeleteDirectory(string directory)
     {
         if (Directory.Exists(directory))
         {

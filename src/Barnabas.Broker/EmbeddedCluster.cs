@@ -43,25 +43,25 @@ public sealed record EmbeddedClusterOptions
 /// not.</remarks>
 public sealed class EmbeddedCluster : IAsyncDisposable
 {
-    private static readonly TimeSpan GiveUp = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(5);
 
     private readonly ClusterNode[] _nodes;
-    private readonly NodeCuts _cuts;
-    private readonly bool _isTemporary, _hasOwnTime;
+    private readonly NetworkPartitions _partitions;
+    private readonly bool _isTemporary, _hasCustomClock;
 
-    private EmbeddedCluster(FleetPlan plan, EmbeddedClusterOptions options, string dataDirectory)
+    private EmbeddedCluster(LocalClusterPlan plan, EmbeddedClusterOptions options, string dataDirectory)
     {
         (ClusterId, DataDirectory, _isTemporary) = (plan.ClusterId, dataDirectory, options.DataDirectory is null);
-        _cuts = new NodeCuts(plan.Nodes);
-        _hasOwnTime = !ReferenceEquals(options.TimeProvider, TimeProvider.System);
-        var clock = _hasOwnTime ? new SystemClock(options.TimeProvider) : SystemClock.Instance;
+        _partitions = new NetworkPartitions(plan.Nodes);
+        _hasCustomClock = !ReferenceEquals(options.TimeProvider, TimeProvider.System);
+        var clock = _hasCustomClock ? new SystemClock(options.TimeProvider) : SystemClock.Instance;
         var log = options.LogOutput is { } output ? new OperatorLog(output, isJson: false, LogLevel.Info, options.TimeProvider) : OperatorLog.None;
         _nodes = [.. plan.Nodes.Select(node => new ClusterNode(node, ConfigLoader.Load(new ConfigInputs
         {
             Flags = [.. Defaults, .. options.Config, .. node.Settings],
             Environment = [new("CLUSTER_ID", plan.ClusterId)],
             IsStrict = true,
-        }), _cuts, clock, log.Of(node.Id)))];
+        }), _partitions, clock, log.ForNode(node.Id)))];
     }
 
     /// <summary>The addresses of all nodes, including stopped ones, for a client's <c>bootstrap.servers</c>.</summary>
@@ -86,9 +86,9 @@ public sealed class EmbeddedCluster : IAsyncDisposable
     /// <exception cref="IOException">The disk or a port is unavailable.</exception>
     public static async Task<EmbeddedCluster> StartAsync(int nodes = 3, EmbeddedClusterOptions? options = null)
     {
-        if (!FleetPlan.IsCount(nodes))
+        if (!LocalClusterPlan.IsSupportedCount(nodes))
         {
-            throw new ArgumentOutOfRangeException(nameof(nodes), nodes, $"The number of nodes must be {FleetPlan.Counts}.");
+            throw new ArgumentOutOfRangeException(nameof(nodes), nodes, $"The number of nodes must be {LocalClusterPlan.SupportedCounts}.");
         }
 
         options ??= new EmbeddedClusterOptions();
@@ -102,37 +102,37 @@ public sealed class EmbeddedCluster : IAsyncDisposable
                 Listen = options.Config.ContainsKey("listeners") ? null : "0",
                 IsStrict = true,
             });
-            var cluster = new EmbeddedCluster(FleetPlan.Make(config, nodes), options, directory);
+            var cluster = new EmbeddedCluster(LocalClusterPlan.Create(config, nodes), options, directory);
             await cluster.StartAsync().ConfigureAwait(false);
             return cluster;
         }
         catch when (options.DataDirectory is null)
         {
-            Remove(directory);
+            DeleteDirectory(directory);
             throw;
         }
     }
 
     /// <summary>Returns the port of a node's client listener, even if the node is stopped.</summary>
     /// <exception cref="ArgumentOutOfRangeException">The node does not exist.</exception>
-    public int GetPort(int node) => Find(node).Plan.Client.Port;
+    public int GetPort(int node) => GetNode(node).Plan.Client.Port;
 
     /// <summary>Returns the fault injector for the requests that a node receives from clients and from other nodes.</summary>
     /// <exception cref="ArgumentOutOfRangeException">The node does not exist.</exception>
-    public RequestFaults GetFaults(int node) => Find(node).Faults;
+    public RequestFaults GetFaults(int node) => GetNode(node).Faults;
 
     /// <summary>
     /// Stops a node with a controlled shutdown, which first moves leadership to other nodes. Does nothing if the node is not running.
     /// </summary>
     /// <exception cref="ArgumentOutOfRangeException">The node does not exist.</exception>
-    public Task StopAsync(int node) => Find(node).StopAsync();
+    public Task StopAsync(int node) => GetNode(node).StopAsync();
 
     /// <summary>
     /// Stops a node as if its process had been killed: it sends nothing more, and does not flush or cleanly close its files. Data that it
     /// has already written is kept. Does nothing if the node is not running.
     /// </summary>
     /// <exception cref="ArgumentOutOfRangeException">The node does not exist.</exception>
-    public Task KillAsync(int node) => Find(node).KillAsync();
+    public Task KillAsync(int node) => GetNode(node).KillAsync();
 
     /// <summary>
     /// Restarts a node with its previous ports and data, and returns when it accepts client requests. A running node is first stopped
@@ -143,9 +143,9 @@ public sealed class EmbeddedCluster : IAsyncDisposable
     /// <exception cref="IOException">The disk or a port is unavailable.</exception>
     public async Task RestartAsync(int node)
     {
-        var found = Find(node);
-        await found.StopAsync().ConfigureAwait(false);
-        await found.StartAsync().ConfigureAwait(false);
+        var target = GetNode(node);
+        await target.StopAsync().ConfigureAwait(false);
+        await target.StartAsync().ConfigureAwait(false);
     }
 
     /// <summary>
@@ -157,31 +157,31 @@ public sealed class EmbeddedCluster : IAsyncDisposable
     /// <exception cref="ArgumentOutOfRangeException">A node does not exist.</exception>
     public void Isolate(int node, params int[] others)
     {
-        var from = others.Length > 0 ? others.Select(Find) : _nodes.Where(other => other.Plan.Id != node);
-        foreach (var other in from.ToList())
+        var peers = others.Length > 0 ? others.Select(GetNode) : _nodes.Where(other => other.Plan.Id != node);
+        foreach (var other in peers.ToList())
         {
-            _cuts.Add(Find(node).Plan.Id, other.Plan.Id);
+            _partitions.Add(GetNode(node).Plan.Id, other.Plan.Id);
         }
     }
 
     /// <summary>Removes all network partitions.</summary>
-    public void Heal() => _cuts.Clear();
+    public void Heal() => _partitions.Clear();
 
     /// <summary>Shuts all nodes down cleanly, and deletes the data directory if that is temporary.</summary>
     public async ValueTask DisposeAsync()
     {
         // Controlled shutdown needs a quorum, so every broker performs it before any controller stops. Do not wait with a custom clock,
         // which may no longer advance.
-        var left = Task.WhenAll(_nodes.Select(node => node.LeaveAsync()));
-        await Task.WhenAny(left, Task.Delay(_hasOwnTime ? TimeSpan.Zero : GiveUp)).ConfigureAwait(false);
+        var shutdowns = Task.WhenAll(_nodes.Select(node => node.LeaveAsync()));
+        await Task.WhenAny(shutdowns, Task.Delay(_hasCustomClock ? TimeSpan.Zero : ShutdownTimeout)).ConfigureAwait(false);
         await Task.WhenAll(_nodes.Select(node => node.StopAsync())).ConfigureAwait(false);
         if (_isTemporary)
         {
-            Remove(DataDirectory);
+            DeleteDirectory(DataDirectory);
         }
     }
 
-    private static void Remove(string directory)
+    private static void DeleteDirectory(string directory)
     {
         if (Directory.Exists(directory))
         {
@@ -202,18 +202,18 @@ public sealed class EmbeddedCluster : IAsyncDisposable
         catch
         {
             // The other nodes may wait forever for the node that failed to start.
-            await Task.WhenAny(Task.WhenAll(_nodes.Zip(starts, EndAsync)), Task.Delay(GiveUp)).ConfigureAwait(false);
+            await Task.WhenAny(Task.WhenAll(_nodes.Zip(starts, KillAfterStartAsync)), Task.Delay(ShutdownTimeout)).ConfigureAwait(false);
             throw;
         }
     }
 
-    private static async Task EndAsync(ClusterNode node, Task start)
+    private static async Task KillAfterStartAsync(ClusterNode node, Task start)
     {
         await start.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await node.KillAsync().ConfigureAwait(false);
     }
 
-    private ClusterNode Find(int node) => node >= 1 && node <= _nodes.Length ? _nodes[node - 1]
+    private ClusterNode GetNode(int node) => node >= 1 && node <= _nodes.Length ? _nodes[node - 1]
         : throw new ArgumentOutOfRangeException(nameof(node), node, $"The node ID must be between 1 and {_nodes.Length}.");
 
     /// <summary>The former name of <see cref="GetPort"/>.</summary>

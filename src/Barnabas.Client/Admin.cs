@@ -19,7 +19,7 @@ public sealed class Admin : IAsyncDisposable, IDisposable
     public Admin(AdminOptions options)
     {
         // Requests time out before the call does, so that the call can report the underlying cause.
-        var connections = options.ToConnections();
+        var connections = options.ToConnectionSettings();
         var limitMs = Math.Max((int)(options.CallTimeoutMs * 0.9), 1);
         _client = new ClientCore(connections with { RequestTimeoutMs = Math.Min(connections.RequestTimeoutMs, limitMs) });
         var calls = new AdminCalls(_client, options.CallTimeoutMs);

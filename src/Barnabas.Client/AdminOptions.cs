@@ -5,7 +5,7 @@ namespace Barnabas.Client;
 /// <summary>Options of an <see cref="Admin"/> client.</summary>
 public sealed class AdminOptions : ClientOptions
 {
-    private static readonly KeyTable Table = CommonKeys.NewTable()
+    private static readonly ClientKeyTable Table = CommonKeys.CreateTable()
         .Add<AdminOptions>("default.api.timeout.ms", (options, value) => options.CallTimeoutMs = value.Int(1));
 
     /// <summary>
@@ -22,7 +22,7 @@ public sealed class AdminOptions : ClientOptions
         set => CallTimeoutMs = Durations.ToMs(value, 1);
     }
 
-    internal override KeyTable Keys => Table;
+    internal override ClientKeyTable Keys => Table;
 
     /// <summary>Creates options from the configuration keys of a Java or librdkafka client.</summary>
     /// <inheritdoc cref="ClientOptions.Set" path="/exception"/>

@@ -9,8 +9,8 @@ namespace Barnabas.Client;
 /// </summary>
 public class BarnabasException : Exception
 {
-    internal BarnabasException(CallFault fault)
-        : this(fault.Error, fault.Text, fault.Cause)
+    internal BarnabasException(CallFailure failure)
+        : this(failure.Error, failure.Message, failure.Cause)
     {
     }
 

@@ -13,7 +13,7 @@ namespace Barnabas.Client;
 /// <see cref="Timeout.InfiniteTimeSpan"/> selects <see cref="int.MaxValue"/> milliseconds.</remarks>
 public abstract class ClientOptions
 {
-    private readonly List<string> _unknown = [];
+    private readonly List<string> _unknownKeys = [];
     private readonly OrderedDictionary<string, string?> _warnings = new(StringComparer.Ordinal);
 
     /// <summary>
@@ -135,10 +135,10 @@ public abstract class ClientOptions
     /// A message for each unknown key, with a suggestion if a similar key exists. The messages are also passed to <see cref="OnWarning"/>
     /// when a client is created.
     /// </summary>
-    public IReadOnlyList<string> UnknownKeys => _unknown;
+    public IReadOnlyList<string> UnknownKeys => _unknownKeys;
 
     /// <summary>The configuration keys of this type of client.</summary>
-    internal abstract KeyTable Keys { get; }
+    internal abstract ClientKeyTable Keys { get; }
 
     /// <summary>
     /// Sets an option by its Java or librdkafka configuration key, such as <c>linger.ms</c>. Unknown keys are added to
@@ -149,7 +149,7 @@ public abstract class ClientOptions
     {
         if (!Keys.TrySet(this, key, value))
         {
-            _unknown.Add(Keys.DescribeUnknown(key));
+            _unknownKeys.Add(Keys.DescribeUnknown(key));
         }
     }
 
@@ -175,7 +175,7 @@ public abstract class ClientOptions
     /// The number of consecutive connections that a broker may close before its first response. After that, the client assumes a
     /// misconfiguration and fails. Unlimited by default, because a proxy behaves the same way while its broker starts.
     /// </summary>
-    internal int HangUpsMax { get; set; } = int.MaxValue;
+    internal int MaxHandshakeDisconnects { get; set; } = int.MaxValue;
 
     /// <summary>Receives informational events, such as a reconnect, under the same rules as <see cref="OnWarning"/>.</summary>
     internal Action<string>? OnInformation { get; set; }
@@ -186,7 +186,7 @@ public abstract class ClientOptions
     /// <summary>Sets or clears the warning about a key that is reported when a client is created.</summary>
     internal void SetWarning(string key, string? warning) => _warnings[key] = warning;
 
-    internal void Tell(string notice) => Invoke(OnWarning, notice);
+    internal void Warn(string warning) => Invoke(OnWarning, warning);
 
     private static void Invoke(Action<string>? callback, string message)
     {
@@ -209,32 +209,32 @@ public abstract class ClientOptions
         }
         else
         {
-            Tell(message);
+            Warn(message);
         }
     }
 
     /// <summary>Validates the options, and copies those that connections use.</summary>
-    internal ConnectionSettings ToConnections()
+    internal ConnectionSettings ToConnectionSettings()
     {
-        if (!BrokerAddress.TryParseList(BootstrapServers, out var bootstrap, out var wrong))
+        if (!BrokerAddress.TryParseList(BootstrapServers, out var bootstrap, out var invalid))
         {
-            throw new ArgumentException(wrong.Length == 0
+            throw new ArgumentException(invalid.Length == 0
                 ? $"{nameof(BootstrapServers)} (bootstrap.servers) is empty: set it to host:port, such as localhost:9092"
-                : $"{nameof(BootstrapServers)}: '{wrong}' is not host:port");
+                : $"{nameof(BootstrapServers)}: '{invalid}' is not host:port");
         }
 
-        foreach (var warning in _unknown.Concat(_warnings.Values.OfType<string>()))
+        foreach (var warning in _unknownKeys.Concat(_warnings.Values.OfType<string>()))
         {
-            Tell(warning);
+            Warn(warning);
         }
 
         return new ConnectionSettings
         {
             Bootstrap = bootstrap, ClientId = ClientId, RequestTimeoutMs = RequestTimeoutMs, ConnectTimeoutMs = ConnectTimeoutMs,
-            IdleMsMax = MaxConnectionIdleMs, BackoffMs = ReconnectBackoffMs, RetryBackoffMs = RetryBackoffMs,
+            MaxIdleMs = MaxConnectionIdleMs, ReconnectBackoffMs = ReconnectBackoffMs, RetryBackoffMs = RetryBackoffMs,
             MaxBackoffMs = Math.Max(MaxBackoffMs, Math.Max(ReconnectBackoffMs, RetryBackoffMs)), MaxMetadataAgeMs = MaxMetadataAgeMs,
-            Tls = Security.ToTls(), Sasl = Security.ToSasl(), OnWarning = Tell, HangUpsMax = HangUpsMax, OnDataLoss = ReportDataLoss,
-            Information = message => Invoke(OnInformation, message), AllowsRebootstrap = AllowsRebootstrap,
+            Tls = Security.ToTls(), Sasl = Security.ToSasl(), OnWarning = Warn, MaxHandshakeDisconnects = MaxHandshakeDisconnects, OnDataLoss = ReportDataLoss,
+            OnInformation = message => Invoke(OnInformation, message), AllowsRebootstrap = AllowsRebootstrap,
         };
     }
 

@@ -108,7 +108,7 @@ public sealed class ClientSecurity
     internal SaslMechanism? ConfiguredMechanism { get; set; }
 
     /// <summary>The error for each key whose value is unsupported if SASL is used, or null for a valid key.</summary>
-    internal OrderedDictionary<string, string?> SaslProblems { get; } = new(StringComparer.Ordinal);
+    internal OrderedDictionary<string, string?> SaslErrors { get; } = new(StringComparer.Ordinal);
 
     internal TlsProperties Tls { get; } = new();
 
@@ -125,7 +125,7 @@ public sealed class ClientSecurity
 
     internal ISaslMechanism? ToSasl() => Sasl switch
     {
-        _ when (Sasl != SaslMechanism.None || NeedsSasl != false) && SaslProblems.Values.OfType<string>().FirstOrDefault() is { } problem =>
+        _ when (Sasl != SaslMechanism.None || NeedsSasl != false) && SaslErrors.Values.OfType<string>().FirstOrDefault() is { } problem =>
             throw new ArgumentException(problem),
         SaslMechanism.None =>
             NeedsSasl == true ? throw new ArgumentException("security.protocol requires SASL: also set sasl.mechanism") : null,
@@ -140,10 +140,10 @@ public sealed class ClientSecurity
     private ScramMechanism ToScram(ScramHash hash)
     {
         CryptoLibrary.Check($"{hash.Name} needs");
-        return new ScramMechanism(hash, Username, Password, NewNonce, IsDelegationToken);
+        return new ScramMechanism(hash, Username, Password, CreateNonce, IsDelegationToken);
     }
 
-    private static string NewNonce() => Convert.ToBase64String(RandomNumberGenerator.GetBytes(NonceBytes));
+    private static string CreateNonce() => Convert.ToBase64String(RandomNumberGenerator.GetBytes(NonceBytes));
 
     /// <summary>The former name of <see cref="UseTls"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]

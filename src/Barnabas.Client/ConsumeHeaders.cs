@@ -43,8 +43,8 @@ public readonly struct ConsumeHeaders
     /// <summary>Copies encoded headers into a record without key and value.</summary>
     internal unsafe ConsumeHeaders(ReadOnlySpan<byte> encoded, int count)
     {
-        var record = new OutgoingBytes { Key = OptionalBytes.Null, Value = OptionalBytes.Null, Headers = encoded, HeaderCount = count };
-        var bytes = new byte[record.SizeMax];
+        var record = new SerializedRecord { Key = OptionalBytes.Null, Value = OptionalBytes.Null, Headers = encoded, HeaderCount = count };
+        var bytes = new byte[record.MaxSize];
         fixed (byte* start = bytes)
         {
             _record = bytes.AsMemory(0, (int)(RecordEncoder.Write(start, 0, 0, record) - start));

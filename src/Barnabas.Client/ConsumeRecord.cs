@@ -43,10 +43,10 @@ public readonly struct ConsumeRecord<TKey, TValue>
     }
 
     /// <summary>The topic and partition.</summary>
-    public TopicPartition Partition => Run.At;
+    public TopicPartition Partition => Run.TopicPartition;
 
     /// <summary>The topic name.</summary>
-    public string Topic => Run.At.Topic;
+    public string Topic => Run.TopicPartition.Topic;
 
     /// <summary>The offset in the partition.</summary>
     public long Offset { get; }

@@ -23,7 +23,7 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
     private readonly ConsumerCore _core;
     private readonly IDeserializer<TKey> _keys;
     private readonly IDeserializer<TValue> _values;
-    private readonly Lock _disposing = new();
+    private readonly Lock _disposeLock = new();
     private volatile Task? _disposed;
 
     /// <summary>Creates a consumer, which connects on first use.</summary>
@@ -36,7 +36,7 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
     public Consumer(ConsumerOptions options, IDeserializer<TKey>? keys = null, IDeserializer<TValue>? values = null)
         : this(
             options.ToSettings(),
-            options.OnWarning is null ? options.ToConnections() with { OnWarning = WarnOnConsole } : options.ToConnections(),
+            options.OnWarning is null ? options.ToConnectionSettings() with { OnWarning = WarnOnConsole } : options.ToConnectionSettings(),
             options.RebalanceListener, keys ?? Serdes.For<TKey>(), values ?? Serdes.For<TValue>())
     {
     }
@@ -71,7 +71,7 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
     internal long BufferedBytes => Call(() => _core.BufferedBytes);
 
     /// <summary>Whether a read loop is waiting for records.</summary>
-    internal bool IsWaitedFor => Call(() => _core.Parts.IsWaitedFor);
+    internal bool IsReaderWaiting => Call(() => _core.Buffer.HasWaiter);
 
     /// <inheritdoc/>
     public void Subscribe(params string[] topics) => Subscribe(topics, null);
@@ -87,18 +87,18 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
             throw new InvalidOperationException("Cannot assign partitions to a consumer that has subscribed: its group assigns them.");
         }
 
-        Array.ForEach(partitions, at => Validate(at, nameof(partitions)));
-        _core.AssignByHand([.. partitions]);
+        Array.ForEach(partitions, topicPartition => Validate(topicPartition, nameof(partitions)));
+        _core.AssignManually([.. partitions]);
         return true;
     });
 
     /// <inheritdoc/>
     public async IAsyncEnumerable<ConsumeRecord<TKey, TValue>> ReadAsync([EnumeratorCancellation] CancellationToken cancel = default)
     {
-        await using var reading = Read(cancel);
-        while (await reading.MoveNextAsync().ConfigureAwait(false))
+        await using var reader = CreateReader(cancel);
+        while (await reader.MoveNextAsync().ConfigureAwait(false))
         {
-            yield return reading.Current;
+            yield return reader.Current;
         }
     }
 
@@ -112,8 +112,8 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(countMax, 1);
         var records = new List<ConsumeRecord<TKey, TValue>>();
-        await using var reading = Read(cancel);
-        while (await reading.MoveNextAsync(records, countMax).ConfigureAwait(false))
+        await using var reader = CreateReader(cancel);
+        while (await reader.MoveNextAsync(records, countMax).ConfigureAwait(false))
         {
             yield return records;
         }
@@ -125,9 +125,9 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(maxCount, 1);
         var maxWaitMs = Durations.ToMs(maxWait, 0);
-        var reading = Read(cancellationToken, ReadMode.Batches);
-        await using var _ = reading.ConfigureAwait(false);
-        while (await reading.CollectAsync(maxCount, maxWaitMs).ConfigureAwait(false) is { } records)
+        var reader = CreateReader(cancellationToken, ReadMode.Batches);
+        await using var _ = reader.ConfigureAwait(false);
+        while (await reader.CollectAsync(maxCount, maxWaitMs).ConfigureAwait(false) is { } records)
         {
             yield return records;
         }
@@ -163,12 +163,12 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
         Func<ConsumeRecord<TKey, TValue>, Exception, int, ValueTask<TimeSpan?>> failed, CancellationToken cancel = default)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(concurrency, 1);
-        var open = new OpenRuns();
+        var openRuns = new OffsetTrackers();
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         try
         {
-            await using var reading = Read(stop.Token, ReadMode.Handlers, open);
-            await new RecordHandling<TKey, TValue>(_core, open, handle, failed, concurrency).RunAsync(reading, stop).ConfigureAwait(false);
+            await using var reader = CreateReader(stop.Token, ReadMode.Handlers, openRuns);
+            await new RecordDispatcher<TKey, TValue>(_core, openRuns, handle, failed, concurrency).RunAsync(reader, stop).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (cancel.IsCancellationRequested)
         {
@@ -217,7 +217,7 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
     });
 
     /// <inheritdoc/>
-    public long? GetPosition(TopicPartition partition) => Call(() => _core.Assigned.GetValueOrDefault(partition)?.Run?.DoneTo);
+    public long? GetPosition(TopicPartition partition) => Call(() => _core.Assigned.GetValueOrDefault(partition)?.Run?.ProcessedTo);
 
     /// <inheritdoc/>
     public Task CommitAsync(CancellationToken cancel = default)
@@ -231,13 +231,13 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
     {
         ArgumentNullException.ThrowIfNull(offsets);
         var copy = new Dictionary<TopicPartition, long>();
-        foreach (var (at, offset) in offsets)
+        foreach (var (topicPartition, offset) in offsets)
         {
-            Validate(at, nameof(offsets));
-            if (offset < 0 || !copy.TryAdd(at, offset))
+            Validate(topicPartition, nameof(offsets));
+            if (offset < 0 || !copy.TryAdd(topicPartition, offset))
             {
                 throw new ArgumentException(
-                    $"Cannot commit offset {offset} for {at}. Pass one offset of 0 or more per partition.", nameof(offsets));
+                    $"Cannot commit offset {offset} for {topicPartition}. Pass one offset of 0 or more per partition.", nameof(offsets));
             }
         }
 
@@ -246,15 +246,15 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
 
     /// <inheritdoc/>
     public Task<long?> GetCommittedOffsetAsync(TopicPartition partition, CancellationToken cancellationToken = default) => CallAsync<long?>(
-        (done, fail) => RequireGroup().Fetch([partition], _core.Settings.CallTimeoutMs, (found, fault) =>
+        (done, fail) => RequireGroup().Fetch([partition], _core.Settings.CallTimeoutMs, (found, failure) =>
         {
-            if (fault is null)
+            if (failure is null)
             {
                 done(found.TryGetValue(partition, out var committed) ? committed.Offset : null);
             }
             else
             {
-                fail(new BarnabasException(fault));
+                fail(new BarnabasException(failure));
             }
         }),
         cancellationToken);
@@ -266,9 +266,9 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
     /// <remarks>Never throws. A final commit that fails is reported as a warning, and its records are delivered again.</remarks>
     public ValueTask DisposeAsync()
     {
-        lock (_disposing)
+        lock (_disposeLock)
         {
-            return new ValueTask(_disposed ??= EndAsync());
+            return new ValueTask(_disposed ??= CloseAsync());
         }
     }
 
@@ -279,35 +279,35 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
     private static void WarnOnConsole(string warning) =>
         ThreadPool.UnsafeQueueUserWorkItem(static text => Console.Error.WriteLine($"Barnabas.Client: {text}"), warning, preferLocal: false);
 
-    private static void Validate(TopicPartition at, string parameter)
+    private static void Validate(TopicPartition topicPartition, string parameter)
     {
-        if (string.IsNullOrEmpty(at.Topic) || at.Partition < 0)
+        if (string.IsNullOrEmpty(topicPartition.Topic) || topicPartition.Partition < 0)
         {
-            throw new ArgumentException($"'{at}' is not a partition. Pass a topic name and a partition number of 0 or more.", parameter);
+            throw new ArgumentException($"'{topicPartition}' is not a partition. Pass a topic name and a partition number of 0 or more.", parameter);
         }
     }
 
-    private Task<bool> CommitOnLoopAsync(Action<Action<CallFault?>> commit, CancellationToken cancellationToken) => CallAsync<bool>(
+    private Task<bool> CommitOnLoopAsync(Action<Action<CallFailure?>> commit, CancellationToken cancellationToken) => CallAsync<bool>(
         (done, fail) =>
         {
             RequireGroup();
-            commit(Ended(done, fail));
+            commit(ToCommitCallback(done, fail));
         },
         cancellationToken);
 
-    private static Action<CallFault?> Ended(Action<bool> done, Action<Exception> fail) => fault =>
+    private static Action<CallFailure?> ToCommitCallback(Action<bool> done, Action<Exception> fail) => failure =>
     {
-        if (fault is null)
+        if (failure is null)
         {
             done(true);
         }
         else
         {
-            fail(new BarnabasException(fault));
+            fail(new BarnabasException(failure));
         }
     };
 
-    private async Task EndAsync()
+    private async Task CloseAsync()
     {
         var closed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _client.Run(() => _core.Close(closed.SetResult));
@@ -316,10 +316,10 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
         await _client.DisposeAsync().ConfigureAwait(false);
     }
 
-    private RecordReading<TKey, TValue> Read(CancellationToken cancel, ReadMode mode = ReadMode.Records, OpenRuns? open = null)
+    private ReadLoop<TKey, TValue> CreateReader(CancellationToken cancellationToken, ReadMode mode = ReadMode.Records, OffsetTrackers? openRuns = null)
     {
         ObjectDisposedException.ThrowIf(_disposed is not null, this);
-        return new RecordReading<TKey, TValue>(_core, _keys, _values, mode, open, cancel);
+        return new ReadLoop<TKey, TValue>(_core, _keys, _values, mode, openRuns, cancellationToken);
     }
 
     private void Subscribe(string[] topics, string? pattern) => Call(() =>
@@ -338,23 +338,23 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
         return true;
     });
 
-    private Committer RequireGroup() => _core.Commits.Committer ?? throw new InvalidOperationException("Committed offsets require a group: set group.id.");
+    private GroupOffsetClient RequireGroup() => _core.Commits.Committer ?? throw new InvalidOperationException("Committed offsets require a group: set group.id.");
 
-    private Task<long> LookupAsync(TopicPartition partition, long time, CancellationToken cancel) => CallAsync<long>(
+    private Task<long> LookupAsync(TopicPartition partition, long time, CancellationToken cancellationToken) => CallAsync<long>(
         (done, fail) => OffsetLookup.Start(
             _client, new Dictionary<TopicPartition, long> { [partition] = time }, _core.Settings.ReadsCommitted, _core.Settings.CallTimeoutMs,
-            (found, fault) =>
+            (found, failure) =>
             {
-                if (fault is null)
+                if (failure is null)
                 {
                     done(found[partition].Offset);
                 }
                 else
                 {
-                    fail(new BarnabasException(fault));
+                    fail(new BarnabasException(failure));
                 }
             }),
-        cancel);
+        cancellationToken);
 
     /// <summary>Runs a function on the loop, and blocks for its result. The function must not wait for a broker.</summary>
     private T Call<T>(Func<T> action)
@@ -363,24 +363,24 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
         return _client.CallAsync(action).GetAwaiter().GetResult();
     }
 
-    private async Task<T> CallAsync<T>(Action<Action<T>, Action<Exception>> start, CancellationToken cancel)
+    private async Task<T> CallAsync<T>(Action<Action<T>, Action<Exception>> start, CancellationToken cancellationToken)
     {
         // The current record and the rebalance listener may still commit while the consumer is being disposed.
         ObjectDisposedException.ThrowIf(_disposed is { IsCompleted: true }, this);
-        cancel.ThrowIfCancellationRequested();
-        var answer = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
+        cancellationToken.ThrowIfCancellationRequested();
+        var completion = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
         _client.Run(() =>
         {
             try
             {
-                start(result => answer.TrySetResult(result), error => answer.TrySetException(error));
+                start(result => completion.TrySetResult(result), error => completion.TrySetException(error));
             }
-            catch (InvalidOperationException refused)
+            catch (InvalidOperationException rejected)
             {
-                answer.TrySetException(refused);
+                completion.TrySetException(rejected);
             }
         });
-        return await answer.Task.WaitAsync(cancel).ConfigureAwait(false);
+        return await completion.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>The former name of <see cref="GetBeginningOffsetAsync"/>.</summary>

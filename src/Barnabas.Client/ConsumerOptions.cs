@@ -70,7 +70,7 @@ public enum GroupAssignor
 /// <summary>Options of a <see cref="Consumer{TKey,TValue}"/>.</summary>
 public sealed class ConsumerOptions : ClientOptions
 {
-    private static readonly KeyTable Table = ConsumerKeys.NewTable();
+    private static readonly ClientKeyTable Table = ConsumerKeys.CreateTable();
 
     private OffsetReset? _offsetReset;
 
@@ -279,7 +279,7 @@ public sealed class ConsumerOptions : ClientOptions
     /// <summary>True after <c>enable.auto.offset.store=false</c>.</summary>
     internal bool ExpectsManualOffsetStore { get; set; }
 
-    internal override KeyTable Keys => Table;
+    internal override ClientKeyTable Keys => Table;
 
     /// <summary>Creates options from the configuration keys of a Java or librdkafka client.</summary>
     /// <inheritdoc cref="ClientOptions.Set" path="/exception"/>
@@ -328,19 +328,19 @@ public sealed class ConsumerOptions : ClientOptions
             {
                 GroupId = GroupId, InstanceId = GroupInstanceId, Rack = Rack, SessionTimeoutMs = SessionTimeoutMs,
                 HeartbeatIntervalMs = HeartbeatIntervalMs, RebalanceTimeoutMs = MaxPollIntervalMs, ServerAssignor = RemoteAssignor,
-                Assignors = [.. Assignors.Select(Find)],
+                Assignors = [.. Assignors.Select(CreateAssignor)],
             },
             UsesConsumerProtocol = GroupProtocol == GroupProtocol.Consumer, Reset = OffsetReset,
             ResetDurationMs = (long)ResetDuration.TotalMilliseconds, AutoCommitIntervalMs = EnableAutoCommit ? Math.Max(AutoCommitIntervalMs, 1) : 0,
             ReadsCommitted = IsolationLevel != ConsumerIsolationLevel.ReadUncommitted,
             CheckCrcs = CheckCrcs, MaxPollIntervalMs = MaxPollIntervalMs, MaxFetchWaitMs = MaxFetchWaitMs,
-            MinFetchBytes = MinFetchBytes, MaxFetchBytes = MaxFetchBytes, MaxPartitionFetchBytes = MaxPartitionFetchBytes, BufferedBytesMax = BufferBytes,
+            MinFetchBytes = MinFetchBytes, MaxFetchBytes = MaxFetchBytes, MaxPartitionFetchBytes = MaxPartitionFetchBytes, MaxBufferedBytes = BufferBytes,
             Rack = Rack, CallTimeoutMs = CallTimeoutMs, CloseTimeoutMs = DisposeTimeoutMs, IsResetDefault = _offsetReset is null,
             MaxPollRecords = MaxPollRecords, AllowAutoCreateTopics = AllowAutoCreateTopics, ExcludeInternalTopics = ExcludeInternalTopics,
         };
     }
 
-    private static Assignor Find(GroupAssignor assignor) => assignor switch
+    private static Assignor CreateAssignor(GroupAssignor assignor) => assignor switch
     {
         GroupAssignor.Range => new RangeAssignor(),
         GroupAssignor.RoundRobin => new RoundRobinAssignor(),

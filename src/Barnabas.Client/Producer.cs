@@ -25,7 +25,7 @@ public sealed class Producer<TKey, TValue> : IProducer<TKey, TValue>
     /// <exception cref="ArgumentException">The options are inconsistent, or contain no bootstrap server.</exception>
     /// <exception cref="NotSupportedException">A type has no built-in serializer.</exception>
     public Producer(ProducerOptions options, ISerializer<TKey>? keys = null, ISerializer<TValue>? values = null)
-        : this(new ProducerCore(options.ToConnections(), options.ToSettings()), keys ?? Serdes.For<TKey>(), values ?? Serdes.For<TValue>())
+        : this(new ProducerCore(options.ToConnectionSettings(), options.ToSettings()), keys ?? Serdes.For<TKey>(), values ?? Serdes.For<TValue>())
     {
     }
 
@@ -74,7 +74,7 @@ public sealed class Producer<TKey, TValue> : IProducer<TKey, TValue>
             var sent = _core.Send(
                 record.Topic,
                 record.Partition ?? -1,
-                new OutgoingBytes
+                new SerializedRecord
                 {
                     Key = hasKey ? scratch.Key.Written : OptionalBytes.Null,
                     Value = hasValue ? scratch.Value.Written : OptionalBytes.Null,
@@ -157,7 +157,7 @@ public sealed class Producer<TKey, TValue> : IProducer<TKey, TValue>
         }
     }
 
-    private Task<Transaction> BeginAsync(TransactionInput? input, CancellationToken cancel) => _core.Sender.Transactions is { } transactions
-        ? WaitOrAbortAsync(transactions.BeginAsync(input), cancel)
+    private Task<Transaction> BeginAsync(TransactionInput? input, CancellationToken cancellationToken) => _core.Sender.Transactions is { } transactions
+        ? WaitOrAbortAsync(transactions.BeginAsync(input), cancellationToken)
         : throw new InvalidOperationException($"Set {nameof(ProducerOptions)}.{nameof(ProducerOptions.TransactionalId)} to use transactions.");
 }

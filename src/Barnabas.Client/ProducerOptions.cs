@@ -22,7 +22,7 @@ public enum Acks : short
 /// <summary>Options of a <see cref="Producer{TKey,TValue}"/>. The defaults are <c>acks=all</c> and idempotence.</summary>
 public sealed class ProducerOptions : ClientOptions
 {
-    private static readonly KeyTable Table = ProducerKeys.NewTable();
+    private static readonly ClientKeyTable Table = ProducerKeys.CreateTable();
 
     private bool? _enableIdempotence;
 
@@ -168,7 +168,7 @@ public sealed class ProducerOptions : ClientOptions
     /// <summary>The levels of <c>compression.gzip.level</c> and its siblings, each of which applies to its codec only.</summary>
     internal Dictionary<CompressionType, int> CodecLevels { get; } = [];
 
-    internal override KeyTable Keys => Table;
+    internal override ClientKeyTable Keys => Table;
 
     /// <summary>Creates options from the configuration keys of a Java or librdkafka client.</summary>
     /// <inheritdoc cref="ClientOptions.Set" path="/exception"/>
@@ -227,7 +227,7 @@ public sealed class ProducerOptions : ClientOptions
             MaxRetries = MaxRetries, LingerMs = LingerMs, BatchBytes = batchBytes, MemoryBytes = BufferBytes,
             MaxRecordBytes = MaxRequestBytes ?? int.MaxValue,
             RequestBytes = Math.Clamp((MaxRequestBytes ?? int.MaxValue) - batchBytes, 1, new ProducerSettings().RequestBytes),
-            MaxBlockMs = MaxBlockMs, EndMsMax = MaxBlockMs, DeliveryTimeoutMs = DeliveryTimeoutMs, DisposeTimeoutMs = DisposeTimeoutMs, MaxInFlight = MaxInFlight,
+            MaxBlockMs = MaxBlockMs, EndTxnTimeoutMs = MaxBlockMs, DeliveryTimeoutMs = DeliveryTimeoutMs, DisposeTimeoutMs = DisposeTimeoutMs, MaxInFlight = MaxInFlight,
             Compression = Compression, CompressionLevel = CodecLevels.GetValueOrDefault(Compression, CompressionLevel), KeyHash = KeyHash,
             KeylessSpread = KeylessSpread,
         };

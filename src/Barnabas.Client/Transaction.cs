@@ -47,7 +47,7 @@ public sealed class Transaction : ITransaction
     {
         if (await _manager.DisposeAsync(this).ConfigureAwait(false) && _input is not null)
         {
-            await _input.GoBackAsync().ConfigureAwait(false);
+            await _input.RewindAsync().ConfigureAwait(false);
         }
     }
 
@@ -67,7 +67,7 @@ public sealed class Transaction : ITransaction
         await _manager.AbortAsync(this).ConfigureAwait(false);
         if (_input is not null)
         {
-            await _input.GoBackAsync().ConfigureAwait(false);
+            await _input.RewindAsync().ConfigureAwait(false);
         }
     }
 }

@@ -15,9 +15,9 @@ namespace Barnabas.Extensions.Hosting;
 public sealed class BarnabasBuilder
 {
     private readonly IServiceCollection _services;
-    private readonly ClientSettings _settings;
+    private readonly HostedClientSettings _settings;
 
-    internal BarnabasBuilder(IServiceCollection services, ClientSettings settings) => (_services, _settings) = (services, settings);
+    internal BarnabasBuilder(IServiceCollection services, HostedClientSettings settings) => (_services, _settings) = (services, settings);
 
     /// <summary>
     /// Registers the serde that all producers and consumers use for a type, such as <c>Serdes.Json(MyContext.Default.Order)</c>. Strings,
@@ -36,7 +36,7 @@ public sealed class BarnabasBuilder
     {
         _services.AddKeyedSingleton(serviceKey, (services, _) =>
         {
-            var options = _settings.NewProducer(NewLogger(services, "Barnabas.Producer"));
+            var options = _settings.CreateProducerOptions(CreateLogger(services, "Barnabas.Producer"));
             configure?.Invoke(options);
             return new Producer<TKey, TValue>(options, services.GetService<ISerde<TKey>>(), services.GetService<ISerde<TValue>>());
         });
@@ -57,8 +57,8 @@ public sealed class BarnabasBuilder
     {
         _services.AddKeyedSingleton(serviceKey, (services, _) =>
         {
-            var logger = NewLogger(services, "Barnabas.Consumer");
-            var options = _settings.NewConsumer(logger);
+            var logger = CreateLogger(services, "Barnabas.Consumer");
+            var options = _settings.CreateConsumerOptions(logger);
             configure?.Invoke(options);
             LoggingListener.AddTo(options, logger);
             return new Consumer<TKey, TValue>(options, services.GetService<ISerde<TKey>>(), services.GetService<ISerde<TValue>>());
@@ -82,10 +82,10 @@ public sealed class BarnabasBuilder
         where THandler : class, IRecordHandler<TKey, TValue>
     {
         _services.TryAddScoped<THandler>();
-        return AddRecordHandler<TKey, TValue>(groupId, topic, configure, services => async (record, cancel) =>
+        return AddRecordHandler<TKey, TValue>(groupId, topic, configure, services => async (record, cancellationToken) =>
         {
             await using var scope = services.CreateAsyncScope();
-            await scope.ServiceProvider.GetRequiredService<THandler>().HandleAsync(record, cancel).ConfigureAwait(false);
+            await scope.ServiceProvider.GetRequiredService<THandler>().HandleAsync(record, cancellationToken).ConfigureAwait(false);
         });
     }
 
@@ -127,7 +127,7 @@ public sealed class BarnabasBuilder
         string groupId, string topic, Func<IReadOnlyList<ConsumeRecord<TKey, TValue>>, CancellationToken, ValueTask> handle,
         Action<HandlingOptions>? configure = null) => AddBatchHandler<TKey, TValue>(groupId, topic, configure, _ => handle);
 
-    private static ILogger NewLogger(IServiceProvider services, string name) => services.GetRequiredService<ILoggerFactory>().CreateLogger(name);
+    private static ILogger CreateLogger(IServiceProvider services, string name) => services.GetRequiredService<ILoggerFactory>().CreateLogger(name);
 
     private static RecordDeserializer<TKey, TValue> CreateDeserializer<TKey, TValue>(IServiceProvider services) =>
         new(services.GetService<ISerde<TKey>>() ?? Serdes.For<TKey>(), services.GetService<ISerde<TValue>>() ?? Serdes.For<TValue>());
@@ -158,16 +158,16 @@ public sealed class BarnabasBuilder
         // AddHostedService would deduplicate two consumers of the same class.
         _services.AddSingleton<IHostedService>(services =>
         {
-            var logger = NewLogger(services, "Barnabas.Consumer");
-            var options = new HandlingOptions(_settings.NewConsumer(logger));
+            var logger = CreateLogger(services, "Barnabas.Consumer");
+            var options = new HandlingOptions(_settings.CreateConsumerOptions(logger));
             options.Consumer.GroupId = groupId;
             configure?.Invoke(options);
-            var forwarding = _settings.NewProducer(logger);
+            var forwarding = _settings.CreateProducerOptions(logger);
 
             // A configured transactional ID belongs to the application's producer, which a second producer would fence.
             forwarding.TransactionalId = null;
             var health = services.GetRequiredService<BarnabasHealthCheck>();
-            return new HostedConsumer(topic, options, createHandlers(services), new Detour(forwarding, groupId), health, logger);
+            return new HostedConsumer(topic, options, createHandlers(services), new FailedRecordForwarder(forwarding, groupId), health, logger);
         });
         return this;
     }

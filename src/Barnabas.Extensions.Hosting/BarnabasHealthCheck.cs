@@ -54,15 +54,15 @@ public sealed class BarnabasHealthCheck : IHealthCheck
     {
         try
         {
-            await client.AskAsync<MetadataResponse>(
-                Target.Any, _ => new MetadataRequest { Topics = [] }, _ => ErrorCode.None,
+            await client.SendAsync<MetadataResponse>(
+                RequestTarget.Any, _ => new MetadataRequest { Topics = [] }, _ => ErrorCode.None,
                 Math.Min(ProbeTimeoutMs, client.Settings.RequestTimeoutMs), cancellationToken).ConfigureAwait(false);
             return null;
         }
         catch (BarnabasException error)
         {
             // A client that was disposed needs no broker.
-            return client.End is null ? error : null;
+            return client.DisposedFailure is null ? error : null;
         }
     }
 }

@@ -45,7 +45,7 @@ public readonly struct AppendResult
     /// <summary>Whether the batch was already in the log, so that nothing was staged.</summary>
     public bool IsDuplicate { get; init; }
 
-    internal static AppendResult Refused(ErrorCode error, long logStart) =>
+    internal static AppendResult Rejected(ErrorCode error, long logStart) =>
         new() { ErrorCode = error, BaseOffset = -1, LastOffset = -1, LogAppendTimeMs = -1, LogStartOffset = logStart };
 
     internal static AppendResult Accepted(
@@ -55,6 +55,6 @@ public readonly struct AppendResult
             ProducerId = producerId,
         };
 
-    internal static AppendResult Duplicate(long baseOffset, long lastOffset, long firstTryMs, long logStart) =>
-        Accepted(baseOffset, lastOffset, firstTryMs, logStart) with { IsDuplicate = true };
+    internal static AppendResult Duplicate(long baseOffset, long lastOffset, long originalTimestampMs, long logStart) =>
+        Accepted(baseOffset, lastOffset, originalTimestampMs, logStart) with { IsDuplicate = true };
 }

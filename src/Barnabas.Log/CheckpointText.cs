@@ -11,7 +11,7 @@ namespace Barnabas.Log;
 internal static class CheckpointText
 {
     /// <summary>Returns the entry lines. Throws <see cref="MalformedException"/> if the version or count is wrong.</summary>
-    internal static IReadOnlyList<string> Entries(ReadOnlySpan<byte> bytes, string path)
+    internal static IReadOnlyList<string> ParseEntries(ReadOnlySpan<byte> bytes, string path)
     {
         if (bytes.IsEmpty)
         {

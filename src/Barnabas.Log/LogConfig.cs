@@ -32,7 +32,7 @@ public sealed record LogConfig
 
     public int IndexIntervalBytes { get; init; } = 4096;
 
-    public int IndexBytesMax { get; init; } = 10 << 20;
+    public int MaxIndexBytes { get; init; } = 10 << 20;
 
     public int MaxMessageBytes { get; init; } = 1_048_588;
 
@@ -84,5 +84,5 @@ public sealed record LogConfig
     /// The maximum number of records that may be acknowledged without a flush, as with Kafka's <c>flush.messages</c>.
     /// <see cref="long.MaxValue"/> means unlimited.
     /// </summary>
-    public long UnflushedMax => FlushOnAck ? 0 : FlushMessages == long.MaxValue ? long.MaxValue : FlushMessages - 1;
+    public long MaxUnflushedRecords => FlushOnAck ? 0 : FlushMessages == long.MaxValue ? long.MaxValue : FlushMessages - 1;
 }

@@ -11,14 +11,14 @@ internal readonly record struct LogOffsets(long LogStart, long LogEnd, long High
 internal readonly record struct LogPositions(int End, int HighWatermark, int LastStable)
 {
     /// <summary>Finds the positions. Reads the file unless they match a recently published log end offset.</summary>
-    internal static LogPositions Of(Segment active, in LogOffsets offsets)
+    internal static LogPositions Find(Segment active, in LogOffsets offsets)
     {
         var end = active.SizeBytes;
-        var high = offsets.HighWatermark == offsets.LogEnd ? end : PositionOf(active, offsets.HighWatermark, end);
-        var stable = offsets.LastStable == offsets.HighWatermark ? high : PositionOf(active, offsets.LastStable, end);
+        var high = offsets.HighWatermark == offsets.LogEnd ? end : FindPosition(active, offsets.HighWatermark, end);
+        var stable = offsets.LastStable == offsets.HighWatermark ? high : FindPosition(active, offsets.LastStable, end);
         return new LogPositions(end, high, stable);
     }
 
-    private static int PositionOf(Segment active, long offset, int end) =>
-        offset < active.BaseOffset ? -1 : active.PositionOf(offset, end, mayRead: true);
+    private static int FindPosition(Segment active, long offset, int end) =>
+        offset < active.BaseOffset ? -1 : active.FindPosition(offset, end, mayRead: true);
 }

@@ -22,14 +22,14 @@ public enum ReadLimit
 /// </summary>
 public readonly struct LogSlice
 {
-    private LogSlice(ErrorCode error, FileSlice bytes, long endOffset, bool isStale, int segmentIndex = -1, int reach = 0)
+    private LogSlice(ErrorCode error, FileSlice bytes, long endOffset, bool isStale, int segmentIndex = -1, int limitPosition = 0)
     {
         ErrorCode = error;
         Bytes = bytes;
         EndOffset = endOffset;
         IsStale = isStale;
         SegmentIndex = segmentIndex;
-        Reach = reach;
+        LimitPosition = limitPosition;
     }
 
     /// <summary>
@@ -53,7 +53,7 @@ public readonly struct LogSlice
     internal int SegmentIndex { get; }
 
     /// <summary>The position in the segment up to which the limits allowed reading. It can be in the middle of a batch.</summary>
-    internal int Reach { get; }
+    internal int LimitPosition { get; }
 
     internal static LogSlice Empty(long offset) => new(ErrorCode.None, default, offset, false);
 
@@ -64,6 +64,6 @@ public readonly struct LogSlice
     internal static LogSlice TooSmall(int segmentIndex) => new(ErrorCode.None, default, -1, false, segmentIndex);
 
     /// <summary>Creates a slice that takes over the caller's reference to the segment.</summary>
-    internal static LogSlice Of(FileSlice bytes, long endOffset, int segmentIndex, int reach) =>
-        new(ErrorCode.None, bytes, endOffset, false, segmentIndex, reach);
+    internal static LogSlice Create(FileSlice bytes, long endOffset, int segmentIndex, int limitPosition) =>
+        new(ErrorCode.None, bytes, endOffset, false, segmentIndex, limitPosition);
 }

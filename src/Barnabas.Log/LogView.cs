@@ -84,17 +84,17 @@ public sealed class LogView
     /// Returns whether the high watermark has reached the start of the given leader epoch. Until then, it can be lower than a previous
     /// leader's, or the view can be from an earlier epoch.
     /// </summary>
-    public bool KnowsWhatWasCommittedBefore(int leaderEpoch) =>
+    public bool HasHighWatermarkInEpoch(int leaderEpoch) =>
         Epochs.Latest >= leaderEpoch && (Epochs.Latest < 0 || Epochs.Entries[^1].StartOffset <= HighWatermark);
 
     /// <summary>
     /// Returns whether no segment of an earlier view has since been deleted, compacted or truncated. If so, a record that was not found in
     /// that view was not in the log.
     /// </summary>
-    public bool HasAllOf(LogView earlier) =>
+    public bool HasAllSegmentsOf(LogView earlier) =>
         Segments.Length >= earlier.Segments.Length && Segments.AsSpan(0, earlier.Segments.Length).SequenceEqual(earlier.Segments);
 
-    public long OffsetOf(ReadLimit limit) => limit switch
+    public long GetOffset(ReadLimit limit) => limit switch
     {
         ReadLimit.LogEnd => LogEndOffset,
         ReadLimit.HighWatermark => HighWatermark,
@@ -102,14 +102,14 @@ public sealed class LogView
     };
 
     /// <summary>
-    /// Returns as many complete batches as fit in <paramref name="bytesMax"/>, starting with the batch that contains
+    /// Returns as many complete batches as fit in <paramref name="maxBytes"/>, starting with the batch that contains
     /// <paramref name="fetchOffset"/>. To avoid reading, the slice ends at an indexed batch boundary, so it can be up to one index interval
     /// shorter. With <paramref name="minOneBatch"/>, the first batch is returned even if it is larger. May read batch headers, and loads a
     /// sealed segment's index on first use, which is the only allocation.
     /// </summary>
-    public LogSlice Slice(long fetchOffset, int bytesMax, ReadLimit limit, bool minOneBatch)
+    public LogSlice Slice(long fetchOffset, int maxBytes, ReadLimit limit, bool minOneBatch)
     {
-        var found = TryFind(fetchOffset, bytesMax, limit, minOneBatch, mayWait: true, out var slice);
+        var found = TryFind(fetchOffset, maxBytes, limit, minOneBatch, mayWait: true, out var slice);
         Check.That(found);
         return slice;
     }
@@ -118,23 +118,23 @@ public sealed class LogView
     /// Like <see cref="Slice"/>, but never waits for the disk. Returns false if an index is not loaded or the data is not in the page
     /// cache. Recently written data is assumed to be cached.
     /// </summary>
-    public bool TrySlice(long fetchOffset, int bytesMax, ReadLimit limit, bool minOneBatch, out LogSlice slice) =>
-        TryFind(fetchOffset, bytesMax, limit, minOneBatch, mayWait: false, out slice);
+    public bool TrySlice(long fetchOffset, int maxBytes, ReadLimit limit, bool minOneBatch, out LogSlice slice) =>
+        TryFind(fetchOffset, maxBytes, limit, minOneBatch, mayWait: false, out slice);
 
     /// <summary>
     /// Returns whether the fetch offset is in an earlier segment than the read limit. Such a reader is catching up, and its response ends
     /// at the segment's end at the latest.
     /// </summary>
     public bool IsSegmentsBehind(long fetchOffset, ReadLimit limit) =>
-        fetchOffset < Segments[^1].BaseOffset && SegmentIndexOf(fetchOffset) < SegmentIndexOf(OffsetOf(limit));
+        fetchOffset < Segments[^1].BaseOffset && FindSegmentIndex(fetchOffset) < FindSegmentIndex(GetOffset(limit));
 
     /// <summary>
     /// Returns the number of bytes between the fetch offset and the limit, for delayed fetches. The result is exact at the tail, where
     /// readers wait. If it would require a file read, the result is <see cref="int.MaxValue"/>, so that a lagging reader does not wait.
     /// </summary>
-    public long BytesFrom(long fetchOffset, ReadLimit limit)
+    public long GetAvailableBytes(long fetchOffset, ReadLimit limit)
     {
-        var upper = OffsetOf(limit);
+        var upper = GetOffset(limit);
         if (fetchOffset >= upper)
         {
             return 0;
@@ -147,7 +147,7 @@ public sealed class LogView
         }
 
         var end = LimitPosition(limit);
-        var start = active.PositionOf(fetchOffset, _endPosition, mayRead: false);
+        var start = active.FindPosition(fetchOffset, _endPosition, mayRead: false);
         return end < 0 || start < 0 ? int.MaxValue : Math.Max(0, end - start);
     }
 
@@ -164,37 +164,37 @@ public sealed class LogView
         }
 
         // If the index is not loaded or has no later entry, the range extends to the end of the segment.
-        var known = Segments[slice.SegmentIndex].UpperOffsetOf(slice.Reach);
-        return FindAborted(slice.SegmentIndex, fetchOffset, known >= 0 ? known : NextOffsetOf(slice.SegmentIndex));
+        var known = Segments[slice.SegmentIndex].GetOffsetUpperBound(slice.LimitPosition);
+        return FindAborted(slice.SegmentIndex, fetchOffset, known >= 0 ? known : GetNextOffset(slice.SegmentIndex));
     }
 
     /// <summary>
     /// Returns the aborted transactions that overlap the range from <paramref name="from"/> up to <paramref name="to"/> (exclusive).
     /// </summary>
-    public IReadOnlyList<AbortedTransaction> AbortedBetween(long from, long to) => FindAborted(SegmentIndexOf(from), from, to);
+    public IReadOnlyList<AbortedTransaction> GetAbortedTransactions(long from, long to) => FindAborted(FindSegmentIndex(from), from, to);
 
-    internal LogView Closed() => new(this);
+    internal LogView AsClosed() => new(this);
 
     /// <summary>
     /// Returns the last stable offset, given the first undecided offset. As in Kafka, if a transaction started below the log start offset,
     /// the result is the base offset of the batch that contains the log start offset. That case reads a header. Owner only.
     /// </summary>
-    internal static long StableFrom(Segment[] segments, long undecided, long logStart)
+    internal static long GetLastStableOffset(Segment[] segments, long undecided, long logStart)
     {
         if (undecided >= logStart)
         {
             return undecided;
         }
 
-        var segment = segments[IndexOf(segments, logStart)];
-        var position = segment.PositionOf(logStart, segment.SizeBytes, mayRead: true);
+        var segment = segments[FindIndex(segments, logStart)];
+        var position = segment.FindPosition(logStart, segment.SizeBytes, mayRead: true);
         return position < segment.SizeBytes ? segment.BatchOffsetAt(position, segment.SizeBytes) : logStart;
     }
 
     /// <summary>Returns the index of the segment that contains an offset, or 0 if the offset precedes all segments.</summary>
-    internal int SegmentIndexOf(long offset) => IndexOf(Segments, offset);
+    internal int FindSegmentIndex(long offset) => FindIndex(Segments, offset);
 
-    private static int IndexOf(Segment[] segments, long offset)
+    private static int FindIndex(Segment[] segments, long offset)
     {
         var index = segments.Length - 1;
         if (segments[index].BaseOffset <= offset)
@@ -220,10 +220,10 @@ public sealed class LogView
     }
 
     /// <summary>Returns the size of a segment as of this view.</summary>
-    internal int EndOf(int index) => index == Segments.Length - 1 ? _endPosition : Segments[index].SizeBytes;
+    internal int GetEndPosition(int index) => index == Segments.Length - 1 ? _endPosition : Segments[index].SizeBytes;
 
     /// <summary>Returns the first offset after a segment.</summary>
-    internal long NextOffsetOf(int index) => index == Segments.Length - 1 ? LogEndOffset : Segments[index + 1].BaseOffset;
+    internal long GetNextOffset(int index) => index == Segments.Length - 1 ? LogEndOffset : Segments[index + 1].BaseOffset;
 
     private IReadOnlyList<AbortedTransaction> FindAborted(int index, long from, long to)
     {
@@ -247,7 +247,7 @@ public sealed class LogView
         return found ?? [];
     }
 
-    private bool TryFind(long fetchOffset, int bytesMax, ReadLimit limit, bool minOneBatch, bool mayWait, out LogSlice slice)
+    private bool TryFind(long fetchOffset, int maxBytes, ReadLimit limit, bool minOneBatch, bool mayWait, out LogSlice slice)
     {
         if (fetchOffset < LogStartOffset || fetchOffset > LogEndOffset)
         {
@@ -255,14 +255,14 @@ public sealed class LogView
             return true;
         }
 
-        var upper = OffsetOf(limit);
+        var upper = GetOffset(limit);
         slice = LogSlice.Empty(fetchOffset);
         if (fetchOffset >= upper)
         {
             return true;
         }
 
-        for (var index = SegmentIndexOf(fetchOffset); index < Segments.Length && Segments[index].BaseOffset < upper; index++)
+        for (var index = FindSegmentIndex(fetchOffset); index < Segments.Length && Segments[index].BaseOffset < upper; index++)
         {
             // The lease prevents a read from a closed descriptor, which may already refer to another file.
             var lease = Segments[index].Lease;
@@ -272,25 +272,25 @@ public sealed class LogView
                 return true;
             }
 
-            var isHandedOver = false;
+            var isLeaseTransferred = false;
             try
             {
-                if (!mayWait && !Residency.Holds(Segments[index], fetchOffset, EndOf(index), bytesMax, index == Segments.Length - 1))
+                if (!mayWait && !PageCacheResidency.IsResident(Segments[index], fetchOffset, GetEndPosition(index), maxBytes, index == Segments.Length - 1))
                 {
                     return false;
                 }
 
-                var found = FindIn(index, fetchOffset, limit);
+                var found = FindRange(index, fetchOffset, limit);
                 if (found.Start < found.End)
                 {
-                    slice = Cut(found, bytesMax, minOneBatch);
-                    isHandedOver = !slice.Bytes.IsEmpty;
+                    slice = CreateSlice(found, maxBytes, minOneBatch);
+                    isLeaseTransferred = !slice.Bytes.IsEmpty;
                     return true;
                 }
             }
             finally
             {
-                if (!isHandedOver)
+                if (!isLeaseTransferred)
                 {
                     lease.Release();
                 }
@@ -301,28 +301,28 @@ public sealed class LogView
     }
 
     /// <summary>Returns the readable byte range within one segment.</summary>
-    private Range FindIn(int index, long fetchOffset, ReadLimit limit)
+    private Range FindRange(int index, long fetchOffset, ReadLimit limit)
     {
-        var upper = OffsetOf(limit);
+        var upper = GetOffset(limit);
         var end = LimitPositionIn(index, upper, limit);
-        var start = Segments[index].PositionOf(fetchOffset, end, mayRead: true);
-        return new Range(index, start, end, Math.Min(upper, NextOffsetOf(index)));
+        var start = Segments[index].FindPosition(fetchOffset, end, mayRead: true);
+        return new Range(index, start, end, Math.Min(upper, GetNextOffset(index)));
     }
 
     /// <summary>Limits the range to what may be sent. A non-empty slice takes over the caller's reference to the segment.</summary>
-    private LogSlice Cut(in Range range, int bytesMax, bool minOneBatch)
+    private LogSlice CreateSlice(in Range range, int maxBytes, bool minOneBatch)
     {
         var segment = Segments[range.Index];
         var (start, end, endOffset) = (range.Start, range.End, range.EndOffset);
-        if (segment.Damages is not null && !TryKeepClearOfDamage(segment, start, ref end, ref endOffset))
+        if (segment.CorruptRanges is not null && !TryAvoidCorruptRange(segment, start, ref end, ref endOffset))
         {
             return LogSlice.Failed(ErrorCode.CorruptMessage);
         }
 
-        var reach = (int)Math.Min(end, (long)start + Math.Max(0, bytesMax));
-        if (end - start > bytesMax)
+        var limitPosition = (int)Math.Min(end, (long)start + Math.Max(0, maxBytes));
+        if (end - start > maxBytes)
         {
-            end = segment.BoundaryWithin(start, Math.Max(0, bytesMax), end);
+            end = segment.FindBoundary(start, Math.Max(0, maxBytes), end);
             endOffset = -1;
             if (end == start && minOneBatch)
             {
@@ -332,23 +332,23 @@ public sealed class LogView
 
         Check.That(end <= range.End);
         return end > start
-            ? LogSlice.Of(new FileSlice(segment.Lease, start, end - start), endOffset, range.Index, Math.Max(reach, end))
+            ? LogSlice.Create(new FileSlice(segment.Lease, start, end - start), endOffset, range.Index, Math.Max(limitPosition, end))
             : LogSlice.TooSmall(range.Index);
     }
 
-    private static bool TryKeepClearOfDamage(Segment segment, int start, ref int end, ref long endOffset)
+    private static bool TryAvoidCorruptRange(Segment segment, int start, ref int end, ref long endOffset)
     {
-        foreach (var damage in segment.Damages!)
+        foreach (var corruptRange in segment.CorruptRanges!)
         {
-            if (damage.Position <= start && start < damage.EndPosition)
+            if (corruptRange.Position <= start && start < corruptRange.EndPosition)
             {
                 return false;
             }
 
-            if (damage.Position > start && damage.Position < end)
+            if (corruptRange.Position > start && corruptRange.Position < end)
             {
-                end = damage.Position;
-                endOffset = damage.FirstOffset;
+                end = corruptRange.Position;
+                endOffset = corruptRange.FirstOffset;
                 return true;
             }
         }
@@ -361,11 +361,11 @@ public sealed class LogView
         if (index < Segments.Length - 1)
         {
             var size = Segments[index].SizeBytes;
-            return Segments[index + 1].BaseOffset <= upper ? size : Segments[index].PositionOf(upper, size, mayRead: true);
+            return Segments[index + 1].BaseOffset <= upper ? size : Segments[index].FindPosition(upper, size, mayRead: true);
         }
 
         var known = LimitPosition(limit);
-        return known >= 0 ? known : Segments[index].PositionOf(upper, _endPosition, mayRead: true);
+        return known >= 0 ? known : Segments[index].FindPosition(upper, _endPosition, mayRead: true);
     }
 
     private int LimitPosition(ReadLimit limit) => limit switch

@@ -17,7 +17,7 @@ namespace Barnabas.Log;
 /// The log of one partition. Owned by the loop of its partition shard; other threads only read <see cref="View"/>. A turn stages batches,
 /// writes them with one call, then publishes a view, so bytes are always in the file before they are visible. <see cref="WriteStaged"/> and
 /// <see cref="Publish"/> throw <see cref="IOException"/> if the disk fails. The log has then failed permanently, and its owner takes the
-/// directory offline. The exception is a <see cref="ShortageException"/>, from which <see cref="Rewind"/> recovers.
+/// directory offline. The exception is a <see cref="ResourceExhaustedException"/>, from which <see cref="Rewind"/> recovers.
 /// </summary>
 public sealed class PartitionLog
 {
@@ -42,10 +42,10 @@ public sealed class PartitionLog
         _logStart = loaded.LogStartOffset;
         _logEnd = _writtenEnd = loaded.LogEndOffset;
         _highWatermark = loaded.HighWatermark;
-        _backlog = FlushBacklog.Of(loaded);
+        _backlog = FlushBacklog.FromLoadedLog(loaded);
         _writer = new SegmentWriter(_disk, DirectoryPath, loaded.Segments, _backlog);
         Compaction = new LogCompaction(this, _writer, _backlog, loaded);
-        _view = MakeView();
+        _view = CreateView();
     }
 
     /// <summary>
@@ -73,7 +73,7 @@ public sealed class PartitionLog
     public int LatestEpoch => _epochs.Latest;
 
     /// <summary>Whether a write has failed. All later appends are rejected with KAFKA_STORAGE_ERROR.</summary>
-    public bool IsBroken { get; private set; }
+    public bool IsFailed { get; private set; }
 
     /// <summary>Whether batches are waiting for <see cref="WriteStaged"/>.</summary>
     public bool HasStaged => _writer.HasStaged;
@@ -98,22 +98,22 @@ public sealed class PartitionLog
         var bytes = batch.Span;
         if (!RecordBatchHeader.TryRead(bytes, out var header) || header.SizeBytes != bytes.Length || header.LastOffsetDelta < 0)
         {
-            return Refused(ErrorCode.CorruptMessage);
+            return Rejected(ErrorCode.CorruptMessage);
         }
 
-        var error = JudgeSize(bytes.Length, origin);
+        var error = ValidateSize(bytes.Length, origin);
         if (error == ErrorCode.None && header.HasProducerId)
         {
-            error = _producers.Judge(header, bytes, origin, out var duplicate);
-            if (duplicate is { } known)
+            error = _producers.Validate(header, bytes, origin, out var duplicate);
+            if (duplicate is { } original)
             {
-                return AppendResult.Duplicate(known.BaseOffset, known.LastOffset, known.TimestampMs, _logStart);
+                return AppendResult.Duplicate(original.BaseOffset, original.LastOffset, original.TimestampMs, _logStart);
             }
         }
 
         if (error != ErrorCode.None)
         {
-            return Refused(error);
+            return Rejected(error);
         }
 
         var (baseOffset, lastOffset) = (_logEnd, _logEnd + header.LastOffsetDelta);
@@ -136,20 +136,20 @@ public sealed class PartitionLog
         _logEnd = lastOffset + 1;
         if (header.HasProducerId)
         {
-            NoteProducer(header, bytes, baseOffset, maxTimestamp);
+            UpdateProducerState(header, bytes, baseOffset, maxTimestamp);
         }
 
         return AppendResult.Accepted(baseOffset, lastOffset, isAppendTime ? maxTimestamp : -1, _logStart, header.ProducerId);
     }
 
     /// <summary>Returns whether the producer has an open transaction in this epoch, and the offset of its latest marker or -1.</summary>
-    public (bool IsOpen, long MarkerOffset) TransactionOf(long producerId, short epoch) => _producers.TransactionOf(producerId, epoch);
+    public (bool IsOpen, long MarkerOffset) GetTransactionState(long producerId, short epoch) => _producers.GetTransactionState(producerId, epoch);
 
     /// <summary>
     /// Returns the complete batches at the start of fetched bytes, whose last batch may be truncated. If even the first batch is
     /// incomplete, returns all bytes, so that <see cref="AppendVerbatim"/> rejects them.
     /// </summary>
-    public static unsafe BytePiece WholeBatches(BytePiece bytes)
+    public static unsafe BytePiece TrimToCompleteBatches(BytePiece bytes)
     {
         var length = 0;
         while (StoredBatch.TryRead(bytes.Span[length..], out var batch) && batch.SizeBytes <= bytes.Length - length)
@@ -164,7 +164,7 @@ public sealed class PartitionLog
     /// If this log is empty and its end offset is inside the first of these batches, returns that batch's base offset; otherwise -1. This
     /// happens when records were deleted up to the middle of a batch, which other replicas still store whole.
     /// </summary>
-    public long StartWithin(BytePiece batches) =>
+    public long FindOverlappingBatchStart(BytePiece batches) =>
         _logEnd == _logStart && StoredBatch.TryRead(batches.Span, out var first) && first.BaseOffset < _logEnd && first.LastOffset >= _logEnd
             ? first.BaseOffset : -1;
 
@@ -175,31 +175,31 @@ public sealed class PartitionLog
     /// </summary>
     public unsafe AppendResult AppendVerbatim(BytePiece batches, long nowMs)
     {
-        if (IsBroken)
+        if (IsFailed)
         {
-            return Refused(ErrorCode.KafkaStorageError);
+            return Rejected(ErrorCode.KafkaStorageError);
         }
 
-        if (!StoredBatch.AreGood(batches.Span, _logEnd))
+        if (!StoredBatch.AreValid(batches.Span, _logEnd))
         {
-            return Refused(ErrorCode.CorruptMessage);
+            return Rejected(ErrorCode.CorruptMessage);
         }
 
         var baseOffset = -1L;
         for (var at = 0; at < batches.Length;)
         {
-            StoredBatch.TryRead(batches.Span[at..], out var frame);
-            var piece = new BytePiece(batches.Pointer + at, (int)frame.SizeBytes);
-            Replace(_epochs.Fitting(frame.LeaderEpoch, frame.BaseOffset));
-            var offsets = new StagedOffsets(frame.BaseOffset, frame.LastOffset, frame.MaxTimestamp);
+            StoredBatch.TryRead(batches.Span[at..], out var batch);
+            var piece = new BytePiece(batches.Pointer + at, (int)batch.SizeBytes);
+            SetEpochs(_epochs.WithBatch(batch.LeaderEpoch, batch.BaseOffset));
+            var offsets = new StagedOffsets(batch.BaseOffset, batch.LastOffset, batch.MaxTimestamp);
             _writer.Stage(piece, offsets, Config, _producers, nowMs);
-            _logEnd = frame.LastOffset + 1;
-            if (frame.HasProducerId)
+            _logEnd = batch.LastOffset + 1;
+            if (batch.HasProducerId)
             {
-                NoteProducer(frame.Header, piece.Span, frame.BaseOffset, frame.MaxTimestamp);
+                UpdateProducerState(batch.Header, piece.Span, batch.BaseOffset, batch.MaxTimestamp);
             }
 
-            baseOffset = baseOffset < 0 ? frame.BaseOffset : baseOffset;
+            baseOffset = baseOffset < 0 ? batch.BaseOffset : baseOffset;
             at += piece.Length;
         }
 
@@ -217,10 +217,10 @@ public sealed class PartitionLog
             return 0;
         }
 
-        Check.That(!IsBroken);
-        IsBroken = true; // Remains set if the write throws.
+        Check.That(!IsFailed);
+        IsFailed = true; // Remains set if the write throws.
         var bytes = _writer.WriteStaged(Config);
-        IsBroken = false;
+        IsFailed = false;
         _writtenEnd = _logEnd;
         return bytes;
     }
@@ -229,24 +229,24 @@ public sealed class PartitionLog
     /// Publishes a view with all written batches. <paramref name="highWatermark"/> must not exceed the log end offset, and decreases only
     /// through truncation. On a follower, the log start offset advances to the leader's, but not past the high watermark.
     /// </summary>
-    public LogView Publish(long highWatermark, long leadersStart = 0)
+    public LogView Publish(long highWatermark, long leaderLogStartOffset = 0)
     {
         Check.That(!HasStaged && highWatermark <= _logEnd && highWatermark >= Math.Min(_highWatermark, _logEnd));
         _highWatermark = highWatermark;
-        MoveLogStart(Math.Max(_logStart, Math.Min(leadersStart, highWatermark)));
+        MoveLogStart(Math.Max(_logStart, Math.Min(leaderLogStartOffset, highWatermark)));
         if (_logEnd != _view.LogEndOffset)
         {
             Active.Mark(_logEnd);
         }
 
         _producers.Transactions.OnHighWatermark(highWatermark);
-        var view = MakeView();
+        var view = CreateView();
         Volatile.Write(ref _view, view);
         return view;
     }
 
     /// <summary>Starts a leader epoch at the log end offset. The entry becomes durable with the next flush.</summary>
-    public void StartEpoch(int leaderEpoch) => NoteEpoch(leaderEpoch, _logEnd);
+    public void StartEpoch(int leaderEpoch) => AddEpoch(leaderEpoch, _logEnd);
 
     /// <summary>
     /// Advances the log start offset to <paramref name="offset"/>. Returns OFFSET_OUT_OF_RANGE if that exceeds the high watermark. The next
@@ -262,7 +262,7 @@ public sealed class PartitionLog
         if (offset > _logStart)
         {
             MoveLogStart(offset);
-            Volatile.Write(ref _view, MakeView());
+            Volatile.Write(ref _view, CreateView());
         }
 
         return ErrorCode.None;
@@ -273,7 +273,7 @@ public sealed class PartitionLog
 
     /// <summary>Returns the producer state, for DescribeProducers.</summary>
     public IReadOnlyList<ProducerDescription> DescribeProducers() =>
-        [.. _producers.Entries.OrderBy(e => e.ProducerId).Select(ProducerDescription.Of)];
+        [.. _producers.Entries.OrderBy(e => e.ProducerId).Select(ProducerDescription.FromEntry)];
 
     /// <summary>
     /// Creates a job that flushes sealed segments with their indexes, producer snapshots and leader epochs. It covers the oldest segments
@@ -285,7 +285,7 @@ public sealed class PartitionLog
         WriteStaged();
         return includeActive
             ? _backlog.Take(Active, _logEnd, _generation, _epochs)
-            : _backlog.TakeSome(Active.BaseOffset, _generation, _epochs);
+            : _backlog.TakeOldest(Active.BaseOffset, _generation, _epochs);
     }
 
     /// <summary>Advances the recovery point after a job has run, unless the log was truncated in the meantime.</summary>
@@ -310,8 +310,8 @@ public sealed class PartitionLog
         WriteStaged();
         if (Active.SizeBytes > 0)
         {
-            Guarded(() => _writer.Roll(_logEnd, _producers, Config, nowMs));
-            Volatile.Write(ref _view, MakeView());
+            RunOrFail(() => _writer.Roll(_logEnd, _producers, Config, nowMs));
+            Volatile.Write(ref _view, CreateView());
         }
     }
 
@@ -327,7 +327,7 @@ public sealed class PartitionLog
             Roll(nowMs);
         }
 
-        var count = plan.CountIn(_writer.Segments, _highWatermark);
+        var count = plan.CountDeletable(_writer.Segments, _highWatermark);
         if (count == 0)
         {
             return null;
@@ -336,7 +336,7 @@ public sealed class PartitionLog
         var deleted = _writer.RemoveFirst(count);
         Check.That(_writer.Segments[0].BaseOffset <= _highWatermark);
         MoveLogStart(Math.Max(_logStart, _writer.Segments[0].BaseOffset));
-        Volatile.Write(ref _view, MakeView());
+        Volatile.Write(ref _view, CreateView());
         return new DeleteJob(_disk, DirectoryPath, deleted, _backlog.Take(null, Active.BaseOffset, _generation, _epochs));
     }
 
@@ -354,17 +354,17 @@ public sealed class PartitionLog
             return;
         }
 
-        Guarded(() =>
+        RunOrFail(() =>
         {
             Compaction.FinishSwap();
-            var cut = Truncation.Cut(_disk, _writer.Segments, offset);
-            Check.That(cut.LogEndOffset <= offset);
-            Adopt(cut.Segments, cut.LogEndOffset, _epochs.TruncatedTo(cut.LogEndOffset));
+            var truncated = Truncation.Truncate(_disk, _writer.Segments, offset);
+            Check.That(truncated.LogEndOffset <= offset);
+            ApplyTruncation(truncated.Segments, truncated.LogEndOffset, _epochs.TruncatedTo(truncated.LogEndOffset));
             var before = _producers.Transactions;
             _producers = ProducerReplay.Load(_disk, _writer.Segments, _logEnd, _logEnd);
             _producers.Transactions.KeepCompleted(before, _logEnd);
         });
-        Volatile.Write(ref _view, MakeView());
+        Volatile.Write(ref _view, CreateView());
     }
 
     /// <summary>
@@ -373,7 +373,7 @@ public sealed class PartitionLog
     public void Rewind()
     {
         Check.That(!HasStaged && !View.IsClosed);
-        IsBroken = false;
+        IsFailed = false;
         TruncateTo(_writtenEnd);
     }
 
@@ -383,27 +383,27 @@ public sealed class PartitionLog
     public void TruncateFully(long newStart, long nowMs)
     {
         Check.That(!HasStaged);
-        Guarded(() =>
+        RunOrFail(() =>
         {
             Compaction.FinishSwap();
-            var fresh = Truncation.StartOver(_disk, DirectoryPath, (_writer.Segments, _logEnd), newStart, nowMs);
+            var newSegment = Truncation.Restart(_disk, DirectoryPath, (_writer.Segments, _logEnd), newStart, nowMs);
             _logStart = newStart;
             _highWatermark = newStart;
             _producers = new ProducerStates();
-            Adopt([fresh], newStart, LeaderEpochs.Empty);
+            ApplyTruncation([newSegment], newStart, LeaderEpochs.Empty);
         });
-        Volatile.Write(ref _view, MakeView());
+        Volatile.Write(ref _view, CreateView());
     }
 
     /// <summary>Flushes and closes the log for a clean shutdown. Blocks. The log must not be used afterwards.</summary>
     public void Close()
     {
         Check.That(!HasStaged);
-        if (!IsBroken)
+        if (!IsFailed)
         {
-            Guarded(() =>
+            RunOrFail(() =>
             {
-                Active.GiveBackReserve();
+                Active.ReleaseReserve();
                 Active.AddTimeEntry();
                 _backlog.AddSnapshot(_logEnd, ProducerSnapshot.ToBytes(_producers));
                 var state = RecoveryPoint >= _logEnd ? CloseState.Idle : CloseState.Closing;
@@ -420,47 +420,47 @@ public sealed class PartitionLog
     /// <summary>Closes the files without flushing, as a crash would. Used for failed directories and deleted partitions.</summary>
     public void Abandon()
     {
-        IsBroken = true;
-        Volatile.Write(ref _view, _view.Closed()); // First, so that a reader with a stale view finds this one on retry.
+        IsFailed = true;
+        Volatile.Write(ref _view, _view.AsClosed()); // First, so that a reader with a stale view finds this one on retry.
         _writer.Close();
     }
 
-    private ErrorCode JudgeSize(int sizeBytes, AppendOrigin origin) =>
-        IsBroken ? ErrorCode.KafkaStorageError
+    private ErrorCode ValidateSize(int sizeBytes, AppendOrigin origin) =>
+        IsFailed ? ErrorCode.KafkaStorageError
         : origin == AppendOrigin.Client && sizeBytes > Config.MaxMessageBytes ? ErrorCode.MessageTooLarge
         : sizeBytes > Config.SegmentBytes ? ErrorCode.RecordListTooLarge
         : ErrorCode.None;
 
-    private void NoteProducer(in RecordBatchHeader header, ReadOnlySpan<byte> batch, long baseOffset, long timestampMs)
+    private void UpdateProducerState(in RecordBatchHeader header, ReadOnlySpan<byte> batch, long baseOffset, long timestampMs)
     {
-        if (_producers.Note(header, batch, baseOffset, timestampMs) is { } aborted)
+        if (_producers.Update(header, batch, baseOffset, timestampMs) is { } aborted)
         {
             _writer.StageAborted(aborted);
         }
     }
 
-    private void NoteEpoch(int epoch, long startOffset) => Replace(_epochs.With(epoch, startOffset));
+    private void AddEpoch(int epoch, long startOffset) => SetEpochs(_epochs.With(epoch, startOffset));
 
     private void MoveLogStart(long offset)
     {
         _logStart = offset;
-        Replace(_epochs.StartingAt(offset));
+        SetEpochs(_epochs.StartingAt(offset));
     }
 
-    private void Replace(LeaderEpochs epochs)
+    private void SetEpochs(LeaderEpochs epochs)
     {
         if (!ReferenceEquals(epochs, _epochs))
         {
             _epochs = epochs;
-            _backlog.OnEpochs();
+            _backlog.OnEpochsChanged();
         }
     }
 
-    private void Adopt(Segment[] segments, long logEnd, LeaderEpochs epochs)
+    private void ApplyTruncation(Segment[] segments, long logEnd, LeaderEpochs epochs)
     {
         _generation++;
-        Compaction.TruncatedTo(logEnd);
-        _backlog.Keep(segments, logEnd);
+        Compaction.OnTruncated(logEnd);
+        _backlog.OnTruncated(segments, logEnd);
         _writer.Replace(segments);
         _logEnd = _writtenEnd = logEnd;
         _logStart = Math.Min(_logStart, logEnd);
@@ -469,15 +469,15 @@ public sealed class PartitionLog
         _epochs = epochs;
     }
 
-    private LogView MakeView()
+    private LogView CreateView()
     {
         var undecided = _producers.Transactions.LastStableOffset(_highWatermark);
-        var stable = Math.Min(_highWatermark, LogView.StableFrom(_writer.Segments, undecided, _logStart));
+        var stable = Math.Min(_highWatermark, LogView.GetLastStableOffset(_writer.Segments, undecided, _logStart));
         var offsets = new LogOffsets(_logStart, _writtenEnd, _highWatermark, stable, Compaction.FirstDirtyOffset);
-        return new LogView(_writer.Segments, offsets, _epochs, LogPositions.Of(Active, offsets));
+        return new LogView(_writer.Segments, offsets, _epochs, LogPositions.Find(Active, offsets));
     }
 
-    private void Guarded(Action action)
+    private void RunOrFail(Action action)
     {
         try
         {
@@ -485,13 +485,13 @@ public sealed class PartitionLog
         }
         catch (IOException)
         {
-            IsBroken = true;
+            IsFailed = true;
             throw;
         }
     }
 
     /// <summary>Publishes a view after a change other than an append.</summary>
-    internal void Show() => Volatile.Write(ref _view, MakeView());
+    internal void RefreshView() => Volatile.Write(ref _view, CreateView());
 
-    private AppendResult Refused(ErrorCode error) => AppendResult.Refused(error, _logStart);
+    private AppendResult Rejected(ErrorCode error) => AppendResult.Rejected(error, _logStart);
 }

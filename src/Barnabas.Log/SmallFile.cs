@@ -5,14 +5,14 @@ namespace Barnabas.Log;
 /// <summary>Reads and writes small files as a whole. Stateless; blocks, so never call it on an I/O loop.</summary>
 public static class SmallFile
 {
-    private const int BytesMax = 1 << 28;
+    private const int MaxBytes = 1 << 28;
 
     /// <summary>Returns the contents of a file. Throws <see cref="IOException"/> if it is missing.</summary>
     public static byte[] Read(IDisk disk, string path)
     {
         using var file = disk.Open(path, FileOpen.Read);
         var length = file.Length;
-        if (length > BytesMax)
+        if (length > MaxBytes)
         {
             throw new IOException($"{path} has {length} bytes, which is too large for this type of file");
         }
@@ -25,13 +25,13 @@ public static class SmallFile
     /// <summary>Replaces a file atomically and durably: writes and syncs a temporary file, renames it, then syncs the directory.</summary>
     public static void Replace(IDisk disk, string path, ReadOnlySpan<byte> bytes)
     {
-        WriteWhole(disk, path, bytes);
+        WriteAndRename(disk, path, bytes);
         FaultPoint.Here("replace.before-directory-sync");
         disk.SyncDirectory(Path.GetDirectoryName(path)!);
     }
 
     /// <summary>Like <see cref="Replace"/>, but leaves the directory sync to the caller, so that several files can share one.</summary>
-    internal static void WriteWhole(IDisk disk, string path, ReadOnlySpan<byte> bytes)
+    internal static void WriteAndRename(IDisk disk, string path, ReadOnlySpan<byte> bytes)
     {
         var temporary = path + ".tmp";
         FaultPoint.Here("replace.before-write");

@@ -18,9 +18,9 @@ internal sealed class MessageEmitter
     /// <summary>
     /// Emits the class of <paramref name="message"/>. <paramref name="doc"/> is the comment at the top of its schema file.
     /// </summary>
-    public static void Emit(CodeWriter code, MessageSchema message, string doc) => new MessageEmitter(code, message).Message(doc);
+    public static void Emit(CodeWriter code, MessageSchema message, string doc) => new MessageEmitter(code, message).EmitMessage(doc);
 
-    private void Message(string doc)
+    private void EmitMessage(string doc)
     {
         var name = _message.Name;
         _code.Doc(_message.Body.Doc.Length > 0 ? _message.Body.Doc : doc);
@@ -35,24 +35,24 @@ internal sealed class MessageEmitter
         }
 
         _code.Line("private static MessageSchema? _schema;").Line();
-        Members(_message.Body);
+        EmitMembers(_message.Body);
         _code.Line("/// <inheritdoc/>").Line("public static MessageSchema Schema => _schema ??= MessageSchema.Parse(SchemaText);").Line();
         _code.Line("/// <inheritdoc/>").Line("MessageSchema IMessage.Schema => Schema;").Line();
-        _code.Line($"private const string SchemaText = \"{Names.Escape(Generator.SchemaText.Of(_message))}\";").Line();
-        Codec(_message.Body, isMessage: true);
+        _code.Line($"private const string SchemaText = \"{Names.Escape(Generator.SchemaText.Format(_message))}\";").Line();
+        EmitCodec(_message.Body, isMessage: true);
         foreach (var declared in _message.Structs)
         {
             _code.Line().Doc(declared.Doc);
             _code.Open($"public sealed class {declared.Name} : IStruct<{declared.Name}>");
-            Members(declared);
-            Codec(declared, isMessage: false);
+            EmitMembers(declared);
+            EmitCodec(declared, isMessage: false);
             _code.Close();
         }
 
         _code.Close();
     }
 
-    private void Members(StructSchema owner)
+    private void EmitMembers(StructSchema owner)
     {
         foreach (var field in owner.Fields)
         {
@@ -67,7 +67,7 @@ internal sealed class MessageEmitter
             else
             {
                 _code.Doc(field.Doc);
-                _code.Line($"public {type} {property} {{ get; set; }}{Initializer(field)}");
+                _code.Line($"public {type} {property} {{ get; set; }}{GetInitializer(field)}");
             }
 
             _code.Line();
@@ -80,7 +80,7 @@ internal sealed class MessageEmitter
         }
     }
 
-    private void Codec(StructSchema owner, bool isMessage)
+    private void EmitCodec(StructSchema owner, bool isMessage)
     {
         ReadEmitter.Emit(_code, _message, owner, isMessage);
         _code.Line();
@@ -88,7 +88,7 @@ internal sealed class MessageEmitter
         if (!isMessage && NeedsDefaultCheck(owner))
         {
             _code.Line();
-            var parts = owner.Fields.Select(field => $"!({WriteEmitter.IsGiven(field)})").ToList();
+            var parts = owner.Fields.Select(field => $"!({WriteEmitter.GetIsSetExpression(field)})").ToList();
             parts.AddRange(_message.Flexible.IsEmpty ? new string[0] : new[] { "UnknownTags is null" });
             _code.Line("internal bool IsDefault() =>");
             _code.Line("    " + string.Join(" && ", parts) + ";");
@@ -99,7 +99,7 @@ internal sealed class MessageEmitter
         _message.Structs.Append(_message.Body).SelectMany(other => other.Fields)
             .Any(field => field.Struct == owner && !field.IsArray && !field.DefaultsToNull);
 
-    private static string Initializer(FieldSchema field)
+    private static string GetInitializer(FieldSchema field)
     {
         if (field.DefaultsToNull)
         {

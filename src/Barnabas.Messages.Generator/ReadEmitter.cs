@@ -17,7 +17,7 @@ internal static class ReadEmitter
             code.Line($"Codec.CheckReadable(v, LowestVersion, HighestVersion, \"{message.Name}\");");
         }
 
-        code.Line(Flexible(message));
+        code.Line(DeclareFlexible(message));
         code.Line($"var m = new {owner.Name}();");
         foreach (var field in owner.Fields)
         {
@@ -27,26 +27,26 @@ internal static class ReadEmitter
                 : "!(" + Names.Flag(field.Tagged, message.Versions) + ")";
             if (untagged != "false" && condition != "false")
             {
-                var both = string.Join(" && ", new[] { condition, untagged }.Where(part => part.Length > 0));
-                code.Line((both.Length > 0 ? $"if ({both}) " : "") + Assign(field, message, "r", isTagged: false));
+                var combined = string.Join(" && ", new[] { condition, untagged }.Where(part => part.Length > 0));
+                code.Line((combined.Length > 0 ? $"if ({combined}) " : "") + GetAssignment(field, message, "r", isTagged: false));
             }
         }
 
         if (!message.Flexible.IsEmpty)
         {
-            Tags(code, message, owner);
+            EmitTags(code, message, owner);
         }
 
         code.Line("return m;").Close();
     }
 
     /// <summary>Returns the statement that declares <c>f</c>.</summary>
-    public static string Flexible(MessageSchema message) =>
+    public static string DeclareFlexible(MessageSchema message) =>
         message.Flexible.IsEmpty ? "const bool f = false;"
         : message.Flexible.Covers(message.Versions) ? "const bool f = true;"
         : $"var f = {Names.Condition(message.Flexible, message.Versions)};";
 
-    private static void Tags(CodeWriter code, MessageSchema message, StructSchema owner)
+    private static void EmitTags(CodeWriter code, MessageSchema message, StructSchema owner)
     {
         if (!message.Flexible.Covers(message.Versions))
         {
@@ -67,7 +67,7 @@ internal static class ReadEmitter
             {
                 var when = Names.Condition(field.Tagged, message.Versions);
                 var label = $"case {field.Tag}{(when.Length > 0 ? $" when {when}" : "")}:";
-                code.Line($"{label} {Assign(field, message, "t", isTagged: true)} Codec.EndTag(t, tag); break;");
+                code.Line($"{label} {GetAssignment(field, message, "t", isTagged: true)} Codec.EndTag(t, tag); break;");
             }
 
             code.Line("default: m.UnknownTags = Codec.KeepTag(m.UnknownTags, tag, t); break;").Close();
@@ -76,24 +76,24 @@ internal static class ReadEmitter
         code.Close();
     }
 
-    private static string Assign(FieldSchema field, MessageSchema message, string reader, bool isTagged)
+    private static string GetAssignment(FieldSchema field, MessageSchema message, string reader, bool isTagged)
     {
         var target = "m." + (Names.IsLazy(field) && field.IsArray ? Names.Backing(field) : Names.Property(field));
-        return $"{target} = {Expression(field, message, reader, isTagged)};";
+        return $"{target} = {GetReadExpression(field, message, reader, isTagged)};";
     }
 
-    private static string Expression(FieldSchema field, MessageSchema message, string reader, bool isTagged)
+    private static string GetReadExpression(FieldSchema field, MessageSchema message, string reader, bool isTagged)
     {
         var f = field.IsRigid ? "false" : "f";
         var element = Names.Element(field);
         var nullable = Names.Flag(field.Nullable, message.Versions);
-        var least = Sizes.Element(field, message);
+        var minBytes = Sizes.GetMinElementBytes(field, message);
         if (field.IsArray)
         {
             var orNull = Names.IsNullable(field) ? "Nullable" : "";
             var tail = orNull.Length > 0 ? $", {nullable}" : "";
             return field.Kind == FieldKind.Struct
-                ? $"Codec.Read{orNull}List<{element}>(ref {reader}, v, {f}, {least}{tail})"
+                ? $"Codec.Read{orNull}List<{element}>(ref {reader}, v, {f}, {minBytes}{tail})"
                 : $"Lists.Read{orNull}<{element}, {field.Kind}Element>(ref {reader}, {f}{tail})";
         }
 

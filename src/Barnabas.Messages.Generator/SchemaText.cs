@@ -6,7 +6,7 @@ namespace Barnabas.Messages.Generator;
 /// <summary>Formats a message in the schema language without comments. The generated class embeds this text to describe itself.</summary>
 internal static class SchemaText
 {
-    public static string Of(MessageSchema message)
+    public static string Format(MessageSchema message)
     {
         var text = new StringBuilder($"message {message.Name} {message.Versions}");
         Append(text, " flexible ", message.Flexible);
@@ -20,14 +20,14 @@ internal static class SchemaText
         foreach (var declared in message.Structs)
         {
             text.Append($"  struct {declared.Name}\n");
-            Fields(text, declared, "    ");
+            AppendFields(text, declared, "    ");
         }
 
-        Fields(text, message.Body, "  ");
+        AppendFields(text, message.Body, "  ");
         return text.ToString();
     }
 
-    private static void Fields(StringBuilder text, StructSchema owner, string indent)
+    private static void AppendFields(StringBuilder text, StructSchema owner, string indent)
     {
         foreach (var field in owner.Fields)
         {

@@ -9,21 +9,21 @@ namespace Barnabas.Messages.Generator;
 internal static class Sizes
 {
     /// <summary>Returns the minimum size of one element of <paramref name="field"/>, at least 1.</summary>
-    public static int Element(FieldSchema field, MessageSchema message)
+    public static int GetMinElementBytes(FieldSchema field, MessageSchema message)
     {
-        var fewest = int.MaxValue;
+        var minBytes = int.MaxValue;
         for (var version = message.Versions.Lowest; version <= message.Versions.Highest; version++)
         {
             if (field.Versions.Contains(version))
             {
-                fewest = Math.Min(fewest, Value(field, message, version));
+                minBytes = Math.Min(minBytes, GetMinValueBytes(field, message, version));
             }
         }
 
-        return Math.Max(1, fewest == int.MaxValue ? 1 : fewest);
+        return Math.Max(1, minBytes == int.MaxValue ? 1 : minBytes);
     }
 
-    private static int Value(FieldSchema field, MessageSchema message, short version)
+    private static int GetMinValueBytes(FieldSchema field, MessageSchema message, short version)
     {
         var flexible = message.Flexible.Contains(version);
         return field.Kind switch
@@ -35,11 +35,11 @@ internal static class Sizes
             FieldKind.Uuid => 16,
             FieldKind.String => flexible ? 1 : 2,
             FieldKind.Bytes or FieldKind.Records => flexible ? 1 : 4,
-            _ => Struct(field.Struct!, message, version),
+            _ => GetMinStructBytes(field.Struct!, message, version),
         };
     }
 
-    private static int Struct(StructSchema schema, MessageSchema message, short version)
+    private static int GetMinStructBytes(StructSchema schema, MessageSchema message, short version)
     {
         var flexible = message.Flexible.Contains(version);
         var bytes = flexible ? 1 : 0;
@@ -49,7 +49,7 @@ internal static class Sizes
             {
                 bytes += field.IsArray ? (flexible ? 1 : 4)
                     : field.Kind == FieldKind.Struct && field.Nullable.Contains(version) ? 1
-                    : Value(field, message, version);
+                    : GetMinValueBytes(field, message, version);
             }
         }
 

@@ -10,17 +10,17 @@ internal static class TableEmitter
     public static void Emit(CodeWriter code, IReadOnlyList<SchemaFile> files)
     {
         var apis = files.Where(file => file.ApiKey >= 0).OrderBy(file => file.ApiKey).ToList();
-        Keys(code, apis);
-        Apis(code, apis);
+        EmitKeys(code, apis);
+        EmitApiTable(code, apis);
         foreach (var family in files.Where(file => file.Family.Length > 0).GroupBy(file => file.Family).OrderBy(group => group.Key))
         {
-            Family(code, family.Key, family.SelectMany(file => file.Messages).OrderBy(message => message.Key).ToList());
+            EmitFamily(code, family.Key, family.SelectMany(file => file.Messages).OrderBy(message => message.Key).ToList());
         }
 
-        All(code, files.SelectMany(file => file.Messages).OrderBy(message => message.Name, System.StringComparer.Ordinal).ToList());
+        EmitMessageTable(code, files.SelectMany(file => file.Messages).OrderBy(message => message.Name, System.StringComparer.Ordinal).ToList());
     }
 
-    private static void Keys(CodeWriter code, List<SchemaFile> apis)
+    private static void EmitKeys(CodeWriter code, List<SchemaFile> apis)
     {
         code.Summary("The numeric key that identifies an API in the Kafka protocol.").Open("public enum ApiKey : short");
         foreach (var api in apis)
@@ -31,14 +31,14 @@ internal static class TableEmitter
         code.Close().Line();
     }
 
-    private static void Apis(CodeWriter code, List<SchemaFile> apis)
+    private static void EmitApiTable(CodeWriter code, List<SchemaFile> apis)
     {
         code.Summary("The metadata of every API, by key.").Open("public static class ApiTable");
         code.Summary("The highest key plus one.").Line($"public const int KeyCount = {apis.Max(api => api.ApiKey) + 1};").Line();
         code.Line("private static readonly ApiInfo[] Every =").Line("[");
         foreach (var api in apis)
         {
-            code.Line($"    new ApiInfo(ApiKey.{api.ApiName}, \"{api.ApiName}\", {Facts(api)}),");
+            code.Line($"    new ApiInfo(ApiKey.{api.ApiName}, \"{api.ApiName}\", {GetApiArguments(api)}),");
         }
 
         code.Line("];").Line();
@@ -49,10 +49,10 @@ internal static class TableEmitter
         code.Summary("Returns an API's metadata, or null if the key is unknown.");
         code.Line("public static ApiInfo? Find(short key) => (uint)key < KeyCount ? ByKey[key] : null;").Line();
         code.Summary("Returns an API's metadata.").Line("public static ApiInfo Get(ApiKey key) => ByKey[(int)key]!;").Line();
-        Switch(code, "MessageSchema RequestSchema(ApiKey key)", apis, api => $"{api.ApiName}Request.Schema");
-        Switch(code, "MessageSchema ResponseSchema(ApiKey key)", apis, api => $"{api.ApiName}Response.Schema");
-        Switch(code, "IMessage ReadRequest(ApiKey key, ref ByteReader r, short v)", apis, api => $"{api.ApiName}Request.Read(ref r, v)");
-        Switch(code, "IMessage ReadResponse(ApiKey key, ref ByteReader r, short v)", apis, api => $"{api.ApiName}Response.Read(ref r, v)");
+        EmitSwitch(code, "MessageSchema RequestSchema(ApiKey key)", apis, api => $"{api.ApiName}Request.Schema");
+        EmitSwitch(code, "MessageSchema ResponseSchema(ApiKey key)", apis, api => $"{api.ApiName}Response.Schema");
+        EmitSwitch(code, "IMessage ReadRequest(ApiKey key, ref ByteReader r, short v)", apis, api => $"{api.ApiName}Request.Read(ref r, v)");
+        EmitSwitch(code, "IMessage ReadResponse(ApiKey key, ref ByteReader r, short v)", apis, api => $"{api.ApiName}Response.Read(ref r, v)");
         code.Close().Line();
     }
 
@@ -60,7 +60,7 @@ internal static class TableEmitter
     /// Returns the remaining <c>ApiInfo</c> arguments: lowest, highest, latest stable and first flexible version, listeners, and the first
     /// version whose response starts with the throttle time.
     /// </summary>
-    private static string Facts(SchemaFile api)
+    private static string GetApiArguments(SchemaFile api)
     {
         var request = api.Messages[0];
         var stable = request.Unstable.IsEmpty ? request.Versions.Highest : request.Unstable.Lowest - 1;
@@ -71,7 +71,7 @@ internal static class TableEmitter
         return $"{request.Versions.Lowest}, {request.Versions.Highest}, {stable}, {flexible}, {string.Join(" | ", listeners)}, {throttled}";
     }
 
-    private static void Switch(CodeWriter code, string head, List<SchemaFile> apis, System.Func<SchemaFile, string> arm)
+    private static void EmitSwitch(CodeWriter code, string head, List<SchemaFile> apis, System.Func<SchemaFile, string> arm)
     {
         code.Summary("Dispatches by API key, which must be known.").Open($"public static {head} => key switch");
         foreach (var api in apis)
@@ -82,7 +82,7 @@ internal static class TableEmitter
         code.Line("_ => throw new MalformedException($\"unknown API key {key}\"),").Close(";").Line();
     }
 
-    private static void Family(CodeWriter code, string family, List<MessageSchema> messages)
+    private static void EmitFamily(CodeWriter code, string family, List<MessageSchema> messages)
     {
         code.Summary($"Reads the records of the {family} family by type.").Open($"public static class {family}Records");
         foreach (var (method, suffix) in new[] { ("ReadKey", "Key"), ("ReadValue", "Value"), ("Read", "Record") })
@@ -104,7 +104,7 @@ internal static class TableEmitter
         code.Close().Line();
     }
 
-    private static void All(CodeWriter code, List<MessageSchema> messages)
+    private static void EmitMessageTable(CodeWriter code, List<MessageSchema> messages)
     {
         code.Summary("Looks up messages by class name, for tools and tests.").Open("public static class MessageTable");
         code.Summary("All names, in ordinal order.");

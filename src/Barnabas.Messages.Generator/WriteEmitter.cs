@@ -18,22 +18,22 @@ internal static class WriteEmitter
             code.Line($"Codec.CheckWritable(v, LowestVersion, HighestVersion, \"{message.Name}\");");
         }
 
-        code.Line(ReadEmitter.Flexible(message));
+        code.Line(ReadEmitter.DeclareFlexible(message));
         foreach (var field in owner.Fields)
         {
-            Field(code, message, owner, field);
+            EmitField(code, message, owner, field);
         }
 
         if (!message.Flexible.IsEmpty)
         {
-            Tags(code, message, owner);
+            EmitTags(code, message, owner);
         }
 
         code.Close();
     }
 
     /// <summary>Returns an expression that is true if a field differs from its default.</summary>
-    public static string IsGiven(FieldSchema field)
+    public static string GetIsSetExpression(FieldSchema field)
     {
         var property = Names.Property(field);
         if (field.DefaultsToNull)
@@ -59,7 +59,7 @@ internal static class WriteEmitter
         };
     }
 
-    private static void Field(CodeWriter code, MessageSchema message, StructSchema owner, FieldSchema field)
+    private static void EmitField(CodeWriter code, MessageSchema message, StructSchema owner, FieldSchema field)
     {
         var inside = Names.Flag(field.Versions, message.Versions);
         var isAlwaysTagged = !field.Tagged.IsEmpty && field.Tagged.Covers(field.Versions.Intersect(message.Versions));
@@ -67,17 +67,17 @@ internal static class WriteEmitter
         if (isWritten)
         {
             var untagged = field.Tagged.IsEmpty ? inside : $"{inside} && !({Names.Flag(field.Tagged, message.Versions)})";
-            code.Line((untagged == "true" ? "" : $"if ({untagged}) ") + Statement(field, message, isTagged: false));
+            code.Line((untagged == "true" ? "" : $"if ({untagged}) ") + GetWriteStatement(field, message, isTagged: false));
         }
 
         if (!field.IsIgnorable && inside != "true")
         {
             var otherwise = isWritten && field.Tagged.IsEmpty ? "else if (" : $"if (!({inside}) && ";
-            code.Line($"{otherwise}{IsGiven(field)}) Codec.ThrowNotInVersion(\"{owner.Name}.{field.Name}\", v);");
+            code.Line($"{otherwise}{GetIsSetExpression(field)}) Codec.ThrowNotInVersion(\"{owner.Name}.{field.Name}\", v);");
         }
     }
 
-    private static void Tags(CodeWriter code, MessageSchema message, StructSchema owner)
+    private static void EmitTags(CodeWriter code, MessageSchema message, StructSchema owner)
     {
         if (!message.Flexible.Covers(message.Versions))
         {
@@ -97,7 +97,7 @@ internal static class WriteEmitter
         foreach (var field in tagged)
         {
             var condition = Names.Condition(field.Tagged, message.Versions);
-            code.Line($"var has{field.Tag} = {(condition.Length > 0 ? condition + " && " : "")}({IsGiven(field)});");
+            code.Line($"var has{field.Tag} = {(condition.Length > 0 ? condition + " && " : "")}({GetIsSetExpression(field)});");
             code.Line($"if (has{field.Tag}) n++;");
         }
 
@@ -106,14 +106,14 @@ internal static class WriteEmitter
         {
             code.Open($"if (has{field.Tag})");
             code.Line($"s = Codec.BeginTag(w, UnknownTags, ref u, {field.Tag});");
-            code.Line(Statement(field, message, isTagged: true));
+            code.Line(GetWriteStatement(field, message, isTagged: true));
             code.Line("w.PrefixUVarIntLength(s);").Close();
         }
 
         code.Line("Codec.WriteTagsBelow(w, UnknownTags, ref u, uint.MaxValue);");
     }
 
-    private static string Statement(FieldSchema field, MessageSchema message, bool isTagged)
+    private static string GetWriteStatement(FieldSchema field, MessageSchema message, bool isTagged)
     {
         var f = field.IsRigid ? "false" : "f";
         var property = Names.Property(field);

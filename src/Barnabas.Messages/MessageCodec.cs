@@ -11,7 +11,7 @@ public static class MessageCodec
     /// Inputs up to this size are decoded without prior validation. One byte allocates at most 45 bytes (an empty nullable list), plus 8
     /// for each enclosing list, so a malformed input of this size costs less than 64 KiB.
     /// </summary>
-    internal const int TrustedBytes = 512;
+    internal const int MaxUnvalidatedBytes = 512;
 
     /// <summary>
     /// Decodes a message from untrusted bytes. Larger inputs are validated before anything is allocated, so that malformed input is cheap
@@ -21,10 +21,10 @@ public static class MessageCodec
     public static T Decode<T>(ReadOnlySpan<byte> bytes, short version)
         where T : IMessage<T>
     {
-        if (bytes.Length > TrustedBytes)
+        if (bytes.Length > MaxUnvalidatedBytes)
         {
             var walk = new ByteReader(bytes);
-            MessageWalk.Pass(T.Schema, ref walk, version);
+            MessageValidator.Validate(T.Schema, ref walk, version);
         }
 
         var reader = new ByteReader(bytes);

@@ -62,10 +62,10 @@ public static class RequestDecoder
 
     private static IMessage ReadBody(ReadOnlySpan<byte> body, ApiKey key, short version)
     {
-        if (body.Length > MessageCodec.TrustedBytes)
+        if (body.Length > MessageCodec.MaxUnvalidatedBytes)
         {
             var walk = new ByteReader(body);
-            MessageWalk.Pass(ApiTable.RequestSchema(key), ref walk, version);
+            MessageValidator.Validate(ApiTable.RequestSchema(key), ref walk, version);
         }
 
         var reader = new ByteReader(body);

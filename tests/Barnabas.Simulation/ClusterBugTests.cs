@@ -93,27 +93,27 @@ public sealed class ClusterBugTests(ITestOutputHelper output)
     private static SeedResult RunCluster(ulong seed, WholeClusterBug bug, bool isPlanted)
     {
         var planted = isPlanted ? bug : WholeClusterBug.None;
-        Action<ClusterStrikes>? directedFault = bug switch
+        Action<ClusterFaultInjector>? directedFault = bug switch
         {
-            WholeClusterBug.StaleBrokerEpochJoinsIsr => faults => faults.HoldProposal(),
-            WholeClusterBug.UncleanShutdownStaysEligible => faults => faults.LoseLastOne(),
+            WholeClusterBug.StaleBrokerEpochJoinsIsr => faults => faults.DelayAlterPartition(),
+            WholeClusterBug.UncleanShutdownStaysEligible => faults => faults.LoseLastIsrMember(),
             _ => null,
         };
         return directedFault is null
             ? WholeClusterTests.Run(seed, bug: planted)
-            : WholeClusterTests.Run(seed, new WholeClusterWorld(seed, cutsPowerOfAll: false, ClusterKind.Apart, bug: planted)
+            : WholeClusterTests.Run(seed, new WholeClusterWorld(seed, cutsPowerOfAll: false, ClusterKind.DedicatedControllers, bug: planted)
             {
-                KeepsEligible = true,
+                IsElrEnabled = true,
                 DirectedFault = directedFault,
             });
     }
 
     /// <summary>Returns the fault mix that exposes a rare bug, or null to let the seed choose the mix.</summary>
-    private static ClusterScenario? GetDirectedScenario(ReplicationBug bug) => bug switch
+    private static ReplicationScenario? GetDirectedScenario(ReplicationBug bug) => bug switch
     {
         ReplicationBug.DeposedLeaderServes => new() { ElectionMean = 1000, PauseMean = 400, WrongNodeChance = 0.3, ListOffsetsChance = 1 },
-        ReplicationBug.LatestOffsetTooEarly => new() { ElectionMean = 200, KillMean = 400, LateAnswerPercent = 15, ListOffsetsChance = 1 },
-        ReplicationBug.IsrShrinkUnconfirmed => new() { ElectionMean = 100, CutLinkMean = 100 },
+        ReplicationBug.LatestOffsetTooEarly => new() { ElectionMean = 200, KillMean = 400, LateResponsePercent = 15, ListOffsetsChance = 1 },
+        ReplicationBug.IsrShrinkUnconfirmed => new() { ElectionMean = 100, BlockedLinkMean = 100 },
         ReplicationBug.FollowerNotFlushed => new() { FlushesOnAck = true, ElectionMean = 500, PowerLossMean = 100 },
         _ => null,
     };

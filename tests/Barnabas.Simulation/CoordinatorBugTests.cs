@@ -37,7 +37,7 @@ public sealed class CoordinatorBugTests(ITestOutputHelper output)
         var row = Table.Single(row => $"{row.Bug}" == bug);
         BugSearch.AssertDetected(
             row.Expected,
-            (seed, isPlanted) => Campaign.Run(seed, Scenario.Of(row.Scenario), coordinatorBug: isPlanted ? row.Bug : CoordinatorBug.None),
+            (seed, isPlanted) => Campaign.Run(seed, Scenario.Get(row.Scenario), coordinatorBug: isPlanted ? row.Bug : CoordinatorBug.None),
             output);
     }
 

@@ -38,7 +38,7 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
         var row = Table.Single(row => $"{row.Bug}" == bug);
         BugSearch.AssertDetected(
             row.Expected,
-            (seed, isPlanted) => Campaign.Run(seed, Scenario.Of(row.Scenario), isPlanted ? row.Bug : PlantedBug.None),
+            (seed, isPlanted) => Campaign.Run(seed, Scenario.Get(row.Scenario), isPlanted ? row.Bug : PlantedBug.None),
             output);
     }
 

@@ -9,10 +9,10 @@ public static class ApacheKafka
     private static readonly string? Version44 = Find("KAFKA_4_4_HOME", "4.4", "BARNABAS_KAFKA_4_4_CLASSPATH", "libs-4.4.0", "libs");
 
     /// <summary>The class path of Kafka 4.3.</summary>
-    public static string ClassPath => Needs.Require(Version43, Need.Peer)!;
+    public static string ClassPath => Needs.Require(Version43, Need.Kafka)!;
 
     /// <summary>The class path of Kafka 4.4.</summary>
-    public static string ClassPath44 => Needs.Require(Version44, Need.Peer44)!;
+    public static string ClassPath44 => Needs.Require(Version44, Need.Kafka44)!;
 
     /// <summary>The script that runs the broker or a tool of Kafka 4.3, given its name and arguments.</summary>
     public static string Launcher => GetLauncher("4.3");
@@ -26,7 +26,7 @@ public static class ApacheKafka
 
     /// <summary>The launcher, for a caller that passes <paramref name="version"/> to it in <c>KAFKA_VERSION</c>.</summary>
     public static string GetLauncher(string version) =>
-        Needs.Require(Checkout.At("tests/kafka/run"), version.StartsWith("4.4", StringComparison.Ordinal) ? Need.Peer44 : Need.Peer);
+        Needs.Require(Checkout.At("tests/kafka/run"), version.StartsWith("4.4", StringComparison.Ordinal) ? Need.Kafka44 : Need.Kafka);
 
     // The tests compare exact responses, so a download of another version does not count.
     private static string? Find(string homeVariable, string version, string exportedAs, params string[] sharedFolders)

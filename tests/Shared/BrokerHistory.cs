@@ -27,7 +27,7 @@ public sealed class BrokerHistory(HistoryOptions options)
     private readonly List<HistoryTopic> _topics = [];
     private HistoryBrokers _brokers = null!;
     private long _nowMs = options.StartMs;
-    private int _names;
+    private int _nextTopicNumber;
 
     /// <summary>The number of executed steps of each kind.</summary>
     public SortedDictionary<string, int> Counts { get; } = new(StringComparer.Ordinal);
@@ -36,7 +36,7 @@ public sealed class BrokerHistory(HistoryOptions options)
     /// Whether a dump line may differ between brokers. That applies to topics whose records use the broker's clock or change in the
     /// background, and to leader epochs, which Kafka and Barnabas increment differently.
     /// </summary>
-    public static bool IsOfOneDirectory(string line)
+    public static bool IsBrokerSpecific(string line)
     {
         string[] topics = ["stamped", "compacted", "__"];
         var words = line.Split(' ', 3);
@@ -89,18 +89,18 @@ public sealed class BrokerHistory(HistoryOptions options)
     /// <summary>
     /// Waits until the log start offsets from DeleteRecords are checkpointed. A broker that is killed earlier is allowed to lose them.
     /// </summary>
-    public void AwaitLogStarts(string dataDirectory)
+    public void WaitForLogStartCheckpoint(string dataDirectory)
     {
         var watch = Stopwatch.StartNew();
-        while (Missing(dataDirectory) is { } missing)
+        while (FindUncheckpointedPartition(dataDirectory) is { } missing)
         {
-            Assert.True(watch.Elapsed < Patiently.Limit, $"{missing} was not written to the checkpoint");
+            Assert.True(watch.Elapsed < Polling.Limit, $"{missing} was not written to the checkpoint");
             Thread.Sleep(20);
         }
     }
 
     /// <summary>Waits until retention has advanced all brokers to the same log start offsets.</summary>
-    public void AwaitRetention(params int[] ports)
+    public void WaitForRetention(params int[] ports)
     {
         using var brokers = new HistoryBrokers(ports);
         var watch = Stopwatch.StartNew();
@@ -108,10 +108,10 @@ public sealed class BrokerHistory(HistoryOptions options)
         {
             for (var i = 0; i < topic.Partitions.Count; i++)
             {
-                while (brokers.StartOffsets(topic.Name, i).Distinct().Count() > 1)
+                while (brokers.GetLogStartOffsets(topic.Name, i).Distinct().Count() > 1)
                 {
-                    var starts = string.Join(", ", brokers.StartOffsets(topic.Name, i));
-                    Assert.True(watch.Elapsed < Patiently.Limit, $"{topic.Name}-{i} has different log start offsets: {starts}");
+                    var starts = string.Join(", ", brokers.GetLogStartOffsets(topic.Name, i));
+                    Assert.True(watch.Elapsed < Polling.Limit, $"{topic.Name}-{i} has different log start offsets: {starts}");
                     Thread.Sleep(50);
                 }
             }
@@ -119,7 +119,7 @@ public sealed class BrokerHistory(HistoryOptions options)
     }
 
     /// <summary>Returns a partition whose log start offset is neither checkpointed nor the base offset of a segment, or null.</summary>
-    private string? Missing(string dataDirectory)
+    private string? FindUncheckpointedPartition(string dataDirectory)
     {
         var path = Path.Combine(dataDirectory, "log-start-offset-checkpoint");
         var lines = File.Exists(path) ? File.ReadAllLines(path) : [];
@@ -141,7 +141,7 @@ public sealed class BrokerHistory(HistoryOptions options)
             case < 60: Count("idempotent", ProduceIdempotent); break;
             case < 76 when options.HasTransactions: Count("transaction", StepTransaction); break;
             case < 84: Count("commit", Commit); break;
-            case < 87: Count("session", () => _brokers.GroupSession($"members-{_random.Next(3)}", Pick().Name, _random.Next(50))); break;
+            case < 87: Count("session", () => _brokers.RunGroupSession($"members-{_random.Next(3)}", PickTopic().Name, _random.Next(50))); break;
             case < 90: Count("create", () => Create(HistoryTopic.Kinds.Keys.ElementAt(_random.Next(HistoryTopic.Kinds.Count)))); break;
             case < 92: Count("delete", DeleteTopic); break;
             case < 96: Count("delete records", DeleteRecords); break;
@@ -150,19 +150,19 @@ public sealed class BrokerHistory(HistoryOptions options)
         }
     }
 
-    private void Count(string what, Action step)
+    private void Count(string kind, Action step)
     {
         step();
-        Counts[what] = Counts.GetValueOrDefault(what) + 1;
+        Counts[kind] = Counts.GetValueOrDefault(kind) + 1;
     }
 
-    private void Configure() => _brokers.SetConfig(Pick().Name, "max.message.bytes", $"{1_000_000 + _random.Next(9)}");
+    private void Configure() => _brokers.SetConfig(PickTopic().Name, "max.message.bytes", $"{1_000_000 + _random.Next(9)}");
 
-    private HistoryTopic Pick() => _topics[_random.Next(_topics.Count)];
+    private HistoryTopic PickTopic() => _topics[_random.Next(_topics.Count)];
 
     private void Create(string kind)
     {
-        var topic = new HistoryTopic($"{kind}-{_names++}", kind, partitions: 1 + _random.Next(2));
+        var topic = new HistoryTopic($"{kind}-{_nextTopicNumber++}", kind, partitions: 1 + _random.Next(2));
         _brokers.CreateTopic(topic.Name, topic.Partitions.Count, HistoryTopic.Kinds[kind]);
         _topics.Add(topic);
     }
@@ -180,7 +180,7 @@ public sealed class BrokerHistory(HistoryOptions options)
 
     private void AddPartition()
     {
-        var topic = Pick();
+        var topic = PickTopic();
         if (topic.Partitions.Count < 4)
         {
             topic.Partitions.Add(new HistoryPartition());
@@ -191,49 +191,49 @@ public sealed class BrokerHistory(HistoryOptions options)
     private void ProducePlain()
     {
         var (topic, partition) = PickPartition();
-        Append(topic, partition, Batch(new BatchOptions { Compression = Codec() }), null);
+        Append(topic, partition, CreateBatch(new BatchOptions { Compression = PickCodec() }), null);
     }
 
     private void ProduceIdempotent()
     {
         var (topic, partition) = PickPartition();
-        var at = topic.Partitions[partition];
+        var state = topic.Partitions[partition];
         var id = FirstProducerId + _random.Next(3);
-        var (epoch, sequence) = at.Producers.GetValueOrDefault(id);
+        var (epoch, sequence) = state.Producers.GetValueOrDefault(id);
         if (_random.Next(8) == 0 && sequence > 0)
         {
             (epoch, sequence) = ((short)(epoch + 1), 0);
         }
 
-        var batch = Batch(new BatchOptions
+        var batch = CreateBatch(new BatchOptions
         {
-            Compression = Codec(), ProducerId = id, ProducerEpoch = epoch, BaseSequence = sequence,
+            Compression = PickCodec(), ProducerId = id, ProducerEpoch = epoch, BaseSequence = sequence,
         });
-        at.LastIdempotent = (batch, Append(topic, partition, batch, null));
-        at.Producers[id] = (epoch, sequence + CountOf(batch));
+        state.LastIdempotent = (batch, Append(topic, partition, batch, null));
+        state.Producers[id] = (epoch, sequence + GetRecordCount(batch));
     }
 
     private void StepTransaction()
     {
         var (topic, partition) = PickPartition();
-        var at = topic.Partitions[partition];
+        var state = topic.Partitions[partition];
         var id = FirstProducerId + 100 + _random.Next(3);
-        var (epoch, sequence) = at.Producers.GetValueOrDefault(id);
-        if (at.Open.Contains(id) && _random.Next(2) == 0)
+        var (epoch, sequence) = state.Producers.GetValueOrDefault(id);
+        if (state.OpenTransactions.Contains(id) && _random.Next(2) == 0)
         {
             _brokers.WriteMarker(topic.Name, partition, id, epoch, isCommit: _random.Next(2) == 0);
-            at.EndOffset++;
-            at.Open.Remove(id);
+            state.EndOffset++;
+            state.OpenTransactions.Remove(id);
             return;
         }
 
-        var batch = Batch(new BatchOptions
+        var batch = CreateBatch(new BatchOptions
         {
-            Compression = Codec(), ProducerId = id, ProducerEpoch = epoch, BaseSequence = sequence, IsTransactional = true,
+            Compression = PickCodec(), ProducerId = id, ProducerEpoch = epoch, BaseSequence = sequence, IsTransactional = true,
         });
         Append(topic, partition, batch, $"t-{id}");
-        at.Producers[id] = (epoch, sequence + CountOf(batch));
-        at.Open.Add(id);
+        state.Producers[id] = (epoch, sequence + GetRecordCount(batch));
+        state.OpenTransactions.Add(id);
     }
 
     private void Commit()
@@ -246,34 +246,34 @@ public sealed class BrokerHistory(HistoryOptions options)
     private void DeleteRecords()
     {
         var (topic, partition) = PickPartition();
-        var at = topic.Partitions[partition];
+        var state = topic.Partitions[partition];
 
         // Kafka rejects DeleteRecords for topics whose policy is only compact.
-        if (topic.Kind is not ("compacted" or "retained") && at.Open.Count == 0 && at.EndOffset > at.StartOffset)
+        if (topic.Kind is not ("compacted" or "retained") && state.OpenTransactions.Count == 0 && state.EndOffset > state.StartOffset)
         {
-            at.StartOffset += _random.NextInt64(at.EndOffset - at.StartOffset);
-            _brokers.DeleteRecords(topic.Name, partition, at.StartOffset);
+            state.StartOffset += _random.NextInt64(state.EndOffset - state.StartOffset);
+            _brokers.DeleteRecords(topic.Name, partition, state.StartOffset);
         }
     }
 
     private (HistoryTopic Topic, int Partition) PickPartition()
     {
-        var topic = Pick();
+        var topic = PickTopic();
         return (topic, _random.Next(topic.Partitions.Count));
     }
 
-    private CompressionType Codec() => Codecs[_random.Next(Codecs.Length)];
+    private CompressionType PickCodec() => Codecs[_random.Next(Codecs.Length)];
 
     private long Append(HistoryTopic topic, int partition, byte[] batch, string? transactionalId)
     {
-        var at = topic.Partitions[partition];
+        var state = topic.Partitions[partition];
         var baseOffset = _brokers.Produce(topic.Name, partition, batch, transactionalId);
-        Assert.True(baseOffset == at.EndOffset, $"{topic.Name}-{partition}: appended at {baseOffset}, not {at.EndOffset}");
-        at.EndOffset = baseOffset + CountOf(batch);
+        Assert.True(baseOffset == state.EndOffset, $"{topic.Name}-{partition}: appended at {baseOffset}, not {state.EndOffset}");
+        state.EndOffset = baseOffset + GetRecordCount(batch);
         return baseOffset;
     }
 
-    private static int CountOf(byte[] batch)
+    private static int GetRecordCount(byte[] batch)
     {
         Assert.True(RecordBatchHeader.TryRead(batch, out var header));
         return header.RecordCount;
@@ -282,7 +282,7 @@ public sealed class BrokerHistory(HistoryOptions options)
     /// <summary>
     /// Creates a batch with keys from a small set, some null or long values, and timestamps that are partly out of order.
     /// </summary>
-    private byte[] Batch(BatchOptions batch)
+    private byte[] CreateBatch(BatchOptions batch)
     {
         using var output = new ByteWriter();
         using var headers = new ByteWriter();

@@ -12,9 +12,9 @@ namespace Barnabas.Shared;
 public static class Corpus
 {
     /// <summary>Appears in the name of every archive whose data directory has a folder per node.</summary>
-    public const string ClusterMark = "-nodes";
+    public const string ClusterNameMarker = "-nodes";
 
-    private const string Suffix = ".tar.br", Data = "data", PictureFile = "picture.txt";
+    private const string Suffix = ".tar.br", Data = "data", DumpFile = "picture.txt";
 
     private static string Folder => Checkout.At("tests/Corpus");
 
@@ -22,7 +22,7 @@ public static class Corpus
     public static IEnumerable<string> Names => AllNames.Except(ClusterNames);
 
     /// <summary>The sorted names of the cluster archives.</summary>
-    public static IEnumerable<string> ClusterNames => AllNames.Where(name => name.Contains(ClusterMark, StringComparison.Ordinal));
+    public static IEnumerable<string> ClusterNames => AllNames.Where(name => name.Contains(ClusterNameMarker, StringComparison.Ordinal));
 
     private static IEnumerable<string> AllNames => Directory.EnumerateFiles(Folder, "*" + Suffix)
         .Select(path => Path.GetFileName(path)[..^Suffix.Length]).Order(StringComparer.Ordinal);
@@ -34,13 +34,13 @@ public static class Corpus
         using var file = File.OpenRead(Path.Combine(Folder, name + Suffix));
         using var plain = new BrotliStream(file, CompressionMode.Decompress);
         TarFile.ExtractToDirectory(plain, folder, overwriteFiles: false);
-        var lines = File.ReadAllLines(Path.Combine(folder, PictureFile));
+        var lines = File.ReadAllLines(Path.Combine(folder, DumpFile));
         return new CorpusEntry(
             Path.Combine(folder, Data), long.Parse(lines[0], CultureInfo.InvariantCulture), [.. lines.Skip(1)]);
     }
 
     /// <summary>Creates an archive from the data directory of a stopped broker and the dump that was taken before the stop.</summary>
-    public static void Pack(string name, string dataDirectory, long nowMs, IEnumerable<string> picture)
+    public static void Pack(string name, string dataDirectory, long nowMs, IEnumerable<string> dump)
     {
         Directory.CreateDirectory(Folder);
         using var file = File.Create(Path.Combine(Folder, name + Suffix));
@@ -54,8 +54,8 @@ public static class Corpus
             }
         }
 
-        var text = string.Join('\n', picture.Prepend(nowMs.ToString(CultureInfo.InvariantCulture))) + "\n";
-        tar.WriteEntry(new UstarTarEntry(TarEntryType.RegularFile, PictureFile)
+        var text = string.Join('\n', dump.Prepend(nowMs.ToString(CultureInfo.InvariantCulture))) + "\n";
+        tar.WriteEntry(new UstarTarEntry(TarEntryType.RegularFile, DumpFile)
         {
             DataStream = new MemoryStream(System.Text.Encoding.UTF8.GetBytes(text)),
         });
@@ -65,5 +65,5 @@ public static class Corpus
 /// <summary>An unpacked archive.</summary>
 /// <param name="DataDirectory">The data directory.</param>
 /// <param name="NowMs">When the archive was written, in wall-clock milliseconds.</param>
-/// <param name="Picture">The dump of the broker that wrote it.</param>
-public sealed record CorpusEntry(string DataDirectory, long NowMs, IReadOnlyList<string> Picture);
+/// <param name="Dump">The dump of the broker that wrote it.</param>
+public sealed record CorpusEntry(string DataDirectory, long NowMs, IReadOnlyList<string> Dump);

@@ -12,7 +12,7 @@ namespace Barnabas.Shared;
 internal sealed class HistoryBrokers(int[] ports) : IDisposable
 {
     // An empty version 0 subscription or assignment: no topics and no user data.
-    private static readonly byte[] Nothing = [0, 0, 0, 0, 0, 0, 0xFF, 0xFF, 0xFF, 0xFF];
+    private static readonly byte[] EmptyConsumerPayload = [0, 0, 0, 0, 0, 0, 0xFF, 0xFF, 0xFF, 0xFF];
 
     private readonly WireClient[] _clients = [.. ports.Select(port => new WireClient(port))];
 
@@ -28,20 +28,20 @@ internal sealed class HistoryBrokers(int[] ports) : IDisposable
             ReplicationFactor = 1,
             Configs = [.. configs.Select(c => new CreateTopicsRequest.CreatableTopicConfig { Name = c.Key, Value = c.Value })],
         };
-        OnEach(client => client.Call<CreateTopicsResponse>(new CreateTopicsRequest { Topics = [topic] }, 7).Topics[0].ErrorCode);
+        SendToAll(client => client.Call<CreateTopicsResponse>(new CreateTopicsRequest { Topics = [topic] }, 7).Topics[0].ErrorCode);
     }
 
     public void DeleteTopic(string name)
     {
         var request = new DeleteTopicsRequest { Topics = [new DeleteTopicsRequest.DeleteTopicState { Name = name }], TimeoutMs = 30_000 };
-        OnEach(client => client.Call<DeleteTopicsResponse>(request, 6).Responses[0].ErrorCode);
+        SendToAll(client => client.Call<DeleteTopicsResponse>(request, 6).Responses[0].ErrorCode);
     }
 
     public void SetPartitions(string name, int count)
     {
         var topic = new CreatePartitionsRequest.CreatePartitionsTopic { Name = name, Count = count, Assignments = null };
         var request = new CreatePartitionsRequest { Topics = [topic], TimeoutMs = 30_000 };
-        OnEach(client => client.Call<CreatePartitionsResponse>(request, 3).Results[0].ErrorCode);
+        SendToAll(client => client.Call<CreatePartitionsResponse>(request, 3).Results[0].ErrorCode);
     }
 
     public void SetConfig(string topic, string key, string value)
@@ -52,7 +52,7 @@ internal sealed class HistoryBrokers(int[] ports) : IDisposable
             ResourceName = topic,
             Configs = [new IncrementalAlterConfigsRequest.AlterableConfig { Name = key, ConfigOperation = 0, Value = value }],
         };
-        OnEach(client => client.Call<IncrementalAlterConfigsResponse>(
+        SendToAll(client => client.Call<IncrementalAlterConfigsResponse>(
             new IncrementalAlterConfigsRequest { Resources = [resource] }, 1).Responses[0].ErrorCode);
     }
 
@@ -73,15 +73,15 @@ internal sealed class HistoryBrokers(int[] ports) : IDisposable
             ],
         };
         var offsets = new HashSet<long>();
-        OnEach(client =>
+        SendToAll(client =>
         {
-            var answer = client.Call<ProduceResponse>(request, 11).Responses[0].PartitionResponses[0];
-            if (answer.ErrorCode == ErrorCode.None)
+            var response = client.Call<ProduceResponse>(request, 11).Responses[0].PartitionResponses[0];
+            if (response.ErrorCode == ErrorCode.None)
             {
-                offsets.Add(answer.BaseOffset);
+                offsets.Add(response.BaseOffset);
             }
 
-            return answer.ErrorCode;
+            return response.ErrorCode;
         });
         return Assert.Single(offsets);
     }
@@ -95,37 +95,37 @@ internal sealed class HistoryBrokers(int[] ports) : IDisposable
             TransactionResult = isCommit,
             Topics = [new WriteTxnMarkersRequest.WritableTxnMarkerTopic { Name = topic, PartitionIndexes = [partition] }],
         };
-        OnEach(client => client.Call<WriteTxnMarkersResponse>(new WriteTxnMarkersRequest { Markers = [marker] }, 1)
+        SendToAll(client => client.Call<WriteTxnMarkersResponse>(new WriteTxnMarkersRequest { Markers = [marker] }, 1)
             .Markers[0].Topics[0].Partitions[0].ErrorCode);
     }
 
     public void DeleteRecords(string topic, int partition, long offset)
     {
-        var asked = new DeleteRecordsRequest.DeleteRecordsPartition { PartitionIndex = partition, Offset = offset };
+        var requested = new DeleteRecordsRequest.DeleteRecordsPartition { PartitionIndex = partition, Offset = offset };
         var request = new DeleteRecordsRequest
         {
-            Topics = [new DeleteRecordsRequest.DeleteRecordsTopic { Name = topic, Partitions = [asked] }], TimeoutMs = 30_000,
+            Topics = [new DeleteRecordsRequest.DeleteRecordsTopic { Name = topic, Partitions = [requested] }], TimeoutMs = 30_000,
         };
-        OnEach(client => client.Call<DeleteRecordsResponse>(request, 2).Topics[0].Partitions[0].ErrorCode);
+        SendToAll(client => client.Call<DeleteRecordsResponse>(request, 2).Topics[0].Partitions[0].ErrorCode);
     }
 
     /// <summary>Returns the log start offset on each broker.</summary>
-    public long[] StartOffsets(string topic, int partition)
+    public long[] GetLogStartOffsets(string topic, int partition)
     {
-        var asked = new ListOffsetsRequest.ListOffsetsPartition { PartitionIndex = partition, Timestamp = -2 };
+        var requested = new ListOffsetsRequest.ListOffsetsPartition { PartitionIndex = partition, Timestamp = -2 };
         var request = new ListOffsetsRequest
         {
-            ReplicaId = -1, Topics = [new ListOffsetsRequest.ListOffsetsTopic { Name = topic, Partitions = [asked] }],
+            ReplicaId = -1, Topics = [new ListOffsetsRequest.ListOffsetsTopic { Name = topic, Partitions = [requested] }],
         };
         return [.. _clients.Select(client => client.Call<ListOffsetsResponse>(request, 9).Topics[0].Partitions[0].Offset)];
     }
 
     /// <summary>Commits an offset without joining the group.</summary>
     public void Commit(string group, string topic, int partition, long offset, string metadata) =>
-        OnEach(client => Commit(client, group, (-1, ""), topic, partition, offset, metadata));
+        SendToAll(client => Commit(client, group, (-1, ""), topic, partition, offset, metadata));
 
     /// <summary>Joins a group, commits an offset and leaves.</summary>
-    public void GroupSession(string group, string topic, long offset) => OnEach(client =>
+    public void RunGroupSession(string group, string topic, long offset) => SendToAll(client =>
     {
         var joined = Join(client, group, "");
         if (joined.ErrorCode == ErrorCode.MemberIdRequired)
@@ -138,7 +138,7 @@ internal sealed class HistoryBrokers(int[] ports) : IDisposable
             return joined.ErrorCode;
         }
 
-        var assignment = new SyncGroupRequest.SyncGroupRequestAssignment { MemberId = joined.MemberId, Assignment = Nothing };
+        var assignment = new SyncGroupRequest.SyncGroupRequestAssignment { MemberId = joined.MemberId, Assignment = EmptyConsumerPayload };
         var synced = client.Call<SyncGroupResponse>(
             new SyncGroupRequest
             {
@@ -156,7 +156,7 @@ internal sealed class HistoryBrokers(int[] ports) : IDisposable
         new JoinGroupRequest
         {
             GroupId = group, SessionTimeoutMs = 30_000, RebalanceTimeoutMs = 30_000, MemberId = member, ProtocolType = "consumer",
-            Protocols = [new JoinGroupRequest.JoinGroupRequestProtocol { Name = "range", Metadata = Nothing }],
+            Protocols = [new JoinGroupRequest.JoinGroupRequestProtocol { Name = "range", Metadata = EmptyConsumerPayload }],
         },
         9);
 
@@ -177,14 +177,14 @@ internal sealed class HistoryBrokers(int[] ports) : IDisposable
         return client.Call<OffsetCommitResponse>(request, 9).Topics[0].Partitions[0].ErrorCode;
     }
 
-    private void OnEach(Func<WireClient, ErrorCode> ask)
+    private void SendToAll(Func<WireClient, ErrorCode> send)
     {
         foreach (var client in _clients)
         {
             var watch = Stopwatch.StartNew();
             ErrorCode error;
-            while ((error = ask(client)) is ErrorCode.UnknownTopicOrPartition or ErrorCode.NotLeaderOrFollower or ErrorCode.NotCoordinator
-                or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress && watch.Elapsed < Patiently.Limit)
+            while ((error = send(client)) is ErrorCode.UnknownTopicOrPartition or ErrorCode.NotLeaderOrFollower or ErrorCode.NotCoordinator
+                or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress && watch.Elapsed < Polling.Limit)
             {
                 FindCoordinator(client);
             }

@@ -4,7 +4,7 @@ namespace Barnabas.Shared;
 public static class HistorySettings
 {
     /// <summary>Small internal topics and indexes, no time-based retention, and no transaction verification.</summary>
-    public static IReadOnlyDictionary<string, string> OfBroker { get; } = new Dictionary<string, string>
+    public static IReadOnlyDictionary<string, string> BrokerSettings { get; } = new Dictionary<string, string>
     {
         ["offsets.topic.num.partitions"] = "3",
         ["offsets.topic.replication.factor"] = "1",

@@ -16,7 +16,7 @@ internal sealed class HistoryPartition
     public (byte[] Batch, long BaseOffset)? LastIdempotent { get; set; }
 
     /// <summary>The producers with an open transaction.</summary>
-    public SortedSet<long> Open { get; } = [];
+    public SortedSet<long> OpenTransactions { get; } = [];
 }
 
 /// <summary>A topic of a <see cref="BrokerHistory"/>. Owned by the history.</summary>

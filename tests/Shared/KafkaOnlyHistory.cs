@@ -12,7 +12,7 @@ namespace Barnabas.Shared;
 /// </summary>
 public sealed class KafkaOnlyHistory(int port) : IDisposable
 {
-    private const string Topic = "transactional", Group = "transactional-group", NewGroup = "newer-group";
+    private const string Topic = "transactional", Group = "transactional-group", ConsumerProtocolGroup = "newer-group";
     private readonly WireClient _client = new(port);
     private long _nowMs = DateTimeOffset.UtcNow.AddMinutes(-20).ToUnixTimeMilliseconds();
 
@@ -22,27 +22,27 @@ public sealed class KafkaOnlyHistory(int port) : IDisposable
         using (var brokers = new HistoryBrokers([port]))
         {
             brokers.CreateTopic(Topic, 2, [("segment.ms", "20000")]);
-            brokers.Produce(Topic, 0, Batch(new BatchOptions()), null);
-            brokers.Produce(Topic, 1, Batch(new BatchOptions()), null);
+            brokers.Produce(Topic, 0, CreateBatch(new BatchOptions()), null);
+            brokers.Produce(Topic, 1, CreateBatch(new BatchOptions()), null);
         }
 
         for (var i = 0; i < 6; i++)
         {
-            Transaction($"id-{i % 2}", isCommit: i % 3 != 1);
+            RunTransaction($"id-{i % 2}", isCommit: i % 3 != 1);
         }
 
-        Transaction("open", isCommit: null);
-        ConsumerGroup();
+        RunTransaction("open", isCommit: null);
+        RunConsumerGroup();
     }
 
     public void Dispose() => _client.Dispose();
 
-    private void Transaction(string id, bool? isCommit)
+    private void RunTransaction(string id, bool? isCommit)
     {
-        var producer = Patiently.Ask(
+        var producer = Polling.Retry(
             () => _client.Call<InitProducerIdResponse>(
                 new InitProducerIdRequest { TransactionalId = id, TransactionTimeoutMs = 600_000, ProducerId = -1, ProducerEpoch = -1 }, 4),
-            answer => IsTooEarly(answer.ErrorCode) && FindsCoordinator(id, 1));
+            response => IsRetriable(response.ErrorCode) && RequestCoordinator(id, 1));
         Assert.Equal(ErrorCode.None, producer.ErrorCode);
         for (var i = 0; i < 4; i++)
         {
@@ -57,7 +57,7 @@ public sealed class KafkaOnlyHistory(int port) : IDisposable
             {
                 TransactionalId = id, ProducerId = producer.ProducerId, ProducerEpoch = producer.ProducerEpoch, Committed = committed,
             };
-            var ended = Patiently.Ask(() => _client.Call<EndTxnResponse>(request, 4), answer => IsTooEarly(answer.ErrorCode));
+            var ended = Polling.Retry(() => _client.Call<EndTxnResponse>(request, 4), response => IsRetriable(response.ErrorCode));
             Assert.Equal(ErrorCode.None, ended.ErrorCode);
         }
     }
@@ -71,29 +71,29 @@ public sealed class KafkaOnlyHistory(int port) : IDisposable
             V3AndBelowProducerEpoch = producer.ProducerEpoch,
             V3AndBelowTopics = [new AddPartitionsToTxnRequest.AddPartitionsToTxnTopic { Name = Topic, Partitions = [partition] }],
         };
-        var answer = Patiently.Ask(
+        var response = Polling.Retry(
             () => _client.Call<AddPartitionsToTxnResponse>(added, 3).ResultsByTopicV3AndBelow[0].ResultsByPartition[0].PartitionErrorCode,
-            IsTooEarly);
-        Assert.Equal(ErrorCode.None, answer);
+            IsRetriable);
+        Assert.Equal(ErrorCode.None, response);
         using var brokers = new HistoryBrokers([port]);
         var options = new BatchOptions
         {
             ProducerId = producer.ProducerId, ProducerEpoch = producer.ProducerEpoch, BaseSequence = sequence * 3, IsTransactional = true,
             Compression = (CompressionType)(sequence % 5),
         };
-        brokers.Produce(Topic, partition, Batch(options), id);
+        brokers.Produce(Topic, partition, CreateBatch(options), id);
     }
 
     private void CommitOffset(string id, InitProducerIdResponse producer)
     {
-        var added = Patiently.Ask(
+        var added = Polling.Retry(
             () => _client.Call<AddOffsetsToTxnResponse>(
                 new AddOffsetsToTxnRequest
                 {
                     TransactionalId = id, ProducerId = producer.ProducerId, ProducerEpoch = producer.ProducerEpoch, GroupId = Group,
                 },
                 3),
-            answer => IsTooEarly(answer.ErrorCode) && FindsCoordinator(Group, 0));
+            response => IsRetriable(response.ErrorCode) && RequestCoordinator(Group, 0));
         Assert.Equal(ErrorCode.None, added.ErrorCode);
         var offset = new TxnOffsetCommitRequest.TxnOffsetCommitRequestPartition
         {
@@ -104,17 +104,17 @@ public sealed class KafkaOnlyHistory(int port) : IDisposable
             TransactionalId = id, GroupId = Group, ProducerId = producer.ProducerId, ProducerEpoch = producer.ProducerEpoch, MemberId = "",
             Topics = [new TxnOffsetCommitRequest.TxnOffsetCommitRequestTopic { Name = Topic, Partitions = [offset] }],
         };
-        var committed = Patiently.Ask(
+        var committed = Polling.Retry(
             () => _client.Call<TxnOffsetCommitResponse>(request, 3).Topics[0].Partitions[0].ErrorCode,
-            error => IsTooEarly(error) && FindsCoordinator(Group, 0));
+            error => IsRetriable(error) && RequestCoordinator(Group, 0));
         Assert.Equal(ErrorCode.None, committed);
     }
 
     /// <summary>Joins a KIP-848 group, commits an offset and leaves.</summary>
-    private void ConsumerGroup()
+    private void RunConsumerGroup()
     {
         var member = "AAAAAAAAAAAAAAAAAAAAAw";
-        var joined = Patiently.Ask(() => Heartbeat(member, 0), answer => IsTooEarly(answer.ErrorCode) && FindsCoordinator(NewGroup, 0));
+        var joined = Polling.Retry(() => Heartbeat(member, 0), response => IsRetriable(response.ErrorCode) && RequestCoordinator(ConsumerProtocolGroup, 0));
         Assert.Equal(ErrorCode.None, joined.ErrorCode);
         var offset = new OffsetCommitRequest.OffsetCommitRequestPartition
         {
@@ -122,7 +122,7 @@ public sealed class KafkaOnlyHistory(int port) : IDisposable
         };
         var request = new OffsetCommitRequest
         {
-            GroupId = NewGroup, MemberId = member, GenerationIdOrMemberEpoch = joined.MemberEpoch,
+            GroupId = ConsumerProtocolGroup, MemberId = member, GenerationIdOrMemberEpoch = joined.MemberEpoch,
             Topics = [new OffsetCommitRequest.OffsetCommitRequestTopic { Name = Topic, Partitions = [offset] }],
         };
         Assert.Equal(ErrorCode.None, _client.Call<OffsetCommitResponse>(request, 9).Topics[0].Partitions[0].ErrorCode);
@@ -132,21 +132,21 @@ public sealed class KafkaOnlyHistory(int port) : IDisposable
     private ConsumerGroupHeartbeatResponse Heartbeat(string member, int epoch) => _client.Call<ConsumerGroupHeartbeatResponse>(
         new ConsumerGroupHeartbeatRequest
         {
-            GroupId = NewGroup, MemberId = member, MemberEpoch = epoch, RebalanceTimeoutMs = 60_000, SubscribedTopicNames = [Topic],
+            GroupId = ConsumerProtocolGroup, MemberId = member, MemberEpoch = epoch, RebalanceTimeoutMs = 60_000, SubscribedTopicNames = [Topic],
             TopicPartitions = [],
         },
         1);
 
-    private bool FindsCoordinator(string key, sbyte kind)
+    private bool RequestCoordinator(string key, sbyte kind)
     {
         _client.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { KeyType = kind, CoordinatorKeys = [key] }, 6);
         return true;
     }
 
-    private static bool IsTooEarly(ErrorCode error) => error is ErrorCode.CoordinatorNotAvailable or ErrorCode.NotCoordinator
+    private static bool IsRetriable(ErrorCode error) => error is ErrorCode.CoordinatorNotAvailable or ErrorCode.NotCoordinator
         or ErrorCode.CoordinatorLoadInProgress or ErrorCode.ConcurrentTransactions or ErrorCode.UnknownTopicOrPartition;
 
-    private byte[] Batch(BatchOptions options)
+    private byte[] CreateBatch(BatchOptions options)
     {
         using var output = new ByteWriter();
         using var builder = new RecordBatchBuilder(output);

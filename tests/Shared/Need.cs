@@ -34,10 +34,10 @@ public enum Need
     NativeProgram,
 
     /// <summary>Apache Kafka 4.3 and Java. See <see cref="ApacheKafka"/>.</summary>
-    Peer,
+    Kafka,
 
     /// <summary>Apache Kafka 4.4 and Java.</summary>
-    Peer44,
+    Kafka44,
 
     /// <summary>The tools in <c>../shared/tools</c>, and Java.</summary>
     Tools,
@@ -88,20 +88,20 @@ public static class Needs
     private const string DebianModules = "/usr/lib/python3/dist-packages";
     private static readonly Lazy<bool> CanOverlay = new(TryOverlay);
     private static readonly Lazy<bool> HasReleaseHistory =
-        new(() => OnPath("git") && Succeeds("git", "-C", Checkout.Root, "cat-file", "-e", $"{ReleasedCommit}^{{commit}}"));
+        new(() => IsOnPath("git") && Succeeds("git", "-C", Checkout.Root, "cat-file", "-e", $"{ReleasedCommit}^{{commit}}"));
 
     /// <summary>
     /// Returns the reason to skip a test, or null if all its needs are met. With BARNABAS_REQUIRE_CLIENTS=1, an installable client counts
     /// as available, so that its tests fail instead of being skipped.
     /// </summary>
-    public static string? Missing(IEnumerable<Need> needs)
+    public static string? GetSkipReason(IEnumerable<Need> needs)
     {
         var required = Environment.GetEnvironmentVariable("BARNABAS_REQUIRE_CLIENTS") == "1";
         foreach (var need in needs)
         {
             if (!IsMet(need) && !(required && IsInstallable(need)))
             {
-                return Reason(need);
+                return DescribeNeed(need);
             }
         }
 
@@ -112,7 +112,7 @@ public static class Needs
     /// <exception cref="MissingNeedException">The need is not met.</exception>
     public static void Require(Need need)
     {
-        if (Missing([need]) is { } reason)
+        if (GetSkipReason([need]) is { } reason)
         {
             throw new MissingNeedException(reason);
         }
@@ -140,28 +140,28 @@ public static class Needs
         Need.Overlay => CanOverlay.Value,
         Need.Program => File.Exists(Checkout.Program),
         Need.NativeProgram => File.Exists(Checkout.Program) && !File.Exists(Checkout.Program + ".dll"),
-        Need.Peer => ApacheKafka.Has43 && OnPath("java"),
-        Need.Peer44 => ApacheKafka.Has44 && OnPath("java"),
-        Need.Tools => Directory.Exists(Path.Combine(SharedTools.Folder, "tools")) && OnPath("java"),
-        Need.Kcat => OnPath("kcat"),
+        Need.Kafka => ApacheKafka.Has43 && IsOnPath("java"),
+        Need.Kafka44 => ApacheKafka.Has44 && IsOnPath("java"),
+        Need.Tools => Directory.Exists(Path.Combine(SharedTools.Folder, "tools")) && IsOnPath("java"),
+        Need.Kcat => IsOnPath("kcat"),
         Need.ConfluentPython => Directory.Exists(Path.Combine(DebianModules, "confluent_kafka")),
         Need.KafkaPython => Directory.Exists(Path.Combine(DebianModules, "kafka")),
-        Need.Node => OnPath("node") && Directory.Exists(Checkout.At("tests/Barnabas.Conformance/clients/node/node_modules")),
-        Need.Strace => OnPath("strace"),
-        Need.OldProcessor => OnPath("qemu-x86_64") && IsMet(Need.NativeProgram),
-        Need.Prometheus => OnPath("prometheus") && OnPath("promtool"),
-        Need.DpkgQuery => OnPath("dpkg-query"),
+        Need.Node => IsOnPath("node") && Directory.Exists(Checkout.At("tests/Barnabas.Conformance/clients/node/node_modules")),
+        Need.Strace => IsOnPath("strace"),
+        Need.OldProcessor => IsOnPath("qemu-x86_64") && IsMet(Need.NativeProgram),
+        Need.Prometheus => IsOnPath("prometheus") && IsOnPath("promtool"),
+        Need.DpkgQuery => IsOnPath("dpkg-query"),
         Need.Arm64 => Directory.Exists(Checkout.At("artifacts/packages"))
             && Directory.EnumerateFiles(Checkout.At("artifacts/packages"), "*-linux-arm64.tar.gz").Any()
-            && OnPath("qemu-aarch64") && Directory.Exists("/usr/aarch64-linux-gnu/lib"),
-        Need.ShellCheck => OnPath("shellcheck"),
-        Need.SystemCallFilter => OnPath("systemd-analyze") && NativeLibrary.TryLoad("libseccomp.so.2", out _),
+            && IsOnPath("qemu-aarch64") && Directory.Exists("/usr/aarch64-linux-gnu/lib"),
+        Need.ShellCheck => IsOnPath("shellcheck"),
+        Need.SystemCallFilter => IsOnPath("systemd-analyze") && NativeLibrary.TryLoad("libseccomp.so.2", out _),
         Need.ReleaseHistory => HasReleaseHistory.Value,
         _ => throw new ArgumentOutOfRangeException(nameof(need), need, "unknown need"),
     };
 
     // Each reason includes the command that enables its tests. ./test prints each reason once, with the number of skipped tests.
-    private static string Reason(Need need) => need switch
+    private static string DescribeNeed(Need need) => need switch
     {
         Need.Linux => "runs on Linux only",
         Need.Unix => "needs Unix file permissions",
@@ -172,8 +172,8 @@ public static class Needs
         Need.Overlay => "needs root and permission to mount an overlay file system: sudo ./test",
         Need.Program => "needs the built executable: ./barnabas version",
         Need.NativeProgram => "needs the native executable, which requires gcc or clang: BARNABAS_BUILD=native ./barnabas version",
-        Need.Peer => "needs a JDK 17 or later and an unpacked download of Apache Kafka 4.3: KAFKA_HOME=DIRECTORY ./test",
-        Need.Peer44 => "needs a JDK 17 or later and an unpacked download of Apache Kafka 4.4: KAFKA_4_4_HOME=DIRECTORY ./test",
+        Need.Kafka => "needs a JDK 17 or later and an unpacked download of Apache Kafka 4.3: KAFKA_HOME=DIRECTORY ./test",
+        Need.Kafka44 => "needs a JDK 17 or later and an unpacked download of Apache Kafka 4.4: KAFKA_4_4_HOME=DIRECTORY ./test",
         Need.Tools => "needs Java and the maintainers' load and wire tools in ../shared/tools, which are not published",
         Need.OldProcessor => "needs qemu-user and the native executable, which requires gcc or clang: sudo ./test --install-clients",
         Need.DpkgQuery => "runs on Debian and its derivatives only",
@@ -193,7 +193,7 @@ public static class Needs
 
     private static bool TryOverlay()
     {
-        if (!OperatingSystem.IsLinux() || !Environment.IsPrivilegedProcess || !OnPath("mount"))
+        if (!OperatingSystem.IsLinux() || !Environment.IsPrivilegedProcess || !IsOnPath("mount"))
         {
             return false;
         }
@@ -206,7 +206,7 @@ public static class Needs
         return isMounted;
     }
 
-    private static bool OnPath(string command) =>
+    private static bool IsOnPath(string command) =>
         (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator)
             .Any(folder => folder.Length > 0 && File.Exists(Path.Combine(folder, command)));
 }

@@ -7,7 +7,7 @@ namespace Barnabas.Shared;
 public sealed class PeerFactAttribute : FactAttribute
 {
     /// <summary>Checks <paramref name="needs"/> during test discovery.</summary>
-    public PeerFactAttribute(params Need[] needs) => Skip = Needs.Missing(needs);
+    public PeerFactAttribute(params Need[] needs) => Skip = Needs.GetSkipReason(needs);
 }
 
 /// <summary>A theory that is skipped, with the reason, if one of its needs is not met.</summary>
@@ -15,5 +15,5 @@ public sealed class PeerFactAttribute : FactAttribute
 public sealed class PeerTheoryAttribute : TheoryAttribute
 {
     /// <summary>Checks <paramref name="needs"/> during test discovery.</summary>
-    public PeerTheoryAttribute(params Need[] needs) => Skip = Needs.Missing(needs);
+    public PeerTheoryAttribute(params Need[] needs) => Skip = Needs.GetSkipReason(needs);
 }

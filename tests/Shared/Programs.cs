@@ -5,9 +5,9 @@ namespace Barnabas.Shared;
 /// <summary>The only way for a test to start a process. Skips the test if a third-party program is not installed. Stateless.</summary>
 public static class Programs
 {
-    private static readonly Dictionary<string, Need> Foreign = new()
+    private static readonly Dictionary<string, Need> ThirdPartyPrograms = new()
     {
-        ["java"] = Need.Peer, ["kcat"] = Need.Kcat, ["node"] = Need.Node, ["strace"] = Need.Strace, ["prometheus"] = Need.Prometheus,
+        ["java"] = Need.Kafka, ["kcat"] = Need.Kcat, ["node"] = Need.Node, ["strace"] = Need.Strace, ["prometheus"] = Need.Prometheus,
         ["promtool"] = Need.Prometheus, ["qemu-x86_64"] = Need.OldProcessor, ["qemu-aarch64"] = Need.Arm64, ["dpkg-query"] = Need.DpkgQuery,
         ["shellcheck"] = Need.ShellCheck, ["systemd-analyze"] = Need.SystemCallFilter, ["python3"] = Need.ConfluentPython,
     };
@@ -15,7 +15,7 @@ public static class Programs
     /// <summary>Starts a process.</summary>
     public static Process Start(ProcessStartInfo start)
     {
-        if (Foreign.TryGetValue(Path.GetFileName(start.FileName), out var need))
+        if (ThirdPartyPrograms.TryGetValue(Path.GetFileName(start.FileName), out var need))
         {
             Needs.Require(need);
         }

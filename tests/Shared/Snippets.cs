@@ -12,11 +12,11 @@ internal sealed record Snippet(string Page, int Line, string Language, string Te
 internal static partial class Snippets
 {
     /// <summary>Returns the only block of a page that contains the text.</summary>
-    public static string With(string page, string text) => Of(page).Where(block => block.Text.Contains(text, StringComparison.Ordinal)).ToList() is [var one]
-        ? one.Text : throw new InvalidOperationException($"{page} must have exactly one code block that contains '{text}'");
+    public static string With(string page, string text) => ReadAll(page).Where(block => block.Text.Contains(text, StringComparison.Ordinal)).ToList() is [var match]
+        ? match.Text : throw new InvalidOperationException($"{page} must have exactly one code block that contains '{text}'");
 
     /// <summary>Returns the blocks of a page that have the given language. Shell commands have an empty language.</summary>
-    public static string[] In(string page, string language) => [.. Of(page).Where(block => block.Language == language).Select(block => block.Text)];
+    public static string[] In(string page, string language) => [.. ReadAll(page).Where(block => block.Language == language).Select(block => block.Text)];
 
     /// <summary>Returns the blocks of the section with the given second-level heading.</summary>
     public static string[] Under(string page, string title)
@@ -24,14 +24,14 @@ internal static partial class Snippets
         var lines = File.ReadAllLines(Checkout.At(page));
         var first = Array.IndexOf(lines, $"## {title}") + 1;
         var count = lines.Skip(first).TakeWhile(line => !line.StartsWith("## ", StringComparison.Ordinal)).Count();
-        return [.. Of(page).Where(block => first > 0 && block.Line > first && block.Line <= first + count).Select(block => block.Text)];
+        return [.. ReadAll(page).Where(block => first > 0 && block.Line > first && block.Line <= first + count).Select(block => block.Text)];
     }
 
     /// <summary>Splits a block into commands, joining continuation lines.</summary>
     public static string[] Commands(string block) => block.Replace("\\\n", "").Split('\n', StringSplitOptions.RemoveEmptyEntries);
 
     /// <summary>Returns all fenced and indented blocks of a page.</summary>
-    public static IEnumerable<Snippet> Of(string page)
+    public static IEnumerable<Snippet> ReadAll(string page)
     {
         var text = File.ReadAllText(Checkout.At(page));
         return Block().Matches(text).Select(

@@ -9,11 +9,11 @@ namespace Barnabas.Shared;
 /// <summary>A blocking connection to a broker on loopback that sends one request at a time. Not thread-safe.</summary>
 public sealed class WireClient : IDisposable
 {
-    private const int AnswerLimitMs = 60_000;
+    private const int TimeoutMs = 60_000;
 
     private readonly Socket _socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp)
     {
-        NoDelay = true, ReceiveTimeout = AnswerLimitMs, SendTimeout = AnswerLimitMs,
+        NoDelay = true, ReceiveTimeout = TimeoutMs, SendTimeout = TimeoutMs,
     };
 
     private int _correlationId;
@@ -49,10 +49,10 @@ public sealed class WireClient : IDisposable
     private byte[] Receive(int count)
     {
         var bytes = new byte[count];
-        for (var at = 0; at < count;)
+        for (var offset = 0; offset < count;)
         {
-            var got = _socket.Receive(bytes.AsSpan(at));
-            at += got > 0 ? got : throw new EndOfStreamException("the broker closed the connection");
+            var received = _socket.Receive(bytes.AsSpan(offset));
+            offset += received > 0 ? received : throw new EndOfStreamException("the broker closed the connection");
         }
 
         return bytes;

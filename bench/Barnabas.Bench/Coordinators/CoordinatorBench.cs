@@ -13,7 +13,7 @@ internal static class CoordinatorBench
         """;
 
     /// <summary>The workloads and the broker settings that each needs.</summary>
-    private static readonly (string Name, string Settings, Func<CoordinatorLoad, LoadFigures> Run)[] Workloads =
+    private static readonly (string Name, string Settings, Func<CoordinatorLoad, WorkloadResult> Run)[] Workloads =
     [
         ("members", "", MemberLoad.Heartbeats),
         ("rebalance", RebalanceLoad.Settings, RebalanceLoad.Run),
@@ -48,7 +48,7 @@ internal static class CoordinatorBench
         Console.WriteLine("|---|---|---|---|---|---|---|---|---|---|");
         foreach (var name in values["--only"].Split(','))
         {
-            var workload = Workloads.Single(each => each.Name == name);
+            var workload = Workloads.Single(item => item.Name == name);
             var costs = new List<double>();
             foreach (var kind in kinds)
             {
@@ -66,21 +66,21 @@ internal static class CoordinatorBench
     }
 
     private static double Measure(
-        (string Name, string Settings, Func<CoordinatorLoad, LoadFigures> Run) workload, BenchKind kind, LoadTimes times, string settings)
+        (string Name, string Settings, Func<CoordinatorLoad, WorkloadResult> Run) workload, BenchKind kind, LoadTimes times, string settings)
     {
         var folder = Directory.CreateTempSubdirectory("barnabas-coordinators-").FullName;
         try
         {
             var data = Path.Combine(folder, "data");
             using var broker = new BenchBroker(kind, data, $"{workload.Settings} {settings}");
-            var figures = workload.Run(new CoordinatorLoad(broker, times, data));
-            var each = figures.CpuSeconds * 1e6 / figures.Operations;
+            var result = workload.Run(new CoordinatorLoad(broker, times, data));
+            var item = result.CpuSeconds * 1e6 / result.Operations;
             Console.WriteLine(string.Create(
                 CultureInfo.InvariantCulture,
-                $"| {workload.Name} | {kind} | {figures.Operations} | {figures.Operations / figures.Seconds:F0} | {figures.Seconds:F1} | "
-                + $"{figures.CpuSeconds:F2} | {each:F1} | {figures.CpuSeconds / figures.Seconds:F3} | {broker.ResidentMiB()} | "
-                + $"{figures.Note} |"));
-            return each;
+                $"| {workload.Name} | {kind} | {result.Operations} | {result.Operations / result.Seconds:F0} | {result.Seconds:F1} | "
+                + $"{result.CpuSeconds:F2} | {item:F1} | {result.CpuSeconds / result.Seconds:F3} | {broker.ResidentMiB()} | "
+                + $"{result.Note} |"));
+            return item;
         }
         finally
         {

@@ -10,13 +10,13 @@ internal sealed record LoadTimes(TimeSpan WarmUp, TimeSpan Measured, double Scal
 }
 
 /// <summary>The result of a workload: the operations in the measured time, and the broker's CPU time.</summary>
-internal sealed record LoadFigures(long Operations, double Seconds, double CpuSeconds, string Note);
+internal sealed record WorkloadResult(long Operations, double Seconds, double CpuSeconds, string Note);
 
 /// <summary>Runs a workload over several connections, with one thread for each. Owned by the benchmark.</summary>
 internal sealed class CoordinatorLoad(BenchBroker broker, LoadTimes times, string data)
 {
     private readonly Stopwatch _watch = Stopwatch.StartNew();
-    private volatile bool _stops;
+    private volatile bool _isStopping;
     private Exception? _failure;
 
     public BenchBroker Broker => broker;
@@ -27,7 +27,7 @@ internal sealed class CoordinatorLoad(BenchBroker broker, LoadTimes times, strin
     public string Data => data;
 
     /// <summary>Whether the workload should keep running.</summary>
-    public bool Goes => !_stops;
+    public bool IsRunning => !_isStopping;
 
     /// <summary>The milliseconds since the workload started.</summary>
     public double NowMs => _watch.Elapsed.TotalMilliseconds;
@@ -40,14 +40,14 @@ internal sealed class CoordinatorLoad(BenchBroker broker, LoadTimes times, strin
     {
         using var admin = new LoadClient(broker.Port);
         Array.ForEach(topics, topic => admin.CreateTopic(topic, partitions));
-        admin.AwaitCoordinator(coordinators, "g-0");
+        admin.WaitForCoordinator(coordinators, "g-0");
         Thread.Sleep(3000);
     }
 
     /// <summary>Runs one thread per connection, and rethrows the first failure.</summary>
-    public void OnConnections(int count, Action<int, LoadClient> run)
+    public void RunOnConnections(int count, Action<int, LoadClient> run)
     {
-        var threads = Begin(count, run);
+        var threads = StartThreads(count, run);
         Join(threads);
     }
 
@@ -55,29 +55,29 @@ internal sealed class CoordinatorLoad(BenchBroker broker, LoadTimes times, strin
     /// Runs one thread per connection for the warm-up and the measured time. Each thread has its own counter. The note is evaluated at the
     /// end.
     /// </summary>
-    public LoadFigures Measure(int connections, Action<int, LoadClient, LoadCounter> run, Func<string>? note = null)
+    public WorkloadResult Measure(int connections, Action<int, LoadClient, LoadCounter> run, Func<string>? note = null)
     {
         var counters = Enumerable.Range(0, connections).Select(_ => new LoadCounter()).ToArray();
-        var threads = Begin(connections, (i, client) => run(i, client, counters[i]));
+        var threads = StartThreads(connections, (i, client) => run(i, client, counters[i]));
         Wait(times.WarmUp);
         var (cpu, from, count) = (broker.CpuSeconds(), NowMs, counters.Sum(c => c.Count));
         Wait(times.Measured);
-        var figures = new LoadFigures(
+        var result = new WorkloadResult(
             counters.Sum(c => c.Count) - count, (NowMs - from) / 1000, broker.CpuSeconds() - cpu, note?.Invoke() ?? "");
-        _stops = true;
+        _isStopping = true;
         Join(threads);
-        return figures;
+        return result;
     }
 
     /// <summary>Measures an action that runs once.</summary>
-    public LoadFigures Measure(Func<long> run, Func<string> note)
+    public WorkloadResult Measure(Func<long> run, Func<string> note)
     {
         var (cpu, from) = (broker.CpuSeconds(), NowMs);
         var count = run();
-        return new LoadFigures(count, (NowMs - from) / 1000, broker.CpuSeconds() - cpu, note());
+        return new WorkloadResult(count, (NowMs - from) / 1000, broker.CpuSeconds() - cpu, note());
     }
 
-    private Thread[] Begin(int count, Action<int, LoadClient> run)
+    private Thread[] StartThreads(int count, Action<int, LoadClient> run)
     {
         var threads = Enumerable.Range(0, count).Select(i => new Thread(() =>
         {
@@ -89,7 +89,7 @@ internal sealed class CoordinatorLoad(BenchBroker broker, LoadTimes times, strin
             catch (Exception e)
             {
                 _failure ??= e;
-                _stops = true;
+                _isStopping = true;
             }
         })).ToArray();
         Array.ForEach(threads, thread => thread.Start());
@@ -108,7 +108,7 @@ internal sealed class CoordinatorLoad(BenchBroker broker, LoadTimes times, strin
     // Returns early if a thread fails.
     private void Wait(TimeSpan time)
     {
-        for (var end = NowMs + time.TotalMilliseconds; NowMs < end && !_stops;)
+        for (var end = NowMs + time.TotalMilliseconds; NowMs < end && !_isStopping;)
         {
             Thread.Sleep(20);
         }

@@ -13,7 +13,7 @@ internal sealed class LoadMember(string groupId, string memberId, string[] topic
 
     private readonly SortedSet<(Uuid Topic, int Partition)> _owned = [];
     private int _epoch;
-    private bool _isJoined, _hasNews;
+    private bool _isJoined, _needsAcknowledgement;
 
     /// <summary>The time of the next heartbeat, in milliseconds since the workload started.</summary>
     public double DueMs { get; set; }
@@ -24,13 +24,13 @@ internal sealed class LoadMember(string groupId, string memberId, string[] topic
     public IReadOnlyCollection<(Uuid Topic, int Partition)> Owned => _owned;
 
     /// <summary>Whether the member has joined and acknowledged its latest assignment.</summary>
-    public bool HasSettled => _isJoined && !_hasNews;
+    public bool IsStable => _isJoined && !_needsAcknowledgement;
 
     /// <summary>The heartbeat interval in milliseconds.</summary>
     public int IntervalMs { get; private set; } = 1000;
 
     /// <summary>Queues the next heartbeat.</summary>
-    public void Beat(LoadClient client)
+    public void SendHeartbeat(LoadClient client)
     {
         var request = new ConsumerGroupHeartbeatRequest { GroupId = groupId, MemberId = memberId, MemberEpoch = _epoch };
         if (!_isJoined)
@@ -39,25 +39,25 @@ internal sealed class LoadMember(string groupId, string memberId, string[] topic
             request.SubscribedTopicNames = [.. topics];
             request.TopicPartitions = [];
         }
-        else if (_hasNews)
+        else if (_needsAcknowledgement)
         {
-            request.TopicPartitions = [.. _owned.GroupBy(at => at.Topic).Select(Of)];
+            request.TopicPartitions = [.. _owned.GroupBy(owned => owned.Topic).Select(ToTopicPartitions)];
         }
 
-        _hasNews = false;
+        _needsAcknowledgement = false;
         client.Send(request, Version);
     }
 
     /// <summary>Reads a heartbeat response. If the assignment changed, the next heartbeat is due immediately.</summary>
-    public void Hear(LoadClient client, double nowMs)
+    public void ReceiveHeartbeat(LoadClient client, double nowMs)
     {
-        var answer = client.Receive<ConsumerGroupHeartbeatResponse>(Version);
-        LoadClient.Expect(answer.ErrorCode);
+        var response = client.Receive<ConsumerGroupHeartbeatResponse>(Version);
+        LoadClient.EnsureSuccess(response.ErrorCode);
         _isJoined = true;
-        _epoch = answer.MemberEpoch;
-        IntervalMs = answer.HeartbeatIntervalMs;
+        _epoch = response.MemberEpoch;
+        IntervalMs = response.HeartbeatIntervalMs;
         DueMs = nowMs + IntervalMs;
-        if (answer.Assignment is not { } assignment)
+        if (response.Assignment is not { } assignment)
         {
             return;
         }
@@ -67,7 +67,7 @@ internal sealed class LoadMember(string groupId, string memberId, string[] topic
         _owned.UnionWith(assignment.TopicPartitions.SelectMany(topic => topic.Partitions.Select(p => (topic.TopicId, p))));
         if (!_owned.SequenceEqual(before))
         {
-            (_hasNews, DueMs) = (true, nowMs);
+            (_needsAcknowledgement, DueMs) = (true, nowMs);
         }
     }
 
@@ -75,16 +75,16 @@ internal sealed class LoadMember(string groupId, string memberId, string[] topic
     public void Leave(LoadClient client)
     {
         var request = new ConsumerGroupHeartbeatRequest { GroupId = groupId, MemberId = memberId, MemberEpoch = -1 };
-        LoadClient.Expect(client.Call<ConsumerGroupHeartbeatResponse>(request, Version).ErrorCode);
+        LoadClient.EnsureSuccess(client.Call<ConsumerGroupHeartbeatResponse>(request, Version).ErrorCode);
         _owned.Clear();
-        (_epoch, _isJoined, _hasNews) = (0, false, false);
+        (_epoch, _isJoined, _needsAcknowledgement) = (0, false, false);
     }
 
-    private static ConsumerGroupHeartbeatRequest.TopicPartitionsData Of(IGrouping<Uuid, (Uuid Topic, int Partition)> topic) =>
-        new() { TopicId = topic.Key, Partitions = [.. topic.Select(at => at.Partition)] };
+    private static ConsumerGroupHeartbeatRequest.TopicPartitionsData ToTopicPartitions(IGrouping<Uuid, (Uuid Topic, int Partition)> topic) =>
+        new() { TopicId = topic.Key, Partitions = [.. topic.Select(owned => owned.Partition)] };
 
     /// <summary>Sends the heartbeats that are due, and returns their number. Sleeps briefly if none is due.</summary>
-    public static int Turn(CoordinatorLoad load, LoadClient client, IReadOnlyList<LoadMember> members, List<LoadMember> due)
+    public static int SendDueHeartbeats(CoordinatorLoad load, LoadClient client, IReadOnlyList<LoadMember> members, List<LoadMember> due)
     {
         due.Clear();
         var nowMs = load.NowMs;
@@ -93,7 +93,7 @@ internal sealed class LoadMember(string groupId, string memberId, string[] topic
             if (member.DueMs <= nowMs)
             {
                 due.Add(member);
-                member.Beat(client);
+                member.SendHeartbeat(client);
             }
         }
 
@@ -106,7 +106,7 @@ internal sealed class LoadMember(string groupId, string memberId, string[] topic
         client.Flush();
         foreach (var member in due)
         {
-            member.Hear(client, load.NowMs);
+            member.ReceiveHeartbeat(client, load.NowMs);
         }
 
         return due.Count;

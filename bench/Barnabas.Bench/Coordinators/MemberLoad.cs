@@ -5,7 +5,7 @@ internal static class MemberLoad
 {
     private const int Groups = 500, MembersPerGroup = 10, Connections = 20;
 
-    public static LoadFigures Heartbeats(CoordinatorLoad load)
+    public static WorkloadResult Heartbeats(CoordinatorLoad load)
     {
         load.Prepare(0, MembersPerGroup, "t");
         var groups = Enumerable.Range(0, load.Times.Scaled(Groups)).ToList();
@@ -14,28 +14,28 @@ internal static class MemberLoad
              where g % Connections == i
              from m in Enumerable.Range(0, MembersPerGroup)
              select new LoadMember($"g-{g}", $"m-{g}-{m}", ["t"])).ToList()).ToArray();
-        Settle(load, members);
+        WaitUntilStable(load, members);
         return load.Measure(
             Connections,
             (i, client, counter) =>
             {
                 var due = new List<LoadMember>();
                 Spread(load, members[i]);
-                while (load.Goes)
+                while (load.IsRunning)
                 {
-                    counter.Add(LoadMember.Turn(load, client, members[i], due));
+                    counter.Add(LoadMember.SendDueHeartbeats(load, client, members[i], due));
                 }
             },
             () => $"{groups.Count * MembersPerGroup} members in {groups.Count} groups, every {members[0][0].IntervalMs} ms");
     }
 
     // Sends heartbeats until every member has its partition.
-    private static void Settle(CoordinatorLoad load, List<LoadMember>[] members) => load.OnConnections(Connections, (i, client) =>
+    private static void WaitUntilStable(CoordinatorLoad load, List<LoadMember>[] members) => load.RunOnConnections(Connections, (i, client) =>
     {
         var due = new List<LoadMember>();
-        while (!members[i].TrueForAll(m => m.HasSettled && m.Owned.Count == 1))
+        while (!members[i].TrueForAll(m => m.IsStable && m.Owned.Count == 1))
         {
-            LoadMember.Turn(load, client, members[i], due);
+            LoadMember.SendDueHeartbeats(load, client, members[i], due);
         }
     });
 

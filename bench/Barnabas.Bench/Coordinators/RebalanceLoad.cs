@@ -13,24 +13,24 @@ internal static class RebalanceLoad
 
     private const int Members = 1000, Partitions = 10_000, Topics = 10, Connections = 20;
 
-    public static LoadFigures Run(CoordinatorLoad load)
+    public static WorkloadResult Run(CoordinatorLoad load)
     {
         var topics = Enumerable.Range(0, Topics).Select(i => $"t-{i}").ToArray();
         var partitions = load.Times.Scaled(Partitions / Topics);
         load.Prepare(0, partitions, topics);
         var count = load.Times.Scaled(Members) / Connections * Connections;
         var members = Enumerable.Range(0, count).Select(m => new LoadMember("g", $"m-{m:d5}", topics)).ToList();
-        var some = members.Where((_, m) => m % 10 == 9).ToList();
-        var others = members.Except(some).ToList();
+        var leaving = members.Where((_, m) => m % 10 == 9).ToList();
+        var others = members.Except(leaving).ToList();
         var group = new RebalancedGroup(load, Connections, partitions * Topics);
         Thread.Sleep(load.Times.WarmUp);
         var seconds = new List<double>();
         return load.Measure(
             () =>
             {
-                seconds.Add(group.Settle(members, []));
-                seconds.Add(group.Settle(others, some));
-                seconds.Add(group.Settle(members, []));
+                seconds.Add(group.Rebalance(members, []));
+                seconds.Add(group.Rebalance(others, leaving));
+                seconds.Add(group.Rebalance(members, []));
                 return 3;
             },
             () => $"{count} members, {partitions * Topics} partitions: all join {seconds[0]:F2} s, a tenth leaves {seconds[1]:F2} s, "
@@ -41,41 +41,41 @@ internal static class RebalanceLoad
 /// <summary>The members' view of the group. Owned by the benchmark; each of its threads has separate members.</summary>
 internal sealed class RebalancedGroup(CoordinatorLoad load, int connections, int partitions)
 {
-    private volatile bool _isSettled;
+    private volatile bool _isStable;
 
     /// <summary>
     /// Removes the leaving members, and sends heartbeats for the others until the group is stable. Returns the elapsed seconds.
     /// </summary>
-    public double Settle(IReadOnlyList<LoadMember> members, IReadOnlyList<LoadMember> leaving)
+    public double Rebalance(IReadOnlyList<LoadMember> members, IReadOnlyList<LoadMember> leaving)
     {
         var fromMs = load.NowMs;
         double endMs = 0;
         var settled = new int[connections];
-        _isSettled = false;
-        load.OnConnections(connections, (i, client) =>
+        _isStable = false;
+        load.RunOnConnections(connections, (i, client) =>
         {
             foreach (var member in leaving.Where((_, m) => m % connections == i))
             {
                 member.Leave(client);
             }
 
-            var own = members.Where((_, m) => m % connections == i).ToList();
+            var threadMembers = members.Where((_, m) => m % connections == i).ToList();
             var due = new List<LoadMember>();
-            for (var turn = 0; !_isSettled; turn++)
+            for (var turn = 0; !_isStable; turn++)
             {
-                LoadMember.Turn(load, client, own, due);
-                Volatile.Write(ref settled[i], own.TrueForAll(IsSettled) ? own.Sum(m => m.Owned.Count) : -1);
+                LoadMember.SendDueHeartbeats(load, client, threadMembers, due);
+                Volatile.Write(ref settled[i], threadMembers.TrueForAll(IsBalanced) ? threadMembers.Sum(m => m.Owned.Count) : -1);
                 if (i == 0 && settled.All(owned => owned >= 0) && settled.Sum() == partitions)
                 {
                     endMs = load.NowMs;
-                    _isSettled = true;
+                    _isStable = true;
                 }
             }
         });
         var owners = members.SelectMany(m => m.Owned).ToHashSet();
         return owners.Count == partitions ? (endMs - fromMs) / 1000 : throw new InvalidOperationException("a partition has two owners");
 
-        bool IsSettled(LoadMember member) => member.HasSettled
+        bool IsBalanced(LoadMember member) => member.IsStable
             && member.Owned.Count >= partitions / members.Count && member.Owned.Count <= (partitions + members.Count - 1) / members.Count;
     }
 }

@@ -13,7 +13,7 @@ internal static class TransactionLoad
     private const short ProduceVersion = 12, EndVersion = 5, InitVersion = 5;
     private const int Producers = 32, PartitionsEach = 5, RecordsPerPartition = 2, Partitions = 100, BackoffMs = 20;
 
-    public static LoadFigures Run(CoordinatorLoad load)
+    public static WorkloadResult Run(CoordinatorLoad load)
     {
         load.Prepare(1, Partitions, "t");
         return load.Measure(
@@ -22,7 +22,7 @@ internal static class TransactionLoad
             {
                 int[] partitions = [.. Enumerable.Range(0, PartitionsEach).Select(k => ((i * PartitionsEach) + k) % Partitions)];
                 var producer = new TransactionalProducer(client, $"p-{i}", partitions);
-                while (load.Goes)
+                while (load.IsRunning)
                 {
                     producer.Run();
                     counter.Add(1);
@@ -44,28 +44,28 @@ internal static class TransactionLoad
         public TransactionalProducer(LoadClient client, string id, int[] partitions)
         {
             (_client, _id, _partitions) = (client, id, partitions);
-            client.AwaitCoordinator(1, id);
+            client.WaitForCoordinator(1, id);
             var request = new InitProducerIdRequest { TransactionalId = id, TransactionTimeoutMs = 60_000 };
-            var begun = Retried(() => client.Call<InitProducerIdResponse>(request, InitVersion), answer => answer.ErrorCode);
-            (_producerId, _epoch) = (begun.ProducerId, begun.ProducerEpoch);
+            var initialized = Retry(() => client.Call<InitProducerIdResponse>(request, InitVersion), response => response.ErrorCode);
+            (_producerId, _epoch) = (initialized.ProducerId, initialized.ProducerEpoch);
         }
 
         /// <summary>Produces and commits one transaction.</summary>
         public void Run()
         {
-            var request = Request();
-            Retried(() => _client.Call<ProduceResponse>(request, ProduceVersion), answer => answer.Responses[0].PartitionResponses
+            var request = CreateRequest();
+            Retry(() => _client.Call<ProduceResponse>(request, ProduceVersion), response => response.Responses[0].PartitionResponses
                 .Select(part => part.ErrorCode).FirstOrDefault(error => error != ErrorCode.None));
             _sequence += RecordsPerPartition;
             var end = new EndTxnRequest { TransactionalId = _id, ProducerId = _producerId, ProducerEpoch = _epoch, Committed = true };
-            var ended = Retried(() => _client.Call<EndTxnResponse>(end, EndVersion), answer => answer.ErrorCode);
+            var ended = Retry(() => _client.Call<EndTxnResponse>(end, EndVersion), response => response.ErrorCode);
             if (ended.ProducerEpoch != _epoch || ended.ProducerId != _producerId)
             {
                 (_producerId, _epoch, _sequence) = (ended.ProducerId, ended.ProducerEpoch, 0);
             }
         }
 
-        private ProduceRequest Request()
+        private ProduceRequest CreateRequest()
         {
             using var bytes = new ByteWriter();
             using var batch = new RecordBatchBuilder(bytes);
@@ -85,23 +85,23 @@ internal static class TransactionLoad
                 TransactionalId = _id,
                 Acks = -1,
                 TimeoutMs = 60_000,
-                TopicData = [new() { Name = "t", PartitionData = [.. _partitions.Select(p => Part(p, records))] }],
+                TopicData = [new() { Name = "t", PartitionData = [.. _partitions.Select(p => CreatePartitionData(p, records))] }],
             };
         }
 
-        private static ProduceRequest.PartitionProduceData Part(int partition, byte[] records) =>
+        private static ProduceRequest.PartitionProduceData CreatePartitionData(int partition, byte[] records) =>
             new() { Index = partition, Records = records };
 
         // Like the Java producer, retries while the previous transaction's markers are being written or a coordinator is loading.
-        private static T Retried<T>(Func<T> ask, Func<T, ErrorCode> errorOf)
+        private static T Retry<T>(Func<T> send, Func<T, ErrorCode> getError)
         {
             while (true)
             {
-                var answer = ask();
-                switch (errorOf(answer))
+                var response = send();
+                switch (getError(response))
                 {
                     case ErrorCode.None:
-                        return answer;
+                        return response;
                     case ErrorCode.ConcurrentTransactions or ErrorCode.CoordinatorLoadInProgress or ErrorCode.NotCoordinator
                         or ErrorCode.CoordinatorNotAvailable:
                         Thread.Sleep(BackoffMs);

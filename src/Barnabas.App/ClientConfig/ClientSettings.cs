@@ -52,11 +52,11 @@ internal sealed class ClientSettings
     public ClientSettings(string? brokers, string? file, IEnumerable<string> arguments, ClientKinds kinds)
     {
         (_kinds, _file) = (kinds, file);
-        _arguments = [.. arguments.Select(AdminCommand.Setting).Select(pair => KeyValuePair.Create(pair.Key.Trim(), pair.Value.Trim()))];
+        _arguments = [.. arguments.Select(AdminCommand.ParseSetting).Select(pair => KeyValuePair.Create(pair.Key.Trim(), pair.Value.Trim()))];
         if (file is not null)
         {
             _entries = ResolvePlaceholders(PropertiesFile.Read(file is "" ? throw new ArgumentException(
-                $"the value of {ClusterFlags.FileOption} is empty; name a properties file") : file));
+                $"the value of {ConnectionOptions.FileOption} is empty; name a properties file") : file));
         }
 
         var unknown = _entries.FindAll(entry => !IsKnown(entry.Key));
@@ -154,9 +154,9 @@ internal sealed class ClientSettings
             $"{_file}, line {missing.Line}: {missing.Key}: there is no file '{missing.Value}'; write paths with / and without quotes");
     }
 
-    private static void Warn(string warning) => WrongCall.Tell(warning);
+    private static void Warn(string warning) => ErrorOutput.Report(warning);
 
-    private static bool IsKnown(string key) => CreateOptions(ClientKinds.Producer | ClientKinds.Consumer).Exists(each => each.IsKnownKey(key));
+    private static bool IsKnown(string key) => CreateOptions(ClientKinds.Producer | ClientKinds.Consumer).Exists(client => client.IsKnownKey(key));
 
     private static List<ClientOptions> CreateOptions(ClientKinds kinds)
     {
@@ -193,8 +193,8 @@ internal sealed class ClientSettings
         }
 
         // A warning is not enough: the command would run against another cluster.
-        if (unknown.Find(each => NearestName.Find(each.Key, BrokerKeys) is not null
-            || each.Key.Contains(BrokerKeys[0], StringComparison.OrdinalIgnoreCase)) is { Key: not null } misspelled)
+        if (unknown.Find(client => NearestName.Find(client.Key, BrokerKeys) is not null
+            || client.Key.Contains(BrokerKeys[0], StringComparison.OrdinalIgnoreCase)) is { Key: not null } misspelled)
         {
             throw new ArgumentException(
                 $"{_file}, line {misspelled.Line}: the key {misspelled.Key} is unknown; write {BrokerKeys[0]}=HOST:PORT");

@@ -9,7 +9,7 @@ namespace Barnabas.App.KafkaScripts;
 /// <summary><c>kafka-acls</c>. Stateless.</summary>
 internal static class AclsTool
 {
-    private const string Anything = "*", Literal = "literal", Match = "match", Any = "any";
+    private const string Wildcard = "*", Literal = "literal", Match = "match", Any = "any";
 
     private static readonly (string Option, AclResource Kind)[] Kinds =
     [
@@ -17,7 +17,7 @@ internal static class AclsTool
         ("delegation-token", AclResource.DelegationToken), ("user-principal", AclResource.User),
     ];
 
-    public static KafkaTool New() => new(
+    public static KafkaTool Create() => new(
         "kafka-acls",
         """
         bootstrap-server= command-config= add remove list topic= group= cluster transactional-id= delegation-token= user-principal= resource-pattern-type=
@@ -26,24 +26,24 @@ internal static class AclsTool
         new Dictionary<string, string> { ["bootstrap-controller"] = "use --bootstrap-server HOST:PORT" },
         RunAsync);
 
-    private static async Task<int> RunAsync(ToolOptions given, TextWriter output, CancellationToken cancel)
+    private static async Task<int> RunAsync(ToolOptions arguments, TextWriter output, CancellationToken cancellationToken)
     {
-        var action = given.Action("add", "remove", "list");
-        var pattern = given.Value("resource-pattern-type")?.ToLowerInvariant() ?? Literal;
+        var action = arguments.GetAction("add", "remove", "list");
+        var pattern = arguments.GetValue("resource-pattern-type")?.ToLowerInvariant() ?? Literal;
         if (pattern is not (Literal or "prefixed") && (action == "add" || pattern is not (Match or Any)))
         {
             throw new ArgumentException($"--resource-pattern-type {pattern} cannot be combined with --{action}");
         }
 
-        var resources = Kinds.Where(kind => given.Has(kind.Option)).SelectMany(kind => kind.Kind == AclResource.Cluster
+        var resources = Kinds.Where(kind => arguments.Has(kind.Option)).SelectMany(kind => kind.Kind == AclResource.Cluster
             ? [new Filter(kind.Kind, Acl.ClusterName, Literal)]
-            : given.Values(kind.Option).Select(name => new Filter(kind.Kind, name, pattern))).ToList();
-        var wanted = WantedOf(given, resources);
-        var admin = given.NewAdmin();
+            : arguments.GetValues(kind.Option).Select(name => new Filter(kind.Kind, name, pattern))).ToList();
+        var requested = ReadRequestedAcls(arguments, resources);
+        var admin = arguments.CreateAdmin();
         await using var _ = admin.ConfigureAwait(false);
         if (action == "list")
         {
-            await ListAsync(admin, given, resources, output, cancel).ConfigureAwait(false);
+            await ListAsync(admin, arguments, resources, output, cancellationToken).ConfigureAwait(false);
             return 0;
         }
 
@@ -54,29 +54,29 @@ internal static class AclsTool
 
         if (action == "add")
         {
-            await AddAsync(admin, wanted, output, cancel).ConfigureAwait(false);
+            await AddAsync(admin, requested, output, cancellationToken).ConfigureAwait(false);
         }
         else
         {
-            await RemoveAsync(admin, given, resources, wanted, output, cancel).ConfigureAwait(false);
+            await RemoveAsync(admin, arguments, resources, requested, output, cancellationToken).ConfigureAwait(false);
         }
 
         return 0;
     }
 
-    private static async Task AddAsync(Admin admin, List<(Filter Resource, Acl Acl)> wanted, TextWriter output, CancellationToken cancel)
+    private static async Task AddAsync(Admin admin, List<(Filter Resource, Acl Acl)> requested, TextWriter output, CancellationToken cancellationToken)
     {
-        if (wanted.Count == 0)
+        if (requested.Count == 0)
         {
             throw new ArgumentException("--add needs --allow-principal or --deny-principal");
         }
 
-        var known = (await admin.Acls.ListAsync(cancel).ConfigureAwait(false)).ToHashSet();
-        foreach (var resource in wanted.GroupBy(each => each.Resource, each => each.Acl))
+        var known = (await admin.Acls.ListAsync(cancellationToken).ConfigureAwait(false)).ToHashSet();
+        foreach (var resource in requested.GroupBy(item => item.Resource, item => item.Acl))
         {
             foreach (var acl in resource.Where(known.Contains))
             {
-                output.WriteLine($"Acl (pattern={resource.Key}, entry={Line(acl)}) already exists.");
+                output.WriteLine($"Acl (pattern={resource.Key}, entry={FormatAcl(acl)}) already exists.");
             }
 
             var added = resource.Where(acl => !known.Contains(acl)).ToList();
@@ -85,31 +85,31 @@ internal static class AclsTool
                 continue;
             }
 
-            output.WriteLine($"Adding ACLs for resource `{resource.Key}`: \n {Lines(added)}\n");
+            output.WriteLine($"Adding ACLs for resource `{resource.Key}`: \n {FormatAcls(added)}\n");
             foreach (var acl in added)
             {
-                if (AclText.Oddity(acl) is { } oddity)
+                if (AclText.FindIneffectiveReason(acl) is { } reason)
                 {
-                    Console.Error.WriteLine($"barnabas: this ACL matches nothing: {oddity}");
+                    Console.Error.WriteLine($"barnabas: this ACL matches nothing: {reason}");
                 }
             }
 
-            await admin.Acls.AddAsync(added, cancel).ConfigureAwait(false);
+            await admin.Acls.AddAsync(added, cancellationToken).ConfigureAwait(false);
         }
     }
 
     private static async Task RemoveAsync(
-        Admin admin, ToolOptions given, List<Filter> resources, List<(Filter Resource, Acl Acl)> wanted, TextWriter output, CancellationToken cancel)
+        Admin admin, ToolOptions arguments, List<Filter> resources, List<(Filter Resource, Acl Acl)> requested, TextWriter output, CancellationToken cancellationToken)
     {
-        var all = await admin.Acls.ListAsync(cancel).ConfigureAwait(false);
+        var all = await admin.Acls.ListAsync(cancellationToken).ConfigureAwait(false);
         foreach (var resource in resources)
         {
-            var named = wanted.Where(each => each.Resource == resource).Select(each => each.Acl).ToList();
-            var question = named.Count == 0 ? $"Are you sure you want to delete all ACLs for resource filter `{resource}`? (y/n)"
-                : $"Are you sure you want to remove ACLs: \n {Lines(named)} \n from resource filter `{resource}`? (y/n)";
-            if (!given.Has("force"))
+            var named = requested.Where(item => item.Resource == resource).Select(item => item.Acl).ToList();
+            var prompt = named.Count == 0 ? $"Are you sure you want to delete all ACLs for resource filter `{resource}`? (y/n)"
+                : $"Are you sure you want to remove ACLs: \n {FormatAcls(named)} \n from resource filter `{resource}`? (y/n)";
+            if (!arguments.Has("force"))
             {
-                output.WriteLine(question);
+                output.WriteLine(prompt);
                 output.Flush();
                 if (!string.Equals(Console.ReadLine(), "y", StringComparison.OrdinalIgnoreCase))
                 {
@@ -117,20 +117,20 @@ internal static class AclsTool
                 }
             }
 
-            var removed = all.Where(resource.Matches).Where(acl => named.Count == 0 || named.Exists(each =>
-                each.Principal == acl.Principal && each.Host == acl.Host && each.Operation == acl.Operation && each.IsDenial == acl.IsDenial)).ToList();
+            var removed = all.Where(resource.Matches).Where(acl => named.Count == 0 || named.Exists(item =>
+                item.Principal == acl.Principal && item.Host == acl.Host && item.Operation == acl.Operation && item.IsDenial == acl.IsDenial)).ToList();
             if (removed.Count > 0)
             {
-                await admin.Acls.RemoveAsync(removed, cancel).ConfigureAwait(false);
+                await admin.Acls.RemoveAsync(removed, cancellationToken).ConfigureAwait(false);
             }
         }
     }
 
-    private static async Task ListAsync(Admin admin, ToolOptions given, List<Filter> resources, TextWriter output, CancellationToken cancel)
+    private static async Task ListAsync(Admin admin, ToolOptions arguments, List<Filter> resources, TextWriter output, CancellationToken cancellationToken)
     {
-        var all = (await admin.Acls.ListAsync(cancel).ConfigureAwait(false))
+        var all = (await admin.Acls.ListAsync(cancellationToken).ConfigureAwait(false))
             .Where(acl => resources.Count == 0 || resources.Exists(resource => resource.Matches(acl))).ToList();
-        var principals = given.Values("principal");
+        var principals = arguments.GetValues("principal");
         foreach (var principal in principals.Count == 0 ? (IEnumerable<string?>)[null] : principals)
         {
             if (principal is not null)
@@ -141,62 +141,62 @@ internal static class AclsTool
             foreach (var resource in all.Where(acl => principal is null || acl.Principal == principal)
                 .GroupBy(acl => new Filter(acl.Resource, acl.Name, acl.IsPrefix ? "prefixed" : Literal)))
             {
-                output.WriteLine($"Current ACLs for resource `{resource.Key}`: \n{Lines(resource)}\n");
+                output.WriteLine($"Current ACLs for resource `{resource.Key}`: \n{FormatAcls(resource)}\n");
             }
         }
     }
 
-    private static List<(Filter Resource, Acl Acl)> WantedOf(ToolOptions given, List<Filter> resources)
+    private static List<(Filter Resource, Acl Acl)> ReadRequestedAcls(ToolOptions arguments, List<Filter> resources)
     {
-        var wanted = new List<(Filter, Acl)>();
-        var isWhole = given.Has("producer") || given.Has("consumer");
+        var requested = new List<(Filter, Acl)>();
+        var isRole = arguments.Has("producer") || arguments.Has("consumer");
         foreach (var resource in resources)
         {
-            IEnumerable<AclOperation> operations = !isWhole
-                ? given.Values("operation") is { Count: > 0 } named ? named.Select(AclText.Operation) : [AclOperation.All]
-                : OperationsOf(given, resource.Kind);
+            IEnumerable<AclOperation> operations = !isRole
+                ? arguments.GetValues("operation") is { Count: > 0 } named ? named.Select(AclText.ParseOperation) : [AclOperation.All]
+                : GetRoleOperations(arguments, resource.Kind);
             foreach (var operation in operations.Distinct())
             {
-                if (!AclText.GoesWith(operation, resource.Kind))
+                if (!AclText.AppliesTo(operation, resource.Kind))
                 {
-                    throw new ArgumentException($"ResourceType {JavaName($"{resource.Kind}")} only supports operations "
-                        + string.Join(", ", Enum.GetValues<AclOperation>().Where(each => AclText.GoesWith(each, resource.Kind)).Select(each => JavaName($"{each}"))));
+                    throw new ArgumentException($"ResourceType {ToJavaName($"{resource.Kind}")} only supports operations "
+                        + string.Join(", ", Enum.GetValues<AclOperation>().Where(item => AclText.AppliesTo(item, resource.Kind)).Select(item => ToJavaName($"{item}"))));
                 }
 
-                Add(wanted, given, resource, operation, isDenial: false);
-                Add(wanted, given, resource, operation, isDenial: true);
+                Add(requested, arguments, resource, operation, isDenial: false);
+                Add(requested, arguments, resource, operation, isDenial: true);
             }
         }
 
-        if (given.Has("idempotent") && given.Has("producer"))
+        if (arguments.Has("idempotent") && arguments.Has("producer"))
         {
-            Add(wanted, given, new Filter(AclResource.Cluster, Acl.ClusterName, Literal), AclOperation.IdempotentWrite, isDenial: false);
+            Add(requested, arguments, new Filter(AclResource.Cluster, Acl.ClusterName, Literal), AclOperation.IdempotentWrite, isDenial: false);
         }
 
-        return wanted;
+        return requested;
     }
 
-    private static void Add(List<(Filter, Acl)> wanted, ToolOptions given, Filter resource, AclOperation operation, bool isDenial)
+    private static void Add(List<(Filter, Acl)> requested, ToolOptions arguments, Filter resource, AclOperation operation, bool isDenial)
     {
         var kind = isDenial ? "deny" : "allow";
-        var hosts = given.Values($"{kind}-host") is { Count: > 0 } named ? named : [Anything];
-        foreach (var principal in given.Values($"{kind}-principal"))
+        var hosts = arguments.GetValues($"{kind}-host") is { Count: > 0 } named ? named : [Wildcard];
+        foreach (var principal in arguments.GetValues($"{kind}-principal"))
         {
             if (!principal.Contains(':', StringComparison.Ordinal))
             {
                 throw new ArgumentException($"expected a string in format principalType:principalName but got {principal}");
             }
 
-            wanted.AddRange(hosts.Select(host => (resource, new Acl(resource.Kind, resource.Name, principal, operation)
+            requested.AddRange(hosts.Select(host => (resource, new Acl(resource.Kind, resource.Name, principal, operation)
             {
                 IsPrefix = resource.Pattern == "prefixed", Host = host, IsDenial = isDenial,
             })));
         }
     }
 
-    private static IEnumerable<AclOperation> OperationsOf(ToolOptions given, AclResource kind)
+    private static IEnumerable<AclOperation> GetRoleOperations(ToolOptions arguments, AclResource kind)
     {
-        var (produces, consumes) = (given.Has("producer"), given.Has("consumer"));
+        var (produces, consumes) = (arguments.Has("producer"), arguments.Has("consumer"));
         return kind switch
         {
             AclResource.Topic => (AclOperation[])[.. produces ? new[] { AclOperation.Describe, AclOperation.Write, AclOperation.Create } : [],
@@ -207,12 +207,12 @@ internal static class AclsTool
         };
     }
 
-    private static string Lines(IEnumerable<Acl> acls) => string.Join('\n', acls.Select(acl => $"\t{Line(acl)}"));
+    private static string FormatAcls(IEnumerable<Acl> acls) => string.Join('\n', acls.Select(acl => $"\t{FormatAcl(acl)}"));
 
-    private static string Line(Acl acl) =>
-        $"(principal={acl.Principal}, host={acl.Host}, operation={JavaName($"{acl.Operation}")}, permissionType={(acl.IsDenial ? "DENY" : "ALLOW")})";
+    private static string FormatAcl(Acl acl) =>
+        $"(principal={acl.Principal}, host={acl.Host}, operation={ToJavaName($"{acl.Operation}")}, permissionType={(acl.IsDenial ? "DENY" : "ALLOW")})";
 
-    private static string JavaName(string name) =>
+    private static string ToJavaName(string name) =>
         string.Concat(name.Select((letter, index) => index > 0 && char.IsAsciiLetterUpper(letter) ? $"_{letter}" : $"{char.ToUpperInvariant(letter)}"));
 
     /// <summary>A resource pattern filter, formatted as Kafka's tool prints it. Immutable.</summary>
@@ -221,11 +221,11 @@ internal static class AclsTool
         public bool Matches(Acl acl) => acl.Resource == Kind && Pattern switch
         {
             Any => acl.Name == Name,
-            Match => AclText.RuleOf(acl).Names(Name),
+            Match => AclText.ToAuthorizerAcl(acl).MatchesName(Name),
             _ => acl.Name == Name && acl.IsPrefix == (Pattern == "prefixed"),
         };
 
         public override string ToString() =>
-            $"ResourcePattern(resourceType={JavaName($"{Kind}")}, name={Name}, patternType={Pattern.ToUpperInvariant()})";
+            $"ResourcePattern(resourceType={ToJavaName($"{Kind}")}, name={Name}, patternType={Pattern.ToUpperInvariant()})";
     }
 }

@@ -7,24 +7,24 @@ namespace Barnabas.App.KafkaScripts;
 /// <summary><c>kafka-broker-api-versions</c>, which many containers use as a health check. Stateless.</summary>
 internal static class ApiVersionsTool
 {
-    public static KafkaTool New() => new("kafka-broker-api-versions", "bootstrap-server= command-config=", new Dictionary<string, string>(), RunAsync);
+    public static KafkaTool Create() => new("kafka-broker-api-versions", "bootstrap-server= command-config=", new Dictionary<string, string>(), RunAsync);
 
-    private static async Task<int> RunAsync(ToolOptions given, TextWriter output, CancellationToken cancel)
+    private static async Task<int> RunAsync(ToolOptions arguments, TextWriter output, CancellationToken cancellationToken)
     {
-        var admin = given.NewAdmin();
+        var admin = arguments.CreateAdmin();
         await using var _ = admin.ConfigureAwait(false);
-        foreach (var broker in (await admin.Cluster.DescribeAsync(cancel).ConfigureAwait(false)).Brokers.Where(broker => !broker.IsFenced))
+        foreach (var broker in (await admin.Cluster.DescribeAsync(cancellationToken).ConfigureAwait(false)).Brokers.Where(broker => !broker.IsFenced))
         {
-            var served = (await admin.Cluster.ListApisAsync(broker.Id, cancel).ConfigureAwait(false)).ToDictionary(api => api.Key);
+            var served = (await admin.Cluster.ListApisAsync(broker.Id, cancellationToken).ConfigureAwait(false)).ToDictionary(api => api.Key);
             output.WriteLine($"{broker.Host}:{broker.Port} (id: {broker.Id} rack: {broker.Rack ?? "null"} isFenced: false) -> (");
-            output.WriteLine(string.Join(",\n", served.Values.Select(Line)));
+            output.WriteLine(string.Join(",\n", served.Values.Select(FormatApi)));
             output.WriteLine(")");
         }
 
         return 0;
     }
 
-    private static string Line(ServedApi api)
+    private static string FormatApi(ServedApi api)
     {
         var range = api.MinVersion == api.MaxVersion ? api.MinVersion.ToString(CultureInfo.InvariantCulture) : $"{api.MinVersion} to {api.MaxVersion}";
         if (!Enum.IsDefined((ApiKey)api.Key))

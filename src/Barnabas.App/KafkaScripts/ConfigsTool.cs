@@ -16,7 +16,7 @@ internal static class ConfigsTool
         ("groups", "group", ConfigKind.Group), ("client-metrics", "client-metrics", ConfigKind.ClientMetrics),
     ];
 
-    public static KafkaTool New() => new(
+    public static KafkaTool Create() => new(
         "kafka-configs",
         """
         bootstrap-server= command-config= describe alter all force add-config= add-config-file= delete-config=
@@ -29,53 +29,53 @@ internal static class ConfigsTool
         },
         RunAsync);
 
-    private static async Task<int> RunAsync(ToolOptions given, TextWriter output, CancellationToken cancel)
+    private static async Task<int> RunAsync(ToolOptions arguments, TextWriter output, CancellationToken cancellationToken)
     {
-        var action = given.Action("describe", "alter");
-        given.Allow(action, "entity-type entity-name entity-default topic broker broker-defaults broker-logger group client-metrics "
+        var action = arguments.GetAction("describe", "alter");
+        arguments.AllowOnly(action, "entity-type entity-name entity-default topic broker broker-defaults broker-logger group client-metrics "
             + "user user-defaults client client-defaults ip ip-defaults " + (action == "describe" ? "all" : "add-config add-config-file delete-config"));
-        if (QuotaConfigs.AreMeant(given))
+        if (QuotaConfigs.IsSelected(arguments))
         {
-            return await QuotaConfigs.RunAsync(given, action == "alter" ? Changes(given) : null, output, cancel).ConfigureAwait(false);
+            return await QuotaConfigs.RunAsync(arguments, action == "alter" ? ReadChanges(arguments) : null, output, cancellationToken).ConfigureAwait(false);
         }
 
-        var ((type, option, kind), name) = Entity(given);
-        var changes = action == "alter" ? Changes(given) : null;
+        var ((type, option, kind), name) = ReadEntity(arguments);
+        var changes = action == "alter" ? ReadChanges(arguments) : null;
         if (changes is not null && name is null)
         {
             throw new ArgumentException($"--alter needs --entity-name for {type}, or --entity-default for all brokers");
         }
 
-        var admin = given.NewAdmin();
+        var admin = arguments.CreateAdmin();
         await using var _ = admin.ConfigureAwait(false);
         if (changes is not null)
         {
-            await admin.Configs.SetAsync(new ConfigResource(kind, name!), changes, cancel).ConfigureAwait(false);
+            await admin.Configs.SetAsync(new ConfigResource(kind, name!), changes, cancellationToken).ConfigureAwait(false);
             output.WriteLine(name!.Length == 0 ? $"Completed updating default config for {type} in the cluster." : $"Completed updating config for {option} {name}.");
             return 0;
         }
 
-        var known = await NamesAsync(admin, kind, cancel).ConfigureAwait(false);
+        var known = await ListNamesAsync(admin, kind, cancellationToken).ConfigureAwait(false);
         if (name is { Length: > 0 } && !known.Contains(name))
         {
             output.WriteLine($"The {option} '{name}' doesn't exist and doesn't have dynamic config.");
             return 0;
         }
 
-        foreach (var each in name is not null ? [name] : kind == ConfigKind.Broker ? [.. known, ""] : known)
+        foreach (var item in name is not null ? [name] : kind == ConfigKind.Broker ? [.. known, ""] : known)
         {
-            await DescribeAsync(admin, new ConfigResource(kind, each), type, option, given.Has("all"), output, cancel).ConfigureAwait(false);
+            await DescribeAsync(admin, new ConfigResource(kind, item), type, option, arguments.Has("all"), output, cancellationToken).ConfigureAwait(false);
         }
 
         return 0;
     }
 
     private static async Task DescribeAsync(
-        Admin admin, ConfigResource resource, string type, string option, bool isAll, TextWriter output, CancellationToken cancel)
+        Admin admin, ConfigResource resource, string type, string option, bool isAll, TextWriter output, CancellationToken cancellationToken)
     {
-        var configs = await admin.Configs.DescribeAsync(resource, cancel).ConfigureAwait(false);
+        var configs = await admin.Configs.DescribeAsync(resource, cancellationToken).ConfigureAwait(false);
         output.WriteLine(resource.Name.Length == 0 ? $"Default configs for {type} in the cluster are:" : $"{(isAll ? "All" : "Dynamic")} configs for {option} {resource.Name} are:");
-        var own = resource switch
+        var dynamicSource = resource switch
         {
             { Kind: ConfigKind.Broker, Name: "" } => ConfigSource.AllBrokers,
             { Kind: ConfigKind.Broker } => ConfigSource.Broker,
@@ -84,38 +84,38 @@ internal static class ConfigsTool
             { Kind: ConfigKind.BrokerLogger } => ConfigSource.BrokerLogger,
             _ => ConfigSource.ClientMetrics,
         };
-        foreach (var config in configs.Where(config => isAll || config.Source == own))
+        foreach (var config in configs.Where(config => isAll || config.Source == dynamicSource))
         {
             output.WriteLine($"  {config.Name}={config.Value ?? "null"} sensitive={(config.IsSensitive ? "true" : "false")} synonyms={{"
-                + $"{string.Join(", ", config.Synonyms.Select(synonym => $"{NameOf(synonym.Source)}:{synonym.Name}={synonym.Value ?? "null"}"))}}}");
+                + $"{string.Join(", ", config.Synonyms.Select(synonym => $"{GetSourceName(synonym.Source)}:{synonym.Name}={synonym.Value ?? "null"}"))}}}");
         }
     }
 
     /// <summary>
     /// Returns the selected entity. An empty name is the cluster-wide default, and null selects all entities of the type.
     /// </summary>
-    private static ((string Type, string Option, ConfigKind Kind) Entity, string? Name) Entity(ToolOptions given)
+    private static ((string Type, string Option, ConfigKind Kind) ReadEntity, string? Name) ReadEntity(ToolOptions arguments)
     {
-        var named = Entities.Where(entity => given.Has(entity.Option)).ToArray();
-        var isDefault = given.Has("entity-default") || given.Has("broker-defaults");
-        var type = given.Value("entity-type") ?? (given.Has("broker-defaults") ? "brokers" : named is [var only] ? only.Type : null);
+        var named = Entities.Where(entity => arguments.Has(entity.Option)).ToArray();
+        var isDefault = arguments.Has("entity-default") || arguments.Has("broker-defaults");
+        var type = arguments.GetValue("entity-type") ?? (arguments.Has("broker-defaults") ? "brokers" : named is [var only] ? only.Type : null);
         var entity = Array.Find(Entities, entity => entity.Type == type);
         if (entity.Type is null || named.Length > 1)
         {
-            throw new ArgumentException($"kafka-configs needs one --entity-type: {string.Join(", ", Entities.Select(each => each.Type))}, users, clients, ips");
+            throw new ArgumentException($"kafka-configs needs one --entity-type: {string.Join(", ", Entities.Select(item => item.Type))}, users, clients, ips");
         }
 
-        var name = isDefault ? "" : given.Value("entity-name") ?? given.Value(entity.Option);
+        var name = isDefault ? "" : arguments.GetValue("entity-name") ?? arguments.GetValue(entity.Option);
         return isDefault && entity.Kind != ConfigKind.Broker ? throw new ArgumentException($"{type} have no default configuration; --entity-default applies to brokers")
             : entity.Kind is ConfigKind.Broker or ConfigKind.BrokerLogger && name is { Length: > 0 } && !int.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out _)
                 ? throw new ArgumentException($"the entity name of a broker must be its numeric ID, not '{name}'")
             : (entity, name);
     }
 
-    private static Dictionary<string, string?> Changes(ToolOptions given)
+    private static Dictionary<string, string?> ReadChanges(ToolOptions arguments)
     {
         var changes = new Dictionary<string, string?>();
-        if (given.Value("add-config-file") is { } file)
+        if (arguments.GetValue("add-config-file") is { } file)
         {
             foreach (var entry in PropertiesFile.Read(file))
             {
@@ -123,14 +123,14 @@ internal static class ConfigsTool
             }
         }
 
-        foreach (var setting in Split(given.Value("add-config") ?? ""))
+        foreach (var setting in Split(arguments.GetValue("add-config") ?? ""))
         {
-            var at = setting.IndexOf('=');
-            changes[at > 0 ? setting[..at].Trim() : throw new ArgumentException($"--add-config {setting}: expected KEY=VALUE, or KEY=[VALUE,VALUE]")] =
-                setting[(at + 1)..] is ['[', .. var several, ']'] ? several : setting[(at + 1)..];
+            var separator = setting.IndexOf('=');
+            changes[separator > 0 ? setting[..separator].Trim() : throw new ArgumentException($"--add-config {setting}: expected KEY=VALUE, or KEY=[VALUE,VALUE]")] =
+                setting[(separator + 1)..] is ['[', .. var list, ']'] ? list : setting[(separator + 1)..];
         }
 
-        foreach (var key in (given.Value("delete-config") ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
+        foreach (var key in (arguments.GetValue("delete-config") ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
         {
             changes[key] = null;
         }
@@ -159,17 +159,17 @@ internal static class ConfigsTool
         return parts;
     }
 
-    private static async Task<IReadOnlyList<string>> NamesAsync(Admin admin, ConfigKind kind, CancellationToken cancel) => kind switch
+    private static async Task<IReadOnlyList<string>> ListNamesAsync(Admin admin, ConfigKind kind, CancellationToken cancellationToken) => kind switch
     {
-        ConfigKind.Topic => [.. (await admin.Topics.ListAsync(cancel).ConfigureAwait(false)).Select(topic => topic.Name)],
+        ConfigKind.Topic => [.. (await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false)).Select(topic => topic.Name)],
         ConfigKind.Broker or ConfigKind.BrokerLogger =>
-            [.. (await admin.Cluster.DescribeAsync(cancel).ConfigureAwait(false)).Brokers.Select(broker => broker.Id.ToString(CultureInfo.InvariantCulture))],
-        ConfigKind.Group => [.. (await admin.Groups.ListAsync(cancel).ConfigureAwait(false)).Select(group => group.Id)
-            .Union(await admin.Configs.ListAsync(kind, cancel).ConfigureAwait(false)).Order(StringComparer.Ordinal)],
-        _ => await admin.Configs.ListAsync(kind, cancel).ConfigureAwait(false),
+            [.. (await admin.Cluster.DescribeAsync(cancellationToken).ConfigureAwait(false)).Brokers.Select(broker => broker.Id.ToString(CultureInfo.InvariantCulture))],
+        ConfigKind.Group => [.. (await admin.Groups.ListAsync(cancellationToken).ConfigureAwait(false)).Select(group => group.Id)
+            .Union(await admin.Configs.ListAsync(kind, cancellationToken).ConfigureAwait(false)).Order(StringComparer.Ordinal)],
+        _ => await admin.Configs.ListAsync(kind, cancellationToken).ConfigureAwait(false),
     };
 
-    private static string NameOf(ConfigSource source) => source switch
+    private static string GetSourceName(ConfigSource source) => source switch
     {
         ConfigSource.Topic => "DYNAMIC_TOPIC_CONFIG",
         ConfigSource.Broker => "DYNAMIC_BROKER_CONFIG",

@@ -12,9 +12,9 @@ namespace Barnabas.App.KafkaScripts;
 /// <summary><c>kafka-console-consumer</c>. Stateless.</summary>
 internal static class ConsoleConsumerTool
 {
-    private const int LookMs = 100;
+    private const int TopicPollIntervalMs = 100;
 
-    public static KafkaTool New() => new(
+    public static KafkaTool Create() => new(
         "kafka-console-consumer",
         """
         bootstrap-server= topic= include= group= from-beginning offset= partition= max-messages= timeout-ms= isolation-level= skip-message-on-error
@@ -31,46 +31,46 @@ internal static class ConsoleConsumerTool
         Clients = ClientKinds.Consumer,
     };
 
-    private static async Task<int> RunAsync(ToolOptions given, TextWriter output, CancellationToken cancel)
+    private static async Task<int> RunAsync(ToolOptions arguments, TextWriter output, CancellationToken cancellationToken)
     {
-        var options = given.Client.Configure(new ConsumerOptions { IsolationLevel = ConsumerIsolationLevel.ReadUncommitted });
-        if (given.Value("group") is { } group && options.GroupId is { } configured && group != configured)
+        var options = arguments.Client.Configure(new ConsumerOptions { IsolationLevel = ConsumerIsolationLevel.ReadUncommitted });
+        if (arguments.GetValue("group") is { } group && options.GroupId is { } configured && group != configured)
         {
             throw new ArgumentException($"--group {group} conflicts with group.id={configured}; name one group");
         }
 
-        if (given.Has("from-beginning") && given.Client.Find("auto.offset.reset") is { } reset
+        if (arguments.Has("from-beginning") && arguments.Client.Find("auto.offset.reset") is { } reset
             && options.OffsetReset != OffsetReset.Earliest)
         {
             throw new ArgumentException($"--from-beginning conflicts with auto.offset.reset={reset}; use one of them");
         }
 
-        options.GroupId = given.Value("group") ?? options.GroupId;
-        options.OffsetReset = given.Has("from-beginning") || given.Value("offset") == "earliest" ? OffsetReset.Earliest
+        options.GroupId = arguments.GetValue("group") ?? options.GroupId;
+        options.OffsetReset = arguments.Has("from-beginning") || arguments.GetValue("offset") == "earliest" ? OffsetReset.Earliest
             : options.OffsetReset;
-        options.IsolationLevel = given.Value("isolation-level") switch
+        options.IsolationLevel = arguments.GetValue("isolation-level") switch
         {
             null => options.IsolationLevel,
             "read_committed" => ConsumerIsolationLevel.ReadCommitted,
             "read_uncommitted" => ConsumerIsolationLevel.ReadUncommitted,
-            var other => throw new ArgumentException($"--isolation-level {other}: expected read_committed or read_uncommitted"),
+            var unknown => throw new ArgumentException($"--isolation-level {unknown}: expected read_committed or read_uncommitted"),
         };
-        if (given.Has("topic") == given.Has("include"))
+        if (arguments.Has("topic") == arguments.Has("include"))
         {
             throw new ArgumentException("kafka-console-consumer needs one of --topic and --include");
         }
 
-        var (partition, offset) = Place(given);
-        if (partition is not null && given.Has("include"))
+        var (partition, offset) = ReadStartPosition(arguments);
+        if (partition is not null && arguments.Has("include"))
         {
             throw new ArgumentException("--partition needs --topic");
         }
 
-        var line = new ConsumerLine(Properties(given));
-        var filter = given.Value("include") is { } include ? new TopicFilter(include) : null;
-        var isSilent = IsSilent(given.Value("formatter"));
-        var countMax = given.Number("max-messages") is >= 0 and var max ? max : long.MaxValue;
-        TimeSpan? quietMax = given.Number("timeout-ms") is >= 0 and var ms ? TimeSpan.FromMilliseconds(ms) : null;
+        var line = new ConsoleMessageFormatter(ReadFormatterProperties(arguments));
+        var filter = arguments.GetValue("include") is { } include ? new TopicFilter(include) : null;
+        var isSilent = IsSilent(arguments.GetValue("formatter"));
+        var maxCount = arguments.GetNumber("max-messages") is >= 0 and var max ? max : long.MaxValue;
+        TimeSpan? idleTimeout = arguments.GetNumber("timeout-ms") is >= 0 and var ms ? TimeSpan.FromMilliseconds(ms) : null;
 
         // The group that --include needs is temporary, and commits nothing.
         options.EnableAutoCommit &= options.GroupId is not null;
@@ -78,11 +78,11 @@ internal static class ConsoleConsumerTool
         try
         {
             TopicInfo? topic = null;
-            if (given.Value("topic") is { } name)
+            if (arguments.GetValue("topic") is { } name)
             {
-                var admin = given.NewAdmin();
+                var admin = arguments.CreateAdmin();
                 await using var _ = admin.ConfigureAwait(false);
-                (topic, var isNew) = await FindAsync(admin, name, quietMax, cancel).ConfigureAwait(false);
+                (topic, var isNew) = await WaitForTopicAsync(admin, name, idleTimeout, cancellationToken).ConfigureAwait(false);
                 if (topic is null)
                 {
                     return 0;
@@ -92,8 +92,8 @@ internal static class ConsoleConsumerTool
                 options.OffsetReset = isNew ? OffsetReset.Earliest : options.OffsetReset;
                 if (line.HasTime)
                 {
-                    var configs = await admin.Configs.DescribeAsync(ConfigResource.Topic(name), cancel).ConfigureAwait(false);
-                    line = new ConsumerLine(Properties(given)) { TimeKind = configs.First(config => config.Name == "message.timestamp.type").Value! };
+                    var configs = await admin.Configs.DescribeAsync(ConfigResource.Topic(name), cancellationToken).ConfigureAwait(false);
+                    line = new ConsoleMessageFormatter(ReadFormatterProperties(arguments)) { TimestampType = configs.First(config => config.Name == "message.timestamp.type").Value! };
                 }
             }
             else
@@ -113,17 +113,17 @@ internal static class ConsoleConsumerTool
             }
             else
             {
-                TopicPartition[] partitions = [.. topic.Partitions.Where(each => partition is null || each.Partition == partition)
-                    .Select(each => new TopicPartition(topic.Name, each.Partition))];
+                TopicPartition[] partitions = [.. topic.Partitions.Where(item => partition is null || item.Partition == partition)
+                    .Select(item => new TopicPartition(topic.Name, item.Partition))];
                 consumer.Assign(partitions.Length > 0 ? partitions
                     : throw new ArgumentException($"--partition {partition}: {topic.Name} has the partitions 0 to {topic.Partitions.Count - 1}"));
-                if (offset is { } at)
+                if (offset is { } startOffset)
                 {
-                    consumer.Seek(partitions[0], at);
+                    consumer.Seek(partitions[0], startOffset);
                 }
             }
 
-            var skips = given.Has("skip-message-on-error");
+            var skips = arguments.Has("skip-message-on-error");
             void Write(in PlainRecord record, IBufferWriter<byte> lines)
             {
                 try
@@ -133,18 +133,18 @@ internal static class ConsoleConsumerTool
                         line.Write(record, lines);
                     }
                 }
-                catch (InvalidDataException fault) when (skips)
+                catch (InvalidDataException exception) when (skips)
                 {
-                    Console.Error.WriteLine($"barnabas: {fault.Message}; skipping the record");
+                    Console.Error.WriteLine($"barnabas: {exception.Message}; skipping the record");
                 }
             }
 
             using var records = new RecordOutput();
             printer = new RecordPrinter(consumer, Write, records)
             {
-                MaxCount = countMax, IdleTimeout = quietMax, Commits = options.EnableAutoCommit,
+                MaxCount = maxCount, IdleTimeout = idleTimeout, Commits = options.EnableAutoCommit,
             };
-            await printer.RunAsync(cancel).ConfigureAwait(false);
+            await printer.RunAsync(cancellationToken).ConfigureAwait(false);
             return 0;
         }
         finally
@@ -153,15 +153,15 @@ internal static class ConsoleConsumerTool
         }
     }
 
-    private static (int? Partition, long? Offset) Place(ToolOptions given)
+    private static (int? Partition, long? Offset) ReadStartPosition(ToolOptions arguments)
     {
-        var partition = given.Number("partition");
-        if (given.Value("offset") is not { } text)
+        var partition = arguments.GetNumber("partition");
+        if (arguments.GetValue("offset") is not { } text)
         {
             return (partition, null);
         }
 
-        if (partition is null || given.Has("from-beginning"))
+        if (partition is null || arguments.Has("from-beginning"))
         {
             throw new ArgumentException(partition is null ? "--offset needs --partition" : "--offset cannot be combined with --from-beginning; use one of them");
         }
@@ -176,12 +176,12 @@ internal static class ConsoleConsumerTool
         });
     }
 
-    private static Dictionary<string, string> Properties(ToolOptions given)
+    private static Dictionary<string, string> ReadFormatterProperties(ToolOptions arguments)
     {
-        var properties = given.Settings("property", "formatter-property").ToDictionary();
+        var properties = arguments.GetSettings("property", "formatter-property").ToDictionary();
         foreach (var (option, property) in new[] { ("key-deserializer", "key.deserializer"), ("value-deserializer", "value.deserializer") })
         {
-            if (given.Value(option) is { } name)
+            if (arguments.GetValue(option) is { } name)
             {
                 properties[property] = name;
             }
@@ -202,30 +202,30 @@ internal static class ConsoleConsumerTool
     /// Waits for a topic, because scripts often start the consumer first. Returns a null topic after the timeout, and whether the topic was
     /// created during the wait.
     /// </summary>
-    private static async Task<(TopicInfo? Topic, bool IsNew)> FindAsync(Admin admin, string name, TimeSpan? quietMax, CancellationToken cancel)
+    private static async Task<(TopicInfo? Topic, bool IsNew)> WaitForTopicAsync(Admin admin, string name, TimeSpan? idleTimeout, CancellationToken cancellationToken)
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        patience.CancelAfter(quietMax ?? Timeout.InfiniteTimeSpan);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(idleTimeout ?? Timeout.InfiniteTimeSpan);
         for (var isNew = false; ;)
         {
             try
             {
-                return (await admin.Topics.DescribeAsync(name, patience.Token).ConfigureAwait(false), isNew);
+                return (await admin.Topics.DescribeAsync(name, timeout.Token).ConfigureAwait(false), isNew);
             }
-            catch (BarnabasException fault) when (fault.Error == ErrorCode.UnknownTopicOrPartition || fault.IsRetriable)
+            catch (BarnabasException exception) when (exception.Error == ErrorCode.UnknownTopicOrPartition || exception.IsRetriable)
             {
-                if (!isNew && fault.Error == ErrorCode.UnknownTopicOrPartition)
+                if (!isNew && exception.Error == ErrorCode.UnknownTopicOrPartition)
                 {
                     Console.Error.WriteLine($"barnabas: there is no topic '{name}' yet; waiting for it");
                     isNew = true;
                 }
             }
-            catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
+            catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
             {
                 return (null, false);
             }
 
-            await Task.WhenAny(Task.Delay(LookMs, patience.Token)).ConfigureAwait(false);
+            await Task.WhenAny(Task.Delay(TopicPollIntervalMs, timeout.Token)).ConfigureAwait(false);
         }
     }
 }

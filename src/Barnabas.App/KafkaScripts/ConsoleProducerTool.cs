@@ -10,7 +10,7 @@ namespace Barnabas.App.KafkaScripts;
 /// <summary><c>kafka-console-producer</c>. Stateless.</summary>
 internal static class ConsoleProducerTool
 {
-    public static KafkaTool New() => new(
+    public static KafkaTool Create() => new(
         "kafka-console-producer",
         """
         bootstrap-server= topic= property= reader-property= producer-property= command-property= producer.config= command-config= sync compression-codec=?
@@ -27,11 +27,11 @@ internal static class ConsoleProducerTool
         Clients = ClientKinds.Producer,
     };
 
-    private static async Task<int> RunAsync(ToolOptions given, TextWriter output, CancellationToken cancel)
+    private static async Task<int> RunAsync(ToolOptions arguments, TextWriter output, CancellationToken cancellationToken)
     {
-        var topic = given.Needed("topic");
-        var line = new ProducerLine(given.Settings("property", "reader-property"));
-        var options = given.Client.Configure(new ProducerOptions());
+        var topic = arguments.GetRequired("topic");
+        var line = new ConsoleLineReader(arguments.GetSettings("property", "reader-property"));
+        var options = arguments.Client.Configure(new ProducerOptions());
         foreach (var (option, key) in new[]
         {
             ("max-partition-memory-bytes", "batch.size"), ("batch-size", "batch.size"), ("request-required-acks", "acks"), ("timeout", "linger.ms"),
@@ -40,19 +40,19 @@ internal static class ConsoleProducerTool
             ("socket-buffer-size", "send.buffer.bytes"),
         })
         {
-            if (given.Value(option) is { } value)
+            if (arguments.GetValue(option) is { } value)
             {
                 options.Set(key, value);
                 if (!options.Keys.HasEffect(key))
                 {
-                    WrongCall.Tell($"--{option} has no effect on this client");
+                    ErrorOutput.Report($"--{option} has no effect on this client");
                 }
             }
         }
 
-        if (given.Has("compression-codec"))
+        if (arguments.Has("compression-codec"))
         {
-            options.Set("compression.type", given.Value("compression-codec") ?? "gzip");
+            options.Set("compression.type", arguments.GetValue("compression-codec") ?? "gzip");
         }
 
         var producer = new Producer<byte[]?, byte[]?>(options);
@@ -66,14 +66,14 @@ internal static class ConsoleProducerTool
         };
         var sender = new RecordSender(producer, (file, token) => ReadAsync(file, topic, line, token))
         {
-            IsSynchronous = given.Has("sync"), IsTransactional = options.TransactionalId is not null,
+            IsSynchronous = arguments.Has("sync"), IsTransactional = options.TransactionalId is not null,
         };
-        await sender.SendAsync([InputFile.Open("-", ProduceCommand.Limit(input, options))], cancel).ConfigureAwait(false);
+        await sender.SendAsync([InputFile.Open("-", ProduceCommand.Limit(input, options))], cancellationToken).ConfigureAwait(false);
         return 0;
     }
 
     private static async ValueTask<ProduceRecord<byte[]?, byte[]?>?> ReadAsync(
-        InputFile file, string topic, ProducerLine format, CancellationToken cancellationToken)
+        InputFile file, string topic, ConsoleLineReader format, CancellationToken cancellationToken)
     {
         if (!Console.IsInputRedirected && !Console.IsOutputRedirected)
         {
@@ -90,9 +90,9 @@ internal static class ConsoleProducerTool
             var record = format.Read(line.Span is [.. var text, (byte)'\r'] ? text : line.Span, file.Line);
             return new ProduceRecord<byte[]?, byte[]?>(topic, record.Key, record.Value) { Headers = record.Headers };
         }
-        catch (InvalidDataException fault)
+        catch (InvalidDataException exception)
         {
-            throw new InvalidDataException($"{file.Name}: {fault.Message}", fault);
+            throw new InvalidDataException($"{file.Name}: {exception.Message}", exception);
         }
     }
 }

@@ -10,7 +10,7 @@ namespace Barnabas.App.KafkaScripts;
 /// <summary><c>kafka-consumer-groups</c>. Stateless.</summary>
 internal static class ConsumerGroupsTool
 {
-    public static KafkaTool New() => new(
+    public static KafkaTool Create() => new(
         "kafka-consumer-groups",
         """
         bootstrap-server= command-config= timeout= list describe delete reset-offsets delete-offsets group= all-groups topic= all-topics state=? type=?
@@ -19,83 +19,83 @@ internal static class ConsumerGroupsTool
         new Dictionary<string, string> { ["validate-regex"] = "the broker validates a pattern when a member subscribes with it" },
         RunAsync);
 
-    private static async Task<int> RunAsync(ToolOptions given, TextWriter output, CancellationToken cancel)
+    private static async Task<int> RunAsync(ToolOptions arguments, TextWriter output, CancellationToken cancellationToken)
     {
-        var action = given.Action("list", "describe", "delete", "reset-offsets", "delete-offsets");
-        given.Allow(action, "timeout " + action switch
+        var action = arguments.GetAction("list", "describe", "delete", "reset-offsets", "delete-offsets");
+        arguments.AllowOnly(action, "timeout " + action switch
         {
             "list" => "state type",
             "describe" => "group all-groups all-topics members offsets state verbose",
             "delete" => "group all-groups",
             "delete-offsets" => "group topic",
-            _ => $"group all-groups topic all-topics execute dry-run export {string.Join(' ', OffsetPlan.Places)}",
+            _ => $"group all-groups topic all-topics execute dry-run export {string.Join(' ', GroupOffsetReset.Strategies)}",
         });
-        if (action != "list" && given.Has("group") == given.Has("all-groups"))
+        if (action != "list" && arguments.Has("group") == arguments.Has("all-groups"))
         {
             throw new ArgumentException($"--{action} needs one of --group and --all-groups");
         }
 
-        var does = action switch
+        var run = action switch
         {
-            "list" => ListAsync(given),
-            "describe" => GroupPicture.Describe(given),
+            "list" => CreateListAction(arguments),
+            "describe" => GroupDescriber.Describe(arguments),
             "delete" => DeleteAsync,
-            "delete-offsets" => DeleteOffsetsAsync(given),
-            _ => OffsetPlan.Reset(given),
+            "delete-offsets" => CreateDeleteOffsetsAction(arguments),
+            _ => GroupOffsetReset.Reset(arguments),
         };
-        var options = given.Client.Configure(new AdminOptions());
-        options.CallTimeoutMs = given.Number("timeout") ?? options.CallTimeoutMs;
+        var options = arguments.Client.Configure(new AdminOptions());
+        options.CallTimeoutMs = arguments.GetNumber("timeout") ?? options.CallTimeoutMs;
         var admin = new Admin(options);
         await using var _ = admin.ConfigureAwait(false);
         try
         {
-            var groups = action == "list" ? [] : given.Has("all-groups") ? [.. (await FindAsync(admin, cancel).ConfigureAwait(false)).Select(group => group.Id)] : given.Values("group");
-            await does(admin, groups, output, cancel).ConfigureAwait(false);
+            var groups = action == "list" ? [] : arguments.Has("all-groups") ? [.. (await ListConsumerGroupsAsync(admin, cancellationToken).ConfigureAwait(false)).Select(group => group.Id)] : arguments.GetValues("group");
+            await run(admin, groups, output, cancellationToken).ConfigureAwait(false);
         }
-        catch (Exception fault) when (fault is BarnabasException or InvalidDataException or (IOException and not BrokenPipeException))
+        catch (Exception exception) when (exception is BarnabasException or InvalidDataException or (IOException and not BrokenPipeException))
         {
-            if (fault is BarnabasException denied && AuthorizationHint.GetResourceKind(denied.Error) is not null)
+            if (exception is BarnabasException denied && AuthorizationHint.GetResourceKind(denied.Error) is not null)
             {
-                WrongCall.Tell(given.Explain(denied));
+                ErrorOutput.Report(arguments.Explain(denied));
             }
 
             // Kafka's tool exits with 0 here too, and scripts rely on that.
-            output.WriteLine($"\nError: Executing consumer group command failed due to {(fault is BarnabasException refused ? BrokerFault.Of(refused) : fault.Message)}");
+            output.WriteLine($"\nError: Executing consumer group command failed due to {(exception is BarnabasException brokerError ? JavaStyleError.From(brokerError) : exception.Message)}");
         }
 
         return 0;
     }
 
-    private static GroupAction ListAsync(ToolOptions given)
+    private static GroupAction CreateListAction(ToolOptions arguments)
     {
-        var states = Named<GroupState>(given, "state", GroupState.NotReady);
-        var kinds = Named<GroupKind>(given, "type", GroupKind.Share, GroupKind.Streams);
-        return async (admin, _, output, cancel) =>
+        var states = ReadEnumValues<GroupState>(arguments, "state", GroupState.NotReady);
+        var kinds = ReadEnumValues<GroupKind>(arguments, "type", GroupKind.Share, GroupKind.Streams);
+        return async (admin, _, output, cancellationToken) =>
         {
-            var found = (await FindAsync(admin, cancel).ConfigureAwait(false))
+            var found = (await ListConsumerGroupsAsync(admin, cancellationToken).ConfigureAwait(false))
                 .Where(group => (states.Count == 0 || states.Contains(group.State)) && (kinds.Count == 0 || kinds.Contains(group.Kind))).ToList();
-            if (!given.Has("state") && !given.Has("type"))
+            if (!arguments.Has("state") && !arguments.Has("type"))
             {
                 found.ForEach(group => output.WriteLine(group.Id));
                 return;
             }
 
-            var table = new ToolTable([("GROUP", 25), .. given.Has("type") ? [("TYPE", 20)] : Array.Empty<(string, int)>(), .. given.Has("state") ? [("STATE", 20)] : Array.Empty<(string, int)>()]);
-            found.ForEach(group => table.Add([group.Id, .. given.Has("type") ? [group.Kind] : Array.Empty<object>(), .. given.Has("state") ? [group.State] : Array.Empty<object>()]));
+            var table = new ToolTable([("GROUP", 25), .. arguments.Has("type") ? [("TYPE", 20)] : Array.Empty<(string, int)>(), .. arguments.Has("state") ? [("STATE", 20)] : Array.Empty<(string, int)>()]);
+            found.ForEach(group => table.Add([group.Id, .. arguments.Has("type") ? [group.Kind] : Array.Empty<object>(), .. arguments.Has("state") ? [group.State] : Array.Empty<object>()]));
             table.Write(output);
         };
     }
 
-    private static async Task DeleteAsync(Admin admin, IReadOnlyList<string> groups, TextWriter output, CancellationToken cancel)
+    private static async Task DeleteAsync(Admin admin, IReadOnlyList<string> groups, TextWriter output, CancellationToken cancellationToken)
     {
         IReadOnlyList<AdminFailure> failures = [];
         try
         {
-            await admin.Groups.DeleteAsync([.. groups], cancel).ConfigureAwait(false);
+            await admin.Groups.DeleteAsync([.. groups], cancellationToken).ConfigureAwait(false);
         }
-        catch (AdminException fault)
+        catch (AdminException exception)
         {
-            failures = fault.Failures;
+            failures = exception.Failures;
         }
 
         var deleted = string.Join(", ", groups.Where(group => !failures.Any(failure => failure.Item == group)).Select(group => $"'{group}'"));
@@ -108,46 +108,46 @@ internal static class ConsumerGroupsTool
         output.WriteLine("\nError: Deletion of some consumer groups failed:");
         foreach (var failure in failures)
         {
-            output.WriteLine($"* Group '{failure.Item}' could not be deleted due to: {BrokerFault.Of(failure)}");
+            output.WriteLine($"* Group '{failure.Item}' could not be deleted due to: {JavaStyleError.From(failure)}");
         }
 
         output.Write(deleted.Length > 0 ? $"\nThese consumer groups were deleted successfully: {deleted}\n" : "");
     }
 
-    private static GroupAction DeleteOffsetsAsync(ToolOptions given)
+    private static GroupAction CreateDeleteOffsetsAction(ToolOptions arguments)
     {
-        given.Check("topic");
-        return async (admin, groups, output, cancel) =>
+        arguments.Require("topic");
+        return async (admin, groups, output, cancellationToken) =>
         {
-            var (known, unknown) = await TopicScope.FindAsync(admin, given.Values("topic"), cancel).ConfigureAwait(false);
+            var (known, unknown) = await TopicScope.FindAsync(admin, arguments.GetValues("topic"), cancellationToken).ConfigureAwait(false);
             IReadOnlyList<AdminFailure> failures = [];
-            BrokerFault? whole = null;
+            JavaStyleError? groupError = null;
             try
             {
-                await admin.Groups.DeleteOffsetsAsync(groups[0], known, cancel).ConfigureAwait(false);
+                await admin.Groups.DeleteOffsetsAsync(groups[0], known, cancellationToken).ConfigureAwait(false);
             }
-            catch (AdminException fault) when (fault.Failures is [var one] && one.Item == groups[0])
+            catch (AdminException exception) when (exception.Failures is [var single] && single.Item == groups[0])
             {
-                whole = BrokerFault.Of(fault);
+                groupError = JavaStyleError.From(exception);
             }
-            catch (AdminException fault)
+            catch (AdminException exception)
             {
-                failures = fault.Failures;
+                failures = exception.Failures;
             }
 
-            output.WriteLine(whole is { } all ? $"\nError: {all.Sentence}"
+            output.WriteLine(groupError is { } all ? $"\nError: {all.Message}"
                 : failures.Count > 0 ? "\nError: Encountered some partition-level error, see the follow-up details."
                 : $"Request succeeded for deleting offsets from group {groups[0]}.");
             var table = new ToolTable(("TOPIC", 15), ("PARTITION", 10), ("STATUS", 15));
-            foreach (var at in known)
+            foreach (var partition in known)
             {
-                var failure = whole ?? (failures.FirstOrDefault(each => each.Item == $"{at}") is { } own ? BrokerFault.Of(own) : null);
-                table.Add(at.Topic, at.Partition, failure is null ? "Successful" : $"Error: {failure}");
+                var failure = groupError ?? (failures.FirstOrDefault(item => item.Item == $"{partition}") is { } partitionFailure ? JavaStyleError.From(partitionFailure) : null);
+                table.Add(partition.Topic, partition.Partition, failure is null ? "Successful" : $"Error: {failure}");
             }
 
             foreach (var topic in unknown)
             {
-                table.Add(topic, null, $"Error: {new BrokerFault(ErrorCode.UnknownTopicOrPartition)}");
+                table.Add(topic, null, $"Error: {new JavaStyleError(ErrorCode.UnknownTopicOrPartition)}");
             }
 
             output.WriteLine();
@@ -156,15 +156,15 @@ internal static class ConsumerGroupsTool
     }
 
     // Omits groups of other protocols, such as Kafka Connect.
-    private static async Task<IEnumerable<GroupSummary>> FindAsync(Admin admin, CancellationToken cancel) =>
-        (await admin.Groups.ListAsync(cancel).ConfigureAwait(false))
+    private static async Task<IEnumerable<GroupSummary>> ListConsumerGroupsAsync(Admin admin, CancellationToken cancellationToken) =>
+        (await admin.Groups.ListAsync(cancellationToken).ConfigureAwait(false))
             .Where(group => group.Kind == GroupKind.Consumer || (group.Kind == GroupKind.Classic && group.ProtocolType is "" or "consumer"));
 
-    private static List<T> Named<T>(ToolOptions given, string option, params T[] others)
+    private static List<T> ReadEnumValues<T>(ToolOptions arguments, string option, params T[] others)
         where T : struct, Enum
     {
         var known = Enum.GetValues<T>().Skip(1).Except(others).ToList();
-        return [.. (given.Value(option) ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Select(name =>
+        return [.. (arguments.GetValue(option) ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Select(name =>
             Enum.TryParse<T>(name, ignoreCase: true, out var value) && known.Contains(value) ? value
                 : throw new ArgumentException($"--{option} {name}: expected one of {string.Join(", ", known)}"))];
     }

@@ -8,7 +8,7 @@ internal static class DelegationTokensTool
 {
     private const string Row = "\n{0,-15} {1,-30} {2,-15} {3,-15} {4,-25} {5,-15} {6,-15} {7,-15}\n";
 
-    public static KafkaTool New() => new(
+    public static KafkaTool Create() => new(
         "kafka-delegation-tokens",
         """
         bootstrap-server= command-config= create renew expire describe owner-principal= renewer-principal= max-life-time-period= renew-time-period=
@@ -17,9 +17,9 @@ internal static class DelegationTokensTool
         new Dictionary<string, string>(),
         RunAsync);
 
-    private static async Task<int> RunAsync(ToolOptions given, TextWriter output, CancellationToken cancel)
+    private static async Task<int> RunAsync(ToolOptions arguments, TextWriter output, CancellationToken cancellationToken)
     {
-        var action = given.Action("create", "renew", "expire", "describe");
+        var action = arguments.GetAction("create", "renew", "expire", "describe");
         var (periodOption, allowed) = action switch
         {
             "create" => ("max-life-time-period", "owner-principal renewer-principal"),
@@ -27,14 +27,14 @@ internal static class DelegationTokensTool
             "expire" => ("expiry-time-period", "hmac"),
             _ => ("", "owner-principal"),
         };
-        given.Allow(action, $"{allowed} {periodOption}");
+        arguments.AllowOnly(action, $"{allowed} {periodOption}");
 
         // Delegation tokens need an authenticated connection.
-        given.Check("command-config");
-        var periodMs = action == "describe" ? 0 : Period(given.Needed(periodOption), periodOption);
-        var key = action is "renew" or "expire" ? Key(given.Needed("hmac")) : [];
+        arguments.Require("command-config");
+        var periodMs = action == "describe" ? 0 : ParsePeriod(arguments.GetRequired(periodOption), periodOption);
+        var key = action is "renew" or "expire" ? ParseHmac(arguments.GetRequired("hmac")) : [];
         TimeSpan? period = periodMs < 0 ? null : TimeSpan.FromMilliseconds(Math.Min(periodMs, long.MaxValue / TimeSpan.TicksPerMillisecond));
-        string[] owners = [.. given.Values("owner-principal")], renewers = [.. given.Values("renewer-principal")];
+        string[] owners = [.. arguments.GetValues("owner-principal")], renewers = [.. arguments.GetValues("renewer-principal")];
 
         // Validates the principals before anything is printed.
         Array.ForEach([.. owners, .. renewers], principal => TokenAdmin.Split(principal));
@@ -43,31 +43,31 @@ internal static class DelegationTokensTool
             throw new ArgumentException("a token has one owner; pass --owner-principal once");
         }
 
-        var admin = given.NewAdmin();
+        var admin = arguments.CreateAdmin();
         await using var _ = admin.ConfigureAwait(false);
         switch (action)
         {
             case "create":
-                output.WriteLine($"Calling create token operation with renewers :{List(renewers)} , max-life-time-period :{periodMs}");
-                var made = await admin.Tokens.CreateAsync(owners is [var owner] ? owner : null, renewers, period, cancel).ConfigureAwait(false);
-                output.WriteLine($"Created delegation token with tokenId : {made.Id}");
-                Write(output, [made]);
+                output.WriteLine($"Calling create token operation with renewers :{FormatList(renewers)} , max-life-time-period :{periodMs}");
+                var created = await admin.Tokens.CreateAsync(owners is [var owner] ? owner : null, renewers, period, cancellationToken).ConfigureAwait(false);
+                output.WriteLine($"Created delegation token with tokenId : {created.Id}");
+                Write(output, [created]);
                 break;
             case "describe":
-                output.WriteLine(owners.Length == 0 ? "Calling describe token operation for current user." : $"Calling describe token operation for owners: {List(owners)}");
+                output.WriteLine(owners.Length == 0 ? "Calling describe token operation for current user." : $"Calling describe token operation for owners: {FormatList(owners)}");
 
                 // Without an owner, Kafka's tool sends an empty owner list and shows no tokens.
-                var found = await admin.Tokens.ListAsync(owners.Length == 0 ? null : owners, cancel).ConfigureAwait(false);
+                var found = await admin.Tokens.ListAsync(owners.Length == 0 ? null : owners, cancellationToken).ConfigureAwait(false);
                 output.Write($"Total number of tokens : {found.Count}");
                 Write(output, found);
                 break;
             case "renew":
-                output.WriteLine($"Calling renew token operation with hmac :{given.Value("hmac")} , renew-time-period :{periodMs}");
-                output.WriteLine($"Completed renew operation. New expiry date : {Time(await admin.Tokens.RenewAsync(key, period, cancel).ConfigureAwait(false))}");
+                output.WriteLine($"Calling renew token operation with hmac :{arguments.GetValue("hmac")} , renew-time-period :{periodMs}");
+                output.WriteLine($"Completed renew operation. New expiry date : {FormatTime(await admin.Tokens.RenewAsync(key, period, cancellationToken).ConfigureAwait(false))}");
                 break;
             default:
-                output.WriteLine($"Calling expire token operation with hmac :{given.Value("hmac")} , expire-time-period :{periodMs}");
-                output.WriteLine($"Completed expire operation. New expiry date : {Time(await admin.Tokens.ExpireAsync(key, period, cancel).ConfigureAwait(false))}");
+                output.WriteLine($"Calling expire token operation with hmac :{arguments.GetValue("hmac")} , expire-time-period :{periodMs}");
+                output.WriteLine($"Completed expire operation. New expiry date : {FormatTime(await admin.Tokens.ExpireAsync(key, period, cancellationToken).ConfigureAwait(false))}");
                 break;
         }
 
@@ -80,19 +80,19 @@ internal static class DelegationTokensTool
         foreach (var token in tokens)
         {
             output.Write(string.Format(
-                CultureInfo.InvariantCulture, Row, token.Id, Convert.ToBase64String(token.Hmac), token.Owner, token.Requester, List(token.Renewers),
-                Time(token.Issued), Time(token.Expires), Time(token.ExpiresAtLatest)));
+                CultureInfo.InvariantCulture, Row, token.Id, Convert.ToBase64String(token.Hmac), token.Owner, token.Requester, FormatList(token.Renewers),
+                FormatTime(token.Issued), FormatTime(token.Expires), FormatTime(token.ExpiresAtLatest)));
         }
     }
 
-    private static string List(IEnumerable<string> principals) => $"[{string.Join(", ", principals)}]";
+    private static string FormatList(IEnumerable<string> principals) => $"[{string.Join(", ", principals)}]";
 
-    private static string Time(DateTimeOffset time) => time.ToLocalTime().ToString("yyyy-MM-dd'T'HH:mm", CultureInfo.InvariantCulture);
+    private static string FormatTime(DateTimeOffset time) => time.ToLocalTime().ToString("yyyy-MM-dd'T'HH:mm", CultureInfo.InvariantCulture);
 
-    private static long Period(string text, string option) => long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var periodMs)
+    private static long ParsePeriod(string text, string option) => long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var periodMs)
         ? periodMs : throw new ArgumentException($"--{option} {text}: expected milliseconds, or -1 for the broker's default");
 
-    private static byte[] Key(string text)
+    private static byte[] ParseHmac(string text)
     {
         try
         {

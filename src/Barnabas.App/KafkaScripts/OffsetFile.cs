@@ -70,9 +70,9 @@ internal static class OffsetFile
                 counts[topic] = counts.TryGetValue(topic, out var count) ? count
                     : (await admin.Topics.DescribeAsync(topic, cancellationToken).ConfigureAwait(false)).Partitions.Count;
             }
-            catch (BarnabasException fault) when (fault.Error is ErrorCode.UnknownTopicOrPartition or ErrorCode.InvalidTopicException)
+            catch (BarnabasException exception) when (exception.Error is ErrorCode.UnknownTopicOrPartition or ErrorCode.InvalidTopicException)
             {
-                throw new InvalidDataException($"{path}, line {line}: there is no topic '{topic}'; {Expected}", fault);
+                throw new InvalidDataException($"{path}, line {line}: there is no topic '{topic}'; {Expected}", exception);
             }
 
             if (partition >= counts[topic])
@@ -100,7 +100,7 @@ internal static class OffsetFile
 
         if (cell is "" or "null")
         {
-            WrongCall.Tell(file.Fail($"the {name} is missing; using 0, as Kafka's tool does").Message);
+            ErrorOutput.Report(file.Fail($"the {name} is missing; using 0, as Kafka's tool does").Message);
         }
 
         return number;
@@ -131,6 +131,6 @@ internal static class OffsetFile
             }
         }
 
-        return isQuoted ? null : cells[..(cells.FindLastIndex(each => each.Length > 0) + 1)];
+        return isQuoted ? null : cells[..(cells.FindLastIndex(text => text.Length > 0) + 1)];
     }
 }

@@ -11,24 +11,24 @@ namespace Barnabas.App.KafkaScripts;
 internal static class QuotaConfigs
 {
     /// <summary>The quota entity types: the value of <c>--entity-type</c>, the shorthand option, and the label in the output.</summary>
-    private static readonly (string Type, string Option, string Word)[] Kinds =
+    private static readonly (string Type, string Option, string Label)[] Kinds =
         [("users", "user", "user-principal"), ("clients", "client", "client-id"), ("ips", "ip", "ip")];
 
     /// <summary>Whether the command line selects a quota entity.</summary>
-    public static bool AreMeant(ToolOptions given) => given.Values("entity-type").Any(type => Array.Exists(Kinds, kind => kind.Type == type))
-        || Array.Exists(Kinds, kind => given.Has(kind.Option) || given.Has($"{kind.Option}-defaults"));
+    public static bool IsSelected(ToolOptions arguments) => arguments.GetValues("entity-type").Any(type => Array.Exists(Kinds, kind => kind.Type == type))
+        || Array.Exists(Kinds, kind => arguments.Has(kind.Option) || arguments.Has($"{kind.Option}-defaults"));
 
     /// <summary>Describes quotas, or alters the quotas of one entity if there are changes.</summary>
     public static async Task<int> RunAsync(
-        ToolOptions given, IReadOnlyDictionary<string, string?>? changes, TextWriter output, CancellationToken cancel)
+        ToolOptions arguments, IReadOnlyDictionary<string, string?>? changes, TextWriter output, CancellationToken cancellationToken)
     {
-        var parts = Parts(given);
+        var parts = ReadEntityParts(arguments);
         if (changes is not null && parts.Find(part => part.Name is null) is { Type: { } unnamed })
         {
             throw new ArgumentException($"--alter needs --entity-name for {unnamed}, or --entity-default for the default");
         }
 
-        var passwords = changes?.Keys.Count(ScramConfigs.IsMeant) ?? 0;
+        var passwords = changes?.Keys.Count(ScramConfigs.IsScramKey) ?? 0;
         if (passwords > 0 && (passwords < changes!.Count || parts is not [{ Type: "users", Name.Length: > 0 }]))
         {
             throw new ArgumentException(passwords < changes!.Count ? "quotas and SCRAM credentials cannot be altered together; run the command once for each"
@@ -40,24 +40,24 @@ internal static class QuotaConfigs
             throw new ArgumentException("only one SCRAM mechanism of a user can be altered at a time; run the command once for each");
         }
 
-        var admin = given.NewAdmin();
+        var admin = arguments.CreateAdmin();
         await using var _ = admin.ConfigureAwait(false);
         if (passwords > 0)
         {
-            if (changes!.First() is { Value: null, Key: var mechanism } && !given.Has("force"))
+            if (changes!.First() is { Value: null, Key: var mechanism } && !arguments.Has("force"))
             {
-                await UserCommands.RejectLockoutAsync(admin, given.Client, parts[0].Name!, mechanism, cancel).ConfigureAwait(false);
+                await UserCommands.RejectLockoutAsync(admin, arguments.Client, parts[0].Name!, mechanism, cancellationToken).ConfigureAwait(false);
             }
 
-            await admin.Users.ChangeAsync(parts[0].Name!, ScramConfigs.Read(changes!), cancel).ConfigureAwait(false);
+            await admin.Users.ChangeAsync(parts[0].Name!, ScramConfigs.Read(changes!), cancellationToken).ConfigureAwait(false);
             output.WriteLine($"Completed updating config for user {parts[0].Name}.");
             return 0;
         }
 
         if (changes is not null)
         {
-            var entity = new QuotaEntity(NameOf("users"), NameOf("clients"), NameOf("ips"));
-            var set = (await admin.Quotas.ListAsync(cancel).ConfigureAwait(false)).FirstOrDefault(quota => quota.Entity == entity)?.Values;
+            var entity = new QuotaEntity(GetName("users"), GetName("clients"), GetName("ips"));
+            var set = (await admin.Quotas.ListAsync(cancellationToken).ConfigureAwait(false)).FirstOrDefault(quota => quota.Entity == entity)?.Values;
             if (changes.Where(change => change.Value is null && set?.ContainsKey(change.Key) != true).Select(change => change.Key).ToList() is [_, ..] missing)
             {
                 throw new ArgumentException($"{entity} has no {string.Join(", ", missing)} to delete");
@@ -65,7 +65,7 @@ internal static class QuotaConfigs
 
             await admin.Quotas.SetAsync(
                 entity,
-                changes.ToDictionary(change => change.Key, change => change.Value is null ? null : (double?)Number(change.Key, change.Value)), cancel)
+                changes.ToDictionary(change => change.Key, change => change.Value is null ? null : (double?)ParseNumber(change.Key, change.Value)), cancellationToken)
                 .ConfigureAwait(false);
             var (type, name) = parts[0];
             output.WriteLine(name!.Length == 0 ? $"Completed updating default config for {type} in the cluster."
@@ -73,51 +73,51 @@ internal static class QuotaConfigs
             return 0;
         }
 
-        foreach (var quota in await admin.Quotas.ListAsync(cancel).ConfigureAwait(false))
+        foreach (var quota in await admin.Quotas.ListAsync(cancellationToken).ConfigureAwait(false))
         {
             var names = new[] { quota.Entity.User, quota.Entity.ClientId, quota.Entity.Ip };
-            if (Enumerable.Range(0, Kinds.Length).All(i => parts.Find(part => part.Type == Kinds[i].Type) is { Type: not null } asked
-                ? names[i] is { } named && (asked.Name ?? named) == named : names[i] is null))
+            if (Enumerable.Range(0, Kinds.Length).All(i => parts.Find(part => part.Type == Kinds[i].Type) is { Type: not null } requested
+                ? names[i] is { } named && (requested.Name ?? named) == named : names[i] is null))
             {
                 var entity = Kinds.Zip(names).Where(pair => pair.Second is not null)
-                    .Select(pair => pair.Second!.Length == 0 ? $"the default {pair.First.Word}" : $"{pair.First.Word} '{pair.Second}'");
+                    .Select(pair => pair.Second!.Length == 0 ? $"the default {pair.First.Label}" : $"{pair.First.Label} '{pair.Second}'");
                 output.WriteLine($"Quota configs for {string.Join(", ", entity)} are "
-                    + string.Join(", ", quota.Values.OrderBy(value => value.Key, StringComparer.Ordinal).Select(value => $"{value.Key}={JavaNumber.Text(value.Value)}")));
+                    + string.Join(", ", quota.Values.OrderBy(value => value.Key, StringComparer.Ordinal).Select(value => $"{value.Key}={JavaNumber.Format(value.Value)}")));
             }
         }
 
         if (parts is [{ Type: "users", Name: not "" }])
         {
-            await ScramConfigs.DescribeAsync(admin, parts[0].Name, output, cancel).ConfigureAwait(false);
+            await ScramConfigs.DescribeAsync(admin, parts[0].Name, output, cancellationToken).ConfigureAwait(false);
         }
 
         return 0;
 
-        string? NameOf(string type) => parts.Find(part => part.Type == type).Name;
+        string? GetName(string type) => parts.Find(part => part.Type == type).Name;
     }
 
     /// <summary>Returns the selected entity types and names. An empty name is the default entity, and null selects all entities.</summary>
-    private static List<(string Type, string? Name)> Parts(ToolOptions given)
+    private static List<(string Type, string? Name)> ReadEntityParts(ToolOptions arguments)
     {
-        var names = given.InOrder("entity-name", "entity-default");
-        var parts = given.Values("entity-type").Select((type, i) => (Type: type, Name: i < names.Count ? names[i] ?? "" : null)).ToList();
+        var names = arguments.GetValuesInOrder("entity-name", "entity-default");
+        var parts = arguments.GetValues("entity-type").Select((type, i) => (Type: type, Name: i < names.Count ? names[i] ?? "" : null)).ToList();
 
         // With both a user and a client ID, Kafka's tool names the client ID in its output.
         foreach (var (type, option, _) in Kinds.OrderBy(kind => kind.Option, StringComparer.Ordinal))
         {
-            if (given.Has(option) || given.Has($"{option}-defaults"))
+            if (arguments.Has(option) || arguments.Has($"{option}-defaults"))
             {
-                parts.Add((type, given.Value(option) ?? ""));
+                parts.Add((type, arguments.GetValue(option) ?? ""));
             }
         }
 
-        return parts.Find(part => !Array.Exists(Kinds, kind => kind.Type == part.Type)) is { Type: { } other }
-                ? throw new ArgumentException($"--entity-type {other} cannot be combined with users, clients or ips")
+        return parts.Find(part => !Array.Exists(Kinds, kind => kind.Type == part.Type)) is { Type: { } otherType }
+                ? throw new ArgumentException($"--entity-type {otherType} cannot be combined with users, clients or ips")
             : parts.Select(part => part.Type).Distinct().Count() < parts.Count ? throw new ArgumentException("each --entity-type can be given only once")
             : parts.Count > 1 && parts.Exists(part => part.Type == "ips") ? throw new ArgumentException("--entity-type ips cannot be combined with another entity type")
             : parts;
     }
 
-    private static double Number(string key, string value) => double.TryParse(value, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
+    private static double ParseNumber(string key, string value) => double.TryParse(value, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
         ? number : throw new ArgumentException($"{key}={value}: expected a number");
 }

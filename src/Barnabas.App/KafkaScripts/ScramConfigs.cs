@@ -13,7 +13,7 @@ namespace Barnabas.App.KafkaScripts;
 internal static partial class ScramConfigs
 {
     /// <summary>Whether a key is a SCRAM mechanism.</summary>
-    public static bool IsMeant(string key) => ScramHash.Find(key) is not null;
+    public static bool IsScramKey(string key) => ScramHash.Find(key) is not null;
 
     /// <summary>Parses the credential changes.</summary>
     /// <param name="changes">The value for each mechanism; null deletes the credential.</param>
@@ -22,9 +22,9 @@ internal static partial class ScramConfigs
         [.. changes.Select(change => change.Value is null ? new ScramChange(ScramHash.Find(change.Key)!, null, 0) : Read(ScramHash.Find(change.Key)!, change.Value))];
 
     /// <summary>Prints the SCRAM credentials of all users, or of one user.</summary>
-    public static async Task DescribeAsync(Admin admin, string? name, TextWriter output, CancellationToken cancel)
+    public static async Task DescribeAsync(Admin admin, string? name, TextWriter output, CancellationToken cancellationToken)
     {
-        foreach (var user in await admin.Users.DescribeAsync(cancel).ConfigureAwait(false))
+        foreach (var user in await admin.Users.DescribeAsync(cancellationToken).ConfigureAwait(false))
         {
             if (name is null || user.Name == name)
             {
@@ -42,10 +42,10 @@ internal static partial class ScramConfigs
             throw new ArgumentException($"--add-config {hash.Name}: expected {hash.Name}=[password=PASSWORD], or [iterations=8192,password=PASSWORD]");
         }
 
-        var iterations = ScramHash.IterationsMin;
-        return match.Groups["iterations"] is { Success: true } given
-            && (!int.TryParse(given.Value, NumberStyles.None, CultureInfo.InvariantCulture, out iterations) || iterations is < ScramHash.IterationsMin or > ScramHash.IterationsMax)
-                ? throw new ArgumentException($"--add-config {hash.Name}: iterations must be from {ScramHash.IterationsMin} to {ScramHash.IterationsMax}")
+        var iterations = ScramHash.MinIterations;
+        return match.Groups["iterations"] is { Success: true } iterationsText
+            && (!int.TryParse(iterationsText.Value, NumberStyles.None, CultureInfo.InvariantCulture, out iterations) || iterations is < ScramHash.MinIterations or > ScramHash.MaxIterations)
+                ? throw new ArgumentException($"--add-config {hash.Name}: iterations must be from {ScramHash.MinIterations} to {ScramHash.MaxIterations}")
                 : new ScramChange(hash, match.Groups["password"].Value, iterations);
     }
 

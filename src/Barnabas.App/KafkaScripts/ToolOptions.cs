@@ -33,10 +33,10 @@ internal sealed class ToolOptions
     /// <exception cref="ArgumentException">An option is unknown or lacks its value.</exception>
     public static ToolOptions Parse(KafkaTool tool, string[] args)
     {
-        var known = $"{tool.Options} {tool.Words} help version".Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)
+        var known = $"{tool.Options} {tool.Subcommands} help version".Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)
             .Select(option => option.Split('=', 2)).ToDictionary(parts => parts[0], parts => parts.Length == 1 ? "" : "=" + parts[1]);
         var parsed = new ToolOptions(tool);
-        args = [.. args.Select((arg, index) => index == 0 && tool.Words.Length > 0 && !arg.StartsWith('-') ? $"--{arg}" : tool.ShortNames.GetValueOrDefault(arg, arg))];
+        args = [.. args.Select((arg, index) => index == 0 && tool.Subcommands.Length > 0 && !arg.StartsWith('-') ? $"--{arg}" : tool.ShortNames.GetValueOrDefault(arg, arg))];
         for (var i = 0; i < args.Length; i++)
         {
             if (!args[i].StartsWith("--", StringComparison.Ordinal) || args[i].Length == 2)
@@ -50,7 +50,7 @@ internal sealed class ToolOptions
             var value = equals < 0 ? null : args[i][(equals + 1)..];
             if (!known.TryGetValue(name, out var kind))
             {
-                throw new ArgumentException(Unknown(tool, name, known.Keys));
+                throw new ArgumentException(DescribeUnknownOption(tool, name, known.Keys));
             }
 
             if (value is null && kind == NeedsValue)
@@ -78,24 +78,24 @@ internal sealed class ToolOptions
             .Select(option => "--" + option.Replace("=?", "[=…]", StringComparison.Ordinal).Replace("=", " …", StringComparison.Ordinal));
 
     /// <summary>Whether an option is present.</summary>
-    public bool Has(string name) => _given.Exists(each => each.Key == name);
+    public bool Has(string name) => _given.Exists(option => option.Key == name);
 
     /// <summary>Returns the value of an option, or null.</summary>
     /// <exception cref="ArgumentException">The option is repeated.</exception>
-    public string? Value(string name) => Values(name) is var values && values.Count <= 1 ? values.FirstOrDefault()
+    public string? GetValue(string name) => GetValues(name) is var values && values.Count <= 1 ? values.FirstOrDefault()
         : throw new ArgumentException($"Found multiple arguments for option {name}, but you asked for only one");
 
     /// <summary>Returns the values of a repeatable option.</summary>
-    public IReadOnlyList<string> Values(string name) => [.. _given.Where(each => each.Key == name && each.Value is not null).Select(each => each.Value!)];
+    public IReadOnlyList<string> GetValues(string name) => [.. _given.Where(option => option.Key == name && option.Value is not null).Select(option => option.Value!)];
 
     /// <summary>Returns the values of several options in command-line order, with null for an option without a value.</summary>
-    public IReadOnlyList<string?> InOrder(params string[] names) => [.. _given.Where(each => names.Contains(each.Key)).Select(each => each.Value)];
+    public IReadOnlyList<string?> GetValuesInOrder(params string[] names) => [.. _given.Where(option => names.Contains(option.Key)).Select(option => option.Value)];
 
     /// <summary>Parses the values of several options as <c>KEY=VALUE</c> pairs.</summary>
-    public IReadOnlyDictionary<string, string> Settings(params string[] names)
+    public IReadOnlyDictionary<string, string> GetSettings(params string[] names)
     {
         var settings = new Dictionary<string, string>();
-        foreach (var (key, value) in names.SelectMany(Values).Select(AdminCommand.Setting))
+        foreach (var (key, value) in names.SelectMany(GetValues).Select(AdminCommand.ParseSetting))
         {
             settings[key] = value;
         }
@@ -105,21 +105,21 @@ internal sealed class ToolOptions
 
     /// <summary>Returns the value of an option as a number, or null.</summary>
     /// <exception cref="ArgumentException">The value is not a number.</exception>
-    public int? Number(string name) => Value(name) is not { } text ? null
+    public int? GetNumber(string name) => GetValue(name) is not { } text ? null
         : int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) ? number
         : throw new ArgumentException($"Cannot parse argument '{text}' of option {name}");
 
     /// <summary>Returns the value of a required option.</summary>
     /// <exception cref="ArgumentException">The option is missing.</exception>
-    public string Needed(string name)
+    public string GetRequired(string name)
     {
-        Check(name);
-        return Value(name)!;
+        Require(name);
+        return GetValue(name)!;
     }
 
     /// <summary>Requires an option.</summary>
     /// <exception cref="ArgumentException">The option is missing.</exception>
-    public void Check(string name)
+    public void Require(string name)
     {
         if (!Has(name))
         {
@@ -129,34 +129,34 @@ internal sealed class ToolOptions
 
     /// <summary>Returns the selected action.</summary>
     /// <exception cref="ArgumentException">No action or several actions are selected.</exception>
-    public string Action(params string[] actions) => actions.Where(Has).ToArray() is [var one] ? one
+    public string GetAction(params string[] actions) => actions.Where(Has).ToArray() is [var single] ? single
         : throw new ArgumentException($"{_tool} needs exactly one of --{string.Join(", --", actions)}");
 
     /// <summary>Rejects the options that do not apply to an action.</summary>
     /// <exception cref="ArgumentException">Such an option is present.</exception>
-    public void Allow(string action, string others)
+    public void AllowOnly(string action, string others)
     {
         var allowed = $" {others} bootstrap-server command-config {action} ";
-        if (_given.Find(each => !allowed.Contains($" {each.Key} ", StringComparison.Ordinal)) is { Key: { } wrong })
+        if (_given.Find(option => !allowed.Contains($" {option.Key} ", StringComparison.Ordinal)) is { Key: { } rejected })
         {
-            throw new ArgumentException($"--{wrong} cannot be combined with --{action}");
+            throw new ArgumentException($"--{rejected} cannot be combined with --{action}");
         }
     }
 
     /// <summary>Creates an admin client. It retries until its timeout, because scripts often start the broker concurrently.</summary>
-    public Admin NewAdmin() => new(Client.Configure(new AdminOptions()));
+    public Admin CreateAdmin() => new(Client.Configure(new AdminOptions()));
 
     /// <summary>The message for an error of the cluster.</summary>
-    public string Explain(BarnabasException fault)
+    public string Explain(BarnabasException exception)
     {
-        if (AuthorizationHint.GetResourceKind(fault.Error) is not { } kind)
+        if (AuthorizationHint.GetResourceKind(exception.Error) is not { } kind)
         {
-            return fault.Message;
+            return exception.Message;
         }
 
-        var action = _given.Select(each => each.Key)
+        var action = _given.Select(option => option.Key)
             .FirstOrDefault(key => key is "create" or "alter" or "delete" or "add" or "remove" or "describe" or "delete-offsets");
-        var changesPassword = Values("add-config").Concat(Values("delete-config"))
+        var changesPassword = GetValues("add-config").Concat(GetValues("delete-config"))
             .Any(value => value.Contains("SCRAM", StringComparison.Ordinal));
         var command = _tool switch
         {
@@ -168,7 +168,7 @@ internal sealed class ToolOptions
             "kafka-configs" => changesPassword ? "user add" : Has("alter") ? "config set" : "config get",
             _ => _tool,
         };
-        return AuthorizationHint.Explain(fault, command, [.. Values(kind), .. Values("entity-name")], Client);
+        return AuthorizationHint.Explain(exception, command, [.. GetValues(kind), .. GetValues("entity-name")], Client);
     }
 
     // Kafka's tools accept settings without effect, so scripts that pass them get a warning, not an error.
@@ -178,27 +178,27 @@ internal sealed class ToolOptions
         string[] properties = ["command-property", "consumer-property", "producer-property"];
         var named = files.Where(Has).ToList();
         var settings = named.Count > 1 ? throw new ArgumentException($"--{named[0]} cannot be combined with --{named[1]}; use one file")
-            : new ClientSettings(Brokers(), named.Select(Value).FirstOrDefault(), properties.SelectMany(Values), kinds);
-        if (settings.FindArgument("bootstrap.servers") is { } other && other != settings.Brokers)
+            : new ClientSettings(ReadBootstrapServers(), named.Select(GetValue).FirstOrDefault(), properties.SelectMany(GetValues), kinds);
+        if (settings.FindArgument("bootstrap.servers") is { } configured && configured != settings.Brokers)
         {
-            WrongCall.Tell($"bootstrap.servers={other} has no effect: --bootstrap-server {settings.Brokers} overrides it");
+            ErrorOutput.Report($"bootstrap.servers={configured} has no effect: --bootstrap-server {settings.Brokers} overrides it");
         }
 
-        settings.FindUnusedArguments().ForEach(warning => WrongCall.Tell(warning));
+        settings.FindUnusedArguments().ForEach(warning => ErrorOutput.Report(warning));
         return settings;
     }
 
     /// <summary>Returns the bootstrap servers.</summary>
     /// <exception cref="ArgumentException">They are missing, or no host resolves, so retrying is pointless.</exception>
-    private string Brokers()
+    private string ReadBootstrapServers()
     {
-        var text = Needed("bootstrap-server");
-        var hosts = text.Split(',').Select(broker => HostAndPort.TryParse(broker.Trim(), out var at) && at.Port > 0 && at.Host.Length > 0 ? at.Host
+        var text = GetRequired("bootstrap-server");
+        var hosts = text.Split(',').Select(broker => HostAndPort.TryParse(broker.Trim(), out var address) && address.Port > 0 && address.Host.Length > 0 ? address.Host
             : throw new ArgumentException($"--bootstrap-server {broker}: expected HOST:PORT"));
-        return hosts.ToList().Exists(IsKnown) ? text : throw new ArgumentException($"--bootstrap-server {text}: cannot resolve the host");
+        return hosts.ToList().Exists(CanResolve) ? text : throw new ArgumentException($"--bootstrap-server {text}: cannot resolve the host");
     }
 
-    private static bool IsKnown(string host)
+    private static bool CanResolve(string host)
     {
         try
         {
@@ -210,9 +210,9 @@ internal sealed class ToolOptions
         }
     }
 
-    private static string Unknown(KafkaTool tool, string name, IEnumerable<string> known) =>
-        tool.Instead.TryGetValue(name, out var instead) ? $"{tool.Name} does not support --{name}: {instead}"
+    private static string DescribeUnknownOption(KafkaTool tool, string name, IEnumerable<string> known) =>
+        tool.Alternatives.TryGetValue(name, out var alternative) ? $"{tool.Name} does not support --{name}: {alternative}"
         : name is "zookeeper" or "broker-list" ? $"{tool.Name} has no --{name} since Kafka 4.0: use --bootstrap-server HOST:PORT"
-        : $"{tool.Name} has no option --{name}" + (Suggestions.FindOption(tool.Name, $"--{name}", [.. known.Select(each => $"--{each}")])
+        : $"{tool.Name} has no option --{name}" + (Suggestions.FindOption(tool.Name, $"--{name}", [.. known.Select(option => $"--{option}")])
             is { } nearest ? $"; did you mean {nearest}?" : "");
 }

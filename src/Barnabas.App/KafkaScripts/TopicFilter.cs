@@ -5,7 +5,7 @@ namespace Barnabas.App.KafkaScripts;
 /// <summary>A topic filter as in Kafka's tools: a regular expression for whole names, in which a comma means "or". Immutable.</summary>
 internal sealed class TopicFilter
 {
-    private static readonly TimeSpan MatchMax = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MatchTimeout = TimeSpan.FromSeconds(1);
     private readonly JavaRegex _regex;
 
     /// <summary>Parses a filter.</summary>
@@ -15,7 +15,7 @@ internal sealed class TopicFilter
         Pattern = text.Trim().Trim('"', '\'').Replace(" ", "", StringComparison.Ordinal).Replace(',', '|');
         try
         {
-            _regex = new JavaRegex(Pattern, MatchMax);
+            _regex = new JavaRegex(Pattern, MatchTimeout);
         }
         catch (ArgumentException)
         {

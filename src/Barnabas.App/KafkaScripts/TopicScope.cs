@@ -10,7 +10,7 @@ internal static class TopicScope
     /// <summary>Returns the selected partitions, and the topics that do not exist.</summary>
     /// <exception cref="ArgumentException">A partition is not a number.</exception>
     /// <exception cref="InvalidDataException">A partition does not exist.</exception>
-    public static async Task<(List<TopicPartition> Known, List<string> Unknown)> FindAsync(Admin admin, IEnumerable<string> scopes, CancellationToken cancel)
+    public static async Task<(List<TopicPartition> Known, List<string> Unknown)> FindAsync(Admin admin, IEnumerable<string> scopes, CancellationToken cancellationToken)
     {
         var (known, unknown) = (new List<TopicPartition>(), new List<string>());
         foreach (var scope in scopes)
@@ -19,12 +19,12 @@ internal static class TopicScope
             var topic = colon < 0 ? scope : scope[..colon];
             try
             {
-                var count = (await admin.Topics.DescribeAsync(topic, cancel).ConfigureAwait(false)).Partitions.Count;
-                var wanted = (colon < 0 ? Enumerable.Range(0, count) : scope[(colon + 1)..].Split(',').Select(Number)).ToList();
-                known.AddRange(wanted.TrueForAll(partition => partition < count) ? wanted.Select(partition => new TopicPartition(topic, partition))
-                    : throw new InvalidDataException($"The partitions \"{string.Join(", ", wanted.Where(each => each >= count).Select(each => $"{topic}-{each}"))}\" do not exist"));
+                var count = (await admin.Topics.DescribeAsync(topic, cancellationToken).ConfigureAwait(false)).Partitions.Count;
+                var requested = (colon < 0 ? Enumerable.Range(0, count) : scope[(colon + 1)..].Split(',').Select(ParsePartition)).ToList();
+                known.AddRange(requested.TrueForAll(partition => partition < count) ? requested.Select(partition => new TopicPartition(topic, partition))
+                    : throw new InvalidDataException($"The partitions \"{string.Join(", ", requested.Where(partitionId => partitionId >= count).Select(partitionId => $"{topic}-{partitionId}"))}\" do not exist"));
             }
-            catch (BarnabasException fault) when (fault.Error == ErrorCode.UnknownTopicOrPartition)
+            catch (BarnabasException exception) when (exception.Error == ErrorCode.UnknownTopicOrPartition)
             {
                 unknown.Add(topic);
             }
@@ -32,7 +32,7 @@ internal static class TopicScope
 
         return (known, unknown);
 
-        int Number(string text) => int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number
+        int ParsePartition(string text) => int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number
             : throw new ArgumentException($"--topic: '{text}' is not a partition number; expected TOPIC or TOPIC:0,1");
     }
 }

@@ -9,12 +9,12 @@ namespace Barnabas.App.KafkaScripts;
 /// <summary><c>kafka-topics</c>. Stateless.</summary>
 internal static class TopicsTool
 {
-    private const string MinInSync = "min.insync.replicas";
+    private const string MinIsrKey = "min.insync.replicas";
 
     private static readonly string[] PartitionFilters =
         ["under-replicated-partitions", "unavailable-partitions", "under-min-isr-partitions", "at-min-isr-partitions"];
 
-    public static KafkaTool New() => new(
+    public static KafkaTool Create() => new(
         "kafka-topics",
         $"""
         bootstrap-server= command-config= create list describe alter delete topic= topic-id= partitions= replication-factor= replica-assignment= config=
@@ -23,15 +23,15 @@ internal static class TopicsTool
         new Dictionary<string, string> { ["delete-config"] = "use 'barnabas config unset topic NAME KEY'" },
         RunAsync);
 
-    private static async Task<int> RunAsync(ToolOptions given, TextWriter output, CancellationToken cancel)
+    private static async Task<int> RunAsync(ToolOptions arguments, TextWriter output, CancellationToken cancellationToken)
     {
-        var action = given.Action("create", "list", "describe", "alter", "delete");
-        if (action == "alter" && given.Has("config"))
+        var action = arguments.GetAction("create", "list", "describe", "alter", "delete");
+        if (action == "alter" && arguments.Has("config"))
         {
             throw new ArgumentException("--config applies only to --create; use 'kafka-configs --alter --topic NAME --add-config KEY=VALUE'");
         }
 
-        given.Allow(action, action switch
+        arguments.AllowOnly(action, action switch
         {
             "create" => "topic partitions replication-factor replica-assignment config if-not-exists",
             "list" => "topic exclude-internal",
@@ -41,43 +41,43 @@ internal static class TopicsTool
         });
         if (action is "create" or "alter" or "delete")
         {
-            given.Check("topic");
+            arguments.Require("topic");
         }
 
         if (action == "alter")
         {
-            given.Check("partitions");
+            arguments.Require("partitions");
         }
 
-        var admin = given.NewAdmin();
+        var admin = arguments.CreateAdmin();
         await using var _ = admin.ConfigureAwait(false);
         try
         {
             await (action switch
             {
-                "create" => CreateAsync(admin, given, output, cancel),
-                "list" => ListAsync(admin, given, output, cancel),
-                "describe" => DescribeAsync(admin, given, output, cancel),
-                "alter" => AlterAsync(admin, given, cancel),
-                _ => DeleteAsync(admin, given, cancel),
+                "create" => CreateAsync(admin, arguments, output, cancellationToken),
+                "list" => ListAsync(admin, arguments, output, cancellationToken),
+                "describe" => DescribeAsync(admin, arguments, output, cancellationToken),
+                "alter" => AlterAsync(admin, arguments, cancellationToken),
+                _ => DeleteAsync(admin, arguments, cancellationToken),
             }).ConfigureAwait(false);
             return 0;
         }
-        catch (Exception fault) when (fault is BarnabasException or ArgumentException)
+        catch (Exception exception) when (exception is BarnabasException or ArgumentException)
         {
-            output.WriteLine($"Error while executing topic command : {(fault is BarnabasException refused ? BrokerFault.Of(refused).Sentence : fault.Message)}");
+            output.WriteLine($"Error while executing topic command : {(exception is BarnabasException brokerError ? JavaStyleError.From(brokerError).Message : exception.Message)}");
             return 1;
         }
     }
 
-    private static async Task CreateAsync(Admin admin, ToolOptions given, TextWriter output, CancellationToken cancel)
+    private static async Task CreateAsync(Admin admin, ToolOptions arguments, TextWriter output, CancellationToken cancellationToken)
     {
-        var name = given.Needed("topic");
-        var topic = new NewTopic(name, given.Number("partitions"), given.Number("replication-factor"))
+        var name = arguments.GetRequired("topic");
+        var topic = new NewTopic(name, arguments.GetNumber("partitions"), arguments.GetNumber("replication-factor"))
         {
-            Configs = given.Values("config").Select(config => config.Contains('=', StringComparison.Ordinal) ? AdminCommand.Setting(config)
+            Configs = arguments.GetValues("config").Select(config => config.Contains('=', StringComparison.Ordinal) ? AdminCommand.ParseSetting(config)
                 : throw new ArgumentException("requirement failed: Invalid topic config: all configs to be added must be in the format \"key=val\".")).ToDictionary(),
-            ReplicaAssignment = given.Value("replica-assignment") is { } placement ? ReadPlacement(placement) : null,
+            ReplicaAssignment = arguments.GetValue("replica-assignment") is { } placement ? ParseReplicaAssignment(placement) : null,
         };
         if (name.AsSpan().ContainsAny('.', '_'))
         {
@@ -93,103 +93,103 @@ internal static class TopicsTool
 
         try
         {
-            await admin.Topics.CreateAsync(topic, cancel).ConfigureAwait(false);
+            await admin.Topics.CreateAsync(topic, cancellationToken).ConfigureAwait(false);
             output.WriteLine($"Created topic {name}.");
         }
-        catch (BarnabasException fault) when (fault.Error == Base.ErrorCode.TopicAlreadyExists && given.Has("if-not-exists"))
+        catch (BarnabasException exception) when (exception.Error == Base.ErrorCode.TopicAlreadyExists && arguments.Has("if-not-exists"))
         {
             // --if-not-exists makes this a success.
         }
     }
 
-    private static async Task ListAsync(Admin admin, ToolOptions given, TextWriter output, CancellationToken cancel) =>
-        output.WriteLine(string.Join('\n', (await FindAsync(admin, given, cancel).ConfigureAwait(false)).Select(topic => topic.Name)));
+    private static async Task ListAsync(Admin admin, ToolOptions arguments, TextWriter output, CancellationToken cancellationToken) =>
+        output.WriteLine(string.Join('\n', (await FindAsync(admin, arguments, cancellationToken).ConfigureAwait(false)).Select(topic => topic.Name)));
 
-    private static async Task AlterAsync(Admin admin, ToolOptions given, CancellationToken cancel)
+    private static async Task AlterAsync(Admin admin, ToolOptions arguments, CancellationToken cancellationToken)
     {
-        var partitions = given.Number("partitions")!.Value;
-        foreach (var topic in await FindNeededAsync(admin, given, cancel).ConfigureAwait(false))
+        var partitions = arguments.GetNumber("partitions")!.Value;
+        foreach (var topic in await FindRequiredAsync(admin, arguments, cancellationToken).ConfigureAwait(false))
         {
-            await admin.Topics.SetPartitionCountAsync(topic.Name, partitions, cancel).ConfigureAwait(false);
+            await admin.Topics.SetPartitionCountAsync(topic.Name, partitions, cancellationToken).ConfigureAwait(false);
         }
     }
 
-    private static async Task DeleteAsync(Admin admin, ToolOptions given, CancellationToken cancel)
+    private static async Task DeleteAsync(Admin admin, ToolOptions arguments, CancellationToken cancellationToken)
     {
-        if (await FindNeededAsync(admin, given, cancel).ConfigureAwait(false) is { Count: > 0 } topics)
+        if (await FindRequiredAsync(admin, arguments, cancellationToken).ConfigureAwait(false) is { Count: > 0 } topics)
         {
-            await admin.Topics.DeleteAsync([.. topics.Select(topic => topic.Name)], cancel).ConfigureAwait(false);
+            await admin.Topics.DeleteAsync([.. topics.Select(topic => topic.Name)], cancellationToken).ConfigureAwait(false);
         }
     }
 
-    private static async Task DescribeAsync(Admin admin, ToolOptions given, TextWriter output, CancellationToken cancel)
+    private static async Task DescribeAsync(Admin admin, ToolOptions arguments, TextWriter output, CancellationToken cancellationToken)
     {
-        var topics = await FindNeededAsync(admin, given, cancel).ConfigureAwait(false);
-        var moving = (await admin.Replicas.ListReassignmentsAsync(cancel).ConfigureAwait(false)).ToDictionary(move => move.Partition);
-        var settings = topics.Select(topic => admin.Configs.DescribeAsync(ConfigResource.Topic(topic.Name), cancel)).ToList();
+        var topics = await FindRequiredAsync(admin, arguments, cancellationToken).ConfigureAwait(false);
+        var reassignments = (await admin.Replicas.ListReassignmentsAsync(cancellationToken).ConfigureAwait(false)).ToDictionary(move => move.Partition);
+        var settings = topics.Select(topic => admin.Configs.DescribeAsync(ConfigResource.Topic(topic.Name), cancellationToken)).ToList();
         await Task.WhenAll(settings).ConfigureAwait(false);
-        var filter = PartitionFilters.FirstOrDefault(given.Has);
-        foreach (var (topic, configs) in topics.Zip(settings.Select(each => each.Result)))
+        var filter = PartitionFilters.FirstOrDefault(arguments.Has);
+        foreach (var (topic, configs) in topics.Zip(settings.Select(task => task.Result)))
         {
             var changed = configs.Where(config => config.Source != ConfigSource.Default).ToList();
-            if (filter is null && (changed.Count > 0 || !given.Has("topics-with-overrides")))
+            if (filter is null && (changed.Count > 0 || !arguments.Has("topics-with-overrides")))
             {
                 var first = topic.Partitions.FirstOrDefault();
                 var replicas = first is null ? 0
-                    : first.Replicas.Count - (moving.TryGetValue(new TopicPartition(topic.Name, first.Partition), out var move) ? move.Adding.Count : 0);
+                    : first.Replicas.Count - (reassignments.TryGetValue(new TopicPartition(topic.Name, first.Partition), out var move) ? move.Adding.Count : 0);
                 output.WriteLine($"Topic: {topic.Name}\tTopicId: {topic.Id}\tPartitionCount: {topic.Partitions.Count}\tReplicationFactor: {replicas}\t"
                     + $"Configs: {string.Join(',', changed.Select(config => $"{config.Name}={config.Value}"))}");
             }
 
-            var minInSync = int.Parse(configs.FirstOrDefault(config => config.Name == MinInSync)?.Value ?? "1", CultureInfo.InvariantCulture);
-            var shown = topic.Partitions.Where(partition => !given.Has("topics-with-overrides") && IsMeant(filter, partition, minInSync)).ToList();
+            var minIsr = int.Parse(configs.FirstOrDefault(config => config.Name == MinIsrKey)?.Value ?? "1", CultureInfo.InvariantCulture);
+            var shown = topic.Partitions.Where(partition => !arguments.Has("topics-with-overrides") && MatchesFilter(filter, partition, minIsr)).ToList();
 
             // Only a partition below its minimum ISR has eligible leader replicas (ELR).
-            var successors = !shown.Exists(partition => partition.Isr.Count < Math.Min(minInSync, partition.Replicas.Count)) ? null
-                : await AdminCalls.IfSupportedAsync(admin.Replicas.GetEligibleLeadersAsync(topic.Name, cancel)).ConfigureAwait(false);
+            var eligibleLeaders = !shown.Exists(partition => partition.Isr.Count < Math.Min(minIsr, partition.Replicas.Count)) ? null
+                : await AdminCalls.IfSupportedAsync(admin.Replicas.GetEligibleLeadersAsync(topic.Name, cancellationToken)).ConfigureAwait(false);
             foreach (var partition in shown)
             {
-                output.WriteLine(Line(
-                    topic, partition, moving.GetValueOrDefault(new TopicPartition(topic.Name, partition.Partition)), successors?.GetValueOrDefault(partition.Partition)));
+                output.WriteLine(FormatPartition(
+                    topic, partition, reassignments.GetValueOrDefault(new TopicPartition(topic.Name, partition.Partition)), eligibleLeaders?.GetValueOrDefault(partition.Partition)));
             }
         }
     }
 
-    private static bool IsMeant(string? filter, PartitionInfo partition, int minInSync) => filter switch
+    private static bool MatchesFilter(string? filter, PartitionInfo partition, int minIsr) => filter switch
     {
         "under-replicated-partitions" => partition.Isr.Count < partition.Replicas.Count,
         "unavailable-partitions" => partition.Leader is null,
-        "under-min-isr-partitions" => partition.Isr.Count < minInSync,
-        "at-min-isr-partitions" => partition.Isr.Count == minInSync,
+        "under-min-isr-partitions" => partition.Isr.Count < minIsr,
+        "at-min-isr-partitions" => partition.Isr.Count == minIsr,
         _ => true,
     };
 
-    private static string Line(TopicInfo topic, PartitionInfo partition, Reassignment? moving, Successors? successors)
+    private static string FormatPartition(TopicInfo topic, PartitionInfo partition, Reassignment? reassignments, Successors? eligibleLeaders)
     {
-        var moves = moving is null ? "" : $"\tAdding Replicas: {string.Join(',', moving.Adding)}\tRemoving Replicas: {string.Join(',', moving.Removing)}";
+        var moves = reassignments is null ? "" : $"\tAdding Replicas: {string.Join(',', reassignments.Adding)}\tRemoving Replicas: {string.Join(',', reassignments.Removing)}";
         return $"\tTopic: {topic.Name}\tPartition: {partition.Partition}\tLeader: {partition.Leader?.ToString(CultureInfo.InvariantCulture) ?? "none"}"
             + $"\tReplicas: {string.Join(',', partition.Replicas)}\tIsr: {string.Join(',', partition.Isr)}{moves}"
-            + $"\tElr: {string.Join(',', successors?.Eligible ?? [])}\tLastKnownElr: {string.Join(',', successors?.LastKnown ?? [])}";
+            + $"\tElr: {string.Join(',', eligibleLeaders?.Eligible ?? [])}\tLastKnownElr: {string.Join(',', eligibleLeaders?.LastKnown ?? [])}";
     }
 
-    private static async Task<IReadOnlyList<TopicInfo>> FindNeededAsync(Admin admin, ToolOptions given, CancellationToken cancel)
+    private static async Task<IReadOnlyList<TopicInfo>> FindRequiredAsync(Admin admin, ToolOptions arguments, CancellationToken cancellationToken)
     {
-        var found = await FindAsync(admin, given, cancel).ConfigureAwait(false);
-        return found.Count > 0 || given.Has("if-exists") ? found
-            : given.Value("topic-id") is { } id ? throw new ArgumentException($"TopicId '{id}' does not exist as expected")
-            : given.Value("topic") is { } topic ? throw new ArgumentException($"Topic '{topic}' does not exist as expected")
+        var found = await FindAsync(admin, arguments, cancellationToken).ConfigureAwait(false);
+        return found.Count > 0 || arguments.Has("if-exists") ? found
+            : arguments.GetValue("topic-id") is { } id ? throw new ArgumentException($"TopicId '{id}' does not exist as expected")
+            : arguments.GetValue("topic") is { } topic ? throw new ArgumentException($"Topic '{topic}' does not exist as expected")
             : found;
     }
 
-    private static async Task<IReadOnlyList<TopicInfo>> FindAsync(Admin admin, ToolOptions given, CancellationToken cancel)
+    private static async Task<IReadOnlyList<TopicInfo>> FindAsync(Admin admin, ToolOptions arguments, CancellationToken cancellationToken)
     {
-        var filter = given.Value("topic") is { } text ? new TopicFilter(text) : null;
-        var id = given.Value("topic-id");
-        return [.. (await admin.Topics.ListAsync(cancel).ConfigureAwait(false)).Where(topic =>
-            (id is null ? filter?.Matches(topic.Name) != false : $"{topic.Id}" == id) && !(topic.IsInternal && given.Has("exclude-internal")))];
+        var filter = arguments.GetValue("topic") is { } text ? new TopicFilter(text) : null;
+        var id = arguments.GetValue("topic-id");
+        return [.. (await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false)).Where(topic =>
+            (id is null ? filter?.Matches(topic.Name) != false : $"{topic.Id}" == id) && !(topic.IsInternal && arguments.Has("exclude-internal")))];
     }
 
-    private static IReadOnlyList<IReadOnlyList<int>> ReadPlacement(string text) =>
+    private static IReadOnlyList<IReadOnlyList<int>> ParseReplicaAssignment(string text) =>
         [.. text.Split(',').Select(partition => partition.Split(':').Select(broker => int.TryParse(broker, NumberStyles.None, CultureInfo.InvariantCulture, out var id)
             ? id : throw new ArgumentException($"--replica-assignment {text}: '{broker}' is not a broker ID")).ToArray())];
 }

@@ -14,29 +14,29 @@ namespace Barnabas.App.LocalCluster;
 /// any thread may request a stop.
 /// </summary>
 /// <param name="node">The node.</param>
-/// <param name="launch">The start information of the process.</param>
+/// <param name="startInfo">The start information of the process.</param>
 /// <param name="log">Receives the node's log entries, tagged with its ID.</param>
-internal sealed class NodeProcess(FleetNode node, ProcessStartInfo launch, OperatorLog log)
+internal sealed class NodeProcess(LocalClusterNode node, ProcessStartInfo startInfo, OperatorLog log)
 {
-    private const int DeathsMax = 5;
-    private static readonly TimeSpan Steady = TimeSpan.FromMinutes(1);
+    private const int MaxConsecutiveExits = 5;
+    private static readonly TimeSpan StableUptime = TimeSpan.FromMinutes(1);
 
     private readonly Lock _lock = new();
-    private readonly OperatorLog _nodeLog = log.Of(node.Id);
+    private readonly OperatorLog _nodeLog = log.ForNode(node.Id);
     private readonly TaskCompletionSource<IPEndPoint?> _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _left = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _stopping = new();
-    private readonly StringBuilder _complaint = new();
+    private readonly StringBuilder _startupError = new();
     private Process? _process;
 
     /// <summary>The delay before a restart.</summary>
-    public TimeSpan Rest { get; init; } = TimeSpan.FromSeconds(1);
+    public TimeSpan RestartDelay { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>Completes with the node's metrics endpoint when the node is first ready.</summary>
     public Task<IPEndPoint?> Ready => _ready.Task;
 
     /// <summary>The standard error of a node that failed to start. Read it after <see cref="RunAsync"/> has completed.</summary>
-    public string Complaint => _complaint.ToString().TrimEnd();
+    public string StartupError => _startupError.ToString().TrimEnd();
 
     /// <summary>Completes when the node has transferred its leadership, after <see cref="Leave"/>.</summary>
     public Task Left => _left.Task;
@@ -44,18 +44,18 @@ internal sealed class NodeProcess(FleetNode node, ProcessStartInfo launch, Opera
     /// <summary>Runs the node until it is stopped, fails its first start, or exits too many times in a row.</summary>
     public async Task RunAsync()
     {
-        for (var deaths = 1; await RunOnceAsync().ConfigureAwait(false) is { } end && _ready.Task.IsCompleted; deaths++)
+        for (var exits = 1; await RunOnceAsync().ConfigureAwait(false) is { } exit && _ready.Task.IsCompleted; exits++)
         {
-            deaths = end.After > Steady ? 1 : deaths;
-            if (deaths == DeathsMax)
+            exits = exit.Uptime > StableUptime ? 1 : exits;
+            if (exits == MaxConsecutiveExits)
             {
-                log.Error("nodes", $"node {node.Id} exited {DeathsMax} times in a row, last {end.How}, and will not be restarted; fix the cause, and "
+                log.Error("nodes", $"node {node.Id} exited {MaxConsecutiveExits} times in a row, last {exit.Reason}, and will not be restarted; fix the cause, and "
                     + "restart the cluster");
                 return;
             }
 
-            log.Warn("nodes", $"node {node.Id} exited {end.How}; restarting it in {Rest.TotalSeconds} s while the other nodes keep running");
-            await Task.Delay(Rest, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            log.Warn("nodes", $"node {node.Id} exited {exit.Reason}; restarting it in {RestartDelay.TotalSeconds} s while the other nodes keep running");
+            await Task.Delay(RestartDelay, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -63,7 +63,7 @@ internal sealed class NodeProcess(FleetNode node, ProcessStartInfo launch, Opera
     public void Leave()
     {
         _stopping.Cancel();
-        Tell(static input =>
+        WriteToInput(static input =>
         {
             input.WriteByte(0);
             input.Flush();
@@ -71,7 +71,7 @@ internal sealed class NodeProcess(FleetNode node, ProcessStartInfo launch, Opera
     }
 
     /// <summary>Requests a clean exit of the process.</summary>
-    public void Close() => Tell(static input => input.Dispose());
+    public void Close() => WriteToInput(static input => input.Dispose());
 
     /// <summary>Kills the process.</summary>
     public void Kill()
@@ -82,7 +82,7 @@ internal sealed class NodeProcess(FleetNode node, ProcessStartInfo launch, Opera
         }
     }
 
-    private void Tell(Action<Stream> write)
+    private void WriteToInput(Action<Stream> write)
     {
         lock (_lock)
         {
@@ -98,9 +98,9 @@ internal sealed class NodeProcess(FleetNode node, ProcessStartInfo launch, Opera
     }
 
     // Returns how the process exited and its uptime; null if the exit was requested.
-    private async Task<(string How, TimeSpan After)?> RunOnceAsync()
+    private async Task<(string Reason, TimeSpan Uptime)?> RunOnceAsync()
     {
-        var since = Stopwatch.GetTimestamp();
+        var startTimestamp = Stopwatch.GetTimestamp();
         Process process;
         lock (_lock)
         {
@@ -109,7 +109,7 @@ internal sealed class NodeProcess(FleetNode node, ProcessStartInfo launch, Opera
                 return null;
             }
 
-            process = _process = Process.Start(launch)!;
+            process = _process = Process.Start(startInfo)!;
         }
 
         await Task.WhenAll(ReadLogAsync(process.StandardOutput), ReadErrorsAsync(process.StandardError), process.WaitForExitAsync())
@@ -120,7 +120,7 @@ internal sealed class NodeProcess(FleetNode node, ProcessStartInfo launch, Opera
             _process = null;
             process.Dispose();
             return _stopping.IsCancellationRequested ? null
-                : (code > 128 ? $"on signal {code - 128}" : $"with exit code {code}", Stopwatch.GetElapsedTime(since));
+                : (code > 128 ? $"on signal {code - 128}" : $"with exit code {code}", Stopwatch.GetElapsedTime(startTimestamp));
         }
     }
 
@@ -131,21 +131,21 @@ internal sealed class NodeProcess(FleetNode node, ProcessStartInfo launch, Opera
             try
             {
                 using var json = JsonDocument.Parse(line);
-                Take(json.RootElement);
+                OnLogEntry(json.RootElement);
             }
-            catch (Exception fault) when (fault is JsonException or KeyNotFoundException or InvalidOperationException)
+            catch (Exception exception) when (exception is JsonException or KeyNotFoundException or InvalidOperationException)
             {
                 _nodeLog.Warn("output", line);
             }
         }
     }
 
-    private void Take(JsonElement line)
+    private void OnLogEntry(JsonElement line)
     {
         var (source, message) = (line.GetProperty("source").GetString()!, line.GetProperty("message").GetString()!);
-        if (source == "program" && message == ReadyCard.Ready)
+        if (source == "program" && message == StartupBanner.Ready)
         {
-            var metrics = line.TryGetProperty("metrics", out var at) ? IPEndPoint.Parse(new Uri(at.GetString()!).Authority) : null;
+            var metrics = line.TryGetProperty("metrics", out var address) ? IPEndPoint.Parse(new Uri(address.GetString()!).Authority) : null;
             if (!_ready.TrySetResult(metrics))
             {
                 log.Info("nodes", $"node {node.Id} is ready again");
@@ -165,8 +165,8 @@ internal sealed class NodeProcess(FleetNode node, ProcessStartInfo launch, Opera
         }
         else if (source != StartCommand.ConfigurationSource)
         {
-            _nodeLog.HandOn(Enum.Parse<LogLevel>(line.GetProperty("level").GetString()!, ignoreCase: true), source, message,
-                line.TryGetProperty("fault", out var fault) ? fault.GetString() : null);
+            _nodeLog.Forward(Enum.Parse<LogLevel>(line.GetProperty("level").GetString()!, ignoreCase: true), source, message,
+                line.TryGetProperty("fault", out var exception) ? exception.GetString() : null);
         }
     }
 
@@ -183,7 +183,7 @@ internal sealed class NodeProcess(FleetNode node, ProcessStartInfo launch, Opera
             else
             {
                 // The other nodes may fail for the same reason, so only the first failure is reported.
-                _complaint.Append(text).Append('\n');
+                _startupError.Append(text).Append('\n');
             }
         }
     }

@@ -24,11 +24,11 @@ internal sealed class ParentPipe
         using var input = Console.OpenStandardInput();
         while (input.ReadByte() >= 0)
         {
-            signals.Ask();
+            signals.RequestStop();
         }
 
         _closed.SetResult();
-        signals.Ask();
-        signals.EndTheStart();
+        signals.RequestStop();
+        signals.AbortStartup();
     }
 }

@@ -8,7 +8,7 @@ namespace Barnabas.App.Output;
 internal sealed class ProgressLine : IDisposable
 {
     private const string Erase = "\r\x1b[K";
-    private const int WidthUnknown = 79;
+    private const int DefaultWidth = 79;
     private readonly bool _isShown = !Console.IsErrorRedirected;
 
     /// <summary>Replaces the progress text.</summary>
@@ -17,7 +17,7 @@ internal sealed class ProgressLine : IDisposable
         if (_isShown)
         {
             var line = Terminal.Escape(Encoding.UTF8.GetBytes(text));
-            var width = Console.WindowWidth > 1 ? Console.WindowWidth - 1 : WidthUnknown;
+            var width = Console.WindowWidth > 1 ? Console.WindowWidth - 1 : DefaultWidth;
             Console.Error.Write(Erase + line[..Math.Min(line.Length, width)]);
         }
     }

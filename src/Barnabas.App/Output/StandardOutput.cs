@@ -124,7 +124,7 @@ internal sealed unsafe partial class StandardOutput : Stream
         {
             _windows!.Write(buffer);
         }
-        catch (IOException fault) when ((fault.HResult & 0xffff) is WindowsBrokenPipe or WindowsNoData)
+        catch (IOException exception) when ((exception.HResult & 0xffff) is WindowsBrokenPipe or WindowsNoData)
         {
             throw new BrokenPipeException();
         }

@@ -10,7 +10,7 @@ namespace Barnabas.App.Output;
 internal sealed class Table(params string[] columns)
 {
     /// <summary>The help text of <c>-o</c>.</summary>
-    public const string Formats = "The output format: table, json (one array) or jsonl (one line per row). Default: table";
+    public const string FormatHelp = "The output format: table, json (one array) or jsonl (one line per row). Default: table";
 
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
     private readonly List<object?[]> _rows = [];
@@ -25,7 +25,7 @@ internal sealed class Table(params string[] columns)
         switch (format)
         {
             case null or "table":
-                output.Write(Encoding.UTF8.GetBytes(Text()));
+                output.Write(Encoding.UTF8.GetBytes(FormatTable()));
                 break;
             case "json":
                 using (var json = new Utf8JsonWriter(output, Options with { Indented = true }))
@@ -54,9 +54,9 @@ internal sealed class Table(params string[] columns)
         }
     }
 
-    private string Text()
+    private string FormatTable()
     {
-        var rows = _rows.Select(row => row.Select(TextOf).ToArray()).Prepend([.. columns.Select(column => column.ToUpperInvariant())]).ToList();
+        var rows = _rows.Select(row => row.Select(FormatCell).ToArray()).Prepend([.. columns.Select(column => column.ToUpperInvariant())]).ToList();
         var widths = columns.Select((_, column) => rows.Max(row => row[column].Length)).ToArray();
         var text = new StringBuilder();
         foreach (var row in rows)
@@ -64,7 +64,7 @@ internal sealed class Table(params string[] columns)
             for (var i = 0; i < row.Length; i++)
             {
                 // Numbers are right-aligned.
-                var isNumber = _rows.Exists(each => each[i] is long or int or double);
+                var isNumber = _rows.Exists(cells => cells[i] is long or int or double);
                 text.Append(isNumber ? row[i].PadLeft(widths[i]) : i + 1 < row.Length ? row[i].PadRight(widths[i]) : row[i]).Append(i + 1 < row.Length ? "  " : "\n");
             }
         }
@@ -72,7 +72,7 @@ internal sealed class Table(params string[] columns)
         return text.ToString();
     }
 
-    private static string TextOf(object? cell) => cell switch
+    private static string FormatCell(object? cell) => cell switch
     {
         null => "-",
         string text => Terminal.Escape(Encoding.UTF8.GetBytes(text)),
@@ -86,7 +86,7 @@ internal sealed class Table(params string[] columns)
         json.WriteStartObject();
         for (var i = 0; i < columns.Length; i++)
         {
-            json.WritePropertyName(NameOf(columns[i]));
+            json.WritePropertyName(ToPropertyName(columns[i]));
             switch (row[i])
             {
                 case null:
@@ -119,6 +119,6 @@ internal sealed class Table(params string[] columns)
         json.WriteEndObject();
     }
 
-    private static string NameOf(string column) =>
+    private static string ToPropertyName(string column) =>
         string.Concat(column.Split(' ').Select((word, index) => index == 0 ? word : char.ToUpperInvariant(word[0]) + word[1..]));
 }

@@ -20,9 +20,9 @@ internal static class Terminal
             }
             else
             {
-                foreach (var each in bytes[..length])
+                foreach (var unprintable in bytes[..length])
                 {
-                    text.Append(CultureInfo.InvariantCulture, $"\\x{each:x2}");
+                    text.Append(CultureInfo.InvariantCulture, $"\\x{unprintable:x2}");
                 }
             }
 

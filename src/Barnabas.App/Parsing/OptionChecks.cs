@@ -49,22 +49,22 @@ internal static class OptionChecks
 
     /// <summary>Rejects two options of which one would have no effect.</summary>
     /// <exception cref="ArgumentException">The command line has both.</exception>
-    public static void RejectTogether(this ParseResult parsed, Option one, Option other)
+    public static void RejectTogether(this ParseResult parsed, Option first, Option second)
     {
-        if (parsed.Has(one) && parsed.Has(other))
+        if (parsed.Has(first) && parsed.Has(second))
         {
-            throw new ArgumentException($"{one.Name} cannot be combined with {other.Name}; use one of them");
+            throw new ArgumentException($"{first.Name} cannot be combined with {second.Name}; use one of them");
         }
     }
 
     /// <summary>Requires exactly one of two options.</summary>
     /// <exception cref="ArgumentException">The command line has both, or neither.</exception>
-    public static void RequireOne(this ParseResult parsed, Option one, Option other)
+    public static void RequireOne(this ParseResult parsed, Option first, Option second)
     {
-        parsed.RejectTogether(one, other);
-        if (!parsed.Has(one) && !parsed.Has(other))
+        parsed.RejectTogether(first, second);
+        if (!parsed.Has(first) && !parsed.Has(second))
         {
-            throw new ArgumentException($"{parsed.CommandResult.Command.Name} needs {one.Name} or {other.Name}");
+            throw new ArgumentException($"{parsed.CommandResult.Command.Name} needs {first.Name} or {second.Name}");
         }
     }
 }

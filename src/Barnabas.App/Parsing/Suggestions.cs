@@ -31,8 +31,8 @@ internal static class Suggestions
     /// <summary>The option of a command that an unknown option stands for, or null.</summary>
     public static string? FindOption(string command, string option, IReadOnlyCollection<string> known)
     {
-        if (ForeignOptions.FirstOrDefault(each => (each.Command == command || each.Command == "") && known.Contains(each.Option)
-            && each.Others.Split(' ').Contains(option)).Option is { } equivalent)
+        if (ForeignOptions.FirstOrDefault(entry => (entry.Command == command || entry.Command == "") && known.Contains(entry.Option)
+            && entry.Others.Split(' ').Contains(option)).Option is { } equivalent)
         {
             return equivalent;
         }
@@ -44,7 +44,7 @@ internal static class Suggestions
 
     /// <summary>The command that an unknown word stands for, or null.</summary>
     public static string? FindCommand(string word, IReadOnlyCollection<string> known) =>
-        ForeignCommands.FirstOrDefault(each => known.Contains(each.Command) && each.Others.Split(' ').Contains(word)).Command
+        ForeignCommands.FirstOrDefault(entry => known.Contains(entry.Command) && entry.Others.Split(' ').Contains(word)).Command
         ?? FindMisspelled(word, known);
 
     // Typos rarely change the first letter, while different words often differ in little else: merge and purge.

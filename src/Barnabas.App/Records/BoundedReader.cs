@@ -92,7 +92,7 @@ internal sealed class BoundedReader(
                 if (polls % PollsPerClusterCheck == 0)
                 {
                     var progress = positions.Values.Sum() ?? 0;
-                    if (progress == before && await IsRestUnreadableAsync(open, positions, stop.Token).ConfigureAwait(false))
+                    if (progress == before && await IsRemainderUnreadableAsync(open, positions, stop.Token).ConfigureAwait(false))
                     {
                         return;
                     }
@@ -109,7 +109,7 @@ internal sealed class BoundedReader(
         }
     }
 
-    private async Task<bool> IsRestUnreadableAsync(
+    private async Task<bool> IsRemainderUnreadableAsync(
         Dictionary<TopicPartition, long> open, Dictionary<TopicPartition, long?> positions, CancellationToken cancellationToken)
     {
         // A log that was truncated or recreated never reaches its former end. A deleted topic throws.
@@ -131,7 +131,7 @@ internal sealed class BoundedReader(
             return described.State == GroupState.Stable && described.Members.FirstOrDefault(member => member.Id == self) is { } member
                 && member.Partitions.All(partition => !open.TryGetValue(partition, out var end) || positions[partition] >= end);
         }
-        catch (BarnabasException fault) when (fault.Error == ErrorCode.GroupIdNotFound)
+        catch (BarnabasException exception) when (exception.Error == ErrorCode.GroupIdNotFound)
         {
             return false;
         }

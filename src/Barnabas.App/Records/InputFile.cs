@@ -34,7 +34,7 @@ internal sealed class InputFile : IDisposable
     private readonly LineReader _reader;
     private readonly InputOptions _options;
     private InputEncoding? _encoding;
-    private ReadOnlyMemory<byte>? _rest;
+    private ReadOnlyMemory<byte>? _remainder;
 
     /// <summary>Reads a stream, and disposes it with this object.</summary>
     public InputFile(string name, Stream stream, InputOptions options)
@@ -80,7 +80,7 @@ internal sealed class InputFile : IDisposable
             await DetectEncodingAsync(cancellationToken).ConfigureAwait(false);
         }
 
-        if (_rest is { } rest)
+        if (_remainder is { } rest)
         {
             return Split(rest);
         }
@@ -147,7 +147,7 @@ internal sealed class InputFile : IDisposable
     private ReadOnlyMemory<byte> Split(ReadOnlyMemory<byte> text)
     {
         var end = text.Span.IndexOf((byte)'\r');
-        _rest = end < 0 ? new ReadOnlyMemory<byte>?() : text[(end + 1)..];
+        _remainder = end < 0 ? new ReadOnlyMemory<byte>?() : text[(end + 1)..];
         return end < 0 ? text : text[..end];
     }
 }

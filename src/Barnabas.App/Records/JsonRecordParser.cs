@@ -35,15 +35,15 @@ internal static class JsonRecordParser
             return document.RootElement.ValueKind == JsonValueKind.Object ? Parse(document.RootElement)
                 : throw new FormatException("""expected an object such as {"key":"k","value":"v"}""");
         }
-        catch (JsonException fault)
+        catch (JsonException exception)
         {
             // The parser's own line numbers count from the object, and its advice is for programmers.
-            var cause = text.Span is [(byte)'[', ..] ? "expected one object per line, not an array" : fault.Message.Split(". ")[0];
-            throw new FormatException($"invalid JSON at byte {fault.BytePositionInLine + 1}: {cause}", fault);
+            var cause = text.Span is [(byte)'[', ..] ? "expected one object per line, not an array" : exception.Message.Split(". ")[0];
+            throw new FormatException($"invalid JSON at byte {exception.BytePositionInLine + 1}: {cause}", exception);
         }
-        catch (InvalidOperationException fault)
+        catch (InvalidOperationException exception)
         {
-            throw new FormatException($"a string is not valid Unicode; put binary data into value{Base64} or key{Base64}", fault);
+            throw new FormatException($"a string is not valid Unicode; put binary data into value{Base64} or key{Base64}", exception);
         }
     }
 

@@ -41,9 +41,9 @@ internal sealed class JsonRecordReader(int maxBytes)
                 Aborted += kind == JsonRecordKind.Aborted ? 1 : 0;
                 Unresolved += kind == JsonRecordKind.Unresolved ? 1 : 0;
             }
-            catch (FormatException fault)
+            catch (FormatException exception)
             {
-                throw file.Fail(fault.Message);
+                throw file.Fail(exception.Message);
             }
         }
 

@@ -16,7 +16,7 @@ internal static class LastRecords
         var ends = new Dictionary<TopicPartition, long>();
         foreach (var chunk in partitions.Chunk(concurrency))
         {
-            var found = await Task.WhenAll(chunk.Select(each => consumer.GetEndOffsetAsync(each, cancellationToken))).ConfigureAwait(false);
+            var found = await Task.WhenAll(chunk.Select(item => consumer.GetEndOffsetAsync(item, cancellationToken))).ConfigureAwait(false);
             foreach (var (partition, end) in chunk.Zip(found))
             {
                 ends[partition] = end;
@@ -39,10 +39,10 @@ internal static class LastRecords
         // Reads backwards in windows that double in size.
         for (var window = count; ; window = Math.Min(window, long.MaxValue / 2) * 2)
         {
-            var finished = missing.Where(each => each.Value == 0 || positions[each.Key] - starts[each.Key] <= each.Value).ToList();
-            foreach (var (partition, wanted) in finished)
+            var finished = missing.Where(item => item.Value == 0 || positions[item.Key] - starts[item.Key] <= item.Value).ToList();
+            foreach (var (partition, remaining) in finished)
             {
-                positions[partition] = wanted == 0 ? positions[partition] : starts[partition];
+                positions[partition] = remaining == 0 ? positions[partition] : starts[partition];
                 missing.Remove(partition);
             }
 

@@ -28,9 +28,9 @@ internal sealed class LineReader(Stream input)
             await FillAsync(cancellationToken).ConfigureAwait(false);
         }
 
-        var isThere = _buffer.AsSpan(_start.._end).StartsWith(prefix.Span);
-        _start += isThere ? prefix.Length : 0;
-        return isThere;
+        var isPresent = _buffer.AsSpan(_start.._end).StartsWith(prefix.Span);
+        _start += isPresent ? prefix.Length : 0;
+        return isPresent;
     }
 
     /// <summary>Returns the next line without its delimiter, valid until the next call; null after the last line.</summary>
@@ -39,18 +39,18 @@ internal sealed class LineReader(Stream input)
     {
         for (var searched = 0; ;)
         {
-            var (at, available) = (FindDelimiter(searched), _end - _start);
-            var length = at >= 0 ? at : available;
-            if (length - (at >= 0 || _isAtEnd ? 0 : Delimiter.Length) > MaxBytes)
+            var (index, available) = (FindDelimiter(searched), _end - _start);
+            var length = index >= 0 ? index : available;
+            if (length - (index >= 0 || _isAtEnd ? 0 : Delimiter.Length) > MaxBytes)
             {
                 throw new LineTooLongException();
             }
 
-            if (at >= 0 || _isAtEnd)
+            if (index >= 0 || _isAtEnd)
             {
                 var line = new ReadOnlyMemory<byte>(_buffer, _start, length);
-                (_start, IsUnterminated) = (at >= 0 ? _start + at + Delimiter.Length : _end, at < 0);
-                return at >= 0 || length > 0 ? line : new ReadOnlyMemory<byte>?();
+                (_start, IsUnterminated) = (index >= 0 ? _start + index + Delimiter.Length : _end, index < 0);
+                return index >= 0 || length > 0 ? line : new ReadOnlyMemory<byte>?();
             }
 
             searched = Math.Max(available - Delimiter.Length, 0);
@@ -61,14 +61,14 @@ internal sealed class LineReader(Stream input)
     private int FindDelimiter(int from)
     {
         var unread = _buffer.AsSpan(_start.._end);
-        while (Delimiter.Length > 0 && unread[from..].IndexOf(Delimiter) is >= 0 and var at)
+        while (Delimiter.Length > 0 && unread[from..].IndexOf(Delimiter) is >= 0 and var index)
         {
-            if ((from + at) % UnitBytes == 0)
+            if ((from + index) % UnitBytes == 0)
             {
-                return from + at;
+                return from + index;
             }
 
-            from += at + 1;
+            from += index + 1;
         }
 
         return -1;

@@ -45,7 +45,7 @@ internal sealed class LineRecordReader(RecordTemplate? template, bool warns)
         if (condition && _warns)
         {
             _warns = false;
-            WrongCall.Tell($"{file.Name}, line {file.Line}: {warning}");
+            ErrorOutput.Report($"{file.Name}, line {file.Line}: {warning}");
         }
     }
 }

@@ -31,7 +31,7 @@ internal static class RecordJson
             json.WriteNumber("offset", record.Offset);
             if (record.TimestampMs >= 0)
             {
-                json.WriteString("time", RecordTime.Text(record.TimestampMs));
+                json.WriteString("time", RecordTime.Format(record.TimestampMs));
             }
 
             if (transaction is not null)

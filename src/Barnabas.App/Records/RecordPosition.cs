@@ -69,16 +69,16 @@ internal sealed class RecordPosition
     /// <summary>Returns the offset of this position in each partition, within the log.</summary>
     /// <param name="admin">A client of the cluster.</param>
     /// <param name="partitions">The partitions.</param>
-    /// <param name="reading">The settings for reading records, which counting them requires.</param>
+    /// <param name="consumerOptions">The settings for reading records, which counting them requires.</param>
     /// <param name="cancellationToken">Cancels the requests.</param>
     /// <exception cref="ArgumentException">The position is an offset after the end, and is probably a time.</exception>
     public async Task<IReadOnlyDictionary<TopicPartition, long>> FindAsync(
-        Admin admin, TopicPartition[] partitions, ConsumerOptions reading, CancellationToken cancellationToken)
+        Admin admin, TopicPartition[] partitions, ConsumerOptions consumerOptions, CancellationToken cancellationToken)
     {
         var starts = await admin.Topics.GetBeginningOffsetsAsync(partitions, cancellationToken).ConfigureAwait(false);
         if (_kind == Kind.LastRecords)
         {
-            return await LastRecords.FindAsync(admin, reading, starts, _number, cancellationToken).ConfigureAwait(false);
+            return await LastRecords.FindAsync(admin, consumerOptions, starts, _number, cancellationToken).ConfigureAwait(false);
         }
 
         // The end is read first: a record that arrives between the two requests must not be skipped.
@@ -117,6 +117,6 @@ internal sealed class RecordPosition
             throw new ArgumentException($"{problem}. A plain number is an offset. Use {Forms}");
         }
 
-        WrongCall.Tell($"{problem}; using the end{(shorter.Length > 1 ? $" in {shorter.Length} partitions" : "")}");
+        ErrorOutput.Report($"{problem}; using the end{(shorter.Length > 1 ? $" in {shorter.Length} partitions" : "")}");
     }
 }

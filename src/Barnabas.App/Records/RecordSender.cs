@@ -70,9 +70,9 @@ internal sealed class RecordSender(Producer<byte[]?, byte[]?> producer, ReadReco
                 }
             }
         }
-        catch (Exception fault) when (fault is InvalidDataException or IOException or UnauthorizedAccessException)
+        catch (Exception exception) when (exception is InvalidDataException or IOException or UnauthorizedAccessException)
         {
-            unreadable = fault;
+            unreadable = exception;
         }
 
         await CollectAsync(0, cancellationToken).ConfigureAwait(false);
@@ -128,9 +128,9 @@ internal sealed class RecordSender(Producer<byte[]?, byte[]?> producer, ReadReco
         {
             return producer.SendAsync(record, CancellationToken.None);
         }
-        catch (BarnabasException fault)
+        catch (BarnabasException exception)
         {
-            return ValueTask.FromException<RecordPlace>(fault);
+            return ValueTask.FromException<RecordPlace>(exception);
         }
     }
 
@@ -170,10 +170,10 @@ internal sealed class RecordSender(Producer<byte[]?, byte[]?> producer, ReadReco
                     OnFirstWritten?.Invoke();
                 }
             }
-            catch (BarnabasException fault)
+            catch (BarnabasException exception)
             {
                 _failed++;
-                _failure ??= (fault, $"{head.File}, line {head.Line}: {fault.Message}");
+                _failure ??= (exception, $"{head.File}, line {head.Line}: {exception.Message}");
             }
         }
     }

@@ -67,7 +67,7 @@ internal sealed class RecordTemplate
                     return false;
                 }
 
-                Close(parts, literal);
+                FlushLiteral(parts, literal);
                 var codec = field is 'k' or 'v' ? Array.Find([Hex, Base64], name => text.AsSpan(i + 1).StartsWith(name)) : null;
                 i += codec?.Length ?? 0;
                 parts.Add(new Part(field, [], codec));
@@ -81,12 +81,12 @@ internal sealed class RecordTemplate
             }
         }
 
-        Close(parts, literal);
+        FlushLiteral(parts, literal);
         return true;
     }
 
     /// <summary>Returns the reason why the template cannot parse records, or null if it can.</summary>
-    public string? ProblemOfReading()
+    public string? FindInputProblem()
     {
         for (var i = 0; i < _parts.Count; i++)
         {
@@ -125,7 +125,7 @@ internal sealed class RecordTemplate
                     WriteHeaders(record, output);
                     break;
                 default:
-                    Encoding.UTF8.GetBytes(TextOf(part.Field, record), output);
+                    Encoding.UTF8.GetBytes(FormatField(part.Field, record), output);
                     break;
             }
         }
@@ -206,14 +206,14 @@ internal sealed class RecordTemplate
         }
     }
 
-    private static bool TryEscape(string text, ref int at, ArrayBufferWriter<byte> literal)
+    private static bool TryEscape(string text, ref int index, ArrayBufferWriter<byte> literal)
     {
-        var code = text[++at];
-        if (code == 'x' && at + 2 < text.Length
-            && byte.TryParse(text.AsSpan(at + 1, 2), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var given))
+        var code = text[++index];
+        if (code == 'x' && index + 2 < text.Length
+            && byte.TryParse(text.AsSpan(index + 1, 2), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var escaped))
         {
-            literal.Write([given]);
-            at += 2;
+            literal.Write([escaped]);
+            index += 2;
             return true;
         }
 
@@ -222,7 +222,7 @@ internal sealed class RecordTemplate
         return plain >= 0;
     }
 
-    private static void Close(List<Part> parts, ArrayBufferWriter<byte> literal)
+    private static void FlushLiteral(List<Part> parts, ArrayBufferWriter<byte> literal)
     {
         if (literal.WrittenCount > 0)
         {
@@ -240,13 +240,13 @@ internal sealed class RecordTemplate
         }
     }
 
-    private static string TextOf(char field, in PlainRecord record) => field switch
+    private static string FormatField(char field, in PlainRecord record) => field switch
     {
         't' => record.Topic ?? "",
         'p' => record.Partition.ToString(CultureInfo.InvariantCulture),
         'o' => record.Offset.ToString(CultureInfo.InvariantCulture),
         'T' => record.TimestampMs.ToString(CultureInfo.InvariantCulture),
-        _ => record.TimestampMs < 0 ? "" : RecordTime.Text(record.TimestampMs),
+        _ => record.TimestampMs < 0 ? "" : RecordTime.Format(record.TimestampMs),
     };
 
     /// <summary>A field, identified by its letter, or a literal, for which the letter is <c>\0</c>.</summary>

@@ -10,12 +10,12 @@ internal static partial class RecordTime
     public static readonly long MaxMs = DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
 
     /// <summary>Formats a timestamp as ISO 8601, or as a number if it is out of range.</summary>
-    public static string Text(long timestampMs) => timestampMs < DateTimeOffset.MinValue.ToUnixTimeMilliseconds() || timestampMs > MaxMs
+    public static string Format(long timestampMs) => timestampMs < DateTimeOffset.MinValue.ToUnixTimeMilliseconds() || timestampMs > MaxMs
         ? timestampMs.ToString(CultureInfo.InvariantCulture)
         : DateTimeOffset.FromUnixTimeMilliseconds(timestampMs).ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
 
-    /// <inheritdoc cref="Text(long)"/>
-    public static string? Text(DateTimeOffset? time) => time is { } known ? Text(known.ToUnixTimeMilliseconds()) : null;
+    /// <inheritdoc cref="Format(long)"/>
+    public static string? Format(DateTimeOffset? time) => time is { } known ? Format(known.ToUnixTimeMilliseconds()) : null;
 
     /// <summary>
     /// Parses a date with an optional time and zone (default: UTC). The date must start with its year or name its month, because 01.06.2020

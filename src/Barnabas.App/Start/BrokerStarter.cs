@@ -11,8 +11,8 @@ internal static class BrokerStarter
     /// <summary>Starts the broker, and returns when it is ready.</summary>
     public static StartedBroker Start(BrokerConfig config, OperatorLog log)
     {
-        FleetPlan.CheckSingle(config);
-        var node = BrokerNode.StartAsync(new BrokerNodeSetup { Config = config, Log = log }).GetAwaiter().GetResult();
+        LocalClusterPlan.ValidateSingleNode(config);
+        var node = BrokerNode.StartAsync(new BrokerNodeOptions { Config = config, Log = log }).GetAwaiter().GetResult();
         return new StartedBroker(node.ClientAddresses, () => node.DisposeAsync().AsTask(), node.Failed)
         {
             LeaveAsync = node.LeaveAsync,

@@ -24,7 +24,7 @@ internal static partial class MemoryLimit
                 _ = SetMallocOption(MaxArenasOption, 1);
             }
         }
-        catch (Exception fault) when (fault is DllNotFoundException or EntryPointNotFoundException)
+        catch (Exception exception) when (exception is DllNotFoundException or EntryPointNotFoundException)
         {
             // musl has no arenas.
         }

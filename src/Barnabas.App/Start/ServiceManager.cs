@@ -13,12 +13,12 @@ internal static class ServiceManager
     private static readonly string? Address = Environment.GetEnvironmentVariable(Variable);
 
     /// <summary>Reports that the node is ready.</summary>
-    public static void Ready(OperatorLog log) => Tell("READY=1", log);
+    public static void NotifyReady(OperatorLog log) => Notify("READY=1", log);
 
     /// <summary>Reports that the node is shutting down.</summary>
-    public static void Stopping(OperatorLog log) => Tell("STOPPING=1", log);
+    public static void NotifyStopping(OperatorLog log) => Notify("STOPPING=1", log);
 
-    private static void Tell(string state, OperatorLog log)
+    private static void Notify(string state, OperatorLog log)
     {
         if (string.IsNullOrEmpty(Address))
         {
@@ -32,9 +32,9 @@ internal static class ServiceManager
             using var socket = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
             socket.SendTo(Encoding.ASCII.GetBytes(state), new UnixDomainSocketEndPoint(path));
         }
-        catch (Exception fault) when (fault is SocketException or ArgumentException)
+        catch (Exception exception) when (exception is SocketException or ArgumentException)
         {
-            log.Warn("program", $"cannot send {state} to the service manager at NOTIFY_SOCKET={Address}: {fault.Message}");
+            log.Warn("program", $"cannot send {state} to the service manager at NOTIFY_SOCKET={Address}: {exception.Message}");
         }
     }
 }

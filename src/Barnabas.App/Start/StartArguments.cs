@@ -34,7 +34,7 @@ internal sealed record StartArguments(
     string? Save = null)
 {
     /// <summary>The internal option that marks a node of a local cluster. It must directly follow <c>start</c>.</summary>
-    public const string Member = "--member";
+    public const string MemberOption = "--member";
 
     /// <summary>Converts the arguments and the environment to the inputs of the configuration loader.</summary>
     public ConfigInputs ToInputs(IEnumerable<KeyValuePair<string, string>> environment) => new()
@@ -54,7 +54,7 @@ internal sealed record StartArguments(
     /// Converts the arguments back to a command line, without <see cref="Nodes"/>, <see cref="IsMember"/>, <see cref="User"/> and
     /// <see cref="Tls"/>.
     /// </summary>
-    public IEnumerable<string> ToWords()
+    public IEnumerable<string> ToCommandLine()
     {
         IEnumerable<string?> words =
         [

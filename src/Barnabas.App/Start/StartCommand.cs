@@ -25,21 +25,21 @@ internal static class StartCommand
     public static int Run(StartArguments arguments, StartBroker startBroker, StopSignals signals)
     {
         var parent = arguments.IsMember ? new ParentPipe(signals) : null;
-        GarbageWatch.Start();
-        MemoryEnd.Watch();
+        GcTrigger.Start();
+        OutOfMemoryGuard.Install();
         var isJson = Console.IsOutputRedirected;
-        var least = arguments.Verbose ? LogLevel.Debug : arguments.Quiet ? LogLevel.Warn : LogLevel.Info;
-        var log = new OperatorLog(Console.OpenStandardOutput(), isJson, least);
-        MemoryWatch.Changed = isShort => log.Warn("memory", isShort
+        var minLevel = arguments.Verbose ? LogLevel.Debug : arguments.Quiet ? LogLevel.Warn : LogLevel.Info;
+        var log = new OperatorLog(Console.OpenStandardOutput(), isJson, minLevel);
+        MemoryMonitor.Changed = isShort => log.Warn("memory", isShort
             ? "memory is nearly exhausted: new groups, transactional IDs and topics are rejected, and other requests continue; give the broker more memory"
             : "memory has recovered: new groups, transactional IDs and topics are accepted again");
         try
         {
             var config = ConfigLoader.Load(arguments.ToInputs(ReadEnvironment()), warning => log.Warn(ConfigurationSource, warning));
-            var isNew = arguments.User is not null && IsNew(config);
+            var isNew = arguments.User is not null && IsUnformatted(config);
             if (isNew)
             {
-                config = config.BeginningWith(FirstUser.Records(arguments.User!, PasswordOf(arguments, config)));
+                config = config.WithBootstrapUsers(BootstrapUser.CreateRecords(arguments.User!, ObtainPassword(arguments, config)));
             }
 
             StartedBroker broker;
@@ -47,36 +47,36 @@ internal static class StartCommand
             {
                 broker = startBroker(config, log);
             }
-            catch when (isNew && arguments.Save is not null && IsNew(config))
+            catch when (isNew && arguments.Save is not null && IsUnformatted(config))
             {
                 // The next start generates a new password.
                 File.Delete(arguments.Save);
                 throw;
             }
 
-            signals.Started();
-            return WaitForTheEnd(config, broker, log, signals.Asked, parent).GetAwaiter().GetResult();
+            signals.OnStarted();
+            return RunUntilStoppedAsync(config, broker, log, signals.StopRequested, parent).GetAwaiter().GetResult();
         }
-        catch (Exception fault) when (arguments.Verbose || StartupFaults.Explain(fault) is not null)
+        catch (Exception exception) when (arguments.Verbose || StartupErrors.Explain(exception) is not null)
         {
-            Complain(fault, arguments.Verbose);
+            ReportFailure(exception, arguments.Verbose);
             return 1;
         }
     }
 
-    private static async Task<int> WaitForTheEnd(
-        BrokerConfig config, StartedBroker broker, OperatorLog log, Task<PosixSignal> asked, ParentPipe? parent)
+    private static async Task<int> RunUntilStoppedAsync(
+        BrokerConfig config, StartedBroker broker, OperatorLog log, Task<PosixSignal> stopRequested, ParentPipe? parent)
     {
-        ReadyCard.Show(config, broker, ProcessAge.Ms(), log);
-        ServiceManager.Ready(log);
-        var first = await Task.WhenAny(asked, broker.Failed).ConfigureAwait(false);
+        StartupBanner.Show(config, broker, ProcessAge.GetMs(), log);
+        ServiceManager.NotifyReady(log);
+        var first = await Task.WhenAny(stopRequested, broker.Failed).ConfigureAwait(false);
         if (first == broker.Failed)
         {
             throw await broker.Failed.ConfigureAwait(false);
         }
 
-        ServiceManager.Stopping(log);
-        log.Debug("program", $"{await asked.ConfigureAwait(false)}: shutting down");
+        ServiceManager.NotifyStopping(log);
+        log.Debug("program", $"{await stopRequested.ConfigureAwait(false)}: shutting down");
         if (parent is not null)
         {
             // Once the other nodes stop, no node can take over leadership, so the wait also ends when the parent closes the pipe.
@@ -101,9 +101,9 @@ internal static class StartCommand
         return pairs;
     }
 
-    private static bool IsNew(BrokerConfig config) => NodeFormat.Look(config).All(directory => directory.Meta is null);
+    private static bool IsUnformatted(BrokerConfig config) => StorageFormatter.Inspect(config).All(directory => directory.Meta is null);
 
-    private static string PasswordOf(StartArguments arguments, BrokerConfig config)
+    private static string ObtainPassword(StartArguments arguments, BrokerConfig config)
     {
         var user = arguments.User!;
         try
@@ -113,20 +113,20 @@ internal static class StartCommand
                 return PasswordInput.Read(user, arguments.PasswordFile);
             }
 
-            LoginFile.Check(file, user);
+            CredentialsFile.Validate(file, user);
 
             // The file is written before the start, because losing the only password would lock out every client.
-            var password = LoginFile.NewPassword();
-            LoginFile.Write(file, user, password, ClientOf(config), LoginFile.Default);
+            var password = CredentialsFile.GeneratePassword();
+            CredentialsFile.Write(file, user, password, CreateClientOptions(config), CredentialsFile.Default);
             return password;
         }
-        catch (Exception fault) when (fault is ArgumentException or IOException or UnauthorizedAccessException or PlatformNotSupportedException)
+        catch (Exception exception) when (exception is ArgumentException or IOException or UnauthorizedAccessException or PlatformNotSupportedException)
         {
-            throw new StartupException(fault.Message, fault);
+            throw new StartupException(exception.Message, exception);
         }
     }
 
-    private static AdminOptions ClientOf(BrokerConfig config)
+    private static AdminOptions CreateClientOptions(BrokerConfig config)
     {
         var listener = config.Listeners.First(listener => !listener.IsController);
         var client = new AdminOptions { BootstrapServers = listener.Advertised.ToString() };
@@ -134,22 +134,22 @@ internal static class StartCommand
 
         // 'barnabas cert' stores the CA certificate in the directory of the node's certificate. Without it, clients use the system trust
         // store.
-        var authority = Path.Join(Path.GetDirectoryName(config.Text("ssl.keystore.location")), CertificateFolder.AuthorityFile);
-        client.Security.CaFile = listener.UsesTls && File.Exists(authority) ? authority : null;
+        var caFile = Path.Join(Path.GetDirectoryName(config.Text("ssl.keystore.location")), CertificateAuthority.CaFile);
+        client.Security.CaFile = listener.UsesTls && File.Exists(caFile) ? caFile : null;
         return client;
     }
 
-    private static void Complain(Exception fault, bool verbose)
+    private static void ReportFailure(Exception exception, bool verbose)
     {
         var text = new StringBuilder();
-        foreach (var line in (StartupFaults.Explain(fault) ?? fault.Message).Split('\n'))
+        foreach (var line in (StartupErrors.Explain(exception) ?? exception.Message).Split('\n'))
         {
             text.Append("barnabas: ").Append(line).Append('\n');
         }
 
         if (verbose)
         {
-            text.Append(fault).Append('\n');
+            text.Append(exception).Append('\n');
         }
 
         using var output = Console.OpenStandardError();

@@ -36,7 +36,7 @@ internal sealed class StartOptions
         CreateValue(PasswordInput.FileOption, "FILE", "Read the password of --user from the first line of a file");
 
     private readonly Option<string?> _save =
-        CreateValue(LoginFile.Option, "FILE", "Generate the password of --user, and write a client properties file");
+        CreateValue(CredentialsFile.Option, "FILE", "Generate the password of --user, and write a client properties file");
 
     private readonly Option<string?> _tls = CreateValue("--tls", "FILE", "Enable TLS, with the node's key and certificate from this file");
 
@@ -48,7 +48,7 @@ internal sealed class StartOptions
     private readonly Option<bool> _allowPublic =
         CreateFlag("--insecure-allow-public", "Allow listeners without authentication on non-loopback addresses");
 
-    private readonly Option<bool> _member = new(StartArguments.Member) { Arity = ArgumentArity.Zero, Hidden = true };
+    private readonly Option<bool> _member = new(StartArguments.MemberOption) { Arity = ArgumentArity.Zero, Hidden = true };
 
     /// <summary>Adds the options to a command.</summary>
     public StartOptions(Command command)
@@ -93,7 +93,7 @@ internal sealed class StartOptions
         var settings = new List<KeyValuePair<string, string>>();
         foreach (var token in result.GetResult(_config)?.Tokens ?? [])
         {
-            settings.Add(AdminCommand.Setting(token.Value));
+            settings.Add(AdminCommand.ParseSetting(token.Value));
         }
 
         return new StartArguments(
@@ -154,8 +154,8 @@ internal sealed class StartOptions
             {
                 var error = token.Value.Length == 0 ? UsageErrors.DescribeMissingValue(option)
                     : option == _config ? FindSettingError(token.Value)
-                    : option == _nodes && !FleetPlan.IsCount(ParseNodeCount(token.Value))
-                        ? $"--nodes {token.Value}: expected {FleetPlan.Counts}; an even number of nodes adds no fault tolerance"
+                    : option == _nodes && !LocalClusterPlan.IsSupportedCount(ParseNodeCount(token.Value))
+                        ? $"--nodes {token.Value}: expected {LocalClusterPlan.SupportedCounts}; an even number of nodes adds no fault tolerance"
                     : null;
                 if (error is not null)
                 {
@@ -167,8 +167,8 @@ internal sealed class StartOptions
         return Read(result) switch
         {
             { User: null, PasswordFile: not null } => $"{PasswordInput.FileOption} needs --user NAME",
-            { User: null, Save: not null } => $"{LoginFile.Option} needs --user NAME",
-            { Save: not null, PasswordFile: not null } => LoginFile.HasPassword,
+            { User: null, Save: not null } => $"{CredentialsFile.Option} needs --user NAME",
+            { Save: not null, PasswordFile: not null } => CredentialsFile.PasswordConflictMessage,
             { User: not null, Nodes: > 1 } => "--user cannot be combined with --nodes; configure SASL in each node's server.properties",
             { Tls: not null, Nodes: > 1 } => "--tls cannot be combined with --nodes; configure TLS in each node's server.properties",
             _ => null,

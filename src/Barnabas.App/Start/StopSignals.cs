@@ -11,10 +11,10 @@ internal sealed class StopSignals : IDisposable
 {
     // One request may arrive as two signals: timeout(1) signals both the process and its group, and both a closed terminal and its shell
     // send SIGHUP.
-    private const long EchoMsMax = 1_000;
+    private const long DuplicateSignalWindowMs = 1_000;
 
-    private static readonly TimeSpan StartMax = TimeSpan.FromSeconds(5);
-    private readonly TaskCompletionSource<PosixSignal> _asked = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private static readonly TimeSpan StartupGracePeriod = TimeSpan.FromSeconds(5);
+    private readonly TaskCompletionSource<PosixSignal> _requested = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly PosixSignalRegistration[] _registrations;
     private readonly Timer _startTimer;
     private readonly bool _isMember;
@@ -27,7 +27,7 @@ internal sealed class StopSignals : IDisposable
     public StopSignals(bool isMember = false)
     {
         _isMember = isMember;
-        _startTimer = new Timer(_ => EndTheStart());
+        _startTimer = new Timer(_ => AbortStartup());
         _registrations =
         [
             PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnSignal),
@@ -37,29 +37,29 @@ internal sealed class StopSignals : IDisposable
     }
 
     /// <summary>Completes at the first signal.</summary>
-    public Task<PosixSignal> Asked => _asked.Task;
+    public Task<PosixSignal> StopRequested => _requested.Task;
 
     /// <summary>Records that startup has completed. From now on, a shutdown is clean and has no time limit.</summary>
-    public void Started() => _hasStarted = true;
+    public void OnStarted() => _hasStarted = true;
 
     /// <summary>Requests a shutdown, as a signal does. Idempotent.</summary>
-    public void Ask(PosixSignal signal = PosixSignal.SIGTERM)
+    public void RequestStop(PosixSignal signal = PosixSignal.SIGTERM)
     {
-        if (_asked.TrySetResult(signal))
+        if (_requested.TrySetResult(signal))
         {
-            LimitTheStart();
+            StartGraceTimer();
         }
     }
 
     /// <summary>Exits the process if startup has not completed. This loses no data, because the next start recovers.</summary>
-    public void EndTheStart()
+    public void AbortStartup()
     {
         if (!_hasStarted)
         {
             using var output = Console.OpenStandardError();
             output.Write(Encoding.UTF8.GetBytes(
-                $"barnabas: received {Asked.Result} during startup; exiting. The next start resumes the recovery\n"));
-            Environment.Exit(CodeOf(Asked.Result));
+                $"barnabas: received {StopRequested.Result} during startup; exiting. The next start resumes the recovery\n"));
+            Environment.Exit(GetExitCode(StopRequested.Result));
         }
     }
 
@@ -81,27 +81,27 @@ internal sealed class StopSignals : IDisposable
         }
 
         var nowMs = Environment.TickCount64;
-        if (Interlocked.CompareExchange(ref _firstSignalMs, nowMs, 0) is var firstMs and not 0 && nowMs - firstMs > EchoMsMax)
+        if (Interlocked.CompareExchange(ref _firstSignalMs, nowMs, 0) is var firstMs and not 0 && nowMs - firstMs > DuplicateSignalWindowMs)
         {
             // A second signal exits immediately, in case the shutdown hangs. The exit is explicit, because default signal actions do not
             // apply to PID 1 of a container.
-            Environment.Exit(CodeOf(context.Signal));
+            Environment.Exit(GetExitCode(context.Signal));
         }
 
-        Ask(context.Signal);
+        RequestStop(context.Signal);
     }
 
     // A long log recovery would outlast the stop timeout of a service manager.
-    private void LimitTheStart()
+    private void StartGraceTimer()
     {
         if (!_hasStarted)
         {
-            _startTimer.Change(StartMax, Timeout.InfiniteTimeSpan);
+            _startTimer.Change(StartupGracePeriod, Timeout.InfiniteTimeSpan);
         }
     }
 
     /// <summary>Returns the exit code that a shell reports for a process that the signal killed.</summary>
-    private static int CodeOf(PosixSignal signal) => 128 + signal switch
+    private static int GetExitCode(PosixSignal signal) => 128 + signal switch
     {
         PosixSignal.SIGHUP => 1,
         PosixSignal.SIGINT => 2,

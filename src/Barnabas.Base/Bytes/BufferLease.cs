@@ -55,7 +55,7 @@ public sealed unsafe class BufferLease
     }
 
     /// <summary>Whether the caller holds the only reference, so that the bytes may be overwritten.</summary>
-    public bool IsSole => Volatile.Read(ref _references) == 1;
+    public bool IsExclusive => Volatile.Read(ref _references) == 1;
 
     /// <summary>Adds a reference.</summary>
     public void Retain()
@@ -75,7 +75,7 @@ public sealed unsafe class BufferLease
         }
 
         Poison();
-        if (_pool is null || !_pool.TakeBack(this))
+        if (_pool is null || !_pool.TryReturn(this))
         {
             Free();
         }
@@ -83,7 +83,7 @@ public sealed unsafe class BufferLease
 
     /// <summary>Declares that nothing at or after this position is written, so that debug builds poison only the bytes before it.</summary>
     [System.Diagnostics.Conditional("DEBUG")]
-    public void WrittenTo(int end)
+    public void SetWrittenEnd(int end)
     {
         CheckAlive();
 #if DEBUG
@@ -91,7 +91,7 @@ public sealed unsafe class BufferLease
 #endif
     }
 
-    internal void Revive()
+    internal void Reactivate()
     {
         Check.That(_references == 0 && Pointer != null);
         _references = 1;

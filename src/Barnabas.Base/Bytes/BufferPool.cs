@@ -1,21 +1,21 @@
 namespace Barnabas.Base.Bytes;
 
 /// <summary>A pool of equally sized blocks that retains at most <c>blocksKeptMax</c> idle blocks. Thread-safe.</summary>
-public sealed class BufferPool(int blockBytes, int blocksKeptMax)
+public sealed class BufferPool(int blockBytes, int maxRetainedBlocks)
 {
     // Slots are taken and filled from the front, so that the same few blocks are reused and stay in the CPU cache after a burst.
-    private readonly BufferLease?[] _free = new BufferLease?[blocksKeptMax];
+    private readonly BufferLease?[] _free = new BufferLease?[maxRetainedBlocks];
 
     public int BlockBytes => blockBytes;
 
     /// <summary>Returns a block with one reference and undefined contents.</summary>
     public BufferLease Rent()
     {
-        foreach (ref var place in _free.AsSpan())
+        foreach (ref var slot in _free.AsSpan())
         {
-            if (place is not null && Interlocked.Exchange(ref place, null) is { } lease)
+            if (slot is not null && Interlocked.Exchange(ref slot, null) is { } lease)
             {
-                lease.Revive();
+                lease.Reactivate();
                 return lease;
             }
         }
@@ -29,11 +29,11 @@ public sealed class BufferPool(int blockBytes, int blocksKeptMax)
     /// <summary>Grows an unpooled block and keeps its contents. The caller must hold the only reference.</summary>
     public static void Resize(BufferLease lease, int capacityBytes) => lease.Resize(capacityBytes);
 
-    internal bool TakeBack(BufferLease lease)
+    internal bool TryReturn(BufferLease lease)
     {
-        foreach (ref var place in _free.AsSpan())
+        foreach (ref var slot in _free.AsSpan())
         {
-            if (place is null && Interlocked.CompareExchange(ref place, lease, null) is null)
+            if (slot is null && Interlocked.CompareExchange(ref slot, lease, null) is null)
             {
                 return true;
             }
@@ -45,9 +45,9 @@ public sealed class BufferPool(int blockBytes, int blocksKeptMax)
     /// <summary>Frees all idle blocks. Blocks in use are not affected.</summary>
     public void Trim()
     {
-        foreach (ref var place in _free.AsSpan())
+        foreach (ref var slot in _free.AsSpan())
         {
-            Interlocked.Exchange(ref place, null)?.Free();
+            Interlocked.Exchange(ref slot, null)?.Free();
         }
     }
 }

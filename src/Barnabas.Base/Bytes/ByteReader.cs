@@ -31,7 +31,7 @@ public ref struct ByteReader(ReadOnlySpan<byte> bytes)
     {
         if ((uint)length > (uint)Remaining)
         {
-            ThrowShort(length, Remaining);
+            ThrowTruncated(length, Remaining);
         }
 
         var span = _bytes.Slice(Position, length);
@@ -131,6 +131,6 @@ public ref struct ByteReader(ReadOnlySpan<byte> bytes)
         throw new MalformedException("a varint exceeds 32 bits");
     }
 
-    private static void ThrowShort(int wanted, int there) =>
-        throw new MalformedException($"a field needs {wanted} bytes, but only {there} remain");
+    private static void ThrowTruncated(int needed, int remaining) =>
+        throw new MalformedException($"a field needs {needed} bytes, but only {remaining} remain");
 }

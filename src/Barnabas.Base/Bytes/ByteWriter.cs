@@ -11,7 +11,7 @@ namespace Barnabas.Base.Bytes;
 /// </summary>
 public sealed class ByteWriter(int capacityBytes = 512) : IBufferWriter<byte>, IDisposable
 {
-    private const int SmallestBytes = 512;
+    private const int MinCapacityBytes = 512;
     private byte[] _buffer = ArrayPool<byte>.Shared.Rent(capacityBytes);
 
     /// <summary>The number of bytes written, which is also the position of the next byte.</summary>
@@ -156,11 +156,11 @@ public sealed class ByteWriter(int capacityBytes = 512) : IBufferWriter<byte>, I
     /// <summary>Returns the encoded size of an unsigned varint: 1 to 5 bytes.</summary>
     public static int UVarIntSize(uint value) => (38 - BitOperations.LeadingZeroCount(value | 1)) / 7;
 
-    /// <summary>Like <see cref="Dispose"/>, but keeps a buffer of at most <paramref name="bytesKeptMax"/> for reuse.</summary>
-    public void Release(int bytesKeptMax)
+    /// <summary>Like <see cref="Dispose"/>, but keeps a buffer of at most <paramref name="maxRetainedBytes"/> for reuse.</summary>
+    public void Release(int maxRetainedBytes)
     {
         Length = 0;
-        if (_buffer.Length > bytesKeptMax)
+        if (_buffer.Length > maxRetainedBytes)
         {
             Dispose();
         }
@@ -177,16 +177,16 @@ public sealed class ByteWriter(int capacityBytes = 512) : IBufferWriter<byte>, I
         }
     }
 
-    private void Grow(int more)
+    private void Grow(int additionalBytes)
     {
-        var size = Math.Max(Math.Max(checked(Length + more), SmallestBytes), (int)Math.Min((long)_buffer.Length * 2, Array.MaxLength));
-        var bigger = ArrayPool<byte>.Shared.Rent(size);
-        _buffer.AsSpan(0, Length).CopyTo(bigger);
+        var size = Math.Max(Math.Max(checked(Length + additionalBytes), MinCapacityBytes), (int)Math.Min((long)_buffer.Length * 2, Array.MaxLength));
+        var grown = ArrayPool<byte>.Shared.Rent(size);
+        _buffer.AsSpan(0, Length).CopyTo(grown);
         if (_buffer.Length > 0)
         {
             ArrayPool<byte>.Shared.Return(_buffer);
         }
 
-        _buffer = bigger;
+        _buffer = grown;
     }
 }

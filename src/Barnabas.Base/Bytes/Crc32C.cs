@@ -18,7 +18,7 @@ namespace Barnabas.Base.Bytes;
 public static class Crc32C
 {
     /// <summary>Below this size the serial code is faster, and startup does not need to compile the vector code.</summary>
-    internal const int FoldBytesMin = 512;
+    internal const int MinFoldBytes = 512;
 
     private const ulong By2048Low = 0xdcb17aa4, By2048High = 0xb9e02b86;
     private const ulong By1536Low = 0xa87ab8a8, By1536High = 0xab7aff2a;
@@ -31,7 +31,7 @@ public static class Crc32C
     /// <summary>Extends the checksum <paramref name="crc"/> with <paramref name="bytes"/>.</summary>
     public static uint Append(uint crc, ReadOnlySpan<byte> bytes)
     {
-        if (bytes.Length < FoldBytesMin)
+        if (bytes.Length < MinFoldBytes)
         {
             return ~Serial(~crc, bytes);
         }
@@ -67,13 +67,13 @@ public static class Crc32C
     internal static uint Fold512(uint state, ReadOnlySpan<byte> bytes)
     {
         ref var at = ref MemoryMarshal.GetReference(bytes);
-        var left = bytes.Length - 256;
+        var remaining = bytes.Length - 256;
         var a = Vector512.LoadUnsafe(ref at).AsUInt64() ^ Vector512.CreateScalar((ulong)state);
         var b = Vector512.LoadUnsafe(ref at, 64).AsUInt64();
         var c = Vector512.LoadUnsafe(ref at, 128).AsUInt64();
         var d = Vector512.LoadUnsafe(ref at, 192).AsUInt64();
         var by = Vector512.Create(Vector256.Create(Vector128.Create(By2048Low, By2048High)));
-        for (; left >= 256; left -= 256)
+        for (; remaining >= 256; remaining -= 256)
         {
             at = ref Unsafe.Add(ref at, 256);
             a = Move(a, by) ^ Vector512.LoadUnsafe(ref at).AsUInt64();
@@ -84,7 +84,7 @@ public static class Crc32C
 
         by = Vector512.Create(Vector256.Create(Vector128.Create(By512Low, By512High)));
         a = Move(Move(Move(a, by) ^ b, by) ^ c, by) ^ d;
-        for (at = ref Unsafe.Add(ref at, 256); left >= 64; left -= 64)
+        for (at = ref Unsafe.Add(ref at, 256); remaining >= 64; remaining -= 64)
         {
             a = Move(a, by) ^ Vector512.LoadUnsafe(ref at).AsUInt64();
             at = ref Unsafe.Add(ref at, 64);
@@ -96,7 +96,7 @@ public static class Crc32C
             state = BitOperations.Crc32C(state, a[i]);
         }
 
-        return Serial(state, bytes[^left..]);
+        return Serial(state, bytes[^remaining..]);
     }
 
     /// <summary>
@@ -107,13 +107,13 @@ public static class Crc32C
     internal static uint Fold128(uint state, ReadOnlySpan<byte> bytes)
     {
         ref var at = ref MemoryMarshal.GetReference(bytes);
-        var left = bytes.Length - 192;
+        var remaining = bytes.Length - 192;
         var a = Lane(state, ref at, 0);
         var b = Lane(0, ref at, 48);
         var c = Lane(0, ref at, 96);
         var d = Lane(0, ref at, 144);
         var by = Vector128.Create(By1536Low, By1536High);
-        for (; left >= 192; left -= 192)
+        for (; remaining >= 192; remaining -= 192)
         {
             at = ref Unsafe.Add(ref at, 192);
             a = Move(a, by) ^ Lane(0, ref at, 0);
@@ -125,7 +125,7 @@ public static class Crc32C
         by = Vector128.Create(By384Low, By384High);
         a = Move(Move(Move(a, by) ^ b, by) ^ c, by) ^ d;
         state = BitOperations.Crc32C(BitOperations.Crc32C(0u, a[0]), a[1]);
-        return Serial(state, bytes[^left..]);
+        return Serial(state, bytes[^remaining..]);
     }
 
     /// <summary>Returns the remainder of 48 bytes: the CRC state of the first 32 bytes, XORed into the last 16.</summary>

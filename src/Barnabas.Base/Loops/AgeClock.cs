@@ -10,16 +10,16 @@ public sealed class AgeClock
     /// <summary>
     /// The largest forward step between two readings that is accepted immediately, to allow for routine clock corrections.
     /// </summary>
-    public const long StepMsMax = 60_000;
+    public const long MaxStepMs = 60_000;
 
     /// <summary>How long a larger forward jump must persist before it is accepted.</summary>
-    public const long BelievedAfterUs = 3_600_000_000;
+    public const long TrustedAfterUs = 3_600_000_000;
 
     private long _wallMs, _monotonicUs;
     private long _jumpedAtUs = -1;
 
     /// <summary>Creates a clock that trusts the given readings of the loop's wall clock and monotonic clock.</summary>
-    public AgeClock(long wallMs, long monotonicUs) => Believe(wallMs, monotonicUs);
+    public AgeClock(long wallMs, long monotonicUs) => Trust(wallMs, monotonicUs);
 
     /// <summary>Whether the wall clock is ahead of the trusted time.</summary>
     public bool HasJumped => _jumpedAtUs >= 0;
@@ -30,16 +30,16 @@ public sealed class AgeClock
     public long NowMs(long wallMs, long monotonicUs)
     {
         var expectedMs = _wallMs + ((monotonicUs - _monotonicUs) / 1000);
-        if (wallMs - expectedMs <= StepMsMax)
+        if (wallMs - expectedMs <= MaxStepMs)
         {
-            return Believe(wallMs, monotonicUs);
+            return Trust(wallMs, monotonicUs);
         }
 
         _jumpedAtUs = HasJumped ? _jumpedAtUs : monotonicUs;
-        return monotonicUs - _jumpedAtUs >= BelievedAfterUs ? Believe(wallMs, monotonicUs) : expectedMs;
+        return monotonicUs - _jumpedAtUs >= TrustedAfterUs ? Trust(wallMs, monotonicUs) : expectedMs;
     }
 
-    private long Believe(long wallMs, long monotonicUs)
+    private long Trust(long wallMs, long monotonicUs)
     {
         (_wallMs, _monotonicUs, _jumpedAtUs) = (wallMs, monotonicUs, -1);
         return wallMs;

@@ -33,7 +33,7 @@ public sealed class Loop
     private readonly TaskQueue _queue = new();
     private readonly IClock _clock;
     private readonly TickTask _tick;
-    private readonly int _turnTasksMax;
+    private readonly int _maxTasksPerTurn;
     private long _publishedDueUs = long.MaxValue;
     private int _token;
     private int _holderThread;
@@ -42,13 +42,13 @@ public sealed class Loop
     /// <param name="name">The name in logs and failed checks.</param>
     /// <param name="host">Runs the loop when its work is not run inline.</param>
     /// <param name="clock">The clock, which is read before each task.</param>
-    /// <param name="turnTasksMax">The maximum number of tasks per turn, so that a busy loop cannot starve others.</param>
-    public Loop(string name, ILoopHost host, IClock clock, int turnTasksMax = 256)
+    /// <param name="maxTasksPerTurn">The maximum number of tasks per turn, so that a busy loop cannot starve others.</param>
+    public Loop(string name, ILoopHost host, IClock clock, int maxTasksPerTurn = 256)
     {
         Name = name;
         Host = host;
         _clock = clock;
-        _turnTasksMax = turnTasksMax;
+        _maxTasksPerTurn = maxTasksPerTurn;
         _tick = new TickTask(this);
         TurnTask = new LoopTurn(this);
         Timers = new TimerWheel(clock.MonotonicUs);
@@ -187,7 +187,7 @@ public sealed class Loop
         ReadClock();
         Timers.Advance(NowUs);
         first?.Run();
-        for (var i = 0; i < _turnTasksMax && _queue.Take() is { } task; i++)
+        for (var i = 0; i < _maxTasksPerTurn && _queue.Take() is { } task; i++)
         {
             // The task may have been posted long after the turn started. With a stale time, its timers would fire early.
             ReadClock();

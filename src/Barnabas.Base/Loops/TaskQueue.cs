@@ -20,13 +20,13 @@ public sealed class TaskQueue
         while (true)
         {
             task.Next = head;
-            var seen = Interlocked.CompareExchange(ref _posted, task, head);
-            if (ReferenceEquals(seen, head))
+            var current = Interlocked.CompareExchange(ref _posted, task, head);
+            if (ReferenceEquals(current, head))
             {
                 return head is null;
             }
 
-            head = seen;
+            head = current;
         }
     }
 

@@ -62,7 +62,7 @@ public interface IDisk
     string RealPath(string path) => path;
 
     /// <summary>Returns an opaque key that is equal for all paths to the same location, whether through links or mounts.</summary>
-    string IdentityOf(string path) => RealPath(path);
+    string GetIdentity(string path) => RealPath(path);
 
     /// <summary>Deletes a file if it exists.</summary>
     void Delete(string path);
@@ -76,7 +76,7 @@ public interface IDisk
     void SyncDirectory(string path);
 
     /// <summary>Returns the free and total bytes of the file system that contains <paramref name="path"/>.</summary>
-    (long FreeBytes, long TotalBytes) Space(string path);
+    (long FreeBytes, long TotalBytes) GetSpace(string path);
 
     /// <summary>
     /// Locks a file exclusively until the result is disposed, creating the file if necessary. Returns null if this or another process
@@ -102,10 +102,10 @@ public interface IByteSource
 /// </summary>
 /// <param name="message">The call, the path and the system's error text.</param>
 /// <param name="errno">The system's error number.</param>
-public class ShortageException(string message, int errno) : IOException(message, errno);
+public class ResourceExhaustedException(string message, int errno) : IOException(message, errno);
 
 /// <summary>Thrown when a call fails because the disk is full.</summary>
-public sealed class DiskFullException : ShortageException
+public sealed class DiskFullException : ResourceExhaustedException
 {
     /// <summary>Creates the exception from the system's error number and a message with the call, the path and the error text.</summary>
     public DiskFullException(string message, int errno)

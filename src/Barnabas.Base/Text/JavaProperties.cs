@@ -61,7 +61,7 @@ public static class JavaProperties
     /// <summary>Returns a description and advice if the bytes are UTF-16 or binary, or null if they are readable text.</summary>
     /// <param name="bytes">The file's contents.</param>
     /// <param name="example">An example of a valid line.</param>
-    public static string? KindOfOther(ReadOnlySpan<byte> bytes, string example)
+    public static string? DescribeUnsupportedEncoding(ReadOnlySpan<byte> bytes, string example)
     {
         const string SaveAsUtf8 = "save it as UTF-8 and start again";
         if (bytes.StartsWith(Encoding.Unicode.Preamble) || bytes.StartsWith(Encoding.BigEndianUnicode.Preamble))
@@ -92,8 +92,8 @@ public static class JavaProperties
         }
 
         var line = rest[..end];
-        var isPair = rest[end] == '\r' && end + 1 < rest.Length && rest[end + 1] == '\n';
-        rest = rest[(end + (isPair ? 2 : 1))..];
+        var isCrLf = rest[end] == '\r' && end + 1 < rest.Length && rest[end + 1] == '\n';
+        rest = rest[(end + (isCrLf ? 2 : 1))..];
         return line;
     }
 
@@ -124,14 +124,14 @@ public static class JavaProperties
             return text.ToString();
         }
 
-        var plain = new StringBuilder(text.Length);
+        var unescaped = new StringBuilder(text.Length);
         for (var i = 0; i < text.Length; i++)
         {
             if (text[i] != '\\' || ++i == text.Length)
             {
                 if (i < text.Length)
                 {
-                    plain.Append(text[i]);
+                    unescaped.Append(text[i]);
                 }
 
                 continue;
@@ -145,14 +145,14 @@ public static class JavaProperties
                     throw new FormatException($"line {number}: \\u needs four hexadecimal digits");
                 }
 
-                plain.Append((char)Convert.ToInt32(digits.ToString(), 16));
+                unescaped.Append((char)Convert.ToInt32(digits.ToString(), 16));
                 i += 4;
                 continue;
             }
 
-            plain.Append(text[i] switch { 't' => '\t', 'n' => '\n', 'r' => '\r', 'f' => '\f', var other => other });
+            unescaped.Append(text[i] switch { 't' => '\t', 'n' => '\n', 'r' => '\r', 'f' => '\f', var other => other });
         }
 
-        return plain.ToString();
+        return unescaped.ToString();
     }
 }

@@ -3,7 +3,7 @@ namespace Barnabas.Base.Text;
 /// <summary>Suggests the intended name for a misspelled one. Stateless.</summary>
 public static class NearestName
 {
-    private const int LengthMax = 256;
+    private const int MaxLength = 256;
 
     /// <summary>
     /// Returns the known name closest to <paramref name="name"/>, or null if none is close enough. The allowed edit distance (insertions,
@@ -12,24 +12,24 @@ public static class NearestName
     /// </summary>
     public static string? Find(string name, IEnumerable<string> known)
     {
-        if (name.Length > LengthMax)
+        if (name.Length > MaxLength)
         {
             return null;
         }
 
         string? nearest = null;
-        var fewest = name.Length switch { < 5 => 2, < 12 => 3, _ => 4 };
+        var bestDistance = name.Length switch { < 5 => 2, < 12 => 3, _ => 4 };
         foreach (var candidate in known)
         {
-            if (Math.Abs(candidate.Length - name.Length) >= fewest)
+            if (Math.Abs(candidate.Length - name.Length) >= bestDistance)
             {
                 continue;
             }
 
-            var edits = Edits(name, candidate);
-            if (edits < fewest)
+            var distance = GetEditDistance(name, candidate);
+            if (distance < bestDistance)
             {
-                fewest = edits;
+                bestDistance = distance;
                 nearest = candidate;
             }
         }
@@ -37,7 +37,7 @@ public static class NearestName
         return nearest;
     }
 
-    private static int Edits(string from, string to)
+    private static int GetEditDistance(string from, string to)
     {
         var beforeLast = new int[to.Length + 1];
         var last = new int[to.Length + 1];
@@ -66,7 +66,7 @@ public static class NearestName
         return last[to.Length];
     }
 
-    private static bool IsSame(char one, char other) => Plain(one) == Plain(other);
+    private static bool IsSame(char left, char right) => Normalize(left) == Normalize(right);
 
-    private static char Plain(char letter) => letter is '_' or '-' ? '.' : char.ToLowerInvariant(letter);
+    private static char Normalize(char letter) => letter is '_' or '-' ? '.' : char.ToLowerInvariant(letter);
 }

@@ -19,7 +19,7 @@ public sealed class BrokerConfig
     /// <summary>The key that allows listeners without authentication to bind to non-loopback addresses.</summary>
     public const string AllowPublicKey = "barnabas.insecure.allow.public";
 
-    private static readonly Dictionary<string, string> Nothing = [];
+    private static readonly Dictionary<string, string> NoSettings = [];
 
     private readonly Dictionary<string, ConfigSetting> _static;
     private readonly Dictionary<string, string> _dynamicDefault;
@@ -28,14 +28,14 @@ public sealed class BrokerConfig
     /// <summary>Creates the startup configuration from settings that were validated individually.</summary>
     /// <exception cref="StartupException">Settings conflict, or require an unsupported feature.</exception>
     internal BrokerConfig(Dictionary<string, ConfigSetting> settings)
-        : this(settings, Nothing, Nothing)
+        : this(settings, NoSettings, NoSettings)
     {
-        Refuse(ConfigRelations.FindAtStart(this));
-        Listeners = ListenerReader.Read(this, HostNames.System);
-        Refuse(ClientCertificates.Find(this));
-        LoginReader.CheckPlaces(this);
-        HttpListen = ListenerReader.ReadHttp(this, HostNames.System);
-        Controllers = QuorumServers.Others(this, HostNames.System);
+        ThrowIfConflict(ConfigRelations.FindAtStart(this));
+        Listeners = ListenerReader.Read(this, HostResolver.System);
+        ThrowIfConflict(ClientCertificates.Find(this));
+        SaslConfigReader.CheckSaslKeysApply(this);
+        HttpListen = ListenerReader.ReadHttp(this, HostResolver.System);
+        Controllers = QuorumServers.GetOtherControllers(this, HostResolver.System);
     }
 
     private BrokerConfig(
@@ -47,19 +47,19 @@ public sealed class BrokerConfig
         NodeId = Int("node.id");
         HasController = Array.IndexOf(Items("process.roles"), "controller") >= 0;
         HasBroker = Array.IndexOf(Items("process.roles"), "broker") >= 0;
-        LogDirs = Items("log.dirs") is { Length: > 0 } several ? several : Items("log.dir");
-        LogDirs = [.. LogDirs.Select(DirectoryPath.Of).Distinct()];
-        MetadataLogDir = Text("metadata.log.dir") is { Length: > 0 } own ? DirectoryPath.Of(own) : LogDirs[0];
+        LogDirs = Items("log.dirs") is { Length: > 0 } configuredDirs ? configuredDirs : Items("log.dir");
+        LogDirs = [.. LogDirs.Select(DirectoryPath.Normalize).Distinct()];
+        MetadataLogDir = Text("metadata.log.dir") is { Length: > 0 } metadataDir ? DirectoryPath.Normalize(metadataDir) : LogDirs[0];
         AllowPublic = Boolean(AllowPublicKey);
-        ChecksRecords = Text("barnabas.produce.check") == "records";
+        ValidatesRecords = Text("barnabas.produce.check") == "records";
         Network = new NetworkConfig(this);
         Groups = new GroupsConfig(this);
         Quorum = new QuorumConfig(this);
         Logs = new LogsConfig(this);
         Transactions = new TransactionsConfig(this);
-        TopicDefaults = new TopicConfig(this, Nothing);
-        Access = new AccessConfig(this);
-        Tokens = LoginReader.TokensOf(this);
+        TopicDefaults = new TopicConfig(this, NoSettings);
+        Authorization = new AuthorizationConfig(this);
+        Tokens = SaslConfigReader.ReadDelegationTokenSettings(this);
     }
 
     /// <summary>The ID of this node.</summary>
@@ -87,7 +87,7 @@ public sealed class BrokerConfig
     public string? NewClusterId { get; init; }
 
     /// <summary>The SCRAM credentials that a new cluster is bootstrapped with. Ignored if the log directories already have data.</summary>
-    public IReadOnlyList<MetadataRecord> FirstUsers { get; private init; } = [];
+    public IReadOnlyList<MetadataRecord> BootstrapUsers { get; private init; } = [];
 
     /// <summary>The listeners, in the order of the <c>listeners</c> key.</summary>
     public IReadOnlyList<ListenerConfig> Listeners { get; private init; } = [];
@@ -97,29 +97,29 @@ public sealed class BrokerConfig
 
     /// <summary>Returns whether <c>cordoned.log.dirs</c> excludes a log directory from receiving new partitions.</summary>
     public bool IsCordoned(string directory) =>
-        Array.Exists(Items("cordoned.log.dirs"), item => item == "*" || DirectoryPath.Of(item) == directory);
+        Array.Exists(Items("cordoned.log.dirs"), item => item == "*" || DirectoryPath.Normalize(item) == directory);
 
     /// <summary>Validates a value of <c>cordoned.log.dirs</c>. Returns Kafka's error message, or null if the value is valid.</summary>
-    internal string? CordonProblem(string[] items)
+    internal string? ValidateCordonedDirs(string[] items)
     {
         if (items.Contains("*"))
         {
             return items.Length == 1 ? null : "When cordoned.log.dirs is set to *, it must not contain other values";
         }
 
-        var missing = Array.FindAll(items, item => !LogDirs.Contains(DirectoryPath.Of(item)));
+        var missing = Array.FindAll(items, item => !LogDirs.Contains(DirectoryPath.Normalize(item)));
         return missing.Length == 0 ? null
             : $"All entries in cordoned.log.dirs must be present in log.dirs or log.dir. Missing entries : {string.Join(", ", missing)}";
     }
 
     /// <summary>The conflicts whose dynamic settings are ignored.</summary>
-    internal IReadOnlyList<Contradiction> PassedOver { get; private init; } = [];
+    internal IReadOnlyList<ConfigConflict> IgnoredConflicts { get; private init; } = [];
 
     /// <summary>Whether listeners without authentication may bind to non-loopback addresses.</summary>
     public bool AllowPublic { get; }
 
     /// <summary>Whether produced batches are decompressed for validation. If false, only their headers are validated.</summary>
-    public bool ChecksRecords { get; }
+    public bool ValidatesRecords { get; }
 
     /// <summary>The limits on connections, requests and responses.</summary>
     public NetworkConfig Network { get; }
@@ -137,7 +137,7 @@ public sealed class BrokerConfig
     public TransactionsConfig Transactions { get; }
 
     /// <summary>The authorization settings.</summary>
-    public AccessConfig Access { get; }
+    public AuthorizationConfig Authorization { get; }
 
     /// <summary>The delegation token settings, or null if delegation tokens are disabled.</summary>
     public TokenSettings? Tokens { get; }
@@ -156,37 +156,37 @@ public sealed class BrokerConfig
 
     /// <summary>Creates a configuration from the single-node profile and the given overrides, as the embedded broker does.</summary>
     /// <exception cref="StartupException">A key is unknown, a value is invalid, or settings conflict.</exception>
-    public static BrokerConfig Of(params IEnumerable<KeyValuePair<string, string>> settings) =>
+    public static BrokerConfig FromSettings(params IEnumerable<KeyValuePair<string, string>> settings) =>
         ConfigLoader.Load(new ConfigInputs { Flags = settings, IsStrict = true });
 
     /// <summary>Returns a copy with other dynamic settings. Invalid, read-only and conflicting settings are ignored.</summary>
     public BrokerConfig WithDynamic(
         IEnumerable<KeyValuePair<string, string>> forAllBrokers, IEnumerable<KeyValuePair<string, string>> forThisBroker)
     {
-        var (all, own) = (Usable(forAllBrokers), Usable(forThisBroker));
-        var passedOver = new List<Contradiction>();
+        var (clusterWide, perBroker) = (FilterValidDynamic(forAllBrokers), FilterValidDynamic(forThisBroker));
+        var ignoredConflicts = new List<ConfigConflict>();
         foreach (var (name, value) in forAllBrokers.Concat(forThisBroker))
         {
-            if (StoredConfigCheck.UnappliedProtection(this, name, value) is { } problem)
+            if (StoredConfigCheck.CheckSecuritySetting(this, name, value) is { } problem)
             {
-                passedOver.Add(new Contradiction([name], problem));
+                ignoredConflicts.Add(new ConfigConflict([name], problem));
             }
         }
 
         while (true)
         {
-            var config = new BrokerConfig(_static, all, own) { Listeners = Listeners, HttpListen = HttpListen, Controllers = Controllers, PassedOver = passedOver };
-            if (ConfigRelations.Find(config) is not { } contradiction)
+            var config = new BrokerConfig(_static, clusterWide, perBroker) { Listeners = Listeners, HttpListen = HttpListen, Controllers = Controllers, IgnoredConflicts = ignoredConflicts };
+            if (ConfigRelations.Find(config) is not { } conflict)
             {
                 return config;
             }
 
             // The static settings are consistent, so every conflict involves at least one dynamic setting.
-            passedOver.Add(contradiction);
+            ignoredConflicts.Add(conflict);
             var removed = 0;
-            foreach (var key in contradiction.Keys)
+            foreach (var key in conflict.Keys)
             {
-                removed += (all.Remove(key) ? 1 : 0) + (own.Remove(key) ? 1 : 0);
+                removed += (clusterWide.Remove(key) ? 1 : 0) + (perBroker.Remove(key) ? 1 : 0);
             }
 
             Check.That(removed > 0);
@@ -195,7 +195,7 @@ public sealed class BrokerConfig
 
     /// <summary>Returns a copy that contains the bound ports, so that DescribeConfigs reports the actual addresses.</summary>
     /// <param name="open">The open listeners, with their bound ports.</param>
-    internal BrokerConfig Bound(IReadOnlyList<ListenerConfig> open)
+    internal BrokerConfig WithBoundPorts(IReadOnlyList<ListenerConfig> open)
     {
         var settings = new Dictionary<string, ConfigSetting>(_static, StringComparer.Ordinal);
         foreach (var key in (ReadOnlySpan<string>)["listeners", "advertised.listeners"])
@@ -207,7 +207,7 @@ public sealed class BrokerConfig
         }
 
         if (open.FirstOrDefault(listener => listener.IsController) is { } controller
-            && (controller.IsPortFree || !settings.ContainsKey(QuorumServers.Key)))
+            && (controller.CanUseAnyPort || !settings.ContainsKey(QuorumServers.Key)))
         {
             settings[QuorumServers.Key] = new ConfigSetting(QuorumServers.Key, controller.Advertised.ToString(),
                 settings.GetValueOrDefault(QuorumServers.Key)?.Origin ?? SingleNodeProfile.Origin);
@@ -215,38 +215,38 @@ public sealed class BrokerConfig
 
         return new BrokerConfig(settings, _dynamicDefault, _dynamic)
         {
-            Listeners = Listeners, HttpListen = HttpListen, Controllers = Controllers, PassedOver = PassedOver, NewClusterId = NewClusterId,
-            FirstUsers = FirstUsers,
+            Listeners = Listeners, HttpListen = HttpListen, Controllers = Controllers, IgnoredConflicts = IgnoredConflicts, NewClusterId = NewClusterId,
+            BootstrapUsers = BootstrapUsers,
         };
     }
 
-    /// <summary>Returns a copy with additional users for cluster bootstrap. See <see cref="FirstUser"/>.</summary>
-    public BrokerConfig BeginningWith(IEnumerable<MetadataRecord> users) => new(_static, _dynamicDefault, _dynamic)
+    /// <summary>Returns a copy with additional users for cluster bootstrap. See <see cref="BootstrapUser"/>.</summary>
+    public BrokerConfig WithBootstrapUsers(IEnumerable<MetadataRecord> users) => new(_static, _dynamicDefault, _dynamic)
     {
-        Listeners = Listeners, HttpListen = HttpListen, Controllers = Controllers, PassedOver = PassedOver, NewClusterId = NewClusterId,
-        FirstUsers = [.. FirstUsers, .. users],
+        Listeners = Listeners, HttpListen = HttpListen, Controllers = Controllers, IgnoredConflicts = IgnoredConflicts, NewClusterId = NewClusterId,
+        BootstrapUsers = [.. BootstrapUsers, .. users],
     };
 
     /// <summary>Returns a copy with controller addresses that do not come from a configuration key.</summary>
-    internal BrokerConfig Beside(IReadOnlyList<HostAndPort> controllers) => new(_static, _dynamicDefault, _dynamic)
+    internal BrokerConfig WithControllers(IReadOnlyList<HostAndPort> controllers) => new(_static, _dynamicDefault, _dynamic)
     {
-        Listeners = Listeners, HttpListen = HttpListen, Controllers = controllers, PassedOver = PassedOver, NewClusterId = NewClusterId,
-        FirstUsers = FirstUsers,
+        Listeners = Listeners, HttpListen = HttpListen, Controllers = controllers, IgnoredConflicts = IgnoredConflicts, NewClusterId = NewClusterId,
+        BootstrapUsers = BootstrapUsers,
     };
 
     /// <summary>Returns the configuration of a topic with the given overrides. Invalid overrides are ignored.</summary>
-    public TopicConfig Topic(IEnumerable<KeyValuePair<string, string>> overrides)
+    public TopicConfig GetTopicConfig(IEnumerable<KeyValuePair<string, string>> overrides)
     {
-        var usable = new Dictionary<string, string>(StringComparer.Ordinal);
+        var valid = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var (name, value) in overrides)
         {
-            if (ConfigTable.Topic.TryFind(name, out var key) && ConfigRules.Problem(key, value) is null)
+            if (ConfigTable.Topic.TryFind(name, out var key) && ConfigRules.Validate(key, value) is null)
             {
-                usable[name] = value.Trim();
+                valid[name] = value.Trim();
             }
         }
 
-        return usable.Count == 0 ? TopicDefaults : new TopicConfig(this, usable);
+        return valid.Count == 0 ? TopicDefaults : new TopicConfig(this, valid);
     }
 
     /// <summary>Returns the effective value of a key, or null if it has none. The key must be declared in the table.</summary>
@@ -291,28 +291,28 @@ public sealed class BrokerConfig
         : _static.TryGetValue(name, out var setting) ? setting.Value : null;
 
     /// <summary>Returns where a key was set at startup, for error messages.</summary>
-    internal string OriginOf(string name) => _static.TryGetValue(name, out var setting) ? setting.Origin : "the defaults";
+    internal string GetOrigin(string name) => _static.TryGetValue(name, out var setting) ? setting.Origin : "the defaults";
 
-    private static Dictionary<string, string> Usable(IEnumerable<KeyValuePair<string, string>> values)
+    private static Dictionary<string, string> FilterValidDynamic(IEnumerable<KeyValuePair<string, string>> values)
     {
-        var usable = new Dictionary<string, string>(StringComparer.Ordinal);
+        var valid = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var (name, value) in values)
         {
-            if (ConfigLoader.Find(name) is { Update: not ConfigUpdate.ReadOnly } key && ConfigRules.Problem(key, value) is null)
+            if (ConfigLoader.Find(name) is { Update: not ConfigUpdate.ReadOnly } key && ConfigRules.Validate(key, value) is null)
             {
-                usable[name] = value.Trim();
+                valid[name] = value.Trim();
             }
         }
 
-        return usable;
+        return valid;
     }
 
-    private void Refuse(Contradiction? found)
+    private void ThrowIfConflict(ConfigConflict? found)
     {
-        if (found is { } contradiction)
+        if (found is { } conflict)
         {
-            var place = Array.Find(contradiction.Keys, _static.ContainsKey) ?? contradiction.Keys[0];
-            throw new StartupException($"{OriginOf(place)}: {contradiction.Text}");
+            var key = Array.Find(conflict.Keys, _static.ContainsKey) ?? conflict.Keys[0];
+            throw new StartupException($"{GetOrigin(key)}: {conflict.Message}");
         }
     }
 }

@@ -50,18 +50,18 @@ public enum ConfigSource : sbyte
 /// <param name="Type">The type of the value.</param>
 /// <param name="Default">The default value, or null if there is none.</param>
 /// <param name="Update">The scope of dynamic changes. Topic and group keys are always dynamic.</param>
-/// <param name="Valid">The valid values in the table's notation; empty allows any value of the type.</param>
-/// <param name="Doc">A one-line description.</param>
+/// <param name="ValidValues">The valid values in the table's notation; empty allows any value of the type.</param>
+/// <param name="Description">A one-line description.</param>
 /// <param name="Synonym">The broker key that supplies the default of a topic or group key, or null.</param>
 /// <param name="IsInternal">Whether DescribeConfigs always omits the key.</param>
 /// <param name="IsListedWhenSet">Whether DescribeConfigs omits the key unless it is set.</param>
 public sealed record ConfigKey(
-    string Name, ConfigType Type, string? Default, ConfigUpdate Update, string Valid, string Doc, string? Synonym, bool IsInternal,
+    string Name, ConfigType Type, string? Default, ConfigUpdate Update, string ValidValues, string Description, string? Synonym, bool IsInternal,
     bool IsListedWhenSet)
 {
     /// <summary>Whether the value must never be shown.</summary>
     public bool IsSensitive => Type == ConfigType.Password;
 
     /// <summary>Whether the key is specific to Barnabas. DescribeConfigs lists such a key only if it is set or requested by name.</summary>
-    public bool IsOwn => Name.StartsWith("barnabas.", StringComparison.Ordinal);
+    public bool IsBarnabasSpecific => Name.StartsWith("barnabas.", StringComparison.Ordinal);
 }

@@ -5,15 +5,15 @@ namespace Barnabas.Broker.Config;
 
 /// <summary>A conflict between configuration values.</summary>
 /// <param name="Keys">The keys involved; the first is the one to change.</param>
-/// <param name="Text">A message that describes the conflict and its fix.</param>
-internal sealed record Contradiction(string[] Keys, string Text);
+/// <param name="Message">A message that describes the conflict and its fix.</param>
+internal sealed record ConfigConflict(string[] Keys, string Message);
 
 /// <summary>
 /// Validates the constraints between broker settings that Kafka enforces. <see cref="ConfigRules"/> validates individual values. Stateless.
 /// </summary>
 internal static class ConfigRelations
 {
-    private const long CleanerThreadBytesMin = 1024 * 1024;
+    private const long MinCleanerThreadBytes = 1024 * 1024;
 
     /// <summary>The group settings that are bounded by group.KIND.min.NAME and group.KIND.max.NAME.</summary>
     private static readonly (string Kind, string Name)[] Bounded =
@@ -36,75 +36,75 @@ internal static class ConfigRelations
     ];
 
     /// <summary>Returns the first conflict, or null if the configuration is consistent.</summary>
-    public static Contradiction? Find(BrokerConfig config) =>
-        OfValues(config) ?? ClientCertificates.Find(config) ?? OfLogins(config) ?? ListenerReader.FindOpened(config);
+    public static ConfigConflict? Find(BrokerConfig config) =>
+        CheckValues(config) ?? ClientCertificates.Find(config) ?? CheckSasl(config) ?? ListenerReader.FindUnauthenticatedExposure(config);
 
     /// <summary>
     /// Returns the first conflict at startup, including those among read-only keys. Runs before the listeners are parsed.
     /// </summary>
-    public static Contradiction? FindAtStart(BrokerConfig config) =>
-        OfVoters(config)
-        ?? (config.Network.OverridesProblem is { } overrides ? new Contradiction(["max.connections.per.ip.overrides"], overrides) : null)
-        ?? (config.HasBroker && ReplicationConfig.SelectorProblem(config) is { } selector
-            ? new Contradiction(["replica.selector.class"], selector) : null)
-        ?? (AccessConfig.Problem(config) is var (key, access) ? new Contradiction([key], access) : null)
-        ?? OfValues(config)
-        ?? (config.HasBroker && config.CordonProblem(config.Items("cordoned.log.dirs")) is { } cordon
-            ? new Contradiction(["cordoned.log.dirs"], cordon) : null)
-        ?? (config.NodeId < 0 ? new Contradiction(["broker.id"], $"node.id is {config.NodeId}; set it to 0 or more") : null);
+    public static ConfigConflict? FindAtStart(BrokerConfig config) =>
+        CheckVoters(config)
+        ?? (config.Network.OverridesError is { } overrides ? new ConfigConflict(["max.connections.per.ip.overrides"], overrides) : null)
+        ?? (config.HasBroker && ReplicationConfig.ValidateSelector(config) is { } selector
+            ? new ConfigConflict(["replica.selector.class"], selector) : null)
+        ?? (AuthorizationConfig.Validate(config) is var (key, access) ? new ConfigConflict([key], access) : null)
+        ?? CheckValues(config)
+        ?? (config.HasBroker && config.ValidateCordonedDirs(config.Items("cordoned.log.dirs")) is { } cordon
+            ? new ConfigConflict(["cordoned.log.dirs"], cordon) : null)
+        ?? (config.NodeId < 0 ? new ConfigConflict(["broker.id"], $"node.id is {config.NodeId}; set it to 0 or more") : null);
 
-    private static Contradiction? OfValues(BrokerConfig config) =>
-        OfNode(config) ?? OfLogs(config) ?? OfCleaner(config) ?? OfCodecs(config) ?? OfNetwork(config) ?? OfGroups(config)
-        ?? OfOrder(config);
+    private static ConfigConflict? CheckValues(BrokerConfig config) =>
+        CheckNodeId(config) ?? CheckLogs(config) ?? CheckCleaner(config) ?? CheckCodecs(config) ?? CheckNetwork(config) ?? CheckGroups(config)
+        ?? CheckOrderedPairs(config);
 
     // At startup the listeners are not parsed yet; the node validates their SASL settings later.
-    private static Contradiction? OfLogins(BrokerConfig config)
+    private static ConfigConflict? CheckSasl(BrokerConfig config)
     {
         try
         {
             foreach (var listener in config.Listeners)
             {
-                _ = listener.UsesSasl ? LoginReader.Read(config, listener.Name) : null;
+                _ = listener.UsesSasl ? SaslConfigReader.Read(config, listener.Name) : null;
             }
 
             return null;
         }
-        catch (StartupException fault)
+        catch (StartupException exception)
         {
             string[] changed = [.. config.Dynamic.Keys.Concat(config.DynamicDefault.Keys).Where(key => key.Contains("sasl.", StringComparison.Ordinal)).Distinct()];
-            return changed.Length > 0 ? new Contradiction(changed, fault.Message) : null;
+            return changed.Length > 0 ? new ConfigConflict(changed, exception.Message) : null;
         }
     }
 
-    private static Contradiction? OfVoters(BrokerConfig config)
+    private static ConfigConflict? CheckVoters(BrokerConfig config)
     {
         var voters = config.Items(QuorumServers.VotersKey);
         return !config.HasController || voters.Length == 0
             || Array.Exists(voters, voter => voter.StartsWith($"{config.NodeId}@", StringComparison.Ordinal)) ? null
-            : new Contradiction([QuorumServers.VotersKey], "this node is a controller, but controller.quorum.voters does not include it; "
+            : new ConfigConflict([QuorumServers.VotersKey], "this node is a controller, but controller.quorum.voters does not include it; "
                 + $"add {config.NodeId}@host:port, or set process.roles=broker");
     }
 
-    private static Contradiction? OfNode(BrokerConfig config) => config.Long("broker.id") == config.NodeId ? null
-        : new Contradiction(["broker.id", "node.id"], $"broker.id is {config.Text("broker.id")} and node.id is {config.NodeId}, but both name "
+    private static ConfigConflict? CheckNodeId(BrokerConfig config) => config.Long("broker.id") == config.NodeId ? null
+        : new ConfigConflict(["broker.id", "node.id"], $"broker.id is {config.Text("broker.id")} and node.id is {config.NodeId}, but both name "
             + "the same setting; remove broker.id");
 
-    private static Contradiction? OfGroups(BrokerConfig config)
+    private static ConfigConflict? CheckGroups(BrokerConfig config)
     {
         foreach (var kind in (ReadOnlySpan<string>)["consumer", "share", "streams"])
         {
-            var (beat, session) = ($"group.{kind}.heartbeat.interval.ms", $"group.{kind}.session.timeout.ms");
-            if (config.Long(beat) >= config.Long(session))
+            var (heartbeat, session) = ($"group.{kind}.heartbeat.interval.ms", $"group.{kind}.session.timeout.ms");
+            if (config.Long(heartbeat) >= config.Long(session))
             {
-                return new Contradiction([session, beat], $"{session} is {config.Long(session)}, but must be greater than {beat} "
-                    + $"({config.Long(beat)}), or members would expire between heartbeats; increase it");
+                return new ConfigConflict([session, heartbeat], $"{session} is {config.Long(session)}, but must be greater than {heartbeat} "
+                    + $"({config.Long(heartbeat)}), or members would expire between heartbeats; increase it");
             }
         }
 
         foreach (var (kind, name) in Bounded)
         {
-            var (least, value, most) = ($"group.{kind}.min.{name}", $"group.{kind}.{name}", $"group.{kind}.max.{name}");
-            if ((OfPair(config, least, most) ?? OfPair(config, least, value) ?? OfPair(config, value, most)) is { } found)
+            var (min, value, max) = ($"group.{kind}.min.{name}", $"group.{kind}.{name}", $"group.{kind}.max.{name}");
+            if ((CheckPair(config, min, max) ?? CheckPair(config, min, value) ?? CheckPair(config, value, max)) is { } found)
             {
                 return found;
             }
@@ -113,11 +113,11 @@ internal static class ConfigRelations
         return null;
     }
 
-    private static Contradiction? OfOrder(BrokerConfig config)
+    private static ConfigConflict? CheckOrderedPairs(BrokerConfig config)
     {
         foreach (var (lesser, greater) in Ordered)
         {
-            if (OfPair(config, lesser, greater) is { } found)
+            if (CheckPair(config, lesser, greater) is { } found)
             {
                 return found;
             }
@@ -126,15 +126,15 @@ internal static class ConfigRelations
         return null;
     }
 
-    private static Contradiction? OfPair(BrokerConfig config, string lesser, string greater)
+    private static ConfigConflict? CheckPair(BrokerConfig config, string lesser, string greater)
     {
         var (low, high) = (config.Long(lesser), config.Long(greater));
         return low <= high ? null
-            : new Contradiction(
+            : new ConfigConflict(
                 [lesser, greater], $"{lesser} is {low}, but must not exceed {greater} ({high}); decrease the first or increase the second");
     }
 
-    private static Contradiction? OfLogs(BrokerConfig config)
+    private static ConfigConflict? CheckLogs(BrokerConfig config)
     {
         foreach (var name in (ReadOnlySpan<string>)["log.retention.ms", "log.retention.minutes", "log.retention.hours"])
         {
@@ -142,7 +142,7 @@ internal static class ConfigRelations
             {
                 if (time == 0)
                 {
-                    return new Contradiction([name], $"{name} is 0, which would delete every record at the next check; set it to 1 or "
+                    return new ConfigConflict([name], $"{name} is 0, which would delete every record at the next check; set it to 1 or "
                         + "more, or to -1 to retain records forever");
                 }
 
@@ -152,63 +152,63 @@ internal static class ConfigRelations
 
         if (config.LongOrNull("log.roll.ms") is < 1 and var age)
         {
-            return new Contradiction(["log.roll.ms"], $"log.roll.ms is {age}; set it to 1 or more");
+            return new ConfigConflict(["log.roll.ms"], $"log.roll.ms is {age}; set it to 1 or more");
         }
 
         return config.LongOrNull("log.roll.jitter.ms") is < 0 and var jitter
-            ? new Contradiction(["log.roll.jitter.ms"], $"log.roll.jitter.ms is {jitter}; set it to 0 or more") : null;
+            ? new ConfigConflict(["log.roll.jitter.ms"], $"log.roll.jitter.ms is {jitter}; set it to 0 or more") : null;
     }
 
-    private static Contradiction? OfCleaner(BrokerConfig config)
+    private static ConfigConflict? CheckCleaner(BrokerConfig config)
     {
         const string Memory = "log.cleaner.dedupe.buffer.size";
         const string Threads = "log.cleaner.threads";
         var threads = config.Long(Threads);
         if (threads < 1)
         {
-            return new Contradiction([Threads], $"{Threads} is {threads}; set it to 1 or more");
+            return new ConfigConflict([Threads], $"{Threads} is {threads}; set it to 1 or more");
         }
 
-        return config.Long(Memory) / threads > CleanerThreadBytesMin ? null
-            : new Contradiction([Memory, Threads], $"{Memory} is {config.Long(Memory)}, which is too small for {threads} cleaner threads; each "
-                + $"thread needs more than {CleanerThreadBytesMin} bytes");
+        return config.Long(Memory) / threads > MinCleanerThreadBytes ? null
+            : new ConfigConflict([Memory, Threads], $"{Memory} is {config.Long(Memory)}, which is too small for {threads} cleaner threads; each "
+                + $"thread needs more than {MinCleanerThreadBytes} bytes");
     }
 
-    private static Contradiction? OfCodecs(BrokerConfig config)
+    private static ConfigConflict? CheckCodecs(BrokerConfig config)
     {
         foreach (var name in (ReadOnlySpan<string>)["offsets.topic.compression.codec", "share.coordinator.state.topic.compression.codec"])
         {
             var codec = config.Long(name);
             if (codec is < 0 or > 4)
             {
-                return new Contradiction([name], $"{name} is {codec}; set it to 0 (none), 1 (gzip), 2 (snappy), 3 (lz4) or 4 (zstd)");
+                return new ConfigConflict([name], $"{name} is {codec}; set it to 0 (none), 1 (gzip), 2 (snappy), 3 (lz4) or 4 (zstd)");
             }
         }
 
         return null;
     }
 
-    private static Contradiction? OfNetwork(BrokerConfig config)
+    private static ConfigConflict? CheckNetwork(BrokerConfig config)
     {
         const string Delay = "connection.failed.authentication.delay.ms";
         const string Idle = "connections.max.idle.ms";
-        const string Held = "queued.max.request.bytes";
-        const string Largest = "socket.request.max.bytes";
+        const string QueuedBytes = "queued.max.request.bytes";
+        const string MaxRequestBytes = "socket.request.max.bytes";
         const string PerIp = "max.connections.per.ip";
         const string Overrides = "max.connections.per.ip.overrides";
         if (config.Long(Idle) >= 0 && config.Long(Delay) >= config.Long(Idle))
         {
-            return new Contradiction([Idle, Delay], $"{Idle} is {config.Long(Idle)}, but must be greater than {Delay} "
+            return new ConfigConflict([Idle, Delay], $"{Idle} is {config.Long(Idle)}, but must be greater than {Delay} "
                 + $"({config.Long(Delay)}); increase it, or set it to -1 for no limit");
         }
 
-        if (config.Long(Held) > 0 && config.Long(Held) < config.Long(Largest))
+        if (config.Long(QueuedBytes) > 0 && config.Long(QueuedBytes) < config.Long(MaxRequestBytes))
         {
-            return new Contradiction([Held, Largest], $"{Held} is {config.Long(Held)}, but must be at least {Largest} "
-                + $"({config.Long(Largest)}), or the largest request could never be read");
+            return new ConfigConflict([QueuedBytes, MaxRequestBytes], $"{QueuedBytes} is {config.Long(QueuedBytes)}, but must be at least {MaxRequestBytes} "
+                + $"({config.Long(MaxRequestBytes)}), or the largest request could never be read");
         }
 
         return config.Long(PerIp) == 0 && config.Items(Overrides).Length == 0
-            ? new Contradiction([PerIp, Overrides], $"{PerIp} is 0, which rejects all connections; list the allowed hosts in {Overrides}") : null;
+            ? new ConfigConflict([PerIp, Overrides], $"{PerIp} is 0, which rejects all connections; list the allowed hosts in {Overrides}") : null;
     }
 }

@@ -9,25 +9,25 @@ public static class ConfigRules
     private const string Throttled = "[partitionId]:[brokerId],[partitionId]:[brokerId],...";
 
     /// <summary>Returns an error message that names the value and key, or null if the value is valid.</summary>
-    public static string? Problem(ConfigKey key, string value)
+    public static string? Validate(ConfigKey key, string value)
     {
         value = value.Trim();
         var problem = key.Type switch
         {
             ConfigType.Boolean => IsBoolean(value) ? null : "Expected value to be either true or false",
-            ConfigType.Int => ProblemOfWhole(key, value, int.MinValue, int.MaxValue, "INT"),
-            ConfigType.Short => ProblemOfWhole(key, value, short.MinValue, short.MaxValue, "SHORT"),
-            ConfigType.Long => ProblemOfWhole(key, value, long.MinValue, long.MaxValue, "LONG"),
-            ConfigType.Double => ProblemOfDouble(key, value),
+            ConfigType.Int => ValidateInteger(key, value, int.MinValue, int.MaxValue, "INT"),
+            ConfigType.Short => ValidateInteger(key, value, short.MinValue, short.MaxValue, "SHORT"),
+            ConfigType.Long => ValidateInteger(key, value, long.MinValue, long.MaxValue, "LONG"),
+            ConfigType.Double => ValidateDouble(key, value),
             ConfigType.List => null,
-            _ => ProblemOfText(key, value),
+            _ => ValidateString(key, value),
         };
         if (problem is not null)
         {
             return $"Invalid value {(key.IsSensitive ? "[hidden]" : value.Trim())} for configuration {key.Name}: {problem}";
         }
 
-        return key.Type == ConfigType.List ? ProblemOfList(key, value) : null;
+        return key.Type == ConfigType.List ? ValidateList(key, value) : null;
     }
 
     /// <summary>Splits a list at commas and trims the items. Blank text is an empty list.</summary>
@@ -35,7 +35,7 @@ public static class ConfigRules
         string.IsNullOrWhiteSpace(value) ? [] : value.Split(',', StringSplitOptions.TrimEntries);
 
     /// <summary>Normalizes a value as DescribeConfigs reports it: trimmed, and without spaces around list separators.</summary>
-    public static string Normal(ConfigKey key, string value) => key.Type switch
+    public static string Normalize(ConfigKey key, string value) => key.Type switch
     {
         ConfigType.Boolean => value.Trim().ToLowerInvariant(),
         ConfigType.List => string.Join(',', Items(value)),
@@ -48,33 +48,33 @@ public static class ConfigRules
         return text.Equals("true", StringComparison.OrdinalIgnoreCase) || text.Equals("false", StringComparison.OrdinalIgnoreCase);
     }
 
-    private static string? ProblemOfWhole(ConfigKey key, string value, long least, long most, string type)
+    private static string? ValidateInteger(ConfigKey key, string value, long min, long max, string type)
     {
         if (!long.TryParse(value.AsSpan().Trim(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
-            || number < least || number > most)
+            || number < min || number > max)
         {
             return $"Not a number of type {type}";
         }
 
-        return ProblemOfRange(key.Valid, low => number < long.Parse(low, CultureInfo.InvariantCulture),
+        return ValidateRange(key.ValidValues, low => number < long.Parse(low, CultureInfo.InvariantCulture),
             high => number > long.Parse(high, CultureInfo.InvariantCulture), value);
     }
 
-    private static string? ProblemOfDouble(ConfigKey key, string value)
+    private static string? ValidateDouble(ConfigKey key, string value)
     {
         if (!double.TryParse(value.AsSpan().Trim(), NumberStyles.Float, CultureInfo.InvariantCulture, out var number))
         {
             return "Not a number of type DOUBLE";
         }
 
-        return ProblemOfRange(key.Valid, low => !(number >= double.Parse(low, CultureInfo.InvariantCulture)),
+        return ValidateRange(key.ValidValues, low => !(number >= double.Parse(low, CultureInfo.InvariantCulture)),
             high => !(number <= double.Parse(high, CultureInfo.InvariantCulture)), value);
     }
 
     /// <summary>
     /// Validates a number against a range of the form <c>[low,...]</c>, <c>[low,...,high]</c> or <c>[low,...,high] or other</c>.
     /// </summary>
-    private static string? ProblemOfRange(string valid, Func<string, bool> isBelow, Func<string, bool> isAbove, string value)
+    private static string? ValidateRange(string valid, Func<string, bool> isBelow, Func<string, bool> isAbove, string value)
     {
         if (valid.Length == 0)
         {
@@ -100,9 +100,9 @@ public static class ConfigRules
         return high.Length > 0 && isAbove(high) ? $"Value must be no more than {high}" : null;
     }
 
-    private static string? ProblemOfText(ConfigKey key, string value)
+    private static string? ValidateString(ConfigKey key, string value)
     {
-        var valid = key.Valid;
+        var valid = key.ValidValues;
         if (valid is "" or "non-null")
         {
             return null;
@@ -121,33 +121,33 @@ public static class ConfigRules
         }
 
         var anyCase = valid.StartsWith("any case ", StringComparison.Ordinal);
-        var names = Names(valid);
+        var names = ParseAllowedValues(valid);
         var comparer = anyCase ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal;
         return names.Contains(value, comparer) ? null
             : $"String must be one of{(anyCase ? " (case insensitive)" : "")}: {string.Join(", ", names)}";
     }
 
-    private static string? ProblemOfList(ConfigKey key, string value)
+    private static string? ValidateList(ConfigKey key, string value)
     {
         var items = Items(value);
-        if (key.Valid == Throttled)
+        if (key.ValidValues == Throttled)
         {
             return IsThrottledReplicas(items) ? null
                 : $"Invalid value [{string.Join(", ", items)}] for configuration {key.Name}: {key.Name} must be the literal '*' or a list "
                     + $"of replicas in the following format: {Throttled}";
         }
 
-        if (ListValues.Problem(key, items) is { } problem)
+        if (ListValues.Validate(key, items) is { } problem)
         {
             return problem;
         }
 
-        if (key.Valid is "" or "non-empty")
+        if (key.ValidValues is "" or "non-empty")
         {
             return null;
         }
 
-        var names = Names(key.Valid);
+        var names = ParseAllowedValues(key.ValidValues);
         foreach (var item in items)
         {
             if (!names.Contains(item))
@@ -159,7 +159,7 @@ public static class ConfigRules
         return null;
     }
 
-    private static string[] Names(string valid)
+    private static string[] ParseAllowedValues(string valid)
     {
         var open = valid.IndexOf('[');
         var close = valid.LastIndexOf(']');

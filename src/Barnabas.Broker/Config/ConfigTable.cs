@@ -58,7 +58,7 @@ public sealed class ConfigTable
         ReadRows(TieredKeys.Rows, keys);
         ReadRows(SecurityKeys.Rows, keys);
         ReadRows(SaslKeys.Rows, keys);
-        ReadRows(OwnKeys.BrokerRows, keys);
+        ReadRows(BarnabasKeys.BrokerRows, keys);
         return new ConfigTable(keys);
     }
 
@@ -66,7 +66,7 @@ public sealed class ConfigTable
     {
         var keys = new List<ConfigKey>(40);
         ReadRows(TopicKeys.Rows, keys);
-        ReadRows(OwnKeys.TopicRows, keys);
+        ReadRows(BarnabasKeys.TopicRows, keys);
         return new ConfigTable(keys);
     }
 
@@ -92,11 +92,11 @@ public sealed class ConfigTable
                 next = TrimStart(TakeLine(ref rows));
             }
 
-            keys.Add(KeyOf(fields, Encoding.ASCII.GetString(next)));
+            keys.Add(ParseKey(fields, Encoding.ASCII.GetString(next)));
         }
     }
 
-    private static ConfigKey KeyOf(string[] fields, string doc)
+    private static ConfigKey ParseKey(string[] fields, string doc)
     {
         var mode = fields[3];
         var isInternal = mode.EndsWith(" internal", StringComparison.Ordinal);
@@ -112,7 +112,7 @@ public sealed class ConfigTable
         var isSynonym = mode is not ("-" or "read-only" or "cluster-wide" or "per-broker");
         var value = fields[2] switch { "null" => null, "\"\"" => "", var text => text };
         return new ConfigKey(
-            fields[0], TypeOf(fields[1]), value, update, fields[4] ?? "", doc, isSynonym ? mode : null, isInternal, isListedWhenSet);
+            fields[0], ParseType(fields[1]), value, update, fields[4] ?? "", doc, isSynonym ? mode : null, isInternal, isListedWhenSet);
     }
 
     private static void ReadFields(ReadOnlySpan<byte> line, string[] fields, ref int count)
@@ -149,7 +149,7 @@ public sealed class ConfigTable
         return line;
     }
 
-    private static ConfigType TypeOf(string name)
+    private static ConfigType ParseType(string name)
     {
         var type = name switch
         {

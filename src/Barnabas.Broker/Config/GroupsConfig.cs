@@ -12,10 +12,10 @@ public sealed class GroupsConfig
         Coordinator = new GroupConfig
         {
             InitialRebalanceDelayMs = config.Int("group.initial.rebalance.delay.ms"),
-            SessionTimeoutMinMs = config.Int("group.min.session.timeout.ms"),
-            SessionTimeoutMaxMs = config.Int("group.max.session.timeout.ms"),
-            GroupSizeMax = config.Int("group.max.size"),
-            OffsetMetadataMax = config.Int("offset.metadata.max.bytes"),
+            MinSessionTimeoutMs = config.Int("group.min.session.timeout.ms"),
+            MaxSessionTimeoutMs = config.Int("group.max.session.timeout.ms"),
+            MaxGroupSize = config.Int("group.max.size"),
+            MaxOffsetMetadataLength = config.Int("offset.metadata.max.bytes"),
             OffsetsRetentionMs = config.Long("offsets.retention.minutes") * 60_000L,
             OffsetsRetentionCheckIntervalMs = config.Long("offsets.retention.check.interval.ms"),
             OffersConsumerProtocol = config.Items("group.coordinator.rebalance.protocols").Contains("consumer"),
@@ -37,8 +37,8 @@ public sealed class GroupsConfig
         {
             AllowsUpgrade = policy is "UPGRADE" or "BIDIRECTIONAL",
             AllowsDowngrade = policy is "DOWNGRADE" or "BIDIRECTIONAL",
-            Assignors = [.. config.Items("group.consumer.assignors").Select(NameOf)],
-            GroupSizeMax = config.Int("group.consumer.max.size"),
+            Assignors = [.. config.Items("group.consumer.assignors").Select(GetAssignorName)],
+            MaxGroupSize = config.Int("group.consumer.max.size"),
             HeartbeatIntervalMs = config.Int("group.consumer.heartbeat.interval.ms"),
             HeartbeatIntervalBoundsMs = Bounds(config, "heartbeat.interval.ms"),
             SessionTimeoutMs = config.Int("group.consumer.session.timeout.ms"),
@@ -53,7 +53,7 @@ public sealed class GroupsConfig
         (config.Int($"group.consumer.min.{key}"), config.Int($"group.consumer.max.{key}"));
 
     // Kafka's built-in assignors may also be specified by class name.
-    private static string NameOf(string assignor) => assignor switch
+    private static string GetAssignorName(string assignor) => assignor switch
     {
         "org.apache.kafka.coordinator.group.assignor.UniformAssignor" => "uniform",
         "org.apache.kafka.coordinator.group.assignor.RangeAssignor" => "range",

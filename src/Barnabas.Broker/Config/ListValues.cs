@@ -14,7 +14,7 @@ internal static class ListValues
     public static bool HasEmptyItem(string value) => Array.IndexOf(ConfigRules.Items(value), "") >= 0;
 
     /// <summary>Returns Kafka's error message for an invalid list, or null.</summary>
-    public static string? Problem(ConfigKey key, string[] items)
+    public static string? Validate(ConfigKey key, string[] items)
     {
         if (Array.IndexOf(items, "") >= 0)
         {
@@ -22,7 +22,7 @@ internal static class ListValues
         }
 
         return items.Length == 0 && Array.IndexOf(NeverEmpty, key.Name) >= 0
-            ? $"Configuration '{key.Name}' must not be empty. Valid values include: {(key.Valid.Length > 0 ? key.Valid : "any non-empty value")}"
+            ? $"Configuration '{key.Name}' must not be empty. Valid values include: {(key.ValidValues.Length > 0 ? key.ValidValues : "any non-empty value")}"
             : null;
     }
 }

@@ -61,9 +61,9 @@ public sealed record PeerListener(string Name, SecurityProtocol Protocol)
 /// <param name="Bind">The endpoint to bind; port 0 selects a free port.</param>
 /// <param name="Advertised">The advertised address; port 0 stands for the bound port.</param>
 /// <param name="IsController">Whether this is a controller listener.</param>
-/// <param name="IsNarrowed">Whether an empty host was restricted to loopback, which is reported to the operator.</param>
+/// <param name="IsRestrictedToLoopback">Whether an empty host was restricted to loopback, which is reported to the operator.</param>
 public sealed record ListenerConfig(
-    string Name, SecurityProtocol Protocol, IPEndPoint Bind, HostAndPort Advertised, bool IsController, bool IsNarrowed)
+    string Name, SecurityProtocol Protocol, IPEndPoint Bind, HostAndPort Advertised, bool IsController, bool IsRestrictedToLoopback)
 {
     /// <summary>Whether connections use TLS.</summary>
     public bool UsesTls => Protocol is SecurityProtocol.Ssl or SecurityProtocol.SaslSsl;
@@ -72,5 +72,5 @@ public sealed record ListenerConfig(
     public bool UsesSasl => Protocol is SecurityProtocol.SaslPlaintext or SecurityProtocol.SaslSsl;
 
     /// <summary>Whether the port was not configured explicitly, so that another port may be used if it is taken.</summary>
-    public bool IsPortFree { get; init; }
+    public bool CanUseAnyPort { get; init; }
 }

@@ -24,7 +24,7 @@ public sealed class LogsConfig
             config.Int("log.cleaner.io.buffer.size") / Math.Max(1, cleaners));
         Cleaner = new CleanerSettings(
             config.Long("log.cleaner.backoff.ms"), config.Double("log.cleaner.io.max.bytes.per.second"), memory, cleaners);
-        ReplicaLagTimeMsMax = config.Long("replica.lag.time.max.ms");
+        MaxReplicaLagTimeMs = config.Long("replica.lag.time.max.ms");
     }
 
     /// <summary>Whether a missing topic is created when a client requests its metadata.</summary>
@@ -61,5 +61,5 @@ public sealed class LogsConfig
     public CleanerSettings Cleaner { get; }
 
     /// <summary>How long a follower may fail to catch up before it is removed from the ISR.</summary>
-    public long ReplicaLagTimeMsMax { get; }
+    public long MaxReplicaLagTimeMs { get; }
 }

@@ -16,47 +16,47 @@ public sealed class NetworkConfig
     internal NetworkConfig(BrokerConfig config)
     {
         var overrides = new Dictionary<IPAddress, int>();
-        OverridesProblem = ReadOverrides(config.Text(OverridesKey) ?? "", overrides);
+        OverridesError = ReadOverrides(config.Text(OverridesKey) ?? "", overrides);
         Limits = new NetworkLimits
         {
-            RequestBytesMax = config.Int("socket.request.max.bytes"),
-            RequestBytesHeldMax = config.Long("queued.max.request.bytes"),
-            RequestsQueuedMax = config.Int("queued.max.requests"),
-            IdleMsMax = config.Long("connections.max.idle.ms"),
-            ConnectionsMax = config.Int("max.connections"),
-            ConnectionsPerSecondMax = config.Int("max.connection.creation.rate"),
-            ConnectionsAheadUsMax = QuotaWindow.Of(config).AheadUs,
-            OfListener = name => OfListener(config, name),
-            BrokerListener = new ReplicationConfig(config).Listener,
-            ConnectionsPerIpMax = config.Int("max.connections.per.ip"),
-            ConnectionsPerIpOverrides = overrides,
-            BacklogMax = config.Int("socket.listen.backlog.size"),
+            MaxRequestBytes = config.Int("socket.request.max.bytes"),
+            MaxQueuedRequestBytes = config.Long("queued.max.request.bytes"),
+            MaxQueuedRequests = config.Int("queued.max.requests"),
+            MaxIdleMs = config.Long("connections.max.idle.ms"),
+            MaxConnections = config.Int("max.connections"),
+            MaxConnectionRate = config.Int("max.connection.creation.rate"),
+            MaxConnectionBurstUs = QuotaWindow.FromConfig(config).BurstUs,
+            GetListenerLimits = name => GetListenerLimits(config, name),
+            InterBrokerListener = new ReplicationConfig(config).Listener,
+            MaxConnectionsPerIp = config.Int("max.connections.per.ip"),
+            MaxConnectionsPerIpOverrides = overrides,
+            Backlog = config.Int("socket.listen.backlog.size"),
         };
-        FetchBytesMax = config.Int("fetch.max.bytes");
+        MaxFetchBytes = config.Int("fetch.max.bytes");
         FetchSessionSlots = config.Int("max.incremental.fetch.session.cache.slots");
-        DescribePartitionsMax = config.Int("max.request.partition.size.limit");
+        MaxDescribePartitions = config.Int("max.request.partition.size.limit");
     }
 
     /// <summary>The limits that the network layer enforces.</summary>
     public NetworkLimits Limits { get; }
 
     /// <summary>The maximum size of a fetch response.</summary>
-    public int FetchBytesMax { get; }
+    public int MaxFetchBytes { get; }
 
     /// <summary>The maximum number of incremental fetch sessions.</summary>
     public int FetchSessionSlots { get; }
 
     /// <summary>The maximum number of partitions in a DescribeTopicPartitions response.</summary>
-    public int DescribePartitionsMax { get; }
+    public int MaxDescribePartitions { get; }
 
     /// <summary>The error message for invalid per-host overrides, or null.</summary>
-    internal string? OverridesProblem { get; }
+    internal string? OverridesError { get; }
 
-    private static ListenerLimits OfListener(BrokerConfig config, string name)
+    private static ListenerLimits GetListenerLimits(BrokerConfig config, string name)
     {
-        return new ListenerLimits { ConnectionsMax = Own("max.connections"), ConnectionsPerSecondMax = Own("max.connection.creation.rate") };
+        return new ListenerLimits { MaxConnections = GetLimit("max.connections"), MaxConnectionRate = GetLimit("max.connection.creation.rate") };
 
-        int Own(string key) => config.Find($"{ConfigLoader.ListenerPrefix}{name.ToLowerInvariant()}.{key}") is { } value
+        int GetLimit(string key) => config.Find($"{ConfigLoader.ListenerPrefix}{name.ToLowerInvariant()}.{key}") is { } value
             ? int.Parse(value.AsSpan().Trim(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture) : int.MaxValue;
     }
 
@@ -72,7 +72,7 @@ public sealed class NetworkConfig
                 continue;
             }
 
-            var addresses = AddressesOf(item[..colon]);
+            var addresses = ResolveAddresses(item[..colon]);
             problem ??= addresses.Length == 0 ? $"{OverridesKey}: the host of '{item}' cannot be resolved; use an IP address" : null;
             foreach (var address in addresses)
             {
@@ -83,7 +83,7 @@ public sealed class NetworkConfig
         return problem;
     }
 
-    private static IPAddress[] AddressesOf(string host)
+    private static IPAddress[] ResolveAddresses(string host)
     {
         if (IPAddress.TryParse(host, out var literal))
         {

@@ -9,11 +9,11 @@ public sealed class QuorumConfig
     internal QuorumConfig(BrokerConfig config)
     {
         ElectionTimeoutMs = config.Int("controller.quorum.election.timeout.ms");
-        ElectionBackoffMsMax = config.Int("controller.quorum.election.backoff.max.ms");
+        MaxElectionBackoffMs = config.Int("controller.quorum.election.backoff.max.ms");
         FetchTimeoutMs = config.Int("controller.quorum.fetch.timeout.ms");
         RequestTimeoutMs = config.Int("controller.quorum.request.timeout.ms");
         RetryBackoffMs = config.Int("controller.quorum.retry.backoff.ms");
-        JoinsVoters = config.Boolean("controller.quorum.auto.join.enable");
+        AutoJoin = config.Boolean("controller.quorum.auto.join.enable");
         RegistrationTimeoutMs = config.Int("initial.broker.registration.timeout.ms");
         BrokerHeartbeatIntervalMs = config.Int("broker.heartbeat.interval.ms");
         BrokerSessionTimeoutMs = config.Int("broker.session.timeout.ms");
@@ -29,7 +29,7 @@ public sealed class QuorumConfig
     public int ElectionTimeoutMs { get; }
 
     /// <summary>The maximum backoff after a lost election.</summary>
-    public int ElectionBackoffMsMax { get; }
+    public int MaxElectionBackoffMs { get; }
 
     /// <summary>The time without a successful fetch after which a voter starts an election.</summary>
     public int FetchTimeoutMs { get; }
@@ -41,7 +41,7 @@ public sealed class QuorumConfig
     public int RetryBackoffMs { get; }
 
     /// <summary>Whether a controller automatically adds itself to the voters.</summary>
-    public bool JoinsVoters { get; }
+    public bool AutoJoin { get; }
 
     /// <summary>How long a starting broker waits for the session of another broker with the same ID to expire.</summary>
     public int RegistrationTimeoutMs { get; }

@@ -7,14 +7,14 @@ public sealed class ReplicationConfig
 
     internal ReplicationConfig(BrokerConfig config)
     {
-        ChoosesNearest = config.Text("replica.selector.class") == RackAware;
-        FetchWaitMsMax = config.Int("replica.fetch.wait.max.ms");
-        FetchBytesMin = config.Int("replica.fetch.min.bytes");
-        ResponseBytesMax = config.Int("replica.fetch.response.max.bytes");
-        PartitionBytesMax = config.Int("replica.fetch.max.bytes");
+        IsRackAware = config.Text("replica.selector.class") == RackAware;
+        MaxFetchWaitMs = config.Int("replica.fetch.wait.max.ms");
+        MinFetchBytes = config.Int("replica.fetch.min.bytes");
+        MaxResponseBytes = config.Int("replica.fetch.response.max.bytes");
+        MaxPartitionBytes = config.Int("replica.fetch.max.bytes");
         BackoffMs = config.Int("replica.fetch.backoff.ms");
         SocketTimeoutMs = config.Int("replica.socket.timeout.ms");
-        LagTimeMsMax = config.Long("replica.lag.time.max.ms");
+        MaxLagTimeMs = config.Long("replica.lag.time.max.ms");
         MaxCatchUpPartitions = config.Int("barnabas.replica.catchup.max.partitions");
         CatchUpBackoffRatio = config.Int("barnabas.replica.catchup.backoff.ratio");
         MaxCatchUpBackoffMs = config.Int("barnabas.replica.catchup.backoff.max.ms");
@@ -22,19 +22,19 @@ public sealed class ReplicationConfig
     }
 
     /// <summary>Whether consumers are redirected to a replica in their rack.</summary>
-    public bool ChoosesNearest { get; }
+    public bool IsRackAware { get; }
 
     /// <summary>The maximum time that a follower's fetch waits for new records.</summary>
-    public int FetchWaitMsMax { get; }
+    public int MaxFetchWaitMs { get; }
 
     /// <summary>The minimum number of bytes that a follower's fetch waits for.</summary>
-    public int FetchBytesMin { get; }
+    public int MinFetchBytes { get; }
 
     /// <summary>The maximum size of a fetch response, unless its first batch is larger.</summary>
-    public int ResponseBytesMax { get; }
+    public int MaxResponseBytes { get; }
 
     /// <summary>The maximum number of bytes per partition in a fetch response, unless the first batch is larger.</summary>
-    public int PartitionBytesMax { get; }
+    public int MaxPartitionBytes { get; }
 
     /// <summary>The maximum backoff before a partition is fetched again after an error.</summary>
     public int BackoffMs { get; }
@@ -43,7 +43,7 @@ public sealed class ReplicationConfig
     public int SocketTimeoutMs { get; }
 
     /// <summary>How long a follower may fail to catch up before it is removed from the ISR.</summary>
-    public long LagTimeMsMax { get; }
+    public long MaxLagTimeMs { get; }
 
     /// <summary>The maximum number of lagging partitions that catch up concurrently from one leader.</summary>
     public int MaxCatchUpPartitions { get; }
@@ -58,7 +58,7 @@ public sealed class ReplicationConfig
     public string Listener { get; }
 
     /// <summary>Returns an error message if <c>replica.selector.class</c> is unsupported; otherwise null.</summary>
-    internal static string? SelectorProblem(BrokerConfig config) =>
+    internal static string? ValidateSelector(BrokerConfig config) =>
         config.Text("replica.selector.class") is null or "" or RackAware or "org.apache.kafka.common.replica.LeaderSelector" ? null
         : $"replica.selector.class is {config.Text("replica.selector.class")}, a Java plugin that Barnabas cannot load; remove it, or use {RackAware}";
 }

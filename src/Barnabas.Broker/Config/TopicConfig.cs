@@ -42,10 +42,10 @@ public sealed class TopicConfig
         // Some broker keys have synonyms in other units. The first one that is set applies.
         return name switch
         {
-            "retention.ms" => Text(_broker.LongOrNull("log.retention.ms") ?? InMs("log.retention.minutes", 60_000)
-                ?? InMs("log.retention.hours", 3_600_000)),
-            "segment.ms" => Text(_broker.LongOrNull("log.roll.ms") ?? InMs("log.roll.hours", 3_600_000)),
-            "segment.jitter.ms" => Text(_broker.LongOrNull("log.roll.jitter.ms") ?? InMs("log.roll.jitter.hours", 3_600_000)),
+            "retention.ms" => Text(_broker.LongOrNull("log.retention.ms") ?? ToMilliseconds("log.retention.minutes", 60_000)
+                ?? ToMilliseconds("log.retention.hours", 3_600_000)),
+            "segment.ms" => Text(_broker.LongOrNull("log.roll.ms") ?? ToMilliseconds("log.roll.hours", 3_600_000)),
+            "segment.jitter.ms" => Text(_broker.LongOrNull("log.roll.jitter.ms") ?? ToMilliseconds("log.roll.jitter.hours", 3_600_000)),
             "flush.ms" => Text(_broker.LongOrNull("log.flush.interval.ms") ?? _broker.LongOrNull("log.flush.scheduler.interval.ms")),
             _ => ConfigTable.Topic.Find(name) is { } key ? (key.Synonym is null ? null : _broker.Text(key.Synonym)) ?? key.Default : null,
         };
@@ -77,7 +77,7 @@ public sealed class TopicConfig
             RetentionMs = Long("retention.ms"),
             RetentionBytes = Long("retention.bytes"),
             IndexIntervalBytes = (int)Long("index.interval.bytes"),
-            IndexBytesMax = (int)Long("segment.index.bytes"),
+            MaxIndexBytes = (int)Long("segment.index.bytes"),
             StoredCompression = StoredCompression(),
             StoredCompressionLevel = StoredLevel(),
             FlushMessages = Long("flush.messages"),
@@ -97,7 +97,7 @@ public sealed class TopicConfig
     private static string? Text(long? number) => number?.ToString(CultureInfo.InvariantCulture);
 
     /// <summary>Converts a broker key to milliseconds. A negative value means unlimited in every unit.</summary>
-    private long? InMs(string name, long unitMs) => _broker.LongOrNull(name) is { } number ? (number < 0 ? -1 : number * unitMs) : null;
+    private long? ToMilliseconds(string name, long unitMs) => _broker.LongOrNull(name) is { } number ? (number < 0 ? -1 : number * unitMs) : null;
 
     private CompressionType? StoredCompression() => CompressionType switch
     {

@@ -12,12 +12,12 @@ public sealed class TransactionsConfig
         VerifiesPartitions = config.Boolean("transaction.partition.verification.enable");
         Coordinator = new TransactionConfig
         {
-            TimeoutMsMax = config.Int("transaction.max.timeout.ms"),
+            MaxTimeoutMs = config.Int("transaction.max.timeout.ms"),
             IdExpirationMs = config.Int("transactional.id.expiration.ms"),
             TimeoutCheckIntervalMs = config.Int("transaction.abort.timed.out.transaction.cleanup.interval.ms"),
             ExpirationCheckIntervalMs = config.Int("transaction.remove.expired.transaction.cleanup.interval.ms"),
         };
-        JoinWaitMs = config.Int("add.partitions.to.txn.retry.backoff.max.ms");
+        MaxAddPartitionWaitMs = config.Int("add.partitions.to.txn.retry.backoff.max.ms");
     }
 
     /// <summary>How long a partition retains the state of an inactive producer.</summary>
@@ -35,5 +35,5 @@ public sealed class TransactionsConfig
     public TransactionConfig Coordinator { get; }
 
     /// <summary>How long a produce request waits for the markers of the producer's previous transaction.</summary>
-    public int JoinWaitMs { get; }
+    public int MaxAddPartitionWaitMs { get; }
 }

@@ -15,25 +15,25 @@ namespace Barnabas.Broker.ControllerClient;
 public sealed class ControllerChannel
 {
     private readonly QuorumDriver _quorum;
-    private readonly ControllerLink? _anywhere;
+    private readonly ControllerRouter? _router;
     private readonly Authorizer? _authorizer;
 
-    private ControllerChannel(QuorumDriver quorum, ControllerLink? anywhere, Authorizer? authorizer)
+    private ControllerChannel(QuorumDriver quorum, ControllerRouter? router, Authorizer? authorizer)
     {
         _quorum = quorum;
-        _anywhere = anywhere;
+        _router = router;
         _authorizer = authorizer;
     }
 
     /// <summary>Returns a channel to this node's controller, which fails with NOT_CONTROLLER while another node is active.</summary>
-    public static ControllerChannel Here(QuorumDriver quorum) => Here(quorum, null);
+    public static ControllerChannel Local(QuorumDriver quorum) => Local(quorum, null);
 
     /// <summary>Returns a channel to this node's controller that authorizes callers, unless the authorizer is null.</summary>
-    internal static ControllerChannel Here(QuorumDriver quorum, Authorizer? authorizer) => new(quorum, null, authorizer);
+    internal static ControllerChannel Local(QuorumDriver quorum, Authorizer? authorizer) => new(quorum, null, authorizer);
 
     /// <summary>Returns a channel that follows the active controller to any node.</summary>
-    internal static ControllerChannel Anywhere(QuorumDriver quorum, int nodeId, Authorizer? authorizer) =>
-        new(quorum, quorum.Setup.Peers is { } peers ? new ControllerLink(quorum, peers, Here(quorum, authorizer), nodeId) : null, authorizer);
+    internal static ControllerChannel Routed(QuorumDriver quorum, int nodeId, Authorizer? authorizer) =>
+        new(quorum, quorum.Setup.Peers is { } peers ? new ControllerRouter(quorum, peers, Local(quorum, authorizer), nodeId) : null, authorizer);
 
     /// <summary>
     /// Sends a request. A failure yields an error code and no response; after REQUEST_TIMED_OUT, the change may still take effect.
@@ -43,7 +43,7 @@ public sealed class ControllerChannel
     /// <param name="timeoutMs">The timeout; <see cref="long.MaxValue"/> for none.</param>
     /// <param name="done">Receives the result on the metadata loop.</param>
     /// <param name="caller">The client to authorize; null for this node's own requests.</param>
-    public void Ask<TResponse>(IMessage request, short version, long timeoutMs, Action<ErrorCode, TResponse?> done, Caller? caller = null)
+    public void Send<TResponse>(IMessage request, short version, long timeoutMs, Action<ErrorCode, TResponse?> done, Caller? caller = null)
         where TResponse : class, IMessage<TResponse> => _quorum.Post(() =>
     {
         if (timeoutMs <= 0)
@@ -52,9 +52,9 @@ public sealed class ControllerChannel
             return;
         }
 
-        if (_anywhere is not null)
+        if (_router is not null)
         {
-            _anywhere.Ask(request, version, timeoutMs, done, caller);
+            _router.Send(request, version, timeoutMs, done, caller);
             return;
         }
 
@@ -62,7 +62,7 @@ public sealed class ControllerChannel
     });
 
     /// <summary>Fails the pending requests to other nodes.</summary>
-    public void Close() => _quorum.Post(() => _anywhere?.Close());
+    public void Close() => _quorum.Post(() => _router?.Close());
 
     /// <summary>Executes a request on this node's controller. Call it on the metadata loop.</summary>
     internal void Decide<TResponse>(IMessage request, short version, long timeoutMs, Action<ErrorCode, TResponse?> done, Caller? caller)
@@ -70,21 +70,21 @@ public sealed class ControllerChannel
     {
         if (caller is null || _authorizer is null)
         {
-            Carry(request, version, timeoutMs, done, caller);
+            Execute(request, version, timeoutMs, done, caller);
             return;
         }
 
         // Authorization may remove entries, so it works on a copy: the original is retried if leadership is lost.
-        var asked = RequestDecoder.Copy(request, version);
-        var admission = _authorizer.Judge(caller, asked, version);
-        if (admission.Refusal is { } refusal)
+        var localRequest = RequestDecoder.Copy(request, version);
+        var admission = _authorizer.AuthorizeOnController(caller, localRequest, version);
+        if (admission.ErrorResponse is { } rejection)
         {
-            var leads = _quorum.Node.Raft.IsLeader;
-            done(leads ? ErrorCode.None : ErrorCode.NotController, leads ? (TResponse)refusal : null);
+            var isLeader = _quorum.Node.Raft.IsLeader;
+            done(isLeader ? ErrorCode.None : ErrorCode.NotController, isLeader ? (TResponse)rejection : null);
             return;
         }
 
-        Carry<TResponse>(asked, version, timeoutMs, (error, response) =>
+        Execute<TResponse>(localRequest, version, timeoutMs, (error, response) =>
         {
             if (response is not null)
             {
@@ -95,19 +95,19 @@ public sealed class ControllerChannel
         }, caller);
     }
 
-    private void Carry<TResponse>(IMessage request, short version, long timeoutMs, Action<ErrorCode, TResponse?> done, Caller? caller)
+    private void Execute<TResponse>(IMessage request, short version, long timeoutMs, Action<ErrorCode, TResponse?> done, Caller? caller)
         where TResponse : class, IMessage
     {
-        if (request is DescribeQuorumRequest asked)
+        if (request is DescribeQuorumRequest localRequest)
         {
-            var leads = _quorum.Status.IsLeader;
-            done(leads ? ErrorCode.None : ErrorCode.NotController, leads ? (TResponse)(IMessage)QuorumDescription.Of(_quorum, asked, version) : null);
+            var isLeader = _quorum.Status.IsLeader;
+            done(isLeader ? ErrorCode.None : ErrorCode.NotController, isLeader ? (TResponse)(IMessage)QuorumDescription.Create(_quorum, localRequest, version) : null);
             return;
         }
 
-        if (VoterRequests.Decides(request))
+        if (VoterRequests.CanHandle(request))
         {
-            _quorum.VoterRequests.Ask(request, (error, response) => done(error, (TResponse?)response));
+            _quorum.VoterRequests.Handle(request, (error, response) => done(error, (TResponse?)response));
             return;
         }
 
@@ -119,11 +119,11 @@ public sealed class ControllerChannel
             {
                 loop.Timers.Cancel(timer!);
                 if (request is UpdateFeaturesRequest features && response is UpdateFeaturesResponse { ErrorCode: ErrorCode.None }
-                    && FeatureUpdates.WantsVoterLog(features))
+                    && FeatureUpdates.UpgradesKRaftVersion(features))
                 {
                     // Post it, because this callback runs inside a commit.
-                    _quorum.Post(() => _quorum.VoterRequests.BeginLog(
-                        (notLeader, refused) => done(notLeader, notLeader != ErrorCode.None ? null : (TResponse?)(IMessage?)refused ?? response)));
+                    _quorum.Post(() => _quorum.VoterRequests.UpgradeToDynamicQuorum(
+                        (notLeader, errorResponse) => done(notLeader, notLeader != ErrorCode.None ? null : (TResponse?)(IMessage?)errorResponse ?? response)));
                     return;
                 }
 

@@ -14,8 +14,8 @@ internal sealed class CoordinatorCall
     private readonly Request _request;
     private readonly Func<IMessage>? _join;
     private int _unsubmitted;
-    private int _unanswered;
-    private IMessage? _answer;
+    private int _pending;
+    private IMessage? _response;
 
     /// <summary>Creates a call.</summary>
     /// <param name="request">The request to complete after the last operation.</param>
@@ -28,29 +28,29 @@ internal sealed class CoordinatorCall
 
         // The submission counts as one more pending part, so that the request cannot complete before it is marked as applied.
         _unsubmitted = operations;
-        _unanswered = operations + 1;
+        _pending = operations + 1;
     }
 
     /// <summary>Returns the client ID, host and permissions of the request's sender.</summary>
-    public static GroupCaller CallerOf(Request request) => new(
+    public static GroupCaller CreateCaller(Request request) => new(
         System.Text.Encoding.UTF8.GetString(request.ClientId), "/" + request.Connection.RemoteEndPoint.Address, request.ApiVersion)
     {
-        MaySee = request.Permissions is { } who ? topic => who.Has(AccessOperation.Describe, ResourceKind.Topic, topic) : null,
+        CanDescribe = request.Permissions is { } permissions ? topic => permissions.IsAllowed(AccessOperation.Describe, ResourceKind.Topic, topic) : null,
     };
 
     /// <summary>Reports the response of the only operation. Any thread may call it.</summary>
-    public void Answer(IMessage answer)
+    public void Respond(IMessage response)
     {
-        _answer = answer;
-        Answered();
+        _response = response;
+        OnCompleted();
     }
 
     /// <summary>Reports that an operation has completed; the caller keeps its result for the join. Any thread may call it.</summary>
-    public void Answered()
+    public void OnCompleted()
     {
-        if (Interlocked.Decrement(ref _unanswered) == 0)
+        if (Interlocked.Decrement(ref _pending) == 0)
         {
-            _request.Complete(_join is null ? _answer! : _join());
+            _request.Complete(_join is null ? _response! : _join());
         }
     }
 
@@ -58,18 +58,18 @@ internal sealed class CoordinatorCall
     /// Reports that an operation has been decided or rejected. After the last one, the connection's next request may start, even if
     /// responses are still pending. Any thread may call it.
     /// </summary>
-    public void Submitted()
+    public void OnSubmitted()
     {
         if (Interlocked.Decrement(ref _unsubmitted) > 0)
         {
             return;
         }
 
-        if (Volatile.Read(ref _unanswered) > 1)
+        if (Volatile.Read(ref _pending) > 1)
         {
-            _request.Applied();
+            _request.MarkApplied();
         }
 
-        Answered();
+        OnCompleted();
     }
 }

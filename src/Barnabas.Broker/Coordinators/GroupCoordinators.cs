@@ -35,32 +35,32 @@ public sealed class GroupCoordinators : PartitionCoordinators<GroupCoordinator, 
     }
 
     /// <summary>Whether the consumer group protocol is enabled, both by <c>group.version</c> and by the configuration.</summary>
-    public bool RunsConsumerGroups => Config.OffersConsumerProtocol && Image.Features.LevelOf(SupportedFeatures.GroupVersion) > 0;
+    public bool IsConsumerProtocolEnabled => Config.OffersConsumerProtocol && Image.Features.GetLevel(SupportedFeatures.GroupVersion) > 0;
 
     /// <summary>The smallest session timeout that a consumer group can have.</summary>
-    public int ConsumerSessionMsMin => Config.Consumer.SessionTimeoutBoundsMs.Min;
+    public int MinConsumerSessionTimeoutMs => Config.Consumer.SessionTimeoutBoundsMs.Min;
 
     /// <inheritdoc/>
     public void OnMetadata(MetadataDelta delta)
     {
         foreach (var id in delta.ChangedTopics)
         {
-            if (delta.Before.Topics.Find(id) is { } gone && delta.After.Topics.Find(id) is null)
+            if (delta.Before.Topics.Find(id) is { } deleted && delta.After.Topics.Find(id) is null)
             {
-                EachLed(machine => machine.Host.Machine.ForgetTopic(gone.Name, gone.Id));
+                ForEachLeader(machine => machine.Host.StateMachine.OnTopicDeleted(deleted.Name, deleted.Id));
             }
         }
     }
 
-    private protected override bool Knows(GroupCoordinator machine, string name) => machine.Knows(name);
+    private protected override bool Contains(GroupCoordinator machine, string name) => machine.Contains(name);
 
-    private protected override PartitionMachine<GroupCoordinator, GroupRecord> Make(Replica replica, MachineRefusals refusals)
+    private protected override PartitionStateMachine<GroupCoordinator, GroupRecord> Create(Replica replica, StateMachineErrors errors)
     {
         // Each partition has its own random stream, so that a draw in one partition does not affect another.
         var random = new Randomness(_seed + (ulong)replica.Partition.Partition);
         var coordinator = new GroupCoordinator(Config, replica.Shard.Loop, random, () => Image, _background);
-        var machine = new PartitionMachine<GroupCoordinator, GroupRecord>(
-            replica, coordinator, new GroupRecordCodec(), refusals, _background, _report) { Progress = Progress };
+        var machine = new PartitionStateMachine<GroupCoordinator, GroupRecord>(
+            replica, coordinator, new GroupRecordCodec(), errors, _background, _report) { Progress = Progress };
         coordinator.Attach(operation => machine.Host.Submit(operation, machine.Loop.NowWallMs));
         return machine;
     }

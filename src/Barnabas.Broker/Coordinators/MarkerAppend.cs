@@ -8,20 +8,20 @@ namespace Barnabas.Broker.Coordinators;
 /// Appends transaction markers to local partitions. Owned by the creating loop until <see cref="Post"/>, and then by the shard that
 /// acknowledges last.
 /// </summary>
-/// <typeparam name="TPlace">The caller's key for a partition.</typeparam>
-/// <param name="outcome">Receives each partition's result, just before <paramref name="done"/>.</param>
+/// <typeparam name="TKey">The caller's key for a partition.</typeparam>
+/// <param name="onResult">Receives each partition's result, just before <paramref name="done"/>.</param>
 /// <param name="done">Runs once, on any thread; within <see cref="Post"/> if there are no markers.</param>
 /// <param name="appended">Runs when all markers are appended, unless they are already acknowledged by then.</param>
-internal sealed class MarkerAppend<TPlace>(Action<TPlace, ErrorCode> outcome, Action done, Action? appended = null) : AppendGroup
+internal sealed class MarkerAppend<TKey>(Action<TKey, ErrorCode> onResult, Action done, Action? appended = null) : AppendGroup
 {
     /// <summary>Kafka's default <c>request.timeout.ms</c>.</summary>
     private const int TimeoutMs = 30_000;
 
     private readonly Dictionary<PartitionShard, AppendTask> _tasks = [];
-    private readonly List<(TPlace Place, PartitionAppend Part)> _parts = [];
+    private readonly List<(TKey Key, PartitionAppend Part)> _parts = [];
 
     /// <summary>Adds a marker, copying <paramref name="batch"/>.</summary>
-    public void Add(TPlace place, Replica replica, ReadOnlySpan<byte> batch, bool isCommit, int transactionVersion)
+    public void Add(TKey key, Replica replica, ReadOnlySpan<byte> batch, bool isCommit, int transactionVersion)
     {
         var part = new PartitionAppend
         {
@@ -29,7 +29,7 @@ internal sealed class MarkerAppend<TPlace>(Action<TPlace, ErrorCode> outcome, Ac
             Origin = transactionVersion >= 2 ? AppendOrigin.TransactionEndV2 : AppendOrigin.TransactionEnd,
             IsCommit = isCommit,
         };
-        part.OwnBatch(batch);
+        part.ReplaceBatch(batch);
         if (!_tasks.TryGetValue(replica.Shard, out var task))
         {
             _tasks[replica.Shard] = task = new AppendTask();
@@ -37,7 +37,7 @@ internal sealed class MarkerAppend<TPlace>(Action<TPlace, ErrorCode> outcome, Ac
         }
 
         task.Add(part);
-        _parts.Add((place, part));
+        _parts.Add((key, part));
     }
 
     /// <summary>Posts the markers to their shards.</summary>
@@ -57,14 +57,14 @@ internal sealed class MarkerAppend<TPlace>(Action<TPlace, ErrorCode> outcome, Ac
     }
 
     /// <inheritdoc/>
-    protected override void Appended() => appended?.Invoke();
+    protected override void OnAppended() => appended?.Invoke();
 
     /// <inheritdoc/>
-    protected override void Acknowledged()
+    protected override void OnAcknowledged()
     {
-        foreach (var (place, part) in _parts)
+        foreach (var (key, part) in _parts)
         {
-            outcome(place, part.Error);
+            onResult(key, part.Error);
             part.Reset();
         }
 

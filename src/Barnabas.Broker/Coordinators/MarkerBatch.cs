@@ -7,7 +7,7 @@ namespace Barnabas.Broker.Coordinators;
 internal static class MarkerBatch
 {
     /// <summary>Returns the batch, which the caller must dispose. The append sets its offset and leader epoch.</summary>
-    public static ByteWriter Make(long producerId, short producerEpoch, bool isCommit, int coordinatorEpoch, long nowMs)
+    public static ByteWriter Create(long producerId, short producerEpoch, bool isCommit, int coordinatorEpoch, long nowMs)
     {
         var bytes = new ByteWriter(128);
         using var batch = new RecordBatchBuilder(bytes);

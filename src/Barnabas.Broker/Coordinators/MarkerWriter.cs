@@ -16,54 +16,54 @@ namespace Barnabas.Broker.Coordinators;
 /// <param name="replicas">This broker's replicas.</param>
 /// <param name="image">Returns the latest metadata.</param>
 /// <param name="clock">Provides the markers' timestamps.</param>
-/// <param name="others">The connections to other brokers; null if there are none.</param>
-internal sealed class MarkerWriter(ReplicaTable replicas, Func<MetadataImage> image, IClock clock, BrokerLinks? others)
+/// <param name="brokers">The connections to other brokers; null if there are none.</param>
+internal sealed class MarkerWriter(ReplicaTable replicas, Func<MetadataImage> image, IClock clock, BrokerConnections? brokers)
 {
     /// <summary>Kafka's default <c>request.timeout.ms</c>.</summary>
     private const int TimeoutMs = 30_000;
 
     /// <summary>Writes the markers. <paramref name="done"/> runs once, on any thread, when every partition has a result.</summary>
-    public void Write(MarkerOrder order, Action<MarkerOutcome> done)
+    public void Write(MarkerRequest markerRequest, Action<MarkerResult> done)
     {
-        var gathering = new Gathering(done);
-        var markers = new MarkerAppend<TopicPartition>(gathering.Note, gathering.End);
-        var elsewhere = new Dictionary<int, List<TopicPartition>>();
-        using var batch = MarkerBatch.Make(order.ProducerId, order.Epoch, order.IsCommit, order.CoordinatorEpoch, clock.WallMs);
+        var results = new ResultCollector(done);
+        var markers = new MarkerAppend<TopicPartition>(results.Add, results.End);
+        var remote = new Dictionary<int, List<TopicPartition>>();
+        using var batch = MarkerBatch.Create(markerRequest.ProducerId, markerRequest.Epoch, markerRequest.IsCommit, markerRequest.CoordinatorEpoch, clock.WallMs);
         var topics = image().Topics;
-        foreach (var at in order.Partitions)
+        foreach (var topicPartition in markerRequest.Partitions)
         {
-            if (topics.Find(at.Topic) is not { } topic || topic.Find(at.Partition) is not { } partition)
+            if (topics.Find(topicPartition.Topic) is not { } topic || topic.Find(topicPartition.Partition) is not { } partition)
             {
                 // The partition was deleted, so it needs no marker.
                 continue;
             }
 
-            var replica = replicas.Find(topic.Id, at.Partition);
+            var replica = replicas.Find(topic.Id, topicPartition.Partition);
             var error = replica?.CheckLeader(-1) ?? ErrorCode.NotLeaderOrFollower;
             if (error == ErrorCode.None)
             {
-                markers.Add(at, replica!, batch.Written, order.IsCommit, order.TransactionVersion);
+                markers.Add(topicPartition, replica!, batch.Written, markerRequest.IsCommit, markerRequest.TransactionVersion);
             }
-            else if (error == ErrorCode.NotLeaderOrFollower && others is not null && partition.Leader != PartitionImage.NoLeader)
+            else if (error == ErrorCode.NotLeaderOrFollower && brokers is not null && partition.Leader != PartitionImage.NoLeader)
             {
-                (elsewhere.TryGetValue(partition.Leader, out var led) ? led : elsewhere[partition.Leader] = []).Add(at);
+                (remote.TryGetValue(partition.Leader, out var leaderPartitions) ? leaderPartitions : remote[partition.Leader] = []).Add(topicPartition);
             }
             else
             {
-                gathering.Note(at, error);
+                results.Add(topicPartition, error);
             }
         }
 
-        gathering.Begin(elsewhere.Count + 1);
-        foreach (var (leader, led) in elsewhere)
+        results.Begin(remote.Count + 1);
+        foreach (var (leader, leaderPartitions) in remote)
         {
-            Send(leader, led, order, gathering);
+            Send(leader, leaderPartitions, markerRequest, results);
         }
 
         markers.Post();
     }
 
-    private void Send(int leader, List<TopicPartition> partitions, MarkerOrder order, Gathering gathering)
+    private void Send(int leader, List<TopicPartition> partitions, MarkerRequest markerRequest, ResultCollector results)
     {
         var request = new WriteTxnMarkersRequest
         {
@@ -71,55 +71,55 @@ internal sealed class MarkerWriter(ReplicaTable replicas, Func<MetadataImage> im
             [
                 new()
                 {
-                    ProducerId = order.ProducerId,
-                    ProducerEpoch = order.Epoch,
-                    TransactionResult = order.IsCommit,
-                    CoordinatorEpoch = order.CoordinatorEpoch,
-                    TransactionVersion = (sbyte)order.TransactionVersion,
-                    Topics = [.. partitions.GroupBy(at => at.Topic).Select(topic => new WriteTxnMarkersRequest.WritableTxnMarkerTopic
+                    ProducerId = markerRequest.ProducerId,
+                    ProducerEpoch = markerRequest.Epoch,
+                    TransactionResult = markerRequest.IsCommit,
+                    CoordinatorEpoch = markerRequest.CoordinatorEpoch,
+                    TransactionVersion = (sbyte)markerRequest.TransactionVersion,
+                    Topics = [.. partitions.GroupBy(topicPartition => topicPartition.Topic).Select(topic => new WriteTxnMarkersRequest.WritableTxnMarkerTopic
                     {
-                        Name = topic.Key, PartitionIndexes = [.. topic.Select(at => at.Partition)],
+                        Name = topic.Key, PartitionIndexes = [.. topic.Select(topicPartition => topicPartition.Partition)],
                     })],
                 },
             ],
         };
-        others!.Ask<WriteTxnMarkersResponse>(leader, request, TimeoutMs, response =>
+        brokers!.Send<WriteTxnMarkersResponse>(leader, request, TimeoutMs, response =>
         {
-            foreach (var at in partitions)
+            foreach (var topicPartition in partitions)
             {
-                var topic = response?.Markers is [var marker] ? marker.Topics.Find(topic => topic.Name == at.Topic) : null;
-                var error = topic?.Partitions.Find(partition => partition.PartitionIndex == at.Partition)?.ErrorCode;
-                gathering.Note(at, error ?? ErrorCode.NetworkException);
+                var topic = response?.Markers is [var marker] ? marker.Topics.Find(topic => topic.Name == topicPartition.Topic) : null;
+                var error = topic?.Partitions.Find(partition => partition.PartitionIndex == topicPartition.Partition)?.ErrorCode;
+                results.Add(topicPartition, error ?? ErrorCode.NetworkException);
             }
 
-            gathering.End();
+            results.End();
         });
     }
 
     /// <summary>Collects the results of one set of markers from several threads.</summary>
-    private sealed class Gathering(Action<MarkerOutcome> done)
+    private sealed class ResultCollector(Action<MarkerResult> done)
     {
         private readonly List<(TopicPartition, ErrorCode)> _failed = [];
-        private int _left;
+        private int _remaining;
 
-        public void Begin(int parts) => _left = parts;
+        public void Begin(int parts) => _remaining = parts;
 
-        public void Note(TopicPartition at, ErrorCode error)
+        public void Add(TopicPartition topicPartition, ErrorCode error)
         {
             if (error != ErrorCode.None)
             {
                 lock (_failed)
                 {
-                    _failed.Add((at, error));
+                    _failed.Add((topicPartition, error));
                 }
             }
         }
 
         public void End()
         {
-            if (Interlocked.Decrement(ref _left) == 0)
+            if (Interlocked.Decrement(ref _remaining) == 0)
             {
-                done(new MarkerOutcome(_failed));
+                done(new MarkerResult(_failed));
             }
         }
     }

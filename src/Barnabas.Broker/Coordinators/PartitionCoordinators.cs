@@ -13,10 +13,10 @@ namespace Barnabas.Broker.Coordinators;
 /// <typeparam name="TRecord">The coordinator's record type.</typeparam>
 /// <typeparam name="TConfig">The coordinator's configuration.</typeparam>
 public abstract class PartitionCoordinators<TMachine, TRecord, TConfig>
-    where TMachine : class, IMachine<TRecord>
+    where TMachine : class, IStateMachine<TRecord>
     where TRecord : class
 {
-    private static readonly MachineRefusals Refusals = new(
+    private static readonly StateMachineErrors Errors = new(
         ErrorCode.NotCoordinator, ErrorCode.CoordinatorLoadInProgress, ErrorCode.CoordinatorNotAvailable);
 
     private readonly string _topic;
@@ -41,13 +41,13 @@ public abstract class PartitionCoordinators<TMachine, TRecord, TConfig>
     /// Returns whether the process is low on memory. New groups and transactional IDs are then rejected, while existing ones continue.
     /// Called on any thread.
     /// </summary>
-    public Func<bool> LacksMemory { get; init; } = static () => false;
+    public Func<bool> IsLowOnMemory { get; init; } = static () => false;
 
     /// <summary>
     /// Returns false once the broker's session may have expired, so that another broker may have taken over. Responses that write no
     /// record, especially errors, could then be based on stale state. Called on any thread.
     /// </summary>
-    public Func<bool> HoldsSession { get; init; } = static () => true;
+    public Func<bool> HasValidSession { get; init; } = static () => true;
 
     private protected TConfig Config { get; }
 
@@ -55,7 +55,7 @@ public abstract class PartitionCoordinators<TMachine, TRecord, TConfig>
     /// Attaches a coordinator to a new replica of the topic, or notifies the coordinator of a removed replica. Idempotent; any thread may
     /// call it.
     /// </summary>
-    public void OnReplica(Replica replica, bool isHere)
+    public void OnReplica(Replica replica, bool isPresent)
     {
         if (replica.Partition.Topic != _topic)
         {
@@ -64,19 +64,19 @@ public abstract class PartitionCoordinators<TMachine, TRecord, TConfig>
 
         replica.Shard.Loop.Post(new ActionTask(() =>
         {
-            if (!isHere)
+            if (!isPresent)
             {
-                replica.Machine?.Removed();
+                replica.StateMachine?.OnRemoved();
             }
-            else if (replica.Machine is null)
+            else if (replica.StateMachine is null)
             {
-                replica.Attach(Make(replica, Refusals));
+                replica.Attach(Create(replica, Errors));
             }
         }));
     }
 
     /// <summary>Fails all waiting and future operations with NOT_COORDINATOR. Any thread may call it.</summary>
-    public void Stop() => EachLed(machine => machine.Stop(ErrorCode.NotCoordinator));
+    public void Stop() => ForEachLeader(machine => machine.Stop(ErrorCode.NotCoordinator));
 
     /// <summary>Submits an operation to the coordinator for a key, or fails it if this broker is not that coordinator.</summary>
     /// <param name="name">The group ID or transactional ID.</param>
@@ -88,9 +88,9 @@ public abstract class PartitionCoordinators<TMachine, TRecord, TConfig>
         {
             submitted?.Invoke();
         }
-        else if (LacksMemory())
+        else if (IsLowOnMemory())
         {
-            replica.Shard.Loop.PostOrRun(new ActionTask(() => SubmitKnown(name, replica, operation, submitted)));
+            replica.Shard.Loop.PostOrRun(new ActionTask(() => SubmitIfKnown(name, replica, operation, submitted)));
         }
         else
         {
@@ -103,10 +103,10 @@ public abstract class PartitionCoordinators<TMachine, TRecord, TConfig>
         replica.Shard.Loop.PostOrRun(new SubmitTask(replica, operation, submitted));
 
     /// <summary>Submits an operation to a replica's coordinator immediately. Call it on the replica's shard.</summary>
-    internal static void SubmitHere(Replica replica, Operation<TMachine, TRecord> operation)
+    internal static void SubmitOnShard(Replica replica, Operation<TMachine, TRecord> operation)
     {
         replica.Shard.Loop.CheckOwned();
-        if (MachineOf(replica) is { } machine)
+        if (FindCoordinator(replica) is { } machine)
         {
             machine.Host.Submit(operation, machine.Loop.NowWallMs);
         }
@@ -122,14 +122,14 @@ public abstract class PartitionCoordinators<TMachine, TRecord, TConfig>
     /// </summary>
     internal Replica? Admit(string name, CoordinatorOperation<TMachine, TRecord, TConfig> operation)
     {
-        if (operation.Precheck(Config) is var mistake and not ErrorCode.None)
+        if (operation.Precheck(Config) is var error and not ErrorCode.None)
         {
-            operation.Finish(mistake);
+            operation.Finish(error);
             return null;
         }
 
         var topic = Image.Topics.Find(_topic);
-        var replica = topic is null || !HoldsSession() ? null : _replicas.Find(topic.Id, CoordinatorPartition.Of(name, topic.Partitions.Length));
+        var replica = topic is null || !HasValidSession() ? null : _replicas.Find(topic.Id, CoordinatorPartition.GetPartition(name, topic.Partitions.Length));
         if (replica is null)
         {
             operation.Finish(ErrorCode.NotCoordinator);
@@ -139,50 +139,50 @@ public abstract class PartitionCoordinators<TMachine, TRecord, TConfig>
     }
 
     /// <summary>Returns the replicas of the topic that this broker leads, in partition order. Any thread may call it.</summary>
-    internal IReadOnlyList<Replica> Led()
+    internal IReadOnlyList<Replica> GetLeaderReplicas()
     {
         var topic = Image.Topics.Find(_topic);
-        var led = new List<Replica>();
+        var leaders = new List<Replica>();
         for (var partition = 0; partition < (topic?.Partitions.Length ?? 0); partition++)
         {
             if (_replicas.Find(topic!.Id, partition) is { } replica && replica.CheckLeader(-1) == ErrorCode.None)
             {
-                led.Add(replica);
+                leaders.Add(replica);
             }
         }
 
-        return led;
+        return leaders;
     }
 
     // Rejects new keys with an error that clients retry.
-    private void SubmitKnown(string name, Replica replica, Operation<TMachine, TRecord> operation, Action? submitted)
+    private void SubmitIfKnown(string name, Replica replica, Operation<TMachine, TRecord> operation, Action? submitted)
     {
-        if (MachineOf(replica) is { Host.State: MachineState.Active } machine && !Knows(machine.Host.Machine, name))
+        if (FindCoordinator(replica) is { Host.State: StateMachineStatus.Active } machine && !Contains(machine.Host.StateMachine, name))
         {
             operation.Finish(ErrorCode.CoordinatorLoadInProgress);
         }
         else
         {
-            SubmitHere(replica, operation);
+            SubmitOnShard(replica, operation);
         }
 
         submitted?.Invoke();
     }
 
     /// <summary>Returns whether the coordinator has state for this key. Called on its shard.</summary>
-    private protected abstract bool Knows(TMachine machine, string name);
+    private protected abstract bool Contains(TMachine machine, string name);
 
     /// <summary>Creates the coordinator of a partition. Called on the partition's shard.</summary>
-    private protected abstract PartitionMachine<TMachine, TRecord> Make(Replica replica, MachineRefusals refusals);
+    private protected abstract PartitionStateMachine<TMachine, TRecord> Create(Replica replica, StateMachineErrors errors);
 
     /// <summary>Runs an action on each coordinator that this broker leads, on that coordinator's shard. Any thread may call it.</summary>
-    private protected void EachLed(Action<PartitionMachine<TMachine, TRecord>> action)
+    private protected void ForEachLeader(Action<PartitionStateMachine<TMachine, TRecord>> action)
     {
-        foreach (var replica in Led())
+        foreach (var replica in GetLeaderReplicas())
         {
             replica.Shard.Loop.Post(new ActionTask(() =>
             {
-                if (MachineOf(replica) is { } machine)
+                if (FindCoordinator(replica) is { } machine)
                 {
                     action(machine);
                 }
@@ -190,15 +190,15 @@ public abstract class PartitionCoordinators<TMachine, TRecord, TConfig>
         }
     }
 
-    private static PartitionMachine<TMachine, TRecord>? MachineOf(Replica replica) =>
-        replica.Machine as PartitionMachine<TMachine, TRecord>;
+    private static PartitionStateMachine<TMachine, TRecord>? FindCoordinator(Replica replica) =>
+        replica.StateMachine as PartitionStateMachine<TMachine, TRecord>;
 
     /// <summary>Carries an operation to its coordinator's loop. Owned by that loop once posted.</summary>
     private sealed class SubmitTask(Replica replica, Operation<TMachine, TRecord> operation, Action? submitted) : LoopTask
     {
         public override void Run()
         {
-            SubmitHere(replica, operation);
+            SubmitOnShard(replica, operation);
             submitted?.Invoke();
         }
     }

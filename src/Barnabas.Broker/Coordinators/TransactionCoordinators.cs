@@ -12,7 +12,7 @@ using Barnabas.Cluster.Transactions.Records;
 namespace Barnabas.Broker.Coordinators;
 
 /// <summary>The dependencies of a broker's transaction coordinators. Immutable.</summary>
-public sealed record TransactionParts
+public sealed record TransactionCoordinatorsDependencies
 {
     /// <summary>This broker's replicas.</summary>
     public required ReplicaTable Replicas { get; init; }
@@ -33,7 +33,7 @@ public sealed record TransactionParts
     public required Action<Action<ErrorCode, long>> NewProducerId { get; init; }
 
     /// <summary>The connections to other brokers; null if there are none.</summary>
-    internal BrokerLinks? Others { get; init; }
+    internal BrokerConnections? Brokers { get; init; }
 
     /// <summary>Logs an error. Called on any thread.</summary>
     public required Action<string> Report { get; init; }
@@ -43,30 +43,30 @@ public sealed record TransactionParts
 /// A broker's transaction coordinators, one per local replica of <c>__transaction_state</c>. Immutable except for the state that the shards
 /// own; any thread may use it.
 /// </summary>
-public sealed class TransactionCoordinators(TransactionParts parts)
+public sealed class TransactionCoordinators(TransactionCoordinatorsDependencies dependencies)
     : PartitionCoordinators<TransactionCoordinator, TransactionRecord, TransactionConfig>(
-        TransactionPartition.Topic, parts.Replicas, parts.Metadata, parts.Config)
+        TransactionPartition.Topic, dependencies.Replicas, dependencies.Metadata, dependencies.Config)
 {
-    private readonly MarkerWriter _markers = new(parts.Replicas, () => parts.Metadata.Image, parts.Clock, parts.Others);
+    private readonly MarkerWriter _markers = new(dependencies.Replicas, () => dependencies.Metadata.Image, dependencies.Clock, dependencies.Brokers);
 
     /// <summary>The current level of the feature <c>transaction.version</c>.</summary>
-    public short TransactionVersion => Image.Features.LevelOf(SupportedFeatures.TransactionVersion);
+    public short TransactionVersion => Image.Features.GetLevel(SupportedFeatures.TransactionVersion);
 
-    private protected override bool Knows(TransactionCoordinator machine, string name) => machine.Knows(name);
+    private protected override bool Contains(TransactionCoordinator machine, string name) => machine.Contains(name);
 
-    private protected override PartitionMachine<TransactionCoordinator, TransactionRecord> Make(Replica replica, MachineRefusals refusals)
+    private protected override PartitionStateMachine<TransactionCoordinator, TransactionRecord> Create(Replica replica, StateMachineErrors errors)
     {
         var coordinator = new TransactionCoordinator(Config, replica.Shard.Loop);
-        var machine = new PartitionMachine<TransactionCoordinator, TransactionRecord>(
-            replica, coordinator, new TransactionRecordCodec(), refusals, parts.Background, parts.Report) { Progress = Progress };
-        coordinator.Attach(new TransactionWorld
+        var machine = new PartitionStateMachine<TransactionCoordinator, TransactionRecord>(
+            replica, coordinator, new TransactionRecordCodec(), errors, dependencies.Background, dependencies.Report) { Progress = Progress };
+        coordinator.Attach(new TransactionDependencies
         {
             Submit = operation => machine.Host.Submit(operation, machine.Loop.NowWallMs),
             TransactionVersion = () => TransactionVersion,
             CoordinatorEpoch = () => replica.State.LeaderEpoch,
-            NewProducerId = parts.NewProducerId,
+            NewProducerId = dependencies.NewProducerId,
             WriteMarkers = _markers.Write,
-            Report = parts.Report,
+            Report = dependencies.Report,
         });
         return machine;
     }

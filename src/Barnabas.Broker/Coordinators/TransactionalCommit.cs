@@ -20,30 +20,30 @@ internal sealed class TransactionalCommit(
     Replica replica, TxnOffsetCommitRequest request, CommitInTransactionOperation operation, Action submitted, short version)
 {
     /// <summary>Starts the commit. Any thread may call it.</summary>
-    public void Begin(TransactionVerifier verifier) => replica.Shard.Loop.PostOrRun(new ActionTask(() => Ask(verifier)));
+    public void Begin(TransactionVerifier verifier) => replica.Shard.Loop.PostOrRun(new ActionTask(() => Verify(verifier)));
 
-    private void Ask(TransactionVerifier verifier)
+    private void Verify(TransactionVerifier verifier)
     {
-        var guard = verifier.WantsForOffsets(version) ? TransactionGuard.Of(replica, request.ProducerId, request.ProducerEpoch) : null;
-        if (guard is not { } asked)
+        var guard = verifier.IsRequiredForOffsets(version) ? TransactionGuard.Create(replica, request.ProducerId, request.ProducerEpoch) : null;
+        if (guard is not { } activeGuard)
         {
             Commit(ErrorCode.None);
             return;
         }
 
-        var asker = new TransactionVerifier.Asker(request.ProducerId, request.ProducerEpoch, [replica.Partition]);
+        var producer = new TransactionVerifier.TransactionVerificationQuery(request.ProducerId, request.ProducerEpoch, [replica.Partition]);
 
         // If a marker arrived in the meantime, usually from the previous transaction, the client must retry so that the verification is
         // repeated. A more specific error would be fatal to the client.
-        verifier.AskForOffsets(request.TransactionalId, asker, version, error => replica.Shard.Loop.Post(new ActionTask(() =>
-            Commit(error == ErrorCode.None && !asked.Holds(replica, request.ProducerId) ? ErrorCode.CoordinatorLoadInProgress : error))));
+        verifier.VerifyOffsets(request.TransactionalId, producer, version, error => replica.Shard.Loop.Post(new ActionTask(() =>
+            Commit(error == ErrorCode.None && !activeGuard.IsValid(replica, request.ProducerId) ? ErrorCode.CoordinatorLoadInProgress : error))));
     }
 
     private void Commit(ErrorCode error)
     {
         if (error == ErrorCode.None)
         {
-            GroupCoordinators.SubmitHere(replica, operation);
+            GroupCoordinators.SubmitOnShard(replica, operation);
         }
         else
         {

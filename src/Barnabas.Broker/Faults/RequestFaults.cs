@@ -9,7 +9,7 @@ namespace Barnabas.Broker.Faults;
 public sealed class RequestFaults
 {
     private readonly Lock _lock = new();
-    private readonly Queue<Scripted>?[] _scripts = new Queue<Scripted>?[ApiTable.KeyCount];
+    private readonly Queue<QueuedFault>?[] _queues = new Queue<QueuedFault>?[ApiTable.KeyCount];
     private long _pending;
 
     /// <summary>The number of faults that have not been applied yet.</summary>
@@ -28,7 +28,7 @@ public sealed class RequestFaults
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(times);
         lock (_lock)
         {
-            (_scripts[(int)api] ??= new Queue<Scripted>()).Enqueue(new Scripted(fault) { Left = times });
+            (_queues[(int)api] ??= new Queue<QueuedFault>()).Enqueue(new QueuedFault(fault) { Remaining = times });
             _pending += times;
         }
     }
@@ -50,7 +50,7 @@ public sealed class RequestFaults
     {
         lock (_lock)
         {
-            Array.Clear(_scripts);
+            Array.Clear(_queues);
             _pending = 0;
         }
     }
@@ -64,16 +64,16 @@ public sealed class RequestFaults
 
         lock (_lock)
         {
-            if (_scripts[(int)api] is not { Count: > 0 } script)
+            if (_queues[(int)api] is not { Count: > 0 } queue)
             {
                 return null;
             }
 
             _pending--;
-            var next = script.Peek();
-            if (--next.Left == 0)
+            var next = queue.Peek();
+            if (--next.Remaining == 0)
             {
-                script.Dequeue();
+                queue.Dequeue();
             }
 
             return next.Fault;
@@ -81,10 +81,10 @@ public sealed class RequestFaults
     }
 
     /// <summary>A fault and the number of requests that it will still affect. Guarded by the lock.</summary>
-    private sealed class Scripted(RequestFault fault)
+    private sealed class QueuedFault(RequestFault fault)
     {
         public RequestFault Fault => fault;
 
-        public int Left { get; set; }
+        public int Remaining { get; set; }
     }
 }

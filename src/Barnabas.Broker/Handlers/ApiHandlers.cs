@@ -25,7 +25,7 @@ using Barnabas.Cluster.Partitions;
 namespace Barnabas.Broker.Handlers;
 
 /// <summary>The dependencies of the handlers on broker listeners. Immutable.</summary>
-internal sealed record BrokerParts
+internal sealed record BrokerHandlerDependencies
 {
     public required AdminContext Admin { get; init; }
 
@@ -40,10 +40,10 @@ internal sealed record BrokerParts
     /// <summary>Verifies with the coordinator that a partition belongs to a producer's ongoing transaction.</summary>
     public required TransactionVerifier Verifier { get; init; }
 
-    public required ProducerIds ProducerIds { get; init; }
+    public required ProducerIdAllocator ProducerIds { get; init; }
 
     /// <summary>Creates missing topics automatically.</summary>
-    public required AutoTopics AutoTopics { get; init; }
+    public required AutoTopicCreator AutoTopics { get; init; }
 
     /// <summary>Recently deleted topics, which a Metadata request must not recreate while a client verifies the deletion.</summary>
     public required RecentlyDeletedTopics DeletedTopics { get; init; }
@@ -62,13 +62,13 @@ internal sealed record BrokerParts
     public required IClock Clock { get; init; }
 
     /// <summary>Sends ISR changes to the controller.</summary>
-    public required InSyncProposals InSync { get; init; }
+    public required IsrProposals IsrProposals { get; init; }
 
     /// <summary>Throttles the data that leaders send to followers during a reassignment.</summary>
-    public required ReplicationThrottle Sending { get; init; }
+    public required ReplicationThrottle LeaderThrottle { get; init; }
 
     /// <summary>The leaders to which this broker's replica fetchers have lost their connection.</summary>
-    public required LostLeaders LostLeaders { get; init; }
+    public required UnreachableLeaders LostLeaders { get; init; }
 
     /// <summary>The per-topic traffic counters, or null if metrics are disabled.</summary>
     public BrokerTraffic? Traffic { get; init; }
@@ -86,10 +86,10 @@ internal static class ApiHandlers
     private static readonly Api[] All =
     [
         Broker(node => new ProduceHandler(
-            node.Partitions, node.SlowBatches, node.Clock, node.Verifier, () => node.Admin.Config().ChecksRecords, node.Traffic)),
+            node.Partitions, node.SlowBatches, node.Clock, node.Verifier, () => node.Admin.Config().ValidatesRecords, node.Traffic)),
         Broker(node => new FetchHandler(
-            node.Partitions, node.FetchSessions, node.ColdReads, node.Admin.Config().Network.FetchBytesMax, node.InSync.Look,
-            new ReplicationConfig(node.Admin.Config()).ChoosesNearest, node.Sending, node.Traffic)),
+            node.Partitions, node.FetchSessions, node.ColdReads, node.Admin.Config().Network.MaxFetchBytes, node.IsrProposals.RequestCheck,
+            new ReplicationConfig(node.Admin.Config()).IsRackAware, node.LeaderThrottle, node.Traffic)),
         Controller(admin => new QuorumFetchHandler(admin.Quorum, admin.ClusterId)),
         Broker(node => new ListOffsetsHandler(node.Partitions, node.Lookups)),
         Broker(node => new MetadataHandler(node.Admin, node.AutoTopics, node.DeletedTopics, node.LostLeaders)),
@@ -103,8 +103,8 @@ internal static class ApiHandlers
         Broker(node => new DescribeGroupsHandler(node.Groups)),
         Broker(node => new ListGroupsHandler(node.Groups)),
         Both(_ => new SaslHandshakeHandler()),
-        Broker(node => new ApiVersionsHandler(() => FeatureView.Of(node.Admin.Quorum), node.Admin.ClusterId, node.Admin.NodeId)),
-        Controller(admin => new ApiVersionsHandler(() => FeatureView.Of(admin.Quorum))),
+        Broker(node => new ApiVersionsHandler(() => FeatureView.From(node.Admin.Quorum), node.Admin.ClusterId, node.Admin.NodeId)),
+        Controller(admin => new ApiVersionsHandler(() => FeatureView.From(admin.Quorum))),
         Both(admin => new CreateTopicsHandler(admin)),
         Both(admin => new DeleteTopicsHandler(admin)),
         Broker(node => new DeleteRecordsHandler(node.Partitions)),
@@ -167,28 +167,28 @@ internal static class ApiHandlers
     ];
 
     /// <summary>Registers the handlers of the broker listeners. Must run before the first connection is accepted.</summary>
-    public static void Serve(HandlerTable table, BrokerParts node) => Fill(table, api => api.OnBroker?.Invoke(node));
+    public static void Register(HandlerTable table, BrokerHandlerDependencies node) => Fill(table, api => api.OnBroker?.Invoke(node));
 
     /// <summary>Registers the handlers of the controller listeners. Must run before the first connection is accepted.</summary>
-    public static void Serve(HandlerTable table, AdminContext admin) => Fill(table, api => api.OnController?.Invoke(admin));
+    public static void Register(HandlerTable table, AdminContext admin) => Fill(table, api => api.OnController?.Invoke(admin));
 
-    private static void Fill(HandlerTable table, Func<Api, IRequestHandler?> make)
+    private static void Fill(HandlerTable table, Func<Api, IRequestHandler?> create)
     {
         foreach (var api in All)
         {
-            if (make(api) is { } handler)
+            if (create(api) is { } handler)
             {
                 table.Add(handler);
             }
         }
     }
 
-    private static Api Broker(Func<BrokerParts, IRequestHandler> make) => new(make, null);
+    private static Api Broker(Func<BrokerHandlerDependencies, IRequestHandler> create) => new(create, null);
 
-    private static Api Controller(Func<AdminContext, IRequestHandler> make) => new(null, make);
+    private static Api Controller(Func<AdminContext, IRequestHandler> create) => new(null, create);
 
-    private static Api Both(Func<AdminContext, IRequestHandler> make) => new(node => make(node.Admin), make);
+    private static Api Both(Func<AdminContext, IRequestHandler> create) => new(node => create(node.Admin), create);
 
     /// <summary>The handler factories of one API, for each kind of listener that serves it. Immutable.</summary>
-    private sealed record Api(Func<BrokerParts, IRequestHandler>? OnBroker, Func<AdminContext, IRequestHandler>? OnController);
+    private sealed record Api(Func<BrokerHandlerDependencies, IRequestHandler>? OnBroker, Func<AdminContext, IRequestHandler>? OnController);
 }

@@ -16,11 +16,11 @@ public sealed record FeatureView(
     public static FeatureView Empty { get; } = new([], [], -1);
 
     /// <summary>Creates a view of the supported features and the latest finalized levels. Safe for any thread.</summary>
-    public static FeatureView Of(QuorumDriver quorum)
+    public static FeatureView From(QuorumDriver quorum)
     {
         var image = quorum.Publisher.Image;
         var kraft = new FinalizedFeatureLevel(SupportedFeatures.KRaftVersion, quorum.Status.KRaftVersion);
-        var finalized = image.Features.All.Where(f => SupportedFeatures.Has(f.Name, f.Level));
+        var finalized = image.Features.All.Where(f => SupportedFeatures.IsSupported(f.Name, f.Level));
         return new FeatureView(
             [.. SupportedFeatures.All.Select(f => new SupportedFeatureLevels(f.Name, f.Lowest, f.Highest))],
             [.. finalized.Select(f => new FinalizedFeatureLevel(f.Name, f.Level)).Append(kraft).Where(f => f.Level > 0)],
@@ -62,43 +62,43 @@ public sealed class ApiVersionsHandler(Func<FeatureView> features, string? clust
             return;
         }
 
-        var asked = MessageCodec.Decode<ApiVersionsRequest>(request.Body, request.ApiVersion);
-        if (request.ApiVersion >= 3 && !(IsSoftwareName(asked.ClientSoftwareName) && IsSoftwareName(asked.ClientSoftwareVersion)))
+        var message = MessageCodec.Decode<ApiVersionsRequest>(request.Body, request.ApiVersion);
+        if (request.ApiVersion >= 3 && !(IsSoftwareName(message.ClientSoftwareName) && IsSoftwareName(message.ClientSoftwareVersion)))
         {
             request.Complete(new ApiVersionsResponse { ErrorCode = ErrorCode.InvalidRequest });
             return;
         }
 
-        var error = CheckPlace(asked);
-        request.Complete(error == ErrorCode.None ? Answer(request) : new ApiVersionsResponse { ErrorCode = error });
+        var error = CheckClusterAndNode(message);
+        request.Complete(error == ErrorCode.None ? CreateResponse(request) : new ApiVersionsResponse { ErrorCode = error });
     }
 
     // From version 5, a client sends the cluster and node that it expects. Its bootstrap connections send neither.
-    private ErrorCode CheckPlace(ApiVersionsRequest asked)
+    private ErrorCode CheckClusterAndNode(ApiVersionsRequest message)
     {
-        if (asked.ClusterId is null != (asked.NodeId == AnyNode))
+        if (message.ClusterId is null != (message.NodeId == AnyNode))
         {
             return ErrorCode.InvalidRequest;
         }
 
-        return asked.ClusterId is null || clusterId is null || (asked.ClusterId == clusterId && asked.NodeId == nodeId)
+        return message.ClusterId is null || clusterId is null || (message.ClusterId == clusterId && message.NodeId == nodeId)
             ? ErrorCode.None
             : ErrorCode.RebootstrapRequired;
     }
 
-    private ApiVersionsResponse Answer(Request request)
+    private ApiVersionsResponse CreateResponse(Request request)
     {
-        var answer = new ApiVersionsResponse
+        var response = new ApiVersionsResponse
         {
             ApiKeys = request.Connection.Listener.Handlers.Served.Select(ToVersion).ToList(),
         };
         if (request.ApiVersion < 3)
         {
-            return answer;
+            return response;
         }
 
         var view = features();
-        answer.SupportedFeatures = view.Supported
+        response.SupportedFeatures = view.Supported
 
             // Before version 4, clients reject a minimum level of 0.
             .Where(feature => request.ApiVersion >= 4 || feature.Lowest > 0)
@@ -108,14 +108,14 @@ public sealed class ApiVersionsHandler(Func<FeatureView> features, string? clust
                 MinVersion = feature.Lowest,
                 MaxVersion = feature.Highest,
             }).ToList();
-        answer.FinalizedFeaturesEpoch = view.FinalizedEpoch;
-        answer.FinalizedFeatures = view.Finalized.Select(feature => new ApiVersionsResponse.FinalizedFeatureKey
+        response.FinalizedFeaturesEpoch = view.FinalizedEpoch;
+        response.FinalizedFeatures = view.Finalized.Select(feature => new ApiVersionsResponse.FinalizedFeatureKey
         {
             Name = feature.Name,
             MinVersionLevel = feature.Level,
             MaxVersionLevel = feature.Level,
         }).ToList();
-        return answer;
+        return response;
     }
 
     /// <summary>

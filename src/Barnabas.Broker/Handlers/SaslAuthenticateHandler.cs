@@ -13,12 +13,12 @@ public sealed class SaslAuthenticateHandler : IRequestHandler
     /// <inheritdoc/>
     public void Handle(Request request)
     {
-        var words = request.HasNoHeader ? request.Body.ToArray()
+        var token = request.HasNoHeader ? request.Body.ToArray()
             : MessageCodec.Decode<SaslAuthenticateRequest>(request.Body, request.ApiVersion).AuthBytes;
         request.ReleaseBody();
-        if (request.Connection.Login is { } login)
+        if (request.Connection.Authenticator is { } authenticator)
         {
-            login.Hear(request, words);
+            authenticator.OnMessage(request, token);
         }
         else
         {

@@ -10,11 +10,11 @@ public sealed class SaslHandshakeHandler() : MessageHandler<SaslHandshakeRequest
     /// <inheritdoc/>
     protected override void Handle(Request request, SaslHandshakeRequest message)
     {
-        if (request.Connection.Login is not { MayBegin: true } login)
+        if (request.Connection.Authenticator is not { MayBegin: true } authenticator)
         {
-            if (request.Connection.Login is { IsUnderWay: true })
+            if (request.Connection.Authenticator is { IsInProgress: true })
             {
-                request.Connection.CloseWhenAnswered("the client sent a second SaslHandshake during authentication");
+                request.Connection.CloseAfterResponses("the client sent a second SaslHandshake during authentication");
             }
 
             request.Complete(new SaslHandshakeResponse { ErrorCode = ErrorCode.IllegalSaslState });
@@ -22,15 +22,15 @@ public sealed class SaslHandshakeHandler() : MessageHandler<SaslHandshakeRequest
         }
 
         // After version 0, the client sends raw SASL tokens without request headers.
-        var isOffered = login.TryBegin(message.Mechanism, takesBareWords: request.ApiVersion == 0);
-        if (!isOffered)
+        var isEnabled = authenticator.TryBegin(message.Mechanism, usesRawMessages: request.ApiVersion == 0);
+        if (!isEnabled)
         {
-            request.Connection.CloseWhenAnswered("the client requested a SASL mechanism that is not enabled");
+            request.Connection.CloseAfterResponses("the client requested a SASL mechanism that is not enabled");
         }
 
         request.Complete(new SaslHandshakeResponse
         {
-            ErrorCode = isOffered ? ErrorCode.None : ErrorCode.UnsupportedSaslMechanism, Mechanisms = login.Mechanisms,
+            ErrorCode = isEnabled ? ErrorCode.None : ErrorCode.UnsupportedSaslMechanism, Mechanisms = authenticator.Mechanisms,
         });
     }
 }

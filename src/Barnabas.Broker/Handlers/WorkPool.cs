@@ -2,12 +2,12 @@ using System.Collections.Concurrent;
 
 namespace Barnabas.Broker.Handlers;
 
-/// <summary>A pool of reusable request state that retains at most <see cref="KeptMax"/> objects. Safe for any thread.</summary>
-/// <param name="make">Creates an object that will return itself to the given pool.</param>
-internal sealed class WorkPool<T>(Func<WorkPool<T>, T> make)
+/// <summary>A pool of reusable request state that retains at most <see cref="MaxRetained"/> objects. Safe for any thread.</summary>
+/// <param name="create">Creates an object that will return itself to the given pool.</param>
+internal sealed class WorkPool<T>(Func<WorkPool<T>, T> create)
     where T : class
 {
-    private const int KeptMax = 256;
+    private const int MaxRetained = 256;
     private readonly ConcurrentQueue<T> _free = new();
     private int _count;
 
@@ -15,7 +15,7 @@ internal sealed class WorkPool<T>(Func<WorkPool<T>, T> make)
     {
         if (!_free.TryDequeue(out var work))
         {
-            return make(this);
+            return create(this);
         }
 
         Interlocked.Decrement(ref _count);
@@ -24,7 +24,7 @@ internal sealed class WorkPool<T>(Func<WorkPool<T>, T> make)
 
     public void Return(T work)
     {
-        if (Interlocked.Increment(ref _count) > KeptMax)
+        if (Interlocked.Increment(ref _count) > MaxRetained)
         {
             Interlocked.Decrement(ref _count);
             return;

@@ -7,25 +7,25 @@ namespace Barnabas.Broker.Http;
 
 /// <summary>
 /// Serves the requests of one HTTP connection in order. A slow, idle or invalid client is disconnected, and until then holds at most
-/// <see cref="HeadBytesMax"/> bytes and one chunk of a response. Owned by its task.
+/// <see cref="MaxHeadBytes"/> bytes and one chunk of a response. Owned by its task.
 /// </summary>
 /// <param name="socket">The socket, which is closed at the end.</param>
-/// <param name="find">Returns the response for a path, or null if the path is unknown.</param>
-/// <param name="fault">Logs an exception from generating a response.</param>
-/// <param name="stop">Canceled when the server stops.</param>
+/// <param name="route">Returns the response for a path, or null if the path is unknown.</param>
+/// <param name="onError">Logs an exception from generating a response.</param>
+/// <param name="stoppingToken">Canceled when the server stops.</param>
 internal sealed class HttpConnection(
-    Socket socket, Func<string, Task<HttpAnswer?>> find, Action<string, Exception> fault, CancellationToken stop)
+    Socket socket, Func<string, Task<HttpReply?>> route, Action<string, Exception> onError, CancellationToken stoppingToken)
 {
-    private const int HeadBytesMax = 8 * 1024, LeftoverBytesMax = 1 << 20;
+    private const int MaxHeadBytes = 8 * 1024, MaxDrainBytes = 1 << 20;
 
     /// <summary>Longer than the usual scrape interval of one minute, so that scrapes reuse their connection.</summary>
-    private static readonly TimeSpan IdleMax = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(90);
 
-    private static readonly TimeSpan HeadTimeMax = TimeSpan.FromSeconds(10), SendTimeMax = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan HeadTimeout = TimeSpan.FromSeconds(10), SendTimeout = TimeSpan.FromSeconds(10);
 
-    private static readonly TimeSpan LeftoverTimeMax = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(1);
 
-    private readonly byte[] _head = new byte[HeadBytesMax];
+    private readonly byte[] _head = new byte[MaxHeadBytes];
     private int _headBytes;
     private long _lastActivity = Stopwatch.GetTimestamp();
     private volatile bool _isResponding;
@@ -58,16 +58,16 @@ internal sealed class HttpConnection(
                 {
                 }
 
-                await DropLeftoverAsync().ConfigureAwait(false);
+                await DrainAsync().ConfigureAwait(false);
             }
-            catch (Exception ended) when (ended is SocketException or OperationCanceledException or ObjectDisposedException)
+            catch (Exception exception) when (exception is SocketException or OperationCanceledException or ObjectDisposedException)
             {
                 // The client disconnected or timed out, or the server is stopping.
             }
             catch (Exception failure)
             {
                 // Closing the connection shows the client that the response is incomplete.
-                fault("failed to generate an HTTP response", failure);
+                onError("failed to generate an HTTP response", failure);
             }
         }
     }
@@ -78,9 +78,9 @@ internal sealed class HttpConnection(
         var length = await ReadHeadAsync().ConfigureAwait(false);
         if (length == 0)
         {
-            if (_headBytes == HeadBytesMax)
+            if (_headBytes == MaxHeadBytes)
             {
-                return await AnswerAsync(HttpAnswer.Of(431, $"the request headers exceed {HeadBytesMax} bytes"), null).ConfigureAwait(false);
+                return await RespondAsync(HttpReply.FromText(431, $"the request headers exceed {MaxHeadBytes} bytes"), null).ConfigureAwait(false);
             }
 
             return false;
@@ -90,15 +90,15 @@ internal sealed class HttpConnection(
         var request = HttpRequestHead.Parse(_head.AsSpan(0, length));
         _head.AsSpan(length, _headBytes - length).CopyTo(_head);
         _headBytes -= length;
-        var answer = request switch
+        var response = request switch
         {
-            null => HttpAnswer.Of(400, "invalid HTTP/1 request"),
-            { Method: not ("GET" or "HEAD") } => HttpAnswer.Of(405, "only GET and HEAD are supported"),
-            _ => await find(request.Path).ConfigureAwait(false) ?? HttpAnswer.Of(404, "not found"),
+            null => HttpReply.FromText(400, "invalid HTTP/1 request"),
+            { Method: not ("GET" or "HEAD") } => HttpReply.FromText(405, "only GET and HEAD are supported"),
+            _ => await route(request.Path).ConfigureAwait(false) ?? HttpReply.FromText(404, "not found"),
         };
-        var keepsOpen = await AnswerAsync(answer, request).ConfigureAwait(false);
+        var keepAlive = await RespondAsync(response, request).ConfigureAwait(false);
         SetResponding(false);
-        return keepsOpen;
+        return keepAlive;
     }
 
     private void SetResponding(bool isResponding)
@@ -109,18 +109,18 @@ internal sealed class HttpConnection(
 
     private async Task<int> ReadHeadAsync()
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        patience.CancelAfter(_headBytes == 0 ? IdleMax : HeadTimeMax);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken);
+        timeout.CancelAfter(_headBytes == 0 ? IdleTimeout : HeadTimeout);
         while (true)
         {
-            var length = HttpRequestHead.LengthOf(_head.AsSpan(0, _headBytes));
-            if (length > 0 || _headBytes == HeadBytesMax)
+            var length = HttpRequestHead.GetLength(_head.AsSpan(0, _headBytes));
+            if (length > 0 || _headBytes == MaxHeadBytes)
             {
                 return length;
             }
 
             var isFirst = _headBytes == 0;
-            var count = await socket.ReceiveAsync(_head.AsMemory(_headBytes), patience.Token).ConfigureAwait(false);
+            var count = await socket.ReceiveAsync(_head.AsMemory(_headBytes), timeout.Token).ConfigureAwait(false);
             if (count == 0)
             {
                 return 0;
@@ -129,49 +129,49 @@ internal sealed class HttpConnection(
             _headBytes += count;
             if (isFirst)
             {
-                patience.CancelAfter(HeadTimeMax);
+                timeout.CancelAfter(HeadTimeout);
             }
         }
     }
 
-    private async Task<bool> AnswerAsync(HttpAnswer answer, HttpRequestHead? request)
+    private async Task<bool> RespondAsync(HttpReply response, HttpRequestHead? request)
     {
-        var isChunked = answer.Length < 0 && request is { IsOld: false };
+        var isChunked = response.Length < 0 && request is { IsHttp10: false };
         var head = new StringBuilder();
-        head.Append(CultureInfo.InvariantCulture, $"HTTP/1.1 {answer.Status} {ReasonOf(answer.Status)}\r\n");
-        head.Append(CultureInfo.InvariantCulture, $"Content-Type: {answer.ContentType}\r\n");
-        head.Append(answer.Status == 405 ? "Allow: GET, HEAD\r\n" : "");
+        head.Append(CultureInfo.InvariantCulture, $"HTTP/1.1 {response.Status} {GetReasonPhrase(response.Status)}\r\n");
+        head.Append(CultureInfo.InvariantCulture, $"Content-Type: {response.ContentType}\r\n");
+        head.Append(response.Status == 405 ? "Allow: GET, HEAD\r\n" : "");
         head.Append(isChunked ? "Transfer-Encoding: chunked\r\n" : "");
-        head.Append(answer.Length >= 0 ? $"Content-Length: {answer.Length}\r\n" : "");
+        head.Append(response.Length >= 0 ? $"Content-Length: {response.Length}\r\n" : "");
 
         // Without a length or chunked encoding, closing the connection marks the end of the body.
-        var keepsOpen = request is { KeepsOpen: true } && (isChunked || answer.Length >= 0);
-        head.Append(keepsOpen ? "Connection: keep-alive\r\n\r\n" : "Connection: close\r\n\r\n");
+        var keepAlive = request is { KeepAlive: true } && (isChunked || response.Length >= 0);
+        head.Append(keepAlive ? "Connection: keep-alive\r\n\r\n" : "Connection: close\r\n\r\n");
         await SendAsync(Encoding.ASCII.GetBytes(head.ToString())).ConfigureAwait(false);
         if (request?.Method != "HEAD")
         {
-            await SendBodyAsync(answer, isChunked).ConfigureAwait(false);
+            await SendBodyAsync(response, isChunked).ConfigureAwait(false);
         }
 
-        if (!keepsOpen)
+        if (!keepAlive)
         {
             socket.Shutdown(SocketShutdown.Send);
         }
 
-        return keepsOpen;
+        return keepAlive;
     }
 
-    private async Task SendBodyAsync(HttpAnswer answer, bool isChunked)
+    private async Task SendBodyAsync(HttpReply response, bool isChunked)
     {
-        await foreach (var piece in answer.Body.ConfigureAwait(false))
+        await foreach (var chunk in response.Body.ConfigureAwait(false))
         {
-            if (isChunked && !piece.IsEmpty)
+            if (isChunked && !chunk.IsEmpty)
             {
-                await SendAsync(Encoding.ASCII.GetBytes($"{piece.Length:x}\r\n")).ConfigureAwait(false);
+                await SendAsync(Encoding.ASCII.GetBytes($"{chunk.Length:x}\r\n")).ConfigureAwait(false);
             }
 
-            await SendAsync(piece).ConfigureAwait(false);
-            if (isChunked && !piece.IsEmpty)
+            await SendAsync(chunk).ConfigureAwait(false);
+            if (isChunked && !chunk.IsEmpty)
             {
                 await SendAsync("\r\n"u8.ToArray()).ConfigureAwait(false);
             }
@@ -185,32 +185,32 @@ internal sealed class HttpConnection(
 
     private async Task SendAsync(ReadOnlyMemory<byte> bytes)
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        patience.CancelAfter(SendTimeMax);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken);
+        timeout.CancelAfter(SendTimeout);
         while (!bytes.IsEmpty)
         {
-            bytes = bytes[await socket.SendAsync(bytes, patience.Token).ConfigureAwait(false)..];
+            bytes = bytes[await socket.SendAsync(bytes, timeout.Token).ConfigureAwait(false)..];
         }
     }
 
     // Closing a socket with unread bytes resets the connection, and the client could lose the response.
-    private async Task DropLeftoverAsync()
+    private async Task DrainAsync()
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        patience.CancelAfter(LeftoverTimeMax);
-        for (var left = LeftoverBytesMax; left > 0;)
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken);
+        timeout.CancelAfter(DrainTimeout);
+        for (var remaining = MaxDrainBytes; remaining > 0;)
         {
-            var count = await socket.ReceiveAsync(_head, patience.Token).ConfigureAwait(false);
+            var count = await socket.ReceiveAsync(_head, timeout.Token).ConfigureAwait(false);
             if (count == 0)
             {
                 return;
             }
 
-            left -= count;
+            remaining -= count;
         }
     }
 
-    private static string ReasonOf(int status) => status switch
+    private static string GetReasonPhrase(int status) => status switch
     {
         200 => "OK",
         400 => "Bad Request",

@@ -5,14 +5,14 @@ namespace Barnabas.Broker.Http;
 /// <summary>The parts of an HTTP/1 request line and headers that this server needs. It never reads a body. Immutable.</summary>
 /// <param name="Method">The request method.</param>
 /// <param name="Path">The path, without host and query.</param>
-/// <param name="IsOld">Whether the request is HTTP/1.0, which has no chunked encoding.</param>
-/// <param name="KeepsOpen">Whether another request may follow on the connection.</param>
-internal sealed record HttpRequestHead(string Method, string Path, bool IsOld, bool KeepsOpen)
+/// <param name="IsHttp10">Whether the request is HTTP/1.0, which has no chunked encoding.</param>
+/// <param name="KeepAlive">Whether another request may follow on the connection.</param>
+internal sealed record HttpRequestHead(string Method, string Path, bool IsHttp10, bool KeepAlive)
 {
-    private const string OldVersion = "HTTP/1.0";
+    private const string Http10 = "HTTP/1.0";
 
     /// <summary>Returns the length of the request line and headers, including the final empty line; 0 if they are incomplete.</summary>
-    public static int LengthOf(ReadOnlySpan<byte> bytes)
+    public static int GetLength(ReadOnlySpan<byte> bytes)
     {
         var end = 0;
         while (bytes[end..].IndexOf((byte)'\n') is >= 0 and var line)
@@ -40,8 +40,8 @@ internal sealed record HttpRequestHead(string Method, string Path, bool IsOld, b
             return null;
         }
 
-        var isOld = version == OldVersion;
-        var (keepsOpen, hasBody) = (!isOld, false);
+        var isHttp10 = version == Http10;
+        var (keepAlive, hasBody) = (!isHttp10, false);
         foreach (var line in lines.AsSpan(1))
         {
             var colon = line.IndexOf(':');
@@ -53,7 +53,7 @@ internal sealed record HttpRequestHead(string Method, string Path, bool IsOld, b
             var (name, value) = (line[..colon], line[(colon + 1)..].Trim());
             if (name.Equals("Connection", StringComparison.OrdinalIgnoreCase))
             {
-                keepsOpen = isOld ? value.Equals("keep-alive", StringComparison.OrdinalIgnoreCase)
+                keepAlive = isHttp10 ? value.Equals("keep-alive", StringComparison.OrdinalIgnoreCase)
                     : !value.Equals("close", StringComparison.OrdinalIgnoreCase);
             }
 
@@ -62,10 +62,10 @@ internal sealed record HttpRequestHead(string Method, string Path, bool IsOld, b
         }
 
         // An unread body would be mistaken for the next request, so the connection must close.
-        return new HttpRequestHead(method, PathOf(target), isOld, keepsOpen && !hasBody);
+        return new HttpRequestHead(method, GetPath(target), isHttp10, keepAlive && !hasBody);
     }
 
-    private static string PathOf(string target)
+    private static string GetPath(string target)
     {
         if (target.StartsWith("http://", StringComparison.OrdinalIgnoreCase))
         {

@@ -11,7 +11,7 @@ namespace Barnabas.Broker.Http;
 /// </summary>
 internal sealed class HttpServer : IAsyncDisposable
 {
-    private const int ConnectionsMax = 64;
+    private const int MaxConnections = 64;
 
     /// <summary>An aborted connection keeps its task until its response has been generated.</summary>
     private const int MaxAborted = 1024;
@@ -20,22 +20,22 @@ internal sealed class HttpServer : IAsyncDisposable
 
     private readonly Socket _socket;
     private readonly CancellationTokenSource _stop = new();
-    private readonly Func<string, Task<HttpAnswer?>> _find;
-    private readonly Action<string, Exception> _fault;
+    private readonly Func<string, Task<HttpReply?>> _route;
+    private readonly Action<string, Exception> _onError;
     private readonly List<(HttpConnection Connection, Task Running)> _connections = [];
     private readonly Task _accepting;
 
     /// <summary>Binds the address and starts serving.</summary>
-    /// <param name="at">The address; port 0 selects a free port.</param>
-    /// <param name="find">Returns the response for a path, or null. Called concurrently on any thread.</param>
-    /// <param name="fault">Logs an exception from generating a response.</param>
+    /// <param name="endPoint">The address; port 0 selects a free port.</param>
+    /// <param name="route">Returns the response for a path, or null. Called concurrently on any thread.</param>
+    /// <param name="onError">Logs an exception from generating a response.</param>
     /// <exception cref="IOException">The address cannot be bound.</exception>
-    public HttpServer(IPEndPoint at, Func<string, Task<HttpAnswer?>> find, Action<string, Exception> fault)
+    public HttpServer(IPEndPoint endPoint, Func<string, Task<HttpReply?>> route, Action<string, Exception> onError)
     {
-        _find = find;
-        _fault = fault;
-        _socket = ListenSocket.Open(at, ConnectionsMax);
-        EndPoint = new IPEndPoint(at.Address, ((IPEndPoint)_socket.LocalEndPoint!).Port);
+        _route = route;
+        _onError = onError;
+        _socket = ListenSocket.Open(endPoint, MaxConnections);
+        EndPoint = new IPEndPoint(endPoint.Address, ((IPEndPoint)_socket.LocalEndPoint!).Port);
         _accepting = Task.Run(AcceptAsync);
     }
 
@@ -60,19 +60,19 @@ internal sealed class HttpServer : IAsyncDisposable
             {
                 var socket = await _socket.AcceptAsync(_stop.Token).ConfigureAwait(false);
                 _connections.RemoveAll(entry => entry.Running.IsCompleted);
-                if (_connections.Count >= ConnectionsMax + MaxAborted)
+                if (_connections.Count >= MaxConnections + MaxAborted)
                 {
                     socket.Dispose();
                     continue;
                 }
 
                 var open = _connections.Select(entry => entry.Connection).Where(connection => !connection.IsAborted).ToList();
-                if (open.Count >= ConnectionsMax)
+                if (open.Count >= MaxConnections)
                 {
                     open.MinBy(connection => (connection.IsResponding, connection.LastActivity))!.Abort();
                 }
 
-                var accepted = new HttpConnection(socket, _find, _fault, _stop.Token);
+                var accepted = new HttpConnection(socket, _route, _onError, _stop.Token);
                 _connections.Add((accepted, Task.Run(accepted.RunAsync)));
             }
             catch (SocketException)
@@ -80,7 +80,7 @@ internal sealed class HttpServer : IAsyncDisposable
                 // The client has already disconnected, or no file descriptor is available. Neither stops the server.
                 await Task.Delay(AcceptPause, CancellationToken.None).ConfigureAwait(false);
             }
-            catch (Exception ended) when (ended is OperationCanceledException or ObjectDisposedException)
+            catch (Exception exception) when (exception is OperationCanceledException or ObjectDisposedException)
             {
                 return;
             }

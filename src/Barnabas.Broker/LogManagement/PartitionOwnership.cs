@@ -23,9 +23,9 @@ internal static class PartitionOwnership
         foreach (var directory in directories)
         {
             cleanEpoch = Math.Max(cleanEpoch, directory.PreviousBrokerEpoch);
-            foreach (var held in directory.Partitions)
+            foreach (var stored in directory.Partitions)
             {
-                if (held.TopicId is not { } id || held.Partition.Topic == TopicNames.ClusterMetadata)
+                if (stored.TopicId is not { } id || stored.Partition.Topic == TopicNames.ClusterMetadata)
                 {
                     continue;
                 }
@@ -33,9 +33,9 @@ internal static class PartitionOwnership
                 // A topic that only the loaded metadata has was removed by a log that continues the local one.
                 var topic = current.Topics.Find(id) ?? loaded.Topics.Find(id);
                 hasKnown |= topic is not null;
-                if (topic?.Find(held.Partition.Partition) is null)
+                if (topic?.Find(stored.Partition.Partition) is null)
                 {
-                    unknown.Add(held);
+                    unknown.Add(stored);
                 }
             }
         }

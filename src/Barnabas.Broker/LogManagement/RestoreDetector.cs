@@ -19,7 +19,7 @@ namespace Barnabas.Broker.LogManagement;
 internal sealed class RestoreDetector
 {
     // Bounds the file of a node that restarts in a loop.
-    private const int IncarnationsMax = 1000;
+    private const int MaxIncarnations = 1000;
 
     // Written to every directory of a broker that has several. It holds the broker epoch of the last startup that used the directory.
     private const string EpochFileName = "broker-epoch";
@@ -52,16 +52,16 @@ internal sealed class RestoreDetector
         if (lines is ["0", var epoch, var restored, .. var ids] && long.TryParse(epoch, CultureInfo.InvariantCulture, out _knownEpoch))
         {
             IsRestored = restored == bool.TrueString;
-            _incarnations.AddRange(ids.TakeLast(IncarnationsMax).Select(text => Uuid.TryParse(text, out var id) ? id : Uuid.Zero));
+            _incarnations.AddRange(ids.TakeLast(MaxIncarnations).Select(text => Uuid.TryParse(text, out var id) ? id : Uuid.Zero));
         }
         else
         {
             // A log directory can also be restored without the metadata. Kafka writes only the shutdown marker, so each of the two
             // epochs is compared with its own kind.
-            var (own, lastStart) = (loaded.Brokers.Find(nodeId), ReadEpoch(directories.Metadata));
-            _knownEpoch = own?.Epoch ?? -1;
-            IsRestored = own is not null && directories.Logs.Any(log => own.Directories.Contains(log.Id)
-                && (log.PreviousBrokerEpoch >= 0 ? log.PreviousBrokerEpoch < own.Epoch : ReadEpoch(log) < lastStart));
+            var (registration, lastStart) = (loaded.Brokers.Find(nodeId), ReadEpoch(directories.Metadata));
+            _knownEpoch = registration?.Epoch ?? -1;
+            IsRestored = registration is not null && directories.Logs.Any(log => registration.Directories.Contains(log.Id)
+                && (log.PreviousBrokerEpoch >= 0 ? log.PreviousBrokerEpoch < registration.Epoch : ReadEpoch(log) < lastStart));
             _knownTopics = IsRestored ? TopicsImage.Empty : loaded.Topics;
         }
 
@@ -92,7 +92,7 @@ internal sealed class RestoreDetector
            from entry in topic.Partitions.Index()
            let partition = entry.Item
            where partition.Replicas.Length > 1 && partition.Replicas.Contains(_nodeId) && !partition.CanBeReplicatedTo(_nodeId)
-               && partition.DirectoryOf(_nodeId) != DirectoryIds.Outdated && !IsUnchanged(topic.Id, entry.Index, partition)
+               && partition.GetDirectory(_nodeId) != DirectoryIds.Outdated && !IsUnchanged(topic.Id, entry.Index, partition)
            select new ReplicaAssignment(topic.Id, entry.Index, DirectoryIds.Outdated),
     ];
 

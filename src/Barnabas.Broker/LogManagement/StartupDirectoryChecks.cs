@@ -15,26 +15,26 @@ internal sealed class StartupDirectoryChecks
 {
     private const long RetryMs = 200;
 
-    private readonly NodeCoreSetup _setup;
+    private readonly NodeDependencies _dependencies;
     private readonly int _nodeId;
     private readonly NodeDirectories _directories;
     private readonly QuorumDriver _driver;
     private readonly NodeFailure _failure;
-    private readonly Func<DirectoryReports> _createReports;
+    private readonly Func<DirectoryReporter> _createReports;
     private readonly RestoreDetector? _restore;
     private MetadataImage _loadedImage;
 
     /// <summary>Captures the metadata as it was loaded from disk, so it must run before Raft starts.</summary>
     public StartupDirectoryChecks(
-        NodeCoreSetup setup, BrokerConfig config, NodeDirectories directories, QuorumDriver driver, NodeFailure failure,
-        Func<DirectoryReports> createReports)
+        NodeDependencies dependencies, BrokerConfig config, NodeDirectories directories, QuorumDriver driver, NodeFailure failure,
+        Func<DirectoryReporter> createReports)
     {
-        (_setup, _nodeId, _directories) = (setup, config.NodeId, directories);
+        (_dependencies, _nodeId, _directories) = (dependencies, config.NodeId, directories);
         (_driver, _failure, _createReports) = (driver, failure, createReports);
         _loadedImage = driver.Node.Replica.Images.Latest;
         if (config.HasBroker && config.HasPeers)
         {
-            _restore = new RestoreDetector(setup.Disk, directories, _nodeId, driver.Setup.Node.Controller.IncarnationId, _loadedImage);
+            _restore = new RestoreDetector(dependencies.Disk, directories, _nodeId, driver.Setup.Node.Controller.IncarnationId, _loadedImage);
         }
     }
 
@@ -65,7 +65,7 @@ internal sealed class StartupDirectoryChecks
             return;
         }
 
-        _setup.Log.Warn("storage", $"this broker's directories are an old copy, so {replicas.Count} of its replicas will not lead until "
+        _dependencies.Log.Warn("storage", $"this broker's directories are an old copy, so {replicas.Count} of its replicas will not lead until "
             + "they have caught up. Start the other brokers. If 'barnabas doctor' then shows partitions without a leader, run the election "
             + "that it names");
         _createReports().Assign(
@@ -85,7 +85,7 @@ internal sealed class StartupDirectoryChecks
         }
     }
 
-    private void RunInBackground(Action work, Action done) => new Loop("start", _setup.Threads.Background, _setup.Clock).Post(new ActionTask(() =>
+    private void RunInBackground(Action work, Action done) => new Loop("start", _dependencies.Threads.Background, _dependencies.Clock).Post(new ActionTask(() =>
     {
         try
         {

@@ -28,22 +28,22 @@ public sealed class OperatorLog
     private readonly Stream _output;
     private readonly TimeProvider _time;
     private readonly bool _isJson;
-    private readonly LogLevel _least;
+    private readonly LogLevel _minLevel;
     private readonly int _node;
 
-    /// <summary>Creates a log that writes entries of level <paramref name="least"/> or higher to <paramref name="output"/>.</summary>
-    public OperatorLog(Stream output, bool isJson, LogLevel least, TimeProvider? time = null)
+    /// <summary>Creates a log that writes entries of level <paramref name="minLevel"/> or higher to <paramref name="output"/>.</summary>
+    public OperatorLog(Stream output, bool isJson, LogLevel minLevel, TimeProvider? time = null)
     {
         _lock = new Lock();
         _output = output;
         _isJson = isJson;
-        _least = least;
+        _minLevel = minLevel;
         _time = time ?? TimeProvider.System;
     }
 
-    private OperatorLog(OperatorLog all, int node)
+    private OperatorLog(OperatorLog parent, int node)
     {
-        (_lock, _output, _isJson, _least, _time, _node) = (all._lock, all._output, all._isJson, all._least, all._time, node);
+        (_lock, _output, _isJson, _minLevel, _time, _node) = (parent._lock, parent._output, parent._isJson, parent._minLevel, parent._time, node);
     }
 
     /// <summary>A log that writes nothing.</summary>
@@ -53,45 +53,45 @@ public sealed class OperatorLog
     public bool IsJson => _isJson;
 
     /// <summary>Returns whether a level is enabled, so that callers can skip building an expensive message.</summary>
-    public bool IsOn(LogLevel level) => level >= _least;
+    public bool IsEnabled(LogLevel level) => level >= _minLevel;
 
     /// <summary>Returns a log that shares this log's output and adds a node ID to each line.</summary>
-    public OperatorLog Of(int node) => new(this, node);
+    public OperatorLog ForNode(int node) => new(this, node);
 
     /// <summary>Writes an entry that another log produced, with its exception already formatted.</summary>
-    public void HandOn(LogLevel level, string source, string message, string? fault) => Write(level, source, message, fault, null);
+    public void Forward(LogLevel level, string source, string message, string? exception) => Write(level, source, message, exception, null);
 
     /// <summary>Logs a diagnostic detail.</summary>
-    public void Debug(string source, string message, Exception? fault = null) => Write(LogLevel.Debug, source, message, TextOf(fault), null);
+    public void Debug(string source, string message, Exception? exception = null) => Write(LogLevel.Debug, source, message, FormatException(exception), null);
 
     /// <summary>Logs an infrequent, normal event.</summary>
     public void Info(string source, string message) => Write(LogLevel.Info, source, message, null, null);
 
     /// <summary>Logs a problem from which the broker recovers automatically.</summary>
-    public void Warn(string source, string message, Exception? fault = null) => Write(LogLevel.Warn, source, message, TextOf(fault), null);
+    public void Warn(string source, string message, Exception? exception = null) => Write(LogLevel.Warn, source, message, FormatException(exception), null);
 
     /// <summary>Logs a problem that requires operator action.</summary>
-    public void Error(string source, string message, Exception? fault = null) => Write(LogLevel.Error, source, message, TextOf(fault), null);
+    public void Error(string source, string message, Exception? exception = null) => Write(LogLevel.Error, source, message, FormatException(exception), null);
 
     /// <summary>Logs an event with additional fields, which appear only in JSON lines.</summary>
     public void Info(string source, string message, Action<Utf8JsonWriter> fields) => Write(LogLevel.Info, source, message, null, fields);
 
     /// <summary>Writes unformatted text. Does nothing if the log is in JSON format.</summary>
-    public void Plain(string text)
+    public void WritePlain(string text)
     {
-        if (!_isJson && IsOn(LogLevel.Info))
+        if (!_isJson && IsEnabled(LogLevel.Info))
         {
-            Put(Encoding.UTF8.GetBytes(text));
+            WriteLine(Encoding.UTF8.GetBytes(text));
         }
     }
 
     // The stack trace is included only at debug level.
-    private string? TextOf(Exception? fault) =>
-        fault is null ? null : IsOn(LogLevel.Debug) ? fault.ToString() : $"{fault.GetType().Name}: {fault.Message}";
+    private string? FormatException(Exception? exception) =>
+        exception is null ? null : IsEnabled(LogLevel.Debug) ? exception.ToString() : $"{exception.GetType().Name}: {exception.Message}";
 
     private void Write(LogLevel level, string source, string message, string? detail, Action<Utf8JsonWriter>? fields)
     {
-        if (level < _least)
+        if (level < _minLevel)
         {
             return;
         }
@@ -100,8 +100,8 @@ public sealed class OperatorLog
         if (!_isJson)
         {
             var clock = now.ToLocalTime().ToString("HH:mm:ss.fff", CultureInfo.InvariantCulture);
-            var line = $"{clock} {NameOf(level),-5} {(_node > 0 ? $"node {_node}, " : "")}{source}: {message}";
-            Put(Encoding.UTF8.GetBytes(detail is null ? line + "\n" : $"{line}: {detail}\n"));
+            var line = $"{clock} {GetLevelName(level),-5} {(_node > 0 ? $"node {_node}, " : "")}{source}: {message}";
+            WriteLine(Encoding.UTF8.GetBytes(detail is null ? line + "\n" : $"{line}: {detail}\n"));
             return;
         }
 
@@ -110,7 +110,7 @@ public sealed class OperatorLog
         {
             json.WriteStartObject();
             json.WriteString("time", now.UtcDateTime);
-            json.WriteString("level", NameOf(level));
+            json.WriteString("level", GetLevelName(level));
             if (_node > 0)
             {
                 json.WriteNumber("node", _node);
@@ -128,10 +128,10 @@ public sealed class OperatorLog
         }
 
         buffer.Write("\n"u8);
-        Put(buffer.WrittenSpan);
+        WriteLine(buffer.WrittenSpan);
     }
 
-    private static string NameOf(LogLevel level) => level switch
+    private static string GetLevelName(LogLevel level) => level switch
     {
         LogLevel.Debug => "debug",
         LogLevel.Info => "info",
@@ -139,7 +139,7 @@ public sealed class OperatorLog
         _ => "error",
     };
 
-    private void Put(ReadOnlySpan<byte> line)
+    private void WriteLine(ReadOnlySpan<byte> line)
     {
         lock (_lock)
         {

@@ -16,21 +16,21 @@ namespace Barnabas.Broker.Membership;
 /// <param name="controller">The channel to the active controller.</param>
 /// <param name="quorum">Provides the metadata offset, and the loop for timers.</param>
 /// <param name="intervalMs">The interval between periodic heartbeats.</param>
-/// <param name="isAlone">Whether the only controller runs in this node, in which case no periodic heartbeats are sent.</param>
-/// <param name="sessionMs">The time without heartbeats after which the controller fences this broker.</param>
+/// <param name="isSingleNode">Whether the only controller runs in this node, in which case no periodic heartbeats are sent.</param>
+/// <param name="sessionTimeoutMs">The time without heartbeats after which the controller fences this broker.</param>
 public sealed class BrokerLifecycle(
-    int brokerId, ControllerChannel controller, QuorumDriver quorum, long intervalMs = 0, bool isAlone = true, long sessionMs = 0) : IMetadataSubscriber
+    int brokerId, ControllerChannel controller, QuorumDriver quorum, long intervalMs = 0, bool isSingleNode = true, long sessionTimeoutMs = 0) : IMetadataSubscriber
 {
     // The heartbeat interval while the broker waits to be unfenced or to shut down.
-    private const long AgainMs = 20;
-    private const long ShutDownMsMax = 5_000;
-    private const long RegisterAgainMs = 100;
+    private const long FastHeartbeatMs = 20;
+    private const long ShutdownTimeoutMs = 5_000;
+    private const long RegisterRetryMs = 100;
     private readonly Lock _lock = new();
     private long _brokerEpoch = -1;
-    private bool _wantsFence = true, _wantsShutDown, _isAlone = isAlone, _isBeating;
+    private bool _wantsFence = true, _wantsShutDown, _isSingleNode = isSingleNode, _isHeartbeating;
 
     // The send time of the last heartbeat whose response confirmed that the broker is unfenced.
-    private long _heardUs;
+    private long _confirmedUs;
     private ImmutableArray<Uuid> _offline = [], _cordoned = [];
 
     /// <summary>The epoch of this registration, or -1 before the broker is registered.</summary>
@@ -40,20 +40,20 @@ public sealed class BrokerLifecycle(
     /// False once the session may have expired, for example after a network partition or a long pause. Other brokers may then lead this
     /// broker's partitions, and its state may be stale. Any thread may read it.
     /// </summary>
-    public bool HoldsSession => Volatile.Read(ref _isAlone)
-        || quorum.Setup.Clock.MonotonicUs - Volatile.Read(ref _heardUs) < sessionMs * 1000;
+    public bool HasValidSession => Volatile.Read(ref _isSingleNode)
+        || quorum.Setup.Clock.MonotonicUs - Volatile.Read(ref _confirmedUs) < sessionTimeoutMs * 1000;
 
     /// <summary>
-    /// Registers the broker as fenced. While the previous incarnation's session is still active, retries for <paramref name="leftMs"/>.
+    /// Registers the broker as fenced. While the previous incarnation's session is still active, retries for <paramref name="remainingMs"/>.
     /// <paramref name="done"/> runs on the metadata loop.
     /// </summary>
-    public void Register(BrokerRegistrationRequest request, long leftMs, Action<ErrorCode, BrokerRegistrationResponse?> done) =>
-        controller.Ask<BrokerRegistrationResponse>(
+    public void Register(BrokerRegistrationRequest request, long remainingMs, Action<ErrorCode, BrokerRegistrationResponse?> done) =>
+        controller.Send<BrokerRegistrationResponse>(
             request, BrokerRegistrationRequest.HighestVersion, long.MaxValue, (error, response) =>
             {
-                if (response?.ErrorCode == ErrorCode.DuplicateBrokerRegistration && !_isAlone && leftMs > 0)
+                if (response?.ErrorCode == ErrorCode.DuplicateBrokerRegistration && !_isSingleNode && remainingMs > 0)
                 {
-                    new LoopTimer(quorum.Loop, () => Register(request, leftMs - RegisterAgainMs, done)).Set(RegisterAgainMs);
+                    new LoopTimer(quorum.Loop, () => Register(request, remainingMs - RegisterRetryMs, done)).Set(RegisterRetryMs);
                     return;
                 }
 
@@ -69,24 +69,24 @@ public sealed class BrokerLifecycle(
             _wantsFence = false;
         }
 
-        BeatUntil(reply => !reply.IsFenced, (error, reply) =>
+        HeartbeatUntil(result => !result.IsFenced, (error, result) =>
         {
-            done(error, reply);
-            _isBeating = true;
-            BeatLater();
+            done(error, result);
+            _isHeartbeating = true;
+            ScheduleHeartbeat();
         });
     }
 
     /// <summary>Starts periodic heartbeats, because another node may now become the controller. Call it on the metadata loop.</summary>
-    public void EndAlone()
+    public void OnOtherVoterAdded()
     {
-        if (_isAlone)
+        if (_isSingleNode)
         {
-            Volatile.Write(ref _heardUs, quorum.Setup.Clock.MonotonicUs);
-            Volatile.Write(ref _isAlone, false);
-            if (_isBeating)
+            Volatile.Write(ref _confirmedUs, quorum.Setup.Clock.MonotonicUs);
+            Volatile.Write(ref _isSingleNode, false);
+            if (_isHeartbeating)
             {
-                BeatLater();
+                ScheduleHeartbeat();
             }
         }
     }
@@ -103,48 +103,48 @@ public sealed class BrokerLifecycle(
 
         // Waiting indefinitely for a missing controller would get the process killed, which needs more recovery than a clean stop.
         var isDone = false;
-        LoopTimer? patience = null;
-        void End(ErrorCode error, BrokerHeartbeatResponse? reply)
+        LoopTimer? timeout = null;
+        void End(ErrorCode error, BrokerHeartbeatResponse? result)
         {
-            patience?.Cancel();
+            timeout?.Cancel();
             if (!isDone)
             {
                 isDone = true;
-                done(error, reply);
+                done(error, result);
             }
         }
 
-        if (!Volatile.Read(ref _isAlone))
+        if (!Volatile.Read(ref _isSingleNode))
         {
             quorum.Post(() =>
             {
-                patience = new LoopTimer(quorum.Loop, () => End(ErrorCode.RequestTimedOut, null));
-                patience.Set(ShutDownMsMax);
+                timeout = new LoopTimer(quorum.Loop, () => End(ErrorCode.RequestTimedOut, null));
+                timeout.Set(ShutdownTimeoutMs);
             });
         }
 
-        BeatUntil(reply => reply.ShouldShutDown, End);
+        HeartbeatUntil(result => result.ShouldShutDown, End);
     }
 
     /// <summary>Reports a failed log directory.</summary>
-    public void TellOffline(Uuid directory)
+    public void ReportOffline(Uuid directory)
     {
         lock (_lock)
         {
             _offline = _offline.Add(directory);
-            TellDirectories();
+            ReportDirectories();
         }
     }
 
     /// <summary>Reports the complete set of cordoned log directories, which accept no new replicas.</summary>
-    public void TellCordoned(ImmutableArray<Uuid> directories)
+    public void ReportCordoned(ImmutableArray<Uuid> directories)
     {
         lock (_lock)
         {
             if (!directories.AsSpan().SequenceEqual(_cordoned.AsSpan()))
             {
                 _cordoned = directories;
-                TellDirectories();
+                ReportDirectories();
             }
         }
     }
@@ -155,60 +155,60 @@ public sealed class BrokerLifecycle(
     /// </summary>
     public void OnMetadata(MetadataDelta delta)
     {
-        if (_isBeating && !ReferenceEquals(delta.Before.Brokers, delta.After.Brokers)
-            && delta.After.Brokers.Values.Any(other => other is { IsFenced: false, IsInControlledShutdown: true } && other.Id != brokerId
-                && delta.Before.Brokers.Find(other.Id) is { IsInControlledShutdown: false }))
+        if (_isHeartbeating && !ReferenceEquals(delta.Before.Brokers, delta.After.Brokers)
+            && delta.After.Brokers.Values.Any(broker => broker is { IsFenced: false, IsInControlledShutdown: true } && broker.Id != brokerId
+                && delta.Before.Brokers.Find(broker.Id) is { IsInControlledShutdown: false }))
         {
             lock (_lock)
             {
-                Beat((_, _) => { });
+                SendHeartbeat((_, _) => { });
             }
         }
     }
 
     // Before the registration, the change is reported by the heartbeat that unfences the broker.
-    private void TellDirectories()
+    private void ReportDirectories()
     {
         if (BrokerEpoch >= 0)
         {
-            Beat((_, _) => { });
+            SendHeartbeat((_, _) => { });
         }
     }
 
-    private void BeatUntil(Predicate<BrokerHeartbeatResponse> isDone, Action<ErrorCode, BrokerHeartbeatResponse?> done)
+    private void HeartbeatUntil(Predicate<BrokerHeartbeatResponse> isDone, Action<ErrorCode, BrokerHeartbeatResponse?> done)
     {
         lock (_lock)
         {
-            Beat((error, reply) =>
+            SendHeartbeat((error, result) =>
             {
-                if (reply is { ErrorCode: ErrorCode.None } && !isDone(reply))
+                if (result is { ErrorCode: ErrorCode.None } && !isDone(result))
                 {
-                    new LoopTimer(quorum.Loop, () => BeatUntil(isDone, done)).Set(AgainMs);
+                    new LoopTimer(quorum.Loop, () => HeartbeatUntil(isDone, done)).Set(FastHeartbeatMs);
                 }
                 else
                 {
-                    done(error, reply);
+                    done(error, result);
                 }
             });
         }
     }
 
     // Runs on the metadata loop.
-    private void BeatLater()
+    private void ScheduleHeartbeat()
     {
-        if (!_isAlone && !Volatile.Read(ref _wantsShutDown))
+        if (!_isSingleNode && !Volatile.Read(ref _wantsShutDown))
         {
             new LoopTimer(quorum.Loop, () =>
             {
                 lock (_lock)
                 {
-                    Beat((_, _) => BeatLater());
+                    SendHeartbeat((_, _) => ScheduleHeartbeat());
                 }
             }).Set(intervalMs);
         }
     }
 
-    private void Beat(Action<ErrorCode, BrokerHeartbeatResponse?> done)
+    private void SendHeartbeat(Action<ErrorCode, BrokerHeartbeatResponse?> done)
     {
         var sentUs = quorum.Setup.Clock.MonotonicUs;
         var request = new BrokerHeartbeatRequest
@@ -221,14 +221,14 @@ public sealed class BrokerLifecycle(
             OfflineLogDirs = [.. _offline],
             CordonedLogDirs = [.. _cordoned],
         };
-        controller.Ask<BrokerHeartbeatResponse>(request, BrokerHeartbeatRequest.HighestVersion, long.MaxValue, (error, reply) =>
+        controller.Send<BrokerHeartbeatResponse>(request, BrokerHeartbeatRequest.HighestVersion, long.MaxValue, (error, result) =>
         {
-            if (reply is { ErrorCode: ErrorCode.None, IsFenced: false })
+            if (result is { ErrorCode: ErrorCode.None, IsFenced: false })
             {
-                Volatile.Write(ref _heardUs, sentUs);
+                Volatile.Write(ref _confirmedUs, sentUs);
             }
 
-            done(error, reply);
+            done(error, result);
         });
     }
 }

@@ -38,8 +38,8 @@ internal sealed class NodeRegistration(
                 Name = f.Name, MinSupportedVersion = f.Lowest, MaxSupportedVersion = f.Highest,
             })],
         };
-        controller.Ask<ControllerRegistrationResponse>(
-            request, ControllerRegistrationRequest.HighestVersion, long.MaxValue, (error, _) => done(ProblemOf(error)));
+        controller.Send<ControllerRegistrationResponse>(
+            request, ControllerRegistrationRequest.HighestVersion, long.MaxValue, (error, _) => done(ToException(error)));
     }
 
     /// <summary>Registers the broker as fenced. <paramref name="done"/> is called as in <see cref="RegisterController"/>.</summary>
@@ -69,19 +69,19 @@ internal sealed class NodeRegistration(
                 Name = f.Name, MinSupportedVersion = f.Lowest, MaxSupportedVersion = f.Highest,
             })],
         };
-        lifecycle.Register(request, config.Quorum.RegistrationTimeoutMs, (error, reply) => done(ProblemOf(error) ?? Refused(reply!.ErrorCode)));
+        lifecycle.Register(request, config.Quorum.RegistrationTimeoutMs, (error, response) => done(ToException(error) ?? ToRegistrationError(response!.ErrorCode)));
     }
 
     /// <summary>Unfences the broker. <paramref name="done"/> is called as in <see cref="RegisterController"/>.</summary>
-    public void Unfence(Action<Exception?> done) => lifecycle.Unfence((error, _) => done(ProblemOf(error)));
+    public void Unfence(Action<Exception?> done) => lifecycle.Unfence((error, _) => done(ToException(error)));
 
     /// <summary>Requests a controlled shutdown. <paramref name="done"/> is called as in <see cref="RegisterController"/>.</summary>
-    public void ShutDown(Action<Exception?> done) => lifecycle.ShutDown((error, _) => done(ProblemOf(error)));
+    public void ShutDown(Action<Exception?> done) => lifecycle.ShutDown((error, _) => done(ToException(error)));
 
     // Runs on the metadata loop.
-    private Exception? ProblemOf(ErrorCode error) =>
-        error == ErrorCode.None ? null : driver.Shortage ?? new IOException($"the controller responded with {error.ProtocolName()}");
+    private Exception? ToException(ErrorCode error) =>
+        error == ErrorCode.None ? null : driver.WriteFailure ?? new IOException($"the controller responded with {error.ProtocolName()}");
 
-    private StartupException? Refused(ErrorCode error) => error == ErrorCode.None ? null : new StartupException(
-        RefusedRegistration.Explain(error, config.NodeId, directories.Logs, driver.Publisher.Image));
+    private StartupException? ToRegistrationError(ErrorCode error) => error == ErrorCode.None ? null : new StartupException(
+        RegistrationErrors.Explain(error, config.NodeId, directories.Logs, driver.Publisher.Image));
 }

@@ -14,7 +14,7 @@ public sealed class BrokerMeter : IDisposable
     /// <summary>The meter name, as used by dotnet-counters.</summary>
     public const string Name = "Barnabas";
 
-    private static readonly (string Name, double Share)[] Quantiles = [("0.5", 0.5), ("0.99", 0.99), ("0.999", 0.999)];
+    private static readonly (string Name, double Value)[] Quantiles = [("0.5", 0.5), ("0.99", 0.99), ("0.999", 0.999)];
 
     private readonly Meter _meter;
     private readonly NetworkTotals _network;
@@ -31,30 +31,30 @@ public sealed class BrokerMeter : IDisposable
     {
         _network = network;
         _loops = loops;
-        _latencies = new RequestLatencies(network.Counters, Array.ConvertAll(Quantiles, quantile => quantile.Share));
+        _latencies = new RequestLatencies(network.Counters, Array.ConvertAll(Quantiles, quantile => quantile.Value));
         for (short key = 0; key < ApiTable.KeyCount; key++)
         {
             _apiTags[key] = new KeyValuePair<string, object?>("api", ApiTable.Find(key)?.Name ?? "unknown");
         }
 
         _meter = new Meter(Name, null, [new KeyValuePair<string, object?>("node.id", nodeId)]);
-        MakeRequestInstruments();
+        CreateRequestInstruments();
         _meter.CreateObservableUpDownCounter("barnabas.partitions", () => partitions(), "{partition}", "Number of partitions on this broker");
         _meter.CreateObservableUpDownCounter(
             "barnabas.connections", () => network.ConnectionCount, "{connection}", "Number of open connections");
         _meter.CreateObservableCounter(
             "barnabas.connections.accepted", () => network.AcceptedCount, "{connection}", "Number of accepted connections");
         _meter.CreateObservableCounter(
-            "barnabas.connections.refused", () => network.RefusedCount, "{connection}", "Number of rejected connections");
+            "barnabas.connections.refused", () => network.RejectedCount, "{connection}", "Number of rejected connections");
         _meter.CreateObservableUpDownCounter(
             "barnabas.request.bytes.held", () => network.RequestBytesHeld, "By", "Size of the requests held in memory");
-        MakeLoopInstruments();
+        CreateLoopInstruments();
     }
 
     /// <inheritdoc/>
     public void Dispose() => _meter.Dispose();
 
-    private void MakeRequestInstruments()
+    private void CreateRequestInstruments()
     {
         _meter.CreateObservableCounter("barnabas.requests", () => PerApi((counters, key) => counters.Requests(key)),
             "{request}", "Number of completed requests");
@@ -68,7 +68,7 @@ public sealed class BrokerMeter : IDisposable
             "By", "Response bytes sent");
     }
 
-    private void MakeLoopInstruments()
+    private void CreateLoopInstruments()
     {
         _meter.CreateObservableCounter("barnabas.loop.turns", () => PerLoop(loop => loop.Turns), "{turn}", "Number of I/O loop turns");
         _meter.CreateObservableCounter("barnabas.loop.turns.slow", () => PerLoop(loop => loop.SlowTurns),

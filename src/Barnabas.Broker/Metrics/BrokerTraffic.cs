@@ -12,17 +12,17 @@ namespace Barnabas.Broker.Metrics;
 internal sealed class BrokerTraffic
 {
     private readonly ConcurrentDictionary<Uuid, TopicTraffic> _topics = new();
-    private readonly Lock _reading = new();
-    private TrafficSums _ofDeletedTopics;
+    private readonly Lock _readLock = new();
+    private TrafficSums _deletedTopicSums;
 
     /// <summary>Returns the counters of a replica's topic.</summary>
-    public TopicTraffic Of(Replica replica) => _topics.TryGetValue(replica.TopicId, out var topic) ? topic
+    public TopicTraffic GetTopic(Replica replica) => _topics.TryGetValue(replica.TopicId, out var topic) ? topic
         : _topics.GetOrAdd(replica.TopicId, static (_, name) => new TopicTraffic(name), replica.Partition.Topic);
 
     /// <summary>Returns the totals of each existing topic, unordered, and the sum over all topics, including deleted ones.</summary>
     public (IReadOnlyList<(string Topic, TrafficSums Sums)> Topics, TrafficSums All) Read(TopicsImage existing)
     {
-        lock (_reading)
+        lock (_readLock)
         {
             var topics = new List<(string Topic, TrafficSums Sums)>();
             var all = default(TrafficSums);
@@ -31,7 +31,7 @@ internal sealed class BrokerTraffic
                 if (existing.Find(id) is null && _topics.TryRemove(id, out _))
                 {
                     // The sum must not decrease when a topic is deleted, because Prometheus would treat that as a counter reset.
-                    _ofDeletedTopics += topic.Sums;
+                    _deletedTopicSums += topic.Sums;
                     continue;
                 }
 
@@ -40,7 +40,7 @@ internal sealed class BrokerTraffic
                 all += sums;
             }
 
-            return (topics, all + _ofDeletedTopics);
+            return (topics, all + _deletedTopicSums);
         }
     }
 }

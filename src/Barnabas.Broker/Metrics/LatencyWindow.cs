@@ -3,8 +3,8 @@ namespace Barnabas.Broker.Metrics;
 /// <summary>A histogram of one API's latencies since the previous reading. Owned by the meter, which reads under its lock.</summary>
 internal sealed class LatencyWindow
 {
-    private readonly long[] _before = new long[RequestCounters.LatencyClasses];
-    private readonly long[] _window = new long[RequestCounters.LatencyClasses];
+    private readonly long[] _previous = new long[RequestCounters.LatencyBuckets];
+    private readonly long[] _window = new long[RequestCounters.LatencyBuckets];
 
     /// <summary>The number of requests in the window.</summary>
     public long Count { get; private set; }
@@ -15,22 +15,22 @@ internal sealed class LatencyWindow
         Count = 0;
         for (var i = 0; i < sums.Length; i++)
         {
-            _window[i] = sums[i] - _before[i];
-            _before[i] = sums[i];
+            _window[i] = sums[i] - _previous[i];
+            _previous[i] = sums[i];
             Count += _window[i];
         }
     }
 
     /// <summary>Returns a latency quantile in microseconds, as the upper bound of its bucket; 0 for an empty window.</summary>
-    public long QuantileUs(double share)
+    public long QuantileUs(double quantile)
     {
-        var rank = (long)Math.Ceiling(Count * share);
+        var rank = (long)Math.Ceiling(Count * quantile);
         for (var i = 0; i < _window.Length; i++)
         {
             rank -= _window[i];
             if (rank <= 0 && Count > 0)
             {
-                return RequestCounters.LatencyUsMax(i);
+                return RequestCounters.GetBucketUpperBoundUs(i);
             }
         }
 

@@ -12,11 +12,11 @@ public sealed class RequestCounters
     /// <summary>
     /// The number of latency buckets. The first is below 1 µs, each further bucket is twice as wide, and the last is unbounded.
     /// </summary>
-    public const int LatencyClasses = 28;
+    public const int LatencyBuckets = 28;
 
     private readonly long[] _requests = new long[ApiTable.KeyCount];
     private readonly long[] _latencyUs = new long[ApiTable.KeyCount];
-    private readonly long[] _byLatency = new long[ApiTable.KeyCount * LatencyClasses];
+    private readonly long[] _byLatency = new long[ApiTable.KeyCount * LatencyBuckets];
     private long _bytesIn;
     private long _bytesOut;
 
@@ -32,26 +32,26 @@ public sealed class RequestCounters
     /// <summary>Returns the total latency of an API's requests, in microseconds.</summary>
     public long LatencyUs(int apiKey) => Volatile.Read(ref _latencyUs[apiKey]);
 
-    /// <summary>Adds an API's latency histogram to <paramref name="sums"/>, which has <see cref="LatencyClasses"/> elements.</summary>
+    /// <summary>Adds an API's latency histogram to <paramref name="sums"/>, which has <see cref="LatencyBuckets"/> elements.</summary>
     public void AddLatencies(int apiKey, Span<long> sums)
     {
-        for (var i = 0; i < LatencyClasses; i++)
+        for (var i = 0; i < LatencyBuckets; i++)
         {
-            sums[i] += Volatile.Read(ref _byLatency[(apiKey * LatencyClasses) + i]);
+            sums[i] += Volatile.Read(ref _byLatency[(apiKey * LatencyBuckets) + i]);
         }
     }
 
     /// <summary>Returns the upper bound of a latency bucket, in microseconds.</summary>
-    public static long LatencyUsMax(int latencyClass) => 1L << latencyClass;
+    public static long GetBucketUpperBoundUs(int bucket) => 1L << bucket;
 
     /// <summary>Counts a request whose response has been sent or dropped. Only the owning loop may call it.</summary>
     internal void Count(ApiKey key, int bytesIn, int bytesOut, long latencyUs)
     {
         var api = (int)key;
-        var latencyClass = Math.Min(64 - BitOperations.LeadingZeroCount((ulong)Math.Max(latencyUs, 0)), LatencyClasses - 1);
+        var bucket = Math.Min(64 - BitOperations.LeadingZeroCount((ulong)Math.Max(latencyUs, 0)), LatencyBuckets - 1);
         Volatile.Write(ref _requests[api], _requests[api] + 1);
         Volatile.Write(ref _latencyUs[api], _latencyUs[api] + latencyUs);
-        Volatile.Write(ref _byLatency[(api * LatencyClasses) + latencyClass], _byLatency[(api * LatencyClasses) + latencyClass] + 1);
+        Volatile.Write(ref _byLatency[(api * LatencyBuckets) + bucket], _byLatency[(api * LatencyBuckets) + bucket] + 1);
         Volatile.Write(ref _bytesIn, _bytesIn + bytesIn);
         Volatile.Write(ref _bytesOut, _bytesOut + bytesOut);
     }

@@ -7,8 +7,8 @@ namespace Barnabas.Broker.Metrics;
 /// shorten another's window. Any thread may call it; readers are serialized by a lock.
 /// </summary>
 /// <param name="counters">The counters of all loops.</param>
-/// <param name="shares">The quantiles to compute, from 0 to 1.</param>
-internal sealed class RequestLatencies(IReadOnlyList<RequestCounters> counters, double[] shares)
+/// <param name="quantiles">The quantiles to compute, from 0 to 1.</param>
+internal sealed class RequestLatencies(IReadOnlyList<RequestCounters> counters, double[] quantiles)
 {
     private readonly Lock _lock = new();
     private readonly LatencyWindow?[] _windows = new LatencyWindow?[ApiTable.KeyCount];
@@ -17,7 +17,7 @@ internal sealed class RequestLatencies(IReadOnlyList<RequestCounters> counters, 
     public IReadOnlyList<(int ApiKey, long[] QuantilesUs)> Read()
     {
         var read = new List<(int ApiKey, long[] QuantilesUs)>();
-        Span<long> sums = stackalloc long[RequestCounters.LatencyClasses];
+        Span<long> sums = stackalloc long[RequestCounters.LatencyBuckets];
         lock (_lock)
         {
             for (var key = 0; key < ApiTable.KeyCount; key++)
@@ -32,7 +32,7 @@ internal sealed class RequestLatencies(IReadOnlyList<RequestCounters> counters, 
                 window.Advance(sums);
                 if (window.Count > 0)
                 {
-                    read.Add((key, Array.ConvertAll(shares, window.QuantileUs)));
+                    read.Add((key, Array.ConvertAll(quantiles, window.QuantileUs)));
                 }
             }
         }

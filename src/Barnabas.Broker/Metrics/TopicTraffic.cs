@@ -21,7 +21,7 @@ internal sealed class TopicTraffic(string topic)
         Volatile.Read(ref _failedProduces), Volatile.Read(ref _fetches), Volatile.Read(ref _failedFetches));
 
     /// <summary>Counts a produce request for one partition.</summary>
-    public void Produced(int messages, int bytes, ErrorCode error)
+    public void RecordProduce(int messages, int bytes, ErrorCode error)
     {
         Interlocked.Increment(ref _produces);
         if (error == ErrorCode.None)
@@ -36,7 +36,7 @@ internal sealed class TopicTraffic(string topic)
     }
 
     /// <summary>Counts a fetch request for one partition.</summary>
-    public void Fetched(int bytes, ErrorCode error)
+    public void RecordFetch(int bytes, ErrorCode error)
     {
         Interlocked.Increment(ref _fetches);
         if (bytes > 0)

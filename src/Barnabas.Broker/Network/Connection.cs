@@ -13,37 +13,37 @@ namespace Barnabas.Broker.Network;
 /// the earlier ones are applied, or are queued ahead of its own tasks. Until then, and while a limit is reached, the socket is not read,
 /// which applies backpressure. Owned by its loop, except for members that allow any thread.
 /// </summary>
-public sealed class Connection : IWireEvents
+public sealed class Connection : ITransportEvents
 {
     private readonly NetworkLoop _network;
-    private readonly IWireSocket _socket;
+    private readonly ITransportSocket _socket;
     private readonly FrameReader _frames;
     private readonly ReplyQueue _replies;
     private int _unapplied;
-    private int? _keptBytes; // Bytes of unapplied requests that count against the shared limits.
-    private Request? _mayQueue;
+    private int? _retainedBytes; // Bytes of unapplied requests that count against the shared limits.
+    private Request? _batchable;
     private Caller? _caller;
     private bool _working;
     private bool _blocked;
-    private string? _lastWord;
+    private string? _closeReason;
     private long _turn = -1;
     private int _framesLeft;
     private int _sendBudget;
     private ConnectionThrottle _throttle;
 
-    internal Connection(NetworkLoop network, IWireSocket socket, Listener listener, long id)
+    internal Connection(NetworkLoop network, ITransportSocket socket, Listener listener, long id)
     {
         _network = network;
         _socket = socket;
         Listener = listener;
         Id = id;
-        _frames = new FrameReader(network.Block, network.Admission, network.Limits.RequestBytesMax);
+        _frames = new FrameReader(network.Block, network.Admission, network.Limits.MaxRequestBytes);
         _replies = new ReplyQueue(network);
         _throttle = new ConnectionThrottle(network, this);
-        if (listener.Login is { } rules)
+        if (listener.Sasl is { } rules)
         {
-            _frames.Allow(Math.Min(rules.FrameBytesMax, network.Limits.RequestBytesMax));
-            Login = new Login(this, rules);
+            _frames.SetMaxFrameBytes(Math.Min(rules.MaxFrameBytes, network.Limits.MaxRequestBytes));
+            Authenticator = new SaslAuthenticator(this, rules);
         }
     }
 
@@ -67,17 +67,17 @@ public sealed class Connection : IWireEvents
     /// <summary>
     /// Called when the connection closes for any reason other than a broker shutdown, whether or not a request is in flight.
     /// </summary>
-    public Action? WhenLost { get; set; }
+    public Action? OnDisconnected { get; set; }
 
     /// <summary>The authenticated principal; anonymous until authentication succeeds.</summary>
     public Principal Principal { get; set; } = Principal.Anonymous;
 
     /// <summary>The principal and address that the connection's requests are authorized with.</summary>
     internal Caller Caller =>
-        _caller is { } known && ReferenceEquals(known.Principal, Principal) ? known : _caller = new Caller(Principal, RemoteEndPoint.Address);
+        _caller is { } cached && ReferenceEquals(cached.Principal, Principal) ? cached : _caller = new Caller(Principal, RemoteEndPoint.Address);
 
     /// <summary>The SASL authentication state; null if the listener does not use SASL.</summary>
-    internal Login? Login { get; }
+    internal SaslAuthenticator? Authenticator { get; }
 
     // Links in the loop's list of connections, which is ordered from least to most recently used.
     internal Connection? Older { get; set; }
@@ -94,20 +94,20 @@ public sealed class Connection : IWireEvents
     internal bool IsDraining { get; private set; }
 
     /// <summary>Whether the client is waiting for the broker, in which case the connection does not count as idle.</summary>
-    internal bool IsWaitedFor => _replies.First is { IsDone: false } || _throttle.IsMuted;
+    internal bool IsClientWaiting => _replies.First is { IsDone: false } || _throttle.IsMuted;
 
-    private bool CanStart => _unapplied == 0 && HasRoom;
+    private bool CanStart => _unapplied == 0 && HasCapacity;
 
-    private bool HasRoom =>
-        !_throttle.IsMuted && !IsClosed && !IsDraining && _lastWord is null
-        && _replies.Count < _network.Limits.RequestsPerConnectionMax
-        && _replies.HeldBytes < _network.Limits.ReplyBytesPerConnectionMax;
+    private bool HasCapacity =>
+        !_throttle.IsMuted && !IsClosed && !IsDraining && _closeReason is null
+        && _replies.Count < _network.Limits.MaxRequestsPerConnection
+        && _replies.HeldBytes < _network.Limits.MaxReplyBytesPerConnection;
 
     /// <summary>
     /// Declares that a group member sends its heartbeats over this connection, which is then never muted for more than half of the session
     /// timeout.
     /// </summary>
-    public void KeepsSession(int sessionMs) => _throttle.LimitToSession(sessionMs);
+    public void LimitThrottleToSession(int sessionTimeoutMs) => _throttle.LimitToSession(sessionTimeoutMs);
 
     /// <summary>Closes the connection from any thread.</summary>
     public void CloseSoon(string reason)
@@ -123,16 +123,16 @@ public sealed class Connection : IWireEvents
     }
 
     /// <summary>Starts no more requests, and closes the connection once the requests in flight have their responses.</summary>
-    internal void CloseWhenAnswered(string reason)
+    internal void CloseAfterResponses(string reason)
     {
-        _lastWord ??= reason;
+        _closeReason ??= reason;
         CloseIfDrained();
     }
 
     /// <summary>Lifts the smaller frame size limit that applies before authentication.</summary>
-    internal void LoggedIn() => _frames.Allow(_network.Limits.RequestBytesMax);
+    internal void OnAuthenticated() => _frames.SetMaxFrameBytes(_network.Limits.MaxRequestBytes);
 
-    void IWireEvents.OnReadable()
+    void ITransportEvents.OnReadable()
     {
         if (IsClosed)
         {
@@ -150,24 +150,24 @@ public sealed class Connection : IWireEvents
         Receive();
 
         // A partial frame reads only the bytes that it lacks, so more may be waiting in the socket.
-        if (_frames.HasEndedPartial && !IsClosed && CanStart && !_frames.HasInput && _socket.Reading)
+        if (_frames.HasCompletedPartial && !IsClosed && CanStart && !_frames.HasInput && _socket.Reading)
         {
             Receive();
         }
     }
 
-    void IWireEvents.OnWritable()
+    void ITransportEvents.OnWritable()
     {
         _blocked = false;
         if (!IsClosed)
         {
             BeginTurn();
             _network.Touch(this);
-            Work();
+            Process();
         }
     }
 
-    void IWireEvents.OnBroken() => Close(null);
+    void ITransportEvents.OnBroken() => Close(null);
 
     /// <summary>Continues after a request was applied or completed, or after capacity was released.</summary>
     internal void Advance()
@@ -175,7 +175,7 @@ public sealed class Connection : IWireEvents
         if (!IsClosed)
         {
             BeginTurn();
-            Work();
+            Process();
         }
     }
 
@@ -187,7 +187,7 @@ public sealed class Connection : IWireEvents
         {
             // The listener may complete the request immediately. The request stays in the queue until the end of the turn.
             var next = request.NextInConnection;
-            request.Hurry();
+            request.NotifyShutdown();
             request = next;
         }
 
@@ -201,11 +201,11 @@ public sealed class Connection : IWireEvents
             return;
         }
 
-        if (_keptBytes is { } bytes)
+        if (_retainedBytes is { } bytes)
         {
-            _keptBytes = null;
-            _network.Admission.GiveRequest();
-            _network.Admission.GiveBytes(bytes, null);
+            _retainedBytes = null;
+            _network.Admission.ReleaseRequest();
+            _network.Admission.ReleaseBytes(bytes, null);
         }
 
         MarkDirty();
@@ -214,7 +214,7 @@ public sealed class Connection : IWireEvents
     /// <inheritdoc cref="Request.Queue"/>
     internal void Queue(Request request, Loop owner, LoopTask task)
     {
-        if (request != _mayQueue)
+        if (request != _batchable)
         {
             owner.PostOrRun(task);
             return;
@@ -224,7 +224,7 @@ public sealed class Connection : IWireEvents
         _network.Queue(owner, task);
     }
 
-    internal void OnDone(Request request)
+    internal void OnCompleted(Request request)
     {
         // A connection that closed during its own work still holds its requests, and returns each of them once when that work ends.
         if (IsClosed && !_working)
@@ -238,12 +238,12 @@ public sealed class Connection : IWireEvents
             _throttle.OnCompleted(request, allowance);
         }
 
-        _replies.OnDone(request);
+        _replies.OnCompleted(request);
         MarkDirty();
     }
 
     /// <summary>Stops reading from the client for this many microseconds.</summary>
-    internal void Mute(long forUs) => _throttle.Mute(forUs);
+    internal void Mute(long durationUs) => _throttle.Mute(durationUs);
 
     /// <summary>Closes the connection. Parked requests are canceled, and release their resources when they complete.</summary>
     /// <param name="reason">The reason to log, or null for an ordinary close.</param>
@@ -257,16 +257,16 @@ public sealed class Connection : IWireEvents
         IsClosed = true;
         _socket.Close();
         _throttle.Close();
-        Login?.End();
-        _network.Forget(this, reason);
+        Authenticator?.OnClosed();
+        _network.Remove(this, reason);
         if (!IsDraining)
         {
-            WhenLost?.Invoke();
+            OnDisconnected?.Invoke();
         }
 
         if (!_working)
         {
-            Abandon();
+            ReleaseRequests();
         }
     }
 
@@ -275,7 +275,7 @@ public sealed class Connection : IWireEvents
         switch (_frames.Receive(_socket))
         {
             case ReceiveOutcome.Received:
-                Work();
+                Process();
                 break;
             case ReceiveOutcome.Stalled:
                 _socket.Reading = false;
@@ -300,15 +300,15 @@ public sealed class Connection : IWireEvents
         if (_turn != _network.TurnNumber)
         {
             _turn = _network.TurnNumber;
-            _framesLeft = NetworkLimits.FramesPerTurnMax;
-            _sendBudget = NetworkLimits.SentBytesPerTurnMax;
+            _framesLeft = NetworkLimits.MaxFramesPerTurn;
+            _sendBudget = NetworkLimits.MaxSentBytesPerTurn;
         }
     }
 
     /// <summary>
     /// Starts and sends as much as possible. This is never reentered: the loop below picks up requests that complete during the call.
     /// </summary>
-    private void Work()
+    private void Process()
     {
         Check.That(!_working);
         _working = true;
@@ -318,9 +318,9 @@ public sealed class Connection : IWireEvents
         }
         catch (MalformedException malformed)
         {
-            if (_frames.HasMetTls)
+            if (_frames.LooksLikeTls)
             {
-                _network.ReportMisfit(this, "the client uses TLS");
+                _network.ReportProtocolMismatch(this, "the client uses TLS");
             }
 
             Close(malformed.Message);
@@ -332,7 +332,7 @@ public sealed class Connection : IWireEvents
 
         if (IsClosed)
         {
-            Abandon();
+            ReleaseRequests();
         }
         else
         {
@@ -344,9 +344,9 @@ public sealed class Connection : IWireEvents
     {
         do
         {
-            while (CanStart && _framesLeft > 0 && MayStartInAll() && _frames.TryNext(out var frame))
+            while (CanStart && _framesLeft > 0 && IsAdmitted() && _frames.TryNext(out var frame))
             {
-                StartWithItsKind(frame);
+                StartBatch(frame);
             }
         }
         while (!IsClosed && Send() && CanStart && _framesLeft > 0 && !IsStalled && _frames.HasInput);
@@ -364,7 +364,7 @@ public sealed class Connection : IWireEvents
 
         if (_frames.HasInput)
         {
-            _network.Again(this);
+            _network.DeferToNextTurn(this);
         }
         else if (!_socket.Reading)
         {
@@ -372,9 +372,9 @@ public sealed class Connection : IWireEvents
         }
     }
 
-    private bool MayStartInAll()
+    private bool IsAdmitted()
     {
-        if (!_network.Admission.IsFullOfRequests)
+        if (!_network.Admission.IsAtRequestLimit)
         {
             return true;
         }
@@ -387,13 +387,13 @@ public sealed class Connection : IWireEvents
     /// Starts a request, and then the following requests of the same API from the same read as long as each only queues tasks. The tasks
     /// then run together, so a partition appends all their batches in one write.
     /// </summary>
-    private void StartWithItsKind(Frame frame)
+    private void StartBatch(Frame frame)
     {
         var first = Start(frame);
         try
         {
             var last = first;
-            while (last is { IsQueued: true } && HasRoom && _framesLeft > 0 && _frames.IsNextOf(last.ApiKey) && _frames.TryNext(out frame))
+            while (last is { IsQueued: true } && HasCapacity && _framesLeft > 0 && _frames.IsNextFrameFor(last.ApiKey) && _frames.TryNext(out frame))
             {
                 last = Start(frame);
             }
@@ -403,7 +403,7 @@ public sealed class Connection : IWireEvents
             _network.RunQueued();
             if (_unapplied > 0)
             {
-                Keep(first!);
+                RetainRequests(first!);
             }
         }
     }
@@ -412,16 +412,16 @@ public sealed class Connection : IWireEvents
     private Request? Start(in Frame frame)
     {
         _framesLeft--;
-        var header = Login is { TakesBareWords: true } ? RequestHeaderView.RawSaslToken
+        var header = Authenticator is { UsesRawMessages: true } ? RequestHeaderView.RawSaslToken
             : RequestDecoder.ReadHeader(frame.Lease.Span.Slice(frame.Offset, frame.Length));
-        if (Login?.ProblemOf((ApiKey)header.Key) is { } problem)
+        if (Authenticator?.CheckApiAllowed((ApiKey)header.Key) is { } problem)
         {
-            if (Login.IsAhead)
+            if (Authenticator.IsNotStarted)
             {
-                _network.ReportMisfit(this, problem);
+                _network.ReportProtocolMismatch(this, problem);
             }
 
-            CloseWhenAnswered(problem);
+            CloseAfterResponses(problem);
             return null;
         }
 
@@ -435,7 +435,7 @@ public sealed class Connection : IWireEvents
 
         _replies.Add(request);
         _unapplied++;
-        if (_network.Quotas is { HoldClients: true } quotas)
+        if (_network.Quotas is { HasClientQuotas: true } quotas)
         {
             _throttle.Attach(request, quotas);
         }
@@ -449,9 +449,9 @@ public sealed class Connection : IWireEvents
         else
         {
             // Requests under a quota are not batched, because the cost of this request may delay the next.
-            _mayQueue = request;
+            _batchable = request;
             Run(handler, request);
-            _mayQueue = null;
+            _batchable = null;
         }
 
         return request;
@@ -463,14 +463,14 @@ public sealed class Connection : IWireEvents
         {
             handler.Handle(request);
         }
-        catch (Exception fault) when (fault is not CheckFailedException)
+        catch (Exception exception) when (exception is not CheckFailedException)
         {
-            if (fault is not MalformedException)
+            if (exception is not MalformedException)
             {
-                _network.Report($"{handler.Key} version {request.ApiVersion} failed", fault);
+                _network.ReportError($"{handler.Key} version {request.ApiVersion} failed", exception);
             }
 
-            Close(fault.Message);
+            Close(exception.Message);
             request.Discard();
         }
     }
@@ -479,15 +479,15 @@ public sealed class Connection : IWireEvents
     /// Retains the bodies of the requests from this one on, which outlive the turn, and counts them against the shared limits. They count
     /// as one request; otherwise a few connections that wait for a slow disk would block all others.
     /// </summary>
-    private void Keep(Request first)
+    private void RetainRequests(Request first)
     {
         var bytes = 0;
         for (var request = first; request is not null; request = request.NextInConnection)
         {
-            bytes += !request.IsApplied && request.KeepBody() ? request.FrameBytes : 0;
+            bytes += !request.IsApplied && request.RetainBody() ? request.FrameBytes : 0;
         }
 
-        _keptBytes = bytes;
+        _retainedBytes = bytes;
         _network.Admission.AddRequest();
         _network.Admission.AddBytes(bytes);
     }
@@ -507,10 +507,10 @@ public sealed class Connection : IWireEvents
             case SendOutcome.Blocked:
                 _blocked = true;
                 return false;
-            case SendOutcome.Enough:
-                _network.Again(this);
+            case SendOutcome.BudgetExhausted:
+                _network.DeferToNextTurn(this);
                 return false;
-            case SendOutcome.Cut:
+            case SendOutcome.Truncated:
                 Close("an injected fault truncated the response");
                 return false;
             case SendOutcome.FileFailed:
@@ -530,22 +530,22 @@ public sealed class Connection : IWireEvents
             return _replies.Send(_socket, ref _sendBudget);
         }
 
-        var fromUs = Loop.MeasureUs();
+        var startUs = Loop.MeasureUs();
         var outcome = _replies.Send(_socket, ref _sendBudget);
-        time.Take(Loop.MeasureUs() - fromUs, Loop.NowUs);
+        time.Charge(Loop.MeasureUs() - startUs, Loop.NowUs);
         return outcome;
     }
 
     private void CloseIfDrained()
     {
-        if ((IsDraining || _lastWord is not null) && !IsClosed && !_working && _replies.Count == 0)
+        if ((IsDraining || _closeReason is not null) && !IsClosed && !_working && _replies.Count == 0)
         {
-            Close(_lastWord);
+            Close(_closeReason);
         }
     }
 
     /// <summary>Releases everything after the close. Incomplete requests stay with their owners, which are notified.</summary>
-    private void Abandon()
+    private void ReleaseRequests()
     {
         _frames.Release();
         while (_replies.First is not null)

@@ -12,7 +12,7 @@ internal sealed class ConnectionCounts(NetworkServer server)
     public int Count => Volatile.Read(ref _count);
 
     /// <summary>Whether <c>max.connections</c> is reached.</summary>
-    public bool IsFull => Count >= server.Limits.ConnectionsMax;
+    public bool IsFull => Count >= server.Limits.MaxConnections;
 
     /// <summary>Counts a connection, unless its address has reached its limit.</summary>
     public bool TryAdd(IPAddress address)
@@ -20,13 +20,13 @@ internal sealed class ConnectionCounts(NetworkServer server)
         lock (_gate)
         {
             var limits = server.Limits;
-            var ofAddress = _byAddress.GetValueOrDefault(address);
-            if (ofAddress >= limits.ConnectionsPerIpOverrides.GetValueOrDefault(address, limits.ConnectionsPerIpMax))
+            var addressCount = _byAddress.GetValueOrDefault(address);
+            if (addressCount >= limits.MaxConnectionsPerIpOverrides.GetValueOrDefault(address, limits.MaxConnectionsPerIp))
             {
                 return false;
             }
 
-            _byAddress[address] = ofAddress + 1;
+            _byAddress[address] = addressCount + 1;
             _count++;
             return true;
         }

@@ -9,10 +9,10 @@ namespace Barnabas.Broker.Network;
 /// </summary>
 internal struct ConnectionThrottle(NetworkLoop network, Connection connection)
 {
-    private ClientAllowance? _allowance;
+    private ClientQuotaAccounts? _allowance;
     private Request? _handling;
     private ActionTimer? _unmute;
-    private int _maxMuteMs = (int)(ClientQuotas.WaitUsMax / 1000);
+    private int _maxMuteMs = (int)(ClientQuotas.MaxThrottleUs / 1000);
 
     /// <summary>Whether the connection is muted: it starts no requests, and its socket is not read.</summary>
     public readonly bool IsMuted => _unmute is { IsSet: true };
@@ -24,17 +24,17 @@ internal struct ConnectionThrottle(NetworkLoop network, Connection connection)
 
     /// <summary>Attaches the quotas of the request's principal and client ID to the request.</summary>
     public void Attach(Request request, ClientQuotas quotas) =>
-        request.HoldTo(_allowance = quotas.AllowanceOf(_allowance, connection.Principal.Name, request.ClientId, Loop.NowUs));
+        request.SetQuotas(_allowance = quotas.GetAccounts(_allowance, connection.Principal.Name, request.ClientId, Loop.NowUs));
 
     /// <summary>Marks the start of a handler call, and returns the start time for <see cref="EndHandling"/>.</summary>
-    public long BeginHandling(Request request, ClientAllowance allowance)
+    public long BeginHandling(Request request, ClientQuotaAccounts allowance)
     {
         _handling = request;
         return allowance.RequestTime is null ? 0 : Loop.MeasureUs();
     }
 
     /// <summary>Records the handler's time, and charges the request if it is already complete.</summary>
-    public void EndHandling(Request request, ClientAllowance allowance, long startUs)
+    public void EndHandling(Request request, ClientQuotaAccounts allowance, long startUs)
     {
         _handling = null;
         request.HandledUs = allowance.RequestTime is null ? 0 : Loop.MeasureUs() - startUs;
@@ -47,7 +47,7 @@ internal struct ConnectionThrottle(NetworkLoop network, Connection connection)
     }
 
     /// <summary>Charges a completed request, unless its handler is still running and so its time is not known yet.</summary>
-    public void OnCompleted(Request request, ClientAllowance allowance)
+    public void OnCompleted(Request request, ClientQuotaAccounts allowance)
     {
         if (_handling != request)
         {
@@ -78,11 +78,11 @@ internal struct ConnectionThrottle(NetworkLoop network, Connection connection)
     private static ActionTimer CreateUnmuteTimer(NetworkLoop network, Connection connection) => new(() => network.MarkDirty(connection));
 
     // If the request exceeds a quota, its response reports the throttle time and the connection is muted.
-    private void Charge(Request request, ClientAllowance allowance)
+    private void Charge(Request request, ClientQuotaAccounts allowance)
     {
-        var bytesOut = request.IsPutOff || !request.HasReply ? 0 : request.ReplyParts.TotalBytes;
+        var bytesOut = request.IsThrottledFetch || !request.HasReply ? 0 : request.ReplyParts.TotalBytes;
         var throttleUs = allowance.Charge(request.ApiKey, request.FrameBytes, bytesOut, request.HandledUs, Loop.NowUs);
-        var throttleMs = request.TellThrottle((int)Math.Min((throttleUs + 999) / 1000, _maxMuteMs));
+        var throttleMs = request.WriteThrottleTime((int)Math.Min((throttleUs + 999) / 1000, _maxMuteMs));
         if (throttleMs > 0)
         {
             Mute(Math.Min(throttleMs, _maxMuteMs) * 1000L);

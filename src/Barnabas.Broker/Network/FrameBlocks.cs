@@ -6,7 +6,7 @@ namespace Barnabas.Broker.Network;
 internal static class FrameBlocks
 {
     /// <summary>The size of a loop's read buffer. Produce requests that arrive in one read are appended together.</summary>
-    public const int ScratchBytes = 512 * 1024;
+    public const int ReadBlockBytes = 512 * 1024;
 
     private static readonly BufferPool[] Pools =
     [
@@ -14,7 +14,7 @@ internal static class FrameBlocks
         new(16 * 1024, 64),
         new(64 * 1024, 32),
         new(256 * 1024, 32),
-        new(ScratchBytes, 16),
+        new(ReadBlockBytes, 16),
         new(1024 * 1024, 16),
         new(4 * 1024 * 1024, 3),
         new(16 * 1024 * 1024, 2),

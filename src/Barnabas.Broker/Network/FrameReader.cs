@@ -32,20 +32,20 @@ internal enum ReceiveOutcome
 /// </summary>
 /// <param name="block">The loop's read buffer.</param>
 /// <param name="admission">Counts the memory that is held beyond a turn.</param>
-/// <param name="frameBytesMax">A larger frame is rejected before it is read.</param>
-internal sealed class FrameReader(ReadBlock block, Admission admission, int frameBytesMax)
+/// <param name="maxFrameBytes">A larger frame is rejected before it is read.</param>
+internal sealed class FrameReader(ReadBlock block, RequestAdmission admission, int maxFrameBytes)
 {
-    private const int CopyBytesMax = 32 * 1024;
+    private const int MaxCopyBytes = 32 * 1024;
     private const int GrowthFactor = 4;
-    private const int TlsGreeting = 0x1603;
+    private const int TlsHandshakePrefix = 0x1603;
 
     /// <summary>
     /// The size of the first read after a large frame. It is small because these bytes are copied, while the rest of the frame is read in
     /// place.
     /// </summary>
-    private const int FirstLookBytes = 16 * 1024;
+    private const int FirstReadBytes = 16 * 1024;
     private const int LargeFrameBytes = 128 * 1024;
-    private const int ProvenBytesMax = 4 * 1024 * 1024;
+    private const int MaxPreviousFrameBytes = 4 * 1024 * 1024;
 
     // The partial frame, in its dedicated buffer.
     private BufferLease? _partial;
@@ -54,7 +54,7 @@ internal sealed class FrameReader(ReadBlock block, Admission admission, int fram
 
     // The size of the previous frame if it needed several reads. The next frame's buffer is sized as if this many bytes had already
     // arrived.
-    private int _provenBytes;
+    private int _previousFrameBytes;
 
     // The bytes of the length prefix that have arrived so far.
     private int _length;
@@ -67,26 +67,26 @@ internal sealed class FrameReader(ReadBlock block, Admission admission, int fram
     private bool _windowOwned;
 
     // The buffer of the large frame that was returned last.
-    private BufferLease? _handedOut;
+    private BufferLease? _returned;
     private long _heldBytes;
 
     /// <summary>Changes the maximum frame size, starting with the next frame.</summary>
-    public void Allow(int bytesMax) => frameBytesMax = bytesMax;
+    public void SetMaxFrameBytes(int maxBytes) => maxFrameBytes = maxBytes;
 
     /// <summary>Whether buffered input remains for <see cref="TryNext"/>. It must be consumed before the socket is read again.</summary>
     public bool HasInput => _windowStart < _windowEnd || (_partial is not null && _partialFilled == _partialLength);
 
     /// <summary>Whether the length prefix looks like the start of a TLS ClientHello.</summary>
-    public bool HasMetTls => _length >> 16 == TlsGreeting;
+    public bool LooksLikeTls => _length >> 16 == TlsHandshakePrefix;
 
     /// <summary>Whether the last <see cref="Receive"/> completed a partial frame.</summary>
-    public bool HasEndedPartial { get; private set; }
+    public bool HasCompletedPartial { get; private set; }
 
     /// <summary>Reads from the socket once. Requires that no input is buffered and that <see cref="EndTurn"/> has been called.</summary>
-    public ReceiveOutcome Receive(IWireSocket socket)
+    public ReceiveOutcome Receive(ITransportSocket socket)
     {
         Check.That(_window is null && !HasInput);
-        HasEndedPartial = false;
+        HasCompletedPartial = false;
         return _partial is null ? ReceiveIntoLoopBlock(socket) : ReceiveIntoPartial(socket);
     }
 
@@ -94,17 +94,17 @@ internal sealed class FrameReader(ReadBlock block, Admission admission, int fram
     /// <exception cref="MalformedException">The length prefix is out of range.</exception>
     public bool TryNext(out Frame frame)
     {
-        ReleaseHandedOut();
+        ReleaseReturned();
         if (_partial is not null && _partialFilled == _partialLength)
         {
-            _handedOut = _partial;
+            _returned = _partial;
             frame = new Frame(_partial, 0, _partialLength);
             _partial = null;
             return true;
         }
 
         frame = default;
-        if (_window is null || !TakeLength())
+        if (_window is null || !TryReadLength())
         {
             return false;
         }
@@ -118,23 +118,23 @@ internal sealed class FrameReader(ReadBlock block, Admission admission, int fram
         frame = new Frame(_window, _windowStart, _length);
         _windowStart += _length;
         _lengthBytes = 0;
-        _provenBytes = 0;
+        _previousFrameBytes = 0;
         return true;
     }
 
     /// <summary>Returns whether the next frame arrived complete in the same read and is a request of this API.</summary>
-    public bool IsNextOf(ApiKey key)
+    public bool IsNextFrameFor(ApiKey key)
     {
-        var left = _window is null ? default : _window.Span[_windowStart.._windowEnd];
-        return left.Length >= sizeof(int) + sizeof(short)
-            && BinaryPrimitives.ReadInt32BigEndian(left) <= left.Length - sizeof(int)
-            && BinaryPrimitives.ReadInt16BigEndian(left[sizeof(int)..]) == (short)key;
+        var remaining = _window is null ? default : _window.Span[_windowStart.._windowEnd];
+        return remaining.Length >= sizeof(int) + sizeof(short)
+            && BinaryPrimitives.ReadInt32BigEndian(remaining) <= remaining.Length - sizeof(int)
+            && BinaryPrimitives.ReadInt16BigEndian(remaining[sizeof(int)..]) == (short)key;
     }
 
     /// <summary>Releases the consumed bytes and retains the rest for a later turn.</summary>
     public void EndTurn()
     {
-        ReleaseHandedOut();
+        ReleaseReturned();
         if (_window is null)
         {
             return;
@@ -146,14 +146,14 @@ internal sealed class FrameReader(ReadBlock block, Admission admission, int fram
         }
         else if (!_windowOwned)
         {
-            KeepWindow();
+            RetainWindow();
         }
     }
 
     /// <summary>Releases all memory when the connection closes.</summary>
     public void Release()
     {
-        ReleaseHandedOut();
+        ReleaseReturned();
         if (_window is not null)
         {
             DropWindow();
@@ -161,25 +161,25 @@ internal sealed class FrameReader(ReadBlock block, Admission admission, int fram
 
         _partial?.Release();
         _partial = null;
-        GiveHeld();
+        ReleaseHeldBytes();
     }
 
-    private ReceiveOutcome ReceiveIntoLoopBlock(IWireSocket socket)
+    private ReceiveOutcome ReceiveIntoLoopBlock(ITransportSocket socket)
     {
-        if (admission.IsFullOfBytes)
+        if (admission.IsAtByteLimit)
         {
             return ReceiveOutcome.Stalled;
         }
 
-        var into = block.Begin(out var offset);
-        var room = into.Span[offset..];
-        var count = socket.Receive(_provenBytes >= LargeFrameBytes && room.Length > FirstLookBytes ? room[..FirstLookBytes] : room);
+        var buffer = block.Begin(out var offset);
+        var free = buffer.Span[offset..];
+        var count = socket.Receive(_previousFrameBytes >= LargeFrameBytes && free.Length > FirstReadBytes ? free[..FirstReadBytes] : free);
         if (count <= 0)
         {
-            return count == WireResult.WouldBlock ? ReceiveOutcome.Nothing : ReceiveOutcome.Ended;
+            return count == TransportResult.WouldBlock ? ReceiveOutcome.Nothing : ReceiveOutcome.Ended;
         }
 
-        _window = into;
+        _window = buffer;
         _windowStart = offset;
         _windowEnd = offset + count;
         _windowOwned = false;
@@ -187,7 +187,7 @@ internal sealed class FrameReader(ReadBlock block, Admission admission, int fram
     }
 
     /// <summary>Reads exactly the bytes that the partial frame lacks, so that no bytes of the next frame need to be moved.</summary>
-    private ReceiveOutcome ReceiveIntoPartial(IWireSocket socket)
+    private ReceiveOutcome ReceiveIntoPartial(ITransportSocket socket)
     {
         if (_partialFilled == _partial!.CapacityBytes && !GrowPartial())
         {
@@ -198,20 +198,20 @@ internal sealed class FrameReader(ReadBlock block, Admission admission, int fram
         var count = socket.Receive(_partial.Span[_partialFilled..end]);
         if (count <= 0)
         {
-            return count == WireResult.WouldBlock ? ReceiveOutcome.Nothing : ReceiveOutcome.Ended;
+            return count == TransportResult.WouldBlock ? ReceiveOutcome.Nothing : ReceiveOutcome.Ended;
         }
 
         _partialFilled += count;
-        HasEndedPartial = _partialFilled == _partialLength;
-        if (HasEndedPartial)
+        HasCompletedPartial = _partialFilled == _partialLength;
+        if (HasCompletedPartial)
         {
-            _provenBytes = Math.Min(_partialLength, ProvenBytesMax);
+            _previousFrameBytes = Math.Min(_partialLength, MaxPreviousFrameBytes);
         }
 
         return ReceiveOutcome.Received;
     }
 
-    private bool TakeLength()
+    private bool TryReadLength()
     {
         if (_lengthBytes == sizeof(int))
         {
@@ -225,11 +225,11 @@ internal sealed class FrameReader(ReadBlock block, Admission admission, int fram
                 return false;
             }
 
-            var left = sizeof(int) - _lengthBytes;
-            if (_lengthBytes == 0 && _windowEnd - _windowStart >= left)
+            var remaining = sizeof(int) - _lengthBytes;
+            if (_lengthBytes == 0 && _windowEnd - _windowStart >= remaining)
             {
                 _length = BinaryPrimitives.ReadInt32BigEndian(_window!.Span[_windowStart..]);
-                _windowStart += left;
+                _windowStart += remaining;
                 break;
             }
 
@@ -238,9 +238,9 @@ internal sealed class FrameReader(ReadBlock block, Admission admission, int fram
         }
 
         _lengthBytes = sizeof(int);
-        if (_length <= 0 || _length > frameBytesMax)
+        if (_length <= 0 || _length > maxFrameBytes)
         {
-            throw new MalformedException($"invalid frame size {_length}: it must be between 1 and {frameBytesMax} bytes");
+            throw new MalformedException($"invalid frame size {_length}: it must be between 1 and {maxFrameBytes} bytes");
         }
 
         return true;
@@ -249,7 +249,7 @@ internal sealed class FrameReader(ReadBlock block, Admission admission, int fram
     private void BeginPartial()
     {
         var arrived = _windowEnd - _windowStart;
-        _partial = FrameBlocks.Rent((int)Math.Min(_length, Math.Max(1L, Math.Max(_provenBytes, arrived)) * GrowthFactor));
+        _partial = FrameBlocks.Rent((int)Math.Min(_length, Math.Max(1L, Math.Max(_previousFrameBytes, arrived)) * GrowthFactor));
         _window!.Span.Slice(_windowStart, arrived).CopyTo(_partial.Span);
         _partialFilled = arrived;
         _partialLength = _length;
@@ -272,26 +272,26 @@ internal sealed class FrameReader(ReadBlock block, Admission admission, int fram
         return true;
     }
 
-    private void KeepWindow()
+    private void RetainWindow()
     {
-        var left = _windowEnd - _windowStart;
-        if (left <= CopyBytesMax)
+        var remaining = _windowEnd - _windowStart;
+        if (remaining <= MaxCopyBytes)
         {
-            var copy = FrameBlocks.Rent(left);
-            _window!.Span.Slice(_windowStart, left).CopyTo(copy.Span);
-            EndScratch();
+            var copy = FrameBlocks.Rent(remaining);
+            _window!.Span.Slice(_windowStart, remaining).CopyTo(copy.Span);
+            EndRead();
             _window = copy;
             _windowStart = 0;
-            _windowEnd = left;
+            _windowEnd = remaining;
         }
         else
         {
             _window!.Retain();
-            EndScratch();
+            EndRead();
         }
 
         _windowOwned = true;
-        Hold(left);
+        Hold(remaining);
     }
 
     private void DropWindow()
@@ -301,12 +301,12 @@ internal sealed class FrameReader(ReadBlock block, Admission admission, int fram
             _window!.Release();
             if (_partial is null)
             {
-                GiveHeld();
+                ReleaseHeldBytes();
             }
         }
         else
         {
-            EndScratch();
+            EndRead();
         }
 
         _window = null;
@@ -315,15 +315,15 @@ internal sealed class FrameReader(ReadBlock block, Admission admission, int fram
         _windowEnd = 0;
     }
 
-    private void EndScratch() => block.End(_windowEnd);
+    private void EndRead() => block.End(_windowEnd);
 
-    private void ReleaseHandedOut()
+    private void ReleaseReturned()
     {
-        if (_handedOut is not null)
+        if (_returned is not null)
         {
-            _handedOut.Release();
-            _handedOut = null;
-            GiveHeld();
+            _returned.Release();
+            _returned = null;
+            ReleaseHeldBytes();
         }
     }
 
@@ -333,11 +333,11 @@ internal sealed class FrameReader(ReadBlock block, Admission admission, int fram
         admission.AddBytes(bytes);
     }
 
-    private void GiveHeld()
+    private void ReleaseHeldBytes()
     {
         if (_heldBytes > 0)
         {
-            admission.GiveBytes(_heldBytes, this);
+            admission.ReleaseBytes(_heldBytes, this);
             _heldBytes = 0;
         }
     }

@@ -23,7 +23,7 @@ public interface ICancelListener
     /// Called on the connection's loop when the broker shuts down. Respond with what is available, so that the client can move to another
     /// broker. Requests that complete soon anyway need not implement it.
     /// </summary>
-    void Hurried(Request request)
+    void OnShutdown(Request request)
     {
     }
 
@@ -31,5 +31,5 @@ public interface ICancelListener
     /// Called on the connection's loop when the connection has closed. Unregister the request from what it waits for and complete it, which
     /// releases its resources.
     /// </summary>
-    void Cancelled(Request request);
+    void OnCanceled(Request request);
 }

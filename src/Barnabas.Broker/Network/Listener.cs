@@ -8,13 +8,13 @@ using Barnabas.Cluster.Quotas;
 namespace Barnabas.Broker.Network;
 
 /// <summary>A named listener: its address, security settings and handlers. Any thread may use it.</summary>
-public sealed class Listener : IWireAcceptor
+public sealed class Listener : ITransportAcceptor
 {
     private readonly NetworkServer _server;
-    private IWireListener? _wire;
+    private ITransportListener? _socket;
     private ListenerLimits _limits = new();
-    private long _paidUntilUs = Pace.Fresh;
-    private LoginRules? _login;
+    private long _throttledUntilUs = RateLimiter.InitialState;
+    private SaslListenerOptions? _sasl;
     private int _connections;
 
     internal Listener(NetworkServer server, string name, HandlerTable handlers, ListenerTls? tls)
@@ -36,14 +36,14 @@ public sealed class Listener : IWireAcceptor
     internal ListenerTls? Tls { get; }
 
     /// <summary>The SASL settings; null if the listener does not use SASL. A change applies only to new connections.</summary>
-    internal LoginRules? Login
+    internal SaslListenerOptions? Sasl
     {
-        get => Volatile.Read(ref _login);
-        set => Volatile.Write(ref _login, value);
+        get => Volatile.Read(ref _sasl);
+        set => Volatile.Write(ref _sasl, value);
     }
 
     /// <summary>The bound address, with the actual port.</summary>
-    public IPEndPoint EndPoint => _wire!.EndPoint;
+    public IPEndPoint EndPoint => _socket!.EndPoint;
 
     /// <summary>The listener's limits, which apply in addition to the broker's.</summary>
     public ListenerLimits Limits
@@ -55,31 +55,31 @@ public sealed class Listener : IWireAcceptor
     /// <summary>The number of open connections.</summary>
     public int ConnectionCount => Volatile.Read(ref _connections);
 
-    /// <summary>The time at which the listener is within its connection rate again; see <see cref="Arrivals"/>.</summary>
-    internal long PaidUntilUs
+    /// <summary>The time at which the listener is within its connection rate again; see <see cref="ConnectionRateLimiter"/>.</summary>
+    internal long ThrottledUntilUs
     {
-        get => Volatile.Read(ref _paidUntilUs);
-        set => Volatile.Write(ref _paidUntilUs, value);
+        get => Volatile.Read(ref _throttledUntilUs);
+        set => Volatile.Write(ref _throttledUntilUs, value);
     }
 
-    bool IWireAcceptor.Admit(IPEndPoint remote) => _server.Admit(this, remote);
+    bool ITransportAcceptor.Admit(IPEndPoint remote) => _server.Admit(this, remote);
 
-    IWireEvents? IWireAcceptor.Accepted(IWireSocket socket, Loop loop) => _server.Arrive(this, socket, loop);
+    ITransportEvents? ITransportAcceptor.OnAccepted(ITransportSocket socket, Loop loop) => _server.OnAccepted(this, socket, loop);
 
-    void IWireAcceptor.Refused(string reason) => _server.OnRefused(this, reason);
+    void ITransportAcceptor.OnAcceptFailed(string reason) => _server.OnRejected(this, reason);
 
-    internal void Open(IWire wire, IPEndPoint endPoint, int backlogMax, IReadOnlyList<Loop> loops, bool paused) =>
-        _wire = wire.Listen(endPoint, backlogMax, loops, this, paused);
+    internal void Open(ITransport transport, IPEndPoint endPoint, int backlog, IReadOnlyList<Loop> loops, bool paused) =>
+        _socket = transport.Listen(endPoint, backlog, loops, this, paused);
 
     internal void Pause(bool paused)
     {
-        if (_wire is not null && _wire.Paused != paused)
+        if (_socket is not null && _socket.Paused != paused)
         {
-            _wire.Paused = paused;
+            _socket.Paused = paused;
         }
     }
 
-    internal void Close() => _wire?.Close();
+    internal void Close() => _socket?.Close();
 
-    internal void CountConnections(int by) => Interlocked.Add(ref _connections, by);
+    internal void AddConnections(int delta) => Interlocked.Add(ref _connections, delta);
 }

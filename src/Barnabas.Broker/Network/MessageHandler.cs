@@ -17,7 +17,7 @@ public abstract class MessageHandler<TRequest>(ApiKey key) : IRequestHandler
     {
         var message = Read(request);
         request.ReleaseBody();
-        if (request.Connection.Listener.Handlers.Authorizer is not { } authorizer || authorizer.Admits(request, message))
+        if (request.Connection.Listener.Handlers.Authorizer is not { } authorizer || authorizer.TryAuthorize(request, message))
         {
             Handle(request, message);
         }

@@ -4,82 +4,82 @@ namespace Barnabas.Broker.Network;
 public sealed record ListenerLimits
 {
     /// <summary><c>max.connections</c> with the listener's prefix.</summary>
-    public int ConnectionsMax { get; init; } = int.MaxValue;
+    public int MaxConnections { get; init; } = int.MaxValue;
 
     /// <summary><c>max.connection.creation.rate</c> with the listener's prefix.</summary>
-    public int ConnectionsPerSecondMax { get; init; } = int.MaxValue;
+    public int MaxConnectionRate { get; init; } = int.MaxValue;
 }
 
 /// <summary>The limits of a network, with Kafka's configuration key where there is one. Immutable.</summary>
 public sealed record NetworkLimits
 {
     /// <summary><c>socket.request.max.bytes</c>: a larger frame is rejected before it is read.</summary>
-    public int RequestBytesMax { get; init; } = 100 * 1024 * 1024;
+    public int MaxRequestBytes { get; init; } = 100 * 1024 * 1024;
 
     /// <summary>
     /// <c>queued.max.request.bytes</c>: the request bytes that all connections may hold in memory. In Kafka, -1 means unlimited; here it
-    /// means <see cref="RequestBytesHeldDefault"/>, because memory is always bounded.
+    /// means <see cref="DefaultMaxQueuedRequestBytes"/>, because memory is always bounded.
     /// </summary>
-    public long RequestBytesHeldMax { get; init; } = -1;
+    public long MaxQueuedRequestBytes { get; init; } = -1;
 
     /// <summary><c>queued.max.requests</c>: the requests of all connections that have started but are not applied.</summary>
-    public int RequestsQueuedMax { get; init; } = 500;
+    public int MaxQueuedRequests { get; init; } = 500;
 
     /// <summary>The requests of one connection whose responses are not sent yet. Further requests wait in the socket.</summary>
-    public int RequestsPerConnectionMax { get; init; } = 128;
+    public int MaxRequestsPerConnection { get; init; } = 128;
 
     /// <summary>The unsent response bytes, excluding file slices, at which a connection is no longer read.</summary>
-    public int ReplyBytesPerConnectionMax { get; init; } = 1024 * 1024;
+    public int MaxReplyBytesPerConnection { get; init; } = 1024 * 1024;
 
     /// <summary><c>connections.max.idle.ms</c>; 0 or less disables the timeout.</summary>
-    public long IdleMsMax { get; init; } = 600_000;
+    public long MaxIdleMs { get; init; } = 600_000;
 
     /// <summary><c>max.connections</c>: further connections wait in the listener's backlog.</summary>
-    public int ConnectionsMax { get; init; } = int.MaxValue;
+    public int MaxConnections { get; init; } = int.MaxValue;
 
     /// <summary><c>max.connection.creation.rate</c>, per second: further connections wait in the listener's backlog.</summary>
-    public int ConnectionsPerSecondMax { get; init; } = int.MaxValue;
+    public int MaxConnectionRate { get; init; } = int.MaxValue;
 
     /// <summary>
     /// The burst that the connection rate allows, in microseconds of that rate. Derived from <c>quota.window.num</c> and
     /// <c>quota.window.size.seconds</c>.
     /// </summary>
-    public long ConnectionsAheadUsMax { get; init; } = 10_000_000;
+    public long MaxConnectionBurstUs { get; init; } = 10_000_000;
 
     /// <summary>Returns the limits of the listener with this name.</summary>
-    public Func<string, ListenerLimits> OfListener { get; init; } = static _ => new ListenerLimits();
+    public Func<string, ListenerLimits> GetListenerLimits { get; init; } = static _ => new ListenerLimits();
 
     /// <summary>
     /// The name of the inter-broker listener. If other listeners exist, it is exempt from the broker-wide connection limits, so that
     /// clients cannot lock out brokers.
     /// </summary>
-    public string? BrokerListener { get; init; }
+    public string? InterBrokerListener { get; init; }
 
     /// <summary><c>max.connections.per.ip</c>: further connections are closed immediately.</summary>
-    public int ConnectionsPerIpMax { get; init; } = int.MaxValue;
+    public int MaxConnectionsPerIp { get; init; } = int.MaxValue;
 
     /// <summary><c>max.connections.per.ip.overrides</c>, by address.</summary>
-    public IReadOnlyDictionary<System.Net.IPAddress, int> ConnectionsPerIpOverrides { get; init; } =
+    public IReadOnlyDictionary<System.Net.IPAddress, int> MaxConnectionsPerIpOverrides { get; init; } =
         new Dictionary<System.Net.IPAddress, int>();
 
     /// <summary>The incomplete TLS handshakes per loop. At the limit, the oldest is closed.</summary>
-    public int UngreetedMax { get; init; } = 10_000;
+    public int MaxPendingHandshakes { get; init; } = 10_000;
 
     /// <summary>The incomplete TLS handshakes per loop whose ClientHello has been processed, which use far more memory.</summary>
-    public int HandshakesMax { get; init; } = 1000;
+    public int MaxActiveHandshakes { get; init; } = 1000;
 
     /// <summary><c>socket.listen.backlog.size</c>.</summary>
-    public int BacklogMax { get; init; } = 50;
+    public int Backlog { get; init; } = 50;
 
-    /// <summary>The value of <see cref="RequestBytesHeldMax"/> when it is not set.</summary>
-    public const long RequestBytesHeldDefault = 512L * 1024 * 1024;
+    /// <summary>The value of <see cref="MaxQueuedRequestBytes"/> when it is not set.</summary>
+    public const long DefaultMaxQueuedRequestBytes = 512L * 1024 * 1024;
 
     /// <summary>The frames that one connection may start per turn, so that a busy connection does not delay the others.</summary>
-    public const int FramesPerTurnMax = 64;
+    public const int MaxFramesPerTurn = 64;
 
     /// <summary>The bytes that one connection may send per turn, so that a busy connection does not delay the others.</summary>
-    public const int SentBytesPerTurnMax = 1024 * 1024;
+    public const int MaxSentBytesPerTurn = 1024 * 1024;
 
     /// <summary>The request objects that one loop keeps for reuse.</summary>
-    public const int RequestsKeptMax = 512;
+    public const int MaxPooledRequests = 512;
 }

@@ -21,9 +21,9 @@ internal sealed class NetworkLoop
     private readonly Stack<Request> _requests = new();
     private readonly List<Connection> _dirty = [];
     private readonly List<Connection> _stalled = [];
-    private readonly List<Connection> _again = [];
-    private readonly List<Loop> _owed = [];
-    private readonly ActionTask _againTask;
+    private readonly List<Connection> _deferred = [];
+    private readonly List<Loop> _loopsWithTasks = [];
+    private readonly ActionTask _resumeTask;
     private readonly WakeTask _wake;
     private readonly ActionTimer _idleTimer;
     private TlsHandshakes? _handshakes;
@@ -35,7 +35,7 @@ internal sealed class NetworkLoop
     {
         _server = server;
         Loop = loop;
-        _againTask = new ActionTask(GoOn);
+        _resumeTask = new ActionTask(ResumeDeferred);
         _wake = new WakeTask(this);
         _idleTimer = new ActionTimer(CloseIdle);
         loop.TurnEnd = EndTurn;
@@ -51,7 +51,7 @@ internal sealed class NetworkLoop
 
     public NetworkLimits Limits => _server.Limits;
 
-    public Admission Admission => _server.Admission;
+    public RequestAdmission Admission => _server.Admission;
 
     /// <summary>The client quotas; null if none apply to this network.</summary>
     public ClientQuotas? Quotas => _server.Quotas;
@@ -97,7 +97,7 @@ internal sealed class NetworkLoop
     }
 
     /// <summary>Removes a closed connection.</summary>
-    public void Forget(Connection connection, string? reason)
+    public void Remove(Connection connection, string? reason)
     {
         Loop.CheckOwned();
         Unlink(connection);
@@ -124,13 +124,13 @@ internal sealed class NetworkLoop
     }
 
     /// <summary>Resumes a connection that has used its budget for this turn in the next turn.</summary>
-    public void Again(Connection connection)
+    public void DeferToNextTurn(Connection connection)
     {
         Loop.CheckOwned();
-        _again.Add(connection);
-        if (_again.Count == 1)
+        _deferred.Add(connection);
+        if (_deferred.Count == 1)
         {
-            Loop.Post(_againTask);
+            Loop.Post(_resumeTask);
         }
     }
 
@@ -139,18 +139,18 @@ internal sealed class NetworkLoop
     {
         Loop.CheckOwned();
         owner.Queue(task);
-        _owed.Add(owner);
+        _loopsWithTasks.Add(owner);
     }
 
     /// <summary>Runs a turn of each loop that has queued tasks.</summary>
     public void RunQueued()
     {
-        foreach (var owner in _owed)
+        foreach (var owner in _loopsWithTasks)
         {
             owner.RunQueued();
         }
 
-        _owed.Clear();
+        _loopsWithTasks.Clear();
     }
 
     /// <summary>Suspends the connection until the shared limits have capacity.</summary>
@@ -165,7 +165,7 @@ internal sealed class NetworkLoop
 
         // Announcing first and checking afterwards ensures that a concurrent release is not missed.
         Admission.AnnounceWaiting();
-        if (!Admission.IsFullOfBytes && !Admission.IsFullOfRequests)
+        if (!Admission.IsAtByteLimit && !Admission.IsAtRequestLimit)
         {
             WakeStalled();
         }
@@ -181,17 +181,17 @@ internal sealed class NetworkLoop
     {
         Loop.CheckOwned();
         request.Clear();
-        if (request.IsReusable && _requests.Count < NetworkLimits.RequestsKeptMax)
+        if (request.IsReusable && _requests.Count < NetworkLimits.MaxPooledRequests)
         {
             _requests.Push(request);
         }
     }
 
-    /// <inheritdoc cref="NetworkServer.OnMisfit"/>
-    public void ReportMisfit(Connection connection, string does) => _server.OnMisfit(connection, does);
+    /// <inheritdoc cref="NetworkServer.OnProtocolMismatch"/>
+    public void ReportProtocolMismatch(Connection connection, string mismatch) => _server.OnProtocolMismatch(connection, mismatch);
 
     /// <summary>Logs an unexpected exception, which indicates a bug.</summary>
-    public void Report(string what, Exception fault) => _server.OnFault(what, fault);
+    public void ReportError(string message, Exception exception) => _server.OnError(message, exception);
 
     /// <summary>
     /// Starts no more requests and closes each connection after its last response; then calls <paramref name="whenEmpty"/>.
@@ -242,16 +242,16 @@ internal sealed class NetworkLoop
         }
     }
 
-    private void GoOn()
+    private void ResumeDeferred()
     {
         // Connections that are deferred again during this pass wait for the next turn.
-        var count = _again.Count;
+        var count = _deferred.Count;
         for (var i = 0; i < count; i++)
         {
-            MarkDirty(_again[i]);
+            MarkDirty(_deferred[i]);
         }
 
-        _again.RemoveRange(0, count);
+        _deferred.RemoveRange(0, count);
     }
 
     private void RetryStalled()
@@ -308,10 +308,10 @@ internal sealed class NetworkLoop
 
     private void CloseIdle()
     {
-        var deadlineUs = Loop.NowUs - IdleUsMax;
+        var deadlineUs = Loop.NowUs - MaxIdleUs;
         while (_oldest is not null && _oldest.LastUsedUs <= deadlineUs)
         {
-            if (_oldest.IsWaitedFor)
+            if (_oldest.IsClientWaiting)
             {
                 Touch(_oldest);
             }
@@ -325,13 +325,13 @@ internal sealed class NetworkLoop
     }
 
     // The largest configurable timeouts would overflow in microseconds.
-    private long IdleUsMax => Math.Min(Limits.IdleMsMax, long.MaxValue / 4000) * 1000;
+    private long MaxIdleUs => Math.Min(Limits.MaxIdleMs, long.MaxValue / 4000) * 1000;
 
     private void ArmIdleTimer()
     {
-        if (_oldest is not null && Limits.IdleMsMax > 0)
+        if (_oldest is not null && Limits.MaxIdleMs > 0)
         {
-            Loop.Timers.Set(_idleTimer, _oldest.LastUsedUs + IdleUsMax);
+            Loop.Timers.Set(_idleTimer, _oldest.LastUsedUs + MaxIdleUs);
         }
     }
 

@@ -8,10 +8,10 @@ using Barnabas.Broker.Security.Tls;
 namespace Barnabas.Broker.Network;
 
 /// <summary>The log callbacks of a network. They run on loops and must not block. Immutable.</summary>
-/// <param name="Fault">Logs a handler's unexpected exception.</param>
-/// <param name="Notice">Logs a detail, such as why a connection was closed or rejected.</param>
+/// <param name="Error">Logs a handler's unexpected exception.</param>
+/// <param name="Debug">Logs a detail, such as why a connection was closed or rejected.</param>
 /// <param name="Warning">Logs a problem that needs the operator's attention.</param>
-public sealed record NetworkLog(Action<string, Exception>? Fault = null, Action<string>? Notice = null, Action<string>? Warning = null);
+public sealed record NetworkLog(Action<string, Exception>? Error = null, Action<string>? Debug = null, Action<string>? Warning = null);
 
 /// <summary>
 /// A set of listeners with their connections, loops and shared limits. One caller at a time starts and stops it; any thread may read the
@@ -19,40 +19,40 @@ public sealed record NetworkLog(Action<string, Exception>? Fault = null, Action<
 /// </summary>
 public sealed class NetworkServer
 {
-    private const long RefusalNoticeUs = 1_000_000, RefusalPauseUs = 600_000_000;
+    private const long RejectionDebugIntervalUs = 1_000_000, RejectionQuietUs = 600_000_000;
 
-    private readonly IWire _wire;
+    private readonly ITransport _transport;
     private readonly IReadOnlyList<Loop> _loops;
     private readonly NetworkLoop[] _networkLoops;
     private readonly ConnectionCounts _counts;
-    private readonly Arrivals _arrivals;
+    private readonly ConnectionRateLimiter _rateLimiter;
     private readonly NetworkLog _log;
-    private readonly UngreetedPeers _ungreeted;
+    private readonly HandshakeFailureLog _handshakeFailures;
     private Listener[] _listeners = [];
     private long _lastConnectionId;
-    private long _refused, _greeted;
-    private int _guests;
-    private long _nextRefusalNoticeUs = long.MinValue, _nextRefusalWarningUs = long.MinValue;
+    private long _rejected, _completedHandshakes;
+    private int _pendingHandshakes;
+    private long _nextRejectionDebugUs = long.MinValue, _nextRejectionWarningUs = long.MinValue;
     private NetworkLimits _limits;
-    private bool _stopped, _isCut;
+    private bool _stopped, _isAborted;
     private bool _resumed;
 
     /// <summary>Creates a network without listeners.</summary>
-    /// <param name="wire">The socket transport.</param>
+    /// <param name="transport">The socket transport.</param>
     /// <param name="loops">The loops that own the connections. No other network may use them.</param>
     /// <param name="limits">The initial limits.</param>
     /// <param name="log">The log callbacks.</param>
-    public NetworkServer(IWire wire, IReadOnlyList<Loop> loops, NetworkLimits limits, NetworkLog? log = null)
+    public NetworkServer(ITransport transport, IReadOnlyList<Loop> loops, NetworkLimits limits, NetworkLog? log = null)
     {
-        _wire = wire;
+        _transport = transport;
         _loops = loops;
         _log = log ?? new NetworkLog();
-        _ungreeted = new UngreetedPeers(_log);
+        _handshakeFailures = new HandshakeFailureLog(_log);
         _counts = new ConnectionCounts(this);
-        _arrivals = new Arrivals(this, loops[0]);
+        _rateLimiter = new ConnectionRateLimiter(this, loops[0]);
         _limits = limits;
-        var bytesMax = limits.RequestBytesHeldMax < 0 ? NetworkLimits.RequestBytesHeldDefault : limits.RequestBytesHeldMax;
-        Admission = new Admission(bytesMax, limits.RequestsQueuedMax);
+        var maxBytes = limits.MaxQueuedRequestBytes < 0 ? NetworkLimits.DefaultMaxQueuedRequestBytes : limits.MaxQueuedRequestBytes;
+        Admission = new RequestAdmission(maxBytes, limits.MaxQueuedRequests);
         _networkLoops = loops.Select(loop => new NetworkLoop(this, loop)).ToArray();
         Admission.SetLoops(_networkLoops);
         Counters = _networkLoops.Select(networkLoop => networkLoop.Counters).ToArray();
@@ -70,16 +70,16 @@ public sealed class NetworkServer
     public long AcceptedCount => Volatile.Read(ref _lastConnectionId);
 
     /// <summary>The total number of rejected connections.</summary>
-    public long RefusedCount => Volatile.Read(ref _refused);
+    public long RejectedCount => Volatile.Read(ref _rejected);
 
     /// <summary>The TLS connections that closed before completing the handshake, with and without having sent data.</summary>
-    public (long Failed, long Silent) UngreetedCounts => _ungreeted.Counts;
+    public (long Failed, long Silent) FailedHandshakeCounts => _handshakeFailures.Counts;
 
     /// <summary>The total number of successful TLS handshakes.</summary>
-    public long GreetedCount => Volatile.Read(ref _greeted);
+    public long CompletedHandshakeCount => Volatile.Read(ref _completedHandshakes);
 
     /// <summary>The number of TLS handshakes in progress.</summary>
-    public int GuestCount => Volatile.Read(ref _guests);
+    public int PendingHandshakeCount => Volatile.Read(ref _pendingHandshakes);
 
     /// <summary>The request bytes that all connections hold in memory, excluding requests that are handled within one turn.</summary>
     public long RequestBytesHeld => Admission.Bytes;
@@ -90,7 +90,7 @@ public sealed class NetworkServer
     /// <summary>The client quotas; null if none apply. Set before the first connection.</summary>
     internal ClientQuotas? Quotas { get; set; }
 
-    internal Admission Admission { get; }
+    internal RequestAdmission Admission { get; }
 
     /// <summary>Binds a listener. If <paramref name="paused"/>, connections wait in the backlog until <see cref="Resume"/>.</summary>
     /// <exception cref="IOException">The address cannot be bound.</exception>
@@ -101,8 +101,8 @@ public sealed class NetworkServer
     /// <inheritdoc cref="Listen(string, IPEndPoint, HandlerTable, bool)"/>
     internal Listener Listen(string name, IPEndPoint endPoint, HandlerTable handlers, bool paused, ListenerTls? tls)
     {
-        var listener = new Listener(this, name, handlers, tls) { Limits = Limits.OfListener(name) };
-        listener.Open(_wire, endPoint, Limits.BacklogMax, _loops, paused);
+        var listener = new Listener(this, name, handlers, tls) { Limits = Limits.GetListenerLimits(name) };
+        listener.Open(_transport, endPoint, Limits.Backlog, _loops, paused);
         Volatile.Write(ref _listeners, [.. _listeners, listener]);
         return listener;
     }
@@ -111,48 +111,48 @@ public sealed class NetworkServer
     public void Resume()
     {
         Volatile.Write(ref _resumed, true);
-        LetIn();
+        UpdateAccepting();
     }
 
     /// <summary>
     /// Applies new connection limits without closing open connections. The shared request limits keep their values from startup.
     /// </summary>
-    public void Use(NetworkLimits limits)
+    public void UpdateLimits(NetworkLimits limits)
     {
         Volatile.Write(ref _limits, limits);
         foreach (var listener in Listeners)
         {
-            listener.Limits = limits.OfListener(listener.Name);
+            listener.Limits = limits.GetListenerLimits(listener.Name);
         }
 
         if (Volatile.Read(ref _resumed))
         {
-            LetIn();
+            UpdateAccepting();
         }
     }
 
     /// <summary>
     /// Frees the ports, stops starting requests, completes parked requests, sends the remaining responses and closes all connections.
-    /// <paramref name="stopped"/> then runs on one of the loops. Slow clients delay the stop until <see cref="Cut"/> is called.
+    /// <paramref name="stopped"/> then runs on one of the loops. Slow clients delay the stop until <see cref="AbortConnections"/> is called.
     /// </summary>
-    public void Stop(Action stopped) => Steps.InTurn(
+    public void Stop(Action stopped) => AsyncSteps.RunInSequence(
         [
             OnLoop(_loops[0], CloseListeners),
 
             // Connections that were accepted before the listeners closed are already queued on their loops, ahead of this step.
-            done => Steps.Together(_networkLoops.Select(Drain), done),
+            done => AsyncSteps.RunConcurrently(_networkLoops.Select(Drain), done),
 
             // One more turn on each loop ensures that no task of this network remains queued.
-            done => Steps.Together(_loops.Select(loop => OnLoop(loop, () => { })), done),
+            done => AsyncSteps.RunConcurrently(_loops.Select(loop => OnLoop(loop, () => { })), done),
         ],
         stopped);
 
     /// <summary>
     /// Stops waiting for clients during a shutdown: closes all connections and cancels the parked requests. Any thread may call it.
     /// </summary>
-    public void Cut()
+    public void AbortConnections()
     {
-        Volatile.Write(ref _isCut, true);
+        Volatile.Write(ref _isAborted, true);
         foreach (var networkLoop in _networkLoops)
         {
             networkLoop.Loop.Post(new ActionTask(networkLoop.CloseAll));
@@ -163,16 +163,16 @@ public sealed class NetworkServer
     {
         if (!_counts.TryAdd(remote.Address))
         {
-            Interlocked.Increment(ref _refused);
-            _log.Notice?.Invoke($"rejected a connection from {remote.Address}: too many connections from this address (max.connections.per.ip)");
+            Interlocked.Increment(ref _rejected);
+            _log.Debug?.Invoke($"rejected a connection from {remote.Address}: too many connections from this address (max.connections.per.ip)");
             return false;
         }
 
-        listener.CountConnections(1);
-        _arrivals.Count(listener);
+        listener.AddConnections(1);
+        _rateLimiter.RecordConnection(listener);
         if (IsFull(listener))
         {
-            LetIn();
+            UpdateAccepting();
         }
 
         return true;
@@ -182,18 +182,18 @@ public sealed class NetworkServer
     /// Returns whether this is the inter-broker listener and clients have another one. The broker-wide connection limits do not apply to
     /// it.
     /// </summary>
-    internal bool IsProtected(Listener listener) => listener.Name == Limits.BrokerListener && Listeners.Count > 1;
+    internal bool IsProtected(Listener listener) => listener.Name == Limits.InterBrokerListener && Listeners.Count > 1;
 
     /// <summary>Resumes each listener that may accept more connections and pauses the others. Any thread may call it.</summary>
-    internal void LetIn()
+    internal void UpdateAccepting()
     {
         foreach (var listener in Listeners)
         {
-            var pauses = Pauses(listener);
-            listener.Pause(pauses);
+            var shouldPause = ShouldPause(listener);
+            listener.Pause(shouldPause);
 
             // A connection may have closed on a thread that did not see the pause yet.
-            if (pauses && !Pauses(listener))
+            if (shouldPause && !ShouldPause(listener))
             {
                 listener.Pause(false);
             }
@@ -204,37 +204,37 @@ public sealed class NetworkServer
     /// Takes over an accepted socket on its loop. The address's connection quota is charged before the TLS handshake, because the handshake
     /// is the main cost of a connection even if it fails.
     /// </summary>
-    internal IWireEvents? Arrive(Listener listener, IWireSocket socket, Loop loop)
+    internal ITransportEvents? OnAccepted(Listener listener, ITransportSocket socket, Loop loop)
     {
-        var arrivals = Quotas?.ConnectionsOf(socket.RemoteEndPoint.Address, loop.NowUs);
-        var isTooMany = arrivals?.WaitUs(loop.NowUs) >= ClientQuotas.ConnectionWaitUsMax;
-        if (isTooMany || Volatile.Read(ref _stopped))
+        var rateQuota = Quotas?.GetConnectionAccount(socket.RemoteEndPoint.Address, loop.NowUs);
+        var isOverQuota = rateQuota?.GetWaitUs(loop.NowUs) >= ClientQuotas.MaxConnectionDelayUs;
+        if (isOverQuota || Volatile.Read(ref _stopped))
         {
-            Forget(listener, socket.RemoteEndPoint);
-            if (isTooMany)
+            ReleaseSlot(listener, socket.RemoteEndPoint);
+            if (isOverQuota)
             {
-                Interlocked.Increment(ref _refused);
-                _log.Notice?.Invoke($"rejected a connection from {socket.RemoteEndPoint.Address}: its connection rate quota would delay it by more than 5 s");
+                Interlocked.Increment(ref _rejected);
+                _log.Debug?.Invoke($"rejected a connection from {socket.RemoteEndPoint.Address}: its connection rate quota would delay it by more than 5 s");
             }
 
             return null;
         }
 
         // The connection stays open, but is not served until the throttle time has passed.
-        var waitUs = arrivals?.Take(1, loop.NowUs) ?? 0;
+        var waitUs = rateQuota?.Charge(1, loop.NowUs) ?? 0;
         if (waitUs > 0)
         {
-            arrivals!.CountWait(waitUs);
+            rateQuota!.RecordWait(waitUs);
         }
 
         return listener.Tls is null ? Accept(listener, socket, loop, waitUs) : Find(loop).Handshakes.Begin(listener, socket, waitUs);
     }
 
-    internal Connection? Accept(Listener listener, IWireSocket socket, Loop loop, long waitUs = 0)
+    internal Connection? Accept(Listener listener, ITransportSocket socket, Loop loop, long waitUs = 0)
     {
         if (Volatile.Read(ref _stopped))
         {
-            Forget(listener, socket.RemoteEndPoint);
+            ReleaseSlot(listener, socket.RemoteEndPoint);
             return null;
         }
 
@@ -250,32 +250,32 @@ public sealed class NetworkServer
     }
 
     /// <summary>Releases the connection slot that <see cref="Admit"/> took.</summary>
-    internal void Forget(Listener listener, IPEndPoint remote)
+    internal void ReleaseSlot(Listener listener, IPEndPoint remote)
     {
         _counts.Remove(remote.Address);
-        listener.CountConnections(-1);
-        LetIn();
+        listener.AddConnections(-1);
+        UpdateAccepting();
     }
 
     /// <summary>
     /// Records a failed TLS handshake. The cause is null if the peer sent nothing, like a load balancer that only checks the port.
     /// </summary>
-    internal void OnUngreeted(Listener listener, IPEndPoint remote, string? cause, long nowUs) =>
-        _ungreeted.Add($"listener {listener.Name}", remote.Address, cause, nowUs);
+    internal void OnHandshakeFailed(Listener listener, IPEndPoint remote, string? cause, long nowUs) =>
+        _handshakeFailures.Add($"listener {listener.Name}", remote.Address, cause, nowUs);
 
-    internal void CountGreeted() => Interlocked.Increment(ref _greeted);
+    internal void OnHandshakeCompleted() => Interlocked.Increment(ref _completedHandshakes);
 
     /// <summary>Adjusts the number of TLS handshakes in progress.</summary>
-    internal void CountGuests(int by) => Interlocked.Add(ref _guests, by);
+    internal void AddPendingHandshakes(int delta) => Interlocked.Add(ref _pendingHandshakes, delta);
 
     /// <summary>Warns that a client uses a different <c>security.protocol</c> than the listener.</summary>
     /// <param name="connection">The client's connection.</param>
-    /// <param name="does">What the client did, as a clause.</param>
-    internal void OnMisfit(Connection connection, string does)
+    /// <param name="mismatch">What the client did, as a clause.</param>
+    internal void OnProtocolMismatch(Connection connection, string mismatch)
     {
         var (listener, address) = (connection.Listener, connection.RemoteEndPoint.Address);
-        var wanted = (listener.Login is null ? "" : "SASL_") + (listener.Tls is not null ? "SSL" : "PLAINTEXT");
-        _ungreeted.Tell(address, $"listener {listener.Name} closed the connection from {address}: {does}; set security.protocol={wanted} on the client", connection.Loop.NowUs);
+        var protocol = (listener.Sasl is null ? "" : "SASL_") + (listener.Tls is not null ? "SSL" : "PLAINTEXT");
+        _handshakeFailures.Warn(address, $"listener {listener.Name} closed the connection from {address}: {mismatch}; set security.protocol={protocol} on the client", connection.Loop.NowUs);
     }
 
     internal void OnClosed(Connection connection, string? reason)
@@ -283,31 +283,31 @@ public sealed class NetworkServer
         // Log first, so that the reason is available by the time the connection count drops.
         if (reason is not null)
         {
-            _log.Notice?.Invoke($"closed {connection.RemoteEndPoint}: {reason}");
+            _log.Debug?.Invoke($"closed {connection.RemoteEndPoint}: {reason}");
         }
 
-        Forget(connection.Listener, connection.RemoteEndPoint);
+        ReleaseSlot(connection.Listener, connection.RemoteEndPoint);
     }
 
-    internal void OnRefused(Listener listener, string reason)
+    internal void OnRejected(Listener listener, string reason)
     {
         // A burst of rejected connections logs one warning for as long as it lasts, and one debug message per second.
-        Interlocked.Increment(ref _refused);
+        Interlocked.Increment(ref _rejected);
         var nowUs = _loops[0].NowUs;
-        if (nowUs >= _nextRefusalWarningUs)
+        if (nowUs >= _nextRejectionWarningUs)
         {
             _log.Warning?.Invoke($"rejecting new connections: {reason}");
         }
 
-        _nextRefusalWarningUs = nowUs + RefusalPauseUs;
-        if (nowUs >= _nextRefusalNoticeUs)
+        _nextRejectionWarningUs = nowUs + RejectionQuietUs;
+        if (nowUs >= _nextRejectionDebugUs)
         {
-            _nextRefusalNoticeUs = nowUs + RefusalNoticeUs;
-            _log.Notice?.Invoke($"listener {listener.Name} is rejecting new connections: {reason}");
+            _nextRejectionDebugUs = nowUs + RejectionDebugIntervalUs;
+            _log.Debug?.Invoke($"listener {listener.Name} is rejecting new connections: {reason}");
         }
     }
 
-    internal void OnFault(string what, Exception fault) => _log.Fault?.Invoke(what, fault);
+    internal void OnError(string message, Exception exception) => _log.Error?.Invoke(message, exception);
 
     private NetworkLoop Find(Loop loop) => _networkLoops.First(candidate => candidate.Loop == loop);
 
@@ -322,14 +322,14 @@ public sealed class NetworkServer
     }
 
     private bool IsFull(Listener listener) =>
-        listener.ConnectionCount >= listener.Limits.ConnectionsMax || (_counts.IsFull && !IsProtected(listener));
+        listener.ConnectionCount >= listener.Limits.MaxConnections || (_counts.IsFull && !IsProtected(listener));
 
-    private bool Pauses(Listener listener) => IsFull(listener) || _arrivals.Rests(listener);
+    private bool ShouldPause(Listener listener) => IsFull(listener) || _rateLimiter.IsThrottled(listener);
 
     private Action<Action> Drain(NetworkLoop networkLoop) => done => networkLoop.Loop.Post(new ActionTask(() =>
     {
         networkLoop.Drain(done);
-        if (Volatile.Read(ref _isCut))
+        if (Volatile.Read(ref _isAborted))
         {
             networkLoop.CloseAll();
         }

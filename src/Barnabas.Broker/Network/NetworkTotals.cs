@@ -17,17 +17,17 @@ public sealed class NetworkTotals(params IReadOnlyList<NetworkServer> networks)
     public long AcceptedCount => networks.Sum(network => network.AcceptedCount);
 
     /// <summary>The total number of rejected connections.</summary>
-    public long RefusedCount => networks.Sum(network => network.RefusedCount);
+    public long RejectedCount => networks.Sum(network => network.RejectedCount);
 
     /// <summary>The total number of successful TLS handshakes.</summary>
-    public long GreetedCount => networks.Sum(network => network.GreetedCount);
+    public long CompletedHandshakeCount => networks.Sum(network => network.CompletedHandshakeCount);
 
     /// <summary>The TLS connections that closed before completing the handshake, with and without having sent data.</summary>
-    public (long Failed, long Silent) UngreetedCounts =>
-        (networks.Sum(network => network.UngreetedCounts.Failed), networks.Sum(network => network.UngreetedCounts.Silent));
+    public (long Failed, long Silent) FailedHandshakeCounts =>
+        (networks.Sum(network => network.FailedHandshakeCounts.Failed), networks.Sum(network => network.FailedHandshakeCounts.Silent));
 
     /// <summary>The number of TLS handshakes in progress.</summary>
-    public int GuestCount => networks.Sum(network => network.GuestCount);
+    public int PendingHandshakeCount => networks.Sum(network => network.PendingHandshakeCount);
 
     /// <summary>The request bytes held in memory.</summary>
     public long RequestBytesHeld => networks.Sum(network => network.RequestBytesHeld);

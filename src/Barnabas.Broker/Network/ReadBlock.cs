@@ -5,7 +5,7 @@ namespace Barnabas.Broker.Network;
 /// <summary>The buffer that all connections of a loop read into, one at a time. Owned by that loop.</summary>
 internal sealed class ReadBlock
 {
-    private const int FreeBytesMin = 64 * 1024;
+    private const int MinFreeBytes = 64 * 1024;
 
     private BufferLease? _block;
     private int _start;
@@ -13,12 +13,12 @@ internal sealed class ReadBlock
     /// <summary>Returns the buffer and the offset to read to. Call <see cref="End"/> if bytes arrived.</summary>
     public BufferLease Begin(out int start)
     {
-        if (_block is not null && _block.CapacityBytes - _start < FreeBytesMin)
+        if (_block is not null && _block.CapacityBytes - _start < MinFreeBytes)
         {
             Release();
         }
 
-        _block ??= FrameBlocks.Rent(FrameBlocks.ScratchBytes);
+        _block ??= FrameBlocks.Rent(FrameBlocks.ReadBlockBytes);
         start = _start;
         return _block;
     }
@@ -29,7 +29,7 @@ internal sealed class ReadBlock
     /// </summary>
     public void End(int end)
     {
-        if (_block!.IsSole)
+        if (_block!.IsExclusive)
         {
             Poison(end);
             _start = 0;
@@ -43,7 +43,7 @@ internal sealed class ReadBlock
     /// <summary>Releases the buffer. The next read rents a new one.</summary>
     public void Release()
     {
-        _block?.WrittenTo(_start);
+        _block?.SetWrittenEnd(_start);
         _block?.Release();
         _block = null;
         _start = 0;

@@ -10,7 +10,7 @@ namespace Barnabas.Broker.Network;
 /// </summary>
 internal sealed class Reply
 {
-    private const int BytesKeptMax = 4096;
+    private const int MaxRetainedBytes = 4096;
 
     private readonly ByteWriter _bytes = new();
     private ReplySlice[] _slices = [];
@@ -46,16 +46,16 @@ internal sealed class Reply
     }
 
     /// <summary>Inserts a file slice, after all slices that were added earlier.</summary>
-    /// <param name="at">The offset of the written byte that follows the slice.</param>
+    /// <param name="offset">The offset of the written byte that follows the slice.</param>
     /// <param name="file">The file to send from.</param>
     /// <param name="position">The slice's position in the file.</param>
     /// <param name="length">The slice's length.</param>
     /// <param name="lease">Released when the slice has been sent.</param>
     /// <param name="readFailed">Called if reading the slice fails.</param>
-    public void AddSlice(int at, IByteSource file, long position, int length, IFileLease? lease, Action<IOException>? readFailed)
+    public void AddSlice(int offset, IByteSource file, long position, int length, IFileLease? lease, Action<IOException>? readFailed)
     {
-        Check.That(position >= 0 && length >= 0 && at <= _bytes.Length);
-        Check.That(_sliceCount == 0 || at >= _slices[_sliceCount - 1].BytesBefore);
+        Check.That(position >= 0 && length >= 0 && offset <= _bytes.Length);
+        Check.That(_sliceCount == 0 || offset >= _slices[_sliceCount - 1].BytesBefore);
         if (length == 0)
         {
             lease?.Release();
@@ -67,7 +67,7 @@ internal sealed class Reply
             Array.Resize(ref _slices, Math.Max(4, _sliceCount * 2));
         }
 
-        _slices[_sliceCount++] = new ReplySlice(file, position, length, lease, at, readFailed);
+        _slices[_sliceCount++] = new ReplySlice(file, position, length, lease, offset, readFailed);
     }
 
     /// <summary>The total size including the length prefix; set by <see cref="Finish"/>.</summary>
@@ -88,18 +88,18 @@ internal sealed class Reply
     }
 
     /// <summary>Whether the response was truncated, so that the connection closes after it.</summary>
-    public bool IsCut { get; private set; }
+    public bool IsTruncated { get; private set; }
 
     /// <summary>Truncates the response for an injected fault, leaving the length prefix unchanged.</summary>
-    public void Cut(int bytesKept)
+    public void Truncate(int bytesKept)
     {
-        IsCut = true;
+        IsTruncated = true;
         long before = 0;
         var keptSlices = 0;
         for (; keptSlices < _sliceCount && _slices[keptSlices].BytesBefore + before < bytesKept; keptSlices++)
         {
-            var room = bytesKept - before - _slices[keptSlices].BytesBefore;
-            _slices[keptSlices] = _slices[keptSlices] with { Length = (int)Math.Min(_slices[keptSlices].Length, room) };
+            var remaining = bytesKept - before - _slices[keptSlices].BytesBefore;
+            _slices[keptSlices] = _slices[keptSlices] with { Length = (int)Math.Min(_slices[keptSlices].Length, remaining) };
             before += _slices[keptSlices].Length;
         }
 
@@ -118,22 +118,22 @@ internal sealed class Reply
 
     /// <summary>Copies as many unsent bytes as fit, without marking them as sent.</summary>
     /// <param name="buffer">The destination.</param>
-    /// <param name="sliceBytesMax">Copying stops at a larger slice, which is left for sendfile.</param>
-    /// <param name="isWhole">Whether the entire rest of the response was copied.</param>
+    /// <param name="maxSliceBytes">Copying stops at a larger slice, which is left for sendfile.</param>
+    /// <param name="isComplete">Whether the entire rest of the response was copied.</param>
     /// <returns>The number of bytes copied, or -1 if a slice cannot be read in full.</returns>
-    public int CopyTo(Span<byte> buffer, int sliceBytesMax, out bool isWhole)
+    public int CopyTo(Span<byte> buffer, int maxSliceBytes, out bool isComplete)
     {
         var filled = 0;
-        var bytesAt = _bytesSent;
-        isWhole = false;
+        var bytesOffset = _bytesSent;
+        isComplete = false;
         for (var index = _sliceIndex; index <= _sliceCount; index++)
         {
             var bytesEnd = index < _sliceCount ? _slices[index].BytesBefore : _bytes.Length;
-            var count = Math.Min(bytesEnd - bytesAt, buffer.Length - filled);
-            _bytes.Written.Slice(bytesAt, count).CopyTo(buffer[filled..]);
+            var count = Math.Min(bytesEnd - bytesOffset, buffer.Length - filled);
+            _bytes.Written.Slice(bytesOffset, count).CopyTo(buffer[filled..]);
             filled += count;
-            bytesAt += count;
-            if (bytesAt < bytesEnd)
+            bytesOffset += count;
+            if (bytesOffset < bytesEnd)
             {
                 return filled;
             }
@@ -142,49 +142,49 @@ internal sealed class Reply
             {
                 var sent = index == _sliceIndex ? _sliceSent : 0;
                 ref var slice = ref _slices[index];
-                var left = slice.Length - sent;
-                if (left > sliceBytesMax || left > buffer.Length - filled)
+                var remaining = slice.Length - sent;
+                if (remaining > maxSliceBytes || remaining > buffer.Length - filled)
                 {
                     return filled;
                 }
 
-                if (Read(slice, buffer.Slice(filled, left), slice.Position + sent) < left)
+                if (Read(slice, buffer.Slice(filled, remaining), slice.Position + sent) < remaining)
                 {
                     return -1;
                 }
 
-                filled += left;
+                filled += remaining;
             }
         }
 
-        isWhole = true;
+        isComplete = true;
         return filled;
     }
 
     /// <summary>Reports that reading the next slice failed.</summary>
-    public void SliceFailed(IOException fault) => _slices[_sliceIndex].ReadFailed?.Invoke(fault);
+    public void OnSliceFailed(IOException exception) => _slices[_sliceIndex].ReadFailed?.Invoke(exception);
 
     /// <summary>Marks up to this many bytes as sent, and returns how many of them belonged to this response.</summary>
     public int Advance(int count)
     {
-        var left = count;
-        while (left > 0 && !IsSent)
+        var remaining = count;
+        while (remaining > 0 && !IsSent)
         {
             if (IsAtSlice)
             {
-                var ofSlice = Math.Min(left, _slices[_sliceIndex].Length - _sliceSent);
-                AdvanceSlice(ofSlice);
-                left -= ofSlice;
+                var sliceBytes = Math.Min(remaining, _slices[_sliceIndex].Length - _sliceSent);
+                AdvanceSlice(sliceBytes);
+                remaining -= sliceBytes;
             }
             else
             {
-                var ofBytes = Math.Min(left, NextBytes.Length);
-                _bytesSent += ofBytes;
-                left -= ofBytes;
+                var memoryBytes = Math.Min(remaining, NextBytes.Length);
+                _bytesSent += memoryBytes;
+                remaining -= memoryBytes;
             }
         }
 
-        return count - left;
+        return count - remaining;
     }
 
     /// <summary>Marks bytes of <see cref="NextSlice"/> as sent, and releases the slice once it is complete.</summary>
@@ -208,12 +208,12 @@ internal sealed class Reply
             _slices[_sliceIndex] = default;
         }
 
-        IsCut = false;
+        IsTruncated = false;
         _sliceCount = 0;
         _sliceIndex = 0;
         _sliceSent = 0;
         _bytesSent = 0;
-        _bytes.Release(BytesKeptMax);
+        _bytes.Release(MaxRetainedBytes);
     }
 
     private static int Read(in ReplySlice slice, Span<byte> buffer, long position)
@@ -222,9 +222,9 @@ internal sealed class Reply
         {
             return slice.File.Read(buffer, position);
         }
-        catch (IOException fault)
+        catch (IOException exception)
         {
-            slice.ReadFailed?.Invoke(fault);
+            slice.ReadFailed?.Invoke(exception);
             return -1;
         }
     }

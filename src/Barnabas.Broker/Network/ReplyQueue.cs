@@ -12,7 +12,7 @@ internal enum SendOutcome
     Blocked,
 
     /// <summary>The budget for this turn is used up.</summary>
-    Enough,
+    BudgetExhausted,
 
     /// <summary>The connection has failed.</summary>
     Broken,
@@ -21,7 +21,7 @@ internal enum SendOutcome
     FileFailed,
 
     /// <summary>A response that an injected fault truncated has been sent.</summary>
-    Cut,
+    Truncated,
 }
 
 /// <summary>The requests of one connection, whose responses are sent in request order. Owned by the connection's loop.</summary>
@@ -30,11 +30,11 @@ internal sealed class ReplyQueue(NetworkLoop network)
     /// <summary>
     /// Slices up to this size are copied into the send buffer, because one system call for header and records costs less than sendfile.
     /// </summary>
-    private const int SliceCopyBytesMax = 16 * 1024;
+    private const int MaxCopiedSliceBytes = 16 * 1024;
 
     private Request? _first;
     private Request? _last;
-    private bool _hasCut;
+    private bool _hasTruncated;
 
     /// <summary>The number of started requests whose responses are not sent yet.</summary>
     public int Count { get; private set; }
@@ -62,7 +62,7 @@ internal sealed class ReplyQueue(NetworkLoop network)
     }
 
     /// <summary>Accounts for a completed request. Its response is sent after all earlier ones.</summary>
-    public void OnDone(Request request) => HeldBytes += request.HasReply ? request.ReplyParts.HeldBytes : 0;
+    public void OnCompleted(Request request) => HeldBytes += request.HasReply ? request.ReplyParts.HeldBytes : 0;
 
     /// <summary>Removes and returns the oldest request.</summary>
     public Request RemoveFirst()
@@ -85,13 +85,13 @@ internal sealed class ReplyQueue(NetworkLoop network)
     }
 
     /// <summary>Sends completed responses in order, until the socket blocks or <paramref name="budget"/> bytes have been sent.</summary>
-    public SendOutcome Send(IWireSocket socket, ref int budget)
+    public SendOutcome Send(ITransportSocket socket, ref int budget)
     {
         while (DropSent())
         {
             if (budget <= 0)
             {
-                return SendOutcome.Enough;
+                return SendOutcome.BudgetExhausted;
             }
 
             var outcome = _first!.ReplyParts.IsAtSlice && !CanCopySlice(_first.ReplyParts, network.SendBuffer.Length)
@@ -103,14 +103,14 @@ internal sealed class ReplyQueue(NetworkLoop network)
             }
         }
 
-        return _hasCut ? SendOutcome.Cut : SendOutcome.Sent;
+        return _hasTruncated ? SendOutcome.Truncated : SendOutcome.Sent;
     }
 
     /// <summary>Returns the sent requests to the pool. Returns whether a response is ready to send.</summary>
     private bool DropSent()
     {
         var nowUs = -1L;
-        while (!_hasCut && _first is { IsDone: true } request)
+        while (!_hasTruncated && _first is { IsDone: true } request)
         {
             if (request.HasReply && !request.ReplyParts.IsSent)
             {
@@ -120,14 +120,14 @@ internal sealed class ReplyQueue(NetworkLoop network)
             nowUs = nowUs < 0 ? network.Loop.MeasureUs() : nowUs;
             var bytesOut = request.HasReply ? request.ReplyParts.TotalBytes : 0;
             network.Counters.Count(request.ApiKey, request.FrameBytes + sizeof(int), bytesOut, nowUs - request.ReceivedUs);
-            _hasCut = request.HasReply && request.ReplyParts.IsCut;
+            _hasTruncated = request.HasReply && request.ReplyParts.IsTruncated;
             network.Return(RemoveFirst());
         }
 
         return false;
     }
 
-    private SendOutcome SendSlice(IWireSocket socket, ref int budget)
+    private SendOutcome SendSlice(ITransportSocket socket, ref int budget)
     {
         var (file, position, length) = _first!.ReplyParts.NextSlice;
         var wanted = Math.Min(length, budget);
@@ -136,15 +136,15 @@ internal sealed class ReplyQueue(NetworkLoop network)
         {
             sent = socket.SendFile(file, position, wanted);
         }
-        catch (IOException fault)
+        catch (IOException exception)
         {
-            _first.ReplyParts.SliceFailed(fault);
+            _first.ReplyParts.OnSliceFailed(exception);
             return SendOutcome.FileFailed;
         }
 
         if (sent < 0)
         {
-            return sent == WireResult.FileEnded ? SendOutcome.FileFailed : SendOutcome.Broken;
+            return sent == TransportResult.FileEnded ? SendOutcome.FileFailed : SendOutcome.Broken;
         }
 
         _first.ReplyParts.AdvanceSlice(sent);
@@ -152,7 +152,7 @@ internal sealed class ReplyQueue(NetworkLoop network)
         return sent < wanted ? SendOutcome.Blocked : SendOutcome.Sent;
     }
 
-    private SendOutcome SendBytes(IWireSocket socket, ref int budget)
+    private SendOutcome SendBytes(ITransportSocket socket, ref int budget)
     {
         var first = _first!.ReplyParts;
         var buffer = network.SendBuffer;
@@ -197,19 +197,19 @@ internal sealed class ReplyQueue(NetworkLoop network)
                 continue;
             }
 
-            var copied = request.ReplyParts.CopyTo(buffer[filled..], SliceCopyBytesMax, out var isWhole);
+            var copied = request.ReplyParts.CopyTo(buffer[filled..], MaxCopiedSliceBytes, out var isComplete);
             if (copied < 0)
             {
                 return copied;
             }
 
             filled += copied;
-            if (request.ReplyParts.IsCut)
+            if (request.ReplyParts.IsTruncated)
             {
                 break;
             }
 
-            if (!isWhole)
+            if (!isComplete)
             {
                 more = true;
                 break;
@@ -231,7 +231,7 @@ internal sealed class ReplyQueue(NetworkLoop network)
         }
     }
 
-    private static bool CanCopySlice(Reply reply, int bufferBytes) => reply.NextSlice.Length <= Math.Min(SliceCopyBytesMax, bufferBytes);
+    private static bool CanCopySlice(Reply reply, int bufferBytes) => reply.NextSlice.Length <= Math.Min(MaxCopiedSliceBytes, bufferBytes);
 
     private static bool HasMoreAfterBytes(Reply reply) => reply.HasSlicesLeft;
 }

@@ -59,7 +59,7 @@ public sealed class Request : LoopTask
         Lease.Span.Slice(_frameOffset + _header.ClientIdOffset, Math.Max(0, _header.ClientIdLength));
 
     /// <summary>
-    /// The buffer that holds the body, at a fixed address. Valid until <see cref="Applied"/> or completion; retain it to use the bytes for
+    /// The buffer that holds the body, at a fixed address. Valid until <see cref="MarkApplied"/> or completion; retain it to use the bytes for
     /// longer.
     /// </summary>
     public BufferLease Lease
@@ -76,7 +76,7 @@ public sealed class Request : LoopTask
 
     public int BodyLength => _frameLength - _header.BodyOffset;
 
-    /// <summary>The request body. Valid until <see cref="Applied"/> or completion.</summary>
+    /// <summary>The request body. Valid until <see cref="MarkApplied"/> or completion.</summary>
     public ReadOnlySpan<byte> Body => Lease.Span.Slice(BodyOffset, BodyLength);
 
     /// <summary>The size of the frame without its length prefix.</summary>
@@ -106,16 +106,16 @@ public sealed class Request : LoopTask
     internal Permissions? Permissions { get; set; }
 
     /// <summary>The quotas that the request is charged to; null if none apply.</summary>
-    internal ClientAllowance? Allowance { get; private set; }
+    internal ClientQuotaAccounts? Allowance { get; private set; }
 
     /// <summary>The microseconds that the connection's loop spent in the handler.</summary>
     internal long HandledUs { get; set; }
 
     /// <summary>The offset of the throttle time in the response if the handler knows it; otherwise 0.</summary>
-    internal int ThrottleAt { get; set; }
+    internal int ThrottleTimeOffset { get; set; }
 
     /// <summary>Whether this is a fetch that got an empty response because its client is throttled.</summary>
-    internal bool IsPutOff { get; set; }
+    internal bool IsThrottledFetch { get; set; }
 
     internal Request? NextInConnection { get; set; }
 
@@ -135,20 +135,20 @@ public sealed class Request : LoopTask
         AddSlice(_reply.Bytes.Length, file, position, length, lease);
 
     /// <summary>
-    /// Inserts a file slice at the offset <paramref name="at"/> of <see cref="Reply"/>. <paramref name="readFailed"/> is called on the
+    /// Inserts a file slice at the offset <paramref name="offset"/> of <see cref="Reply"/>. <paramref name="readFailed"/> is called on the
     /// connection's loop if reading the slice fails while it is sent.
     /// </summary>
     public void AddSlice(
-        int at, IByteSource file, long position, int length, IFileLease? lease, Action<IOException>? readFailed = null)
+        int offset, IByteSource file, long position, int length, IFileLease? lease, Action<IOException>? readFailed = null)
     {
         Check.That(_replyBegun);
-        _reply.AddSlice(at, file, position, length, lease, readFailed);
+        _reply.AddSlice(offset, file, position, length, lease, readFailed);
     }
 
     /// <summary>
     /// For injected faults: the bytes of the response, including the length prefix, to send before closing the connection; -1 to send all.
     /// </summary>
-    internal int CutReplyAfterBytes { get; set; } = -1;
+    internal int TruncateReplyAfterBytes { get; set; } = -1;
 
     /// <summary>Discards the response written so far.</summary>
     public void RestartReply()
@@ -168,7 +168,7 @@ public sealed class Request : LoopTask
     /// Declares that the request has taken effect: the connection's next request may start, and the body is released. Call it at most once,
     /// from any thread, and not after completion, which implies it.
     /// </summary>
-    public void Applied()
+    public void MarkApplied()
     {
         Check.That(!_completed && !_appliedCalled);
         _appliedCalled = true;
@@ -195,9 +195,9 @@ public sealed class Request : LoopTask
         }
 
         _reply.Finish();
-        if (CutReplyAfterBytes >= 0)
+        if (TruncateReplyAfterBytes >= 0)
         {
-            _reply.Cut(CutReplyAfterBytes);
+            _reply.Truncate(TruncateReplyAfterBytes);
         }
 
         _hasReply = true;
@@ -215,10 +215,10 @@ public sealed class Request : LoopTask
         {
             message.Write(Reply, ApiVersion);
         }
-        catch (UnsupportedVersionException unsayable)
+        catch (UnsupportedVersionException exception)
         {
             RestartReply();
-            CompleteAndClose(unsayable.Message);
+            CompleteAndClose(exception.Message);
             return;
         }
 
@@ -242,7 +242,7 @@ public sealed class Request : LoopTask
     }
 
     /// <summary>Whether the broker is shutting down, so that the request must not park. Read it on the connection's loop.</summary>
-    public bool IsHurried => _connection.IsDraining;
+    public bool IsShuttingDown => _connection.IsDraining;
 
     /// <summary>
     /// Registers the listener to notify if the connection closes while the request is parked. Returns false if it has already closed; the
@@ -255,8 +255,8 @@ public sealed class Request : LoopTask
     /// </summary>
     public bool Unpark()
     {
-        var seen = Interlocked.Exchange(ref _cancelListener, null);
-        if (!ReferenceEquals(seen, CancelledMark))
+        var previous = Interlocked.Exchange(ref _cancelListener, null);
+        if (!ReferenceEquals(previous, CancelledMark))
         {
             return true;
         }
@@ -266,19 +266,19 @@ public sealed class Request : LoopTask
     }
 
     /// <summary>Sets the quotas to charge. Called on the connection's loop before the handler runs.</summary>
-    internal void HoldTo(ClientAllowance? allowance) => Allowance = allowance;
+    internal void SetQuotas(ClientQuotaAccounts? allowance) => Allowance = allowance;
 
     /// <summary>Exempts an inter-broker request from client quotas. Call it only within <see cref="IRequestHandler.Handle"/>.</summary>
-    internal void Exempt() => Allowance = null;
+    internal void ExemptFromQuotas() => Allowance = null;
 
     /// <summary>
-    /// Like <see cref="Exempt"/>, for a request that merely claims to come from a broker: the sender needs the ClusterAction permission.
+    /// Like <see cref="ExemptFromQuotas"/>, for a request that merely claims to come from a broker: the sender needs the ClusterAction permission.
     /// </summary>
-    internal void ExemptNode()
+    internal void ExemptIfBroker()
     {
-        if (Allowance is not null && Connection.Listener.Handlers.Authorizer?.PermissionsOf(this).Has(AccessOperation.ClusterAction) != false)
+        if (Allowance is not null && Connection.Listener.Handlers.Authorizer?.GetPermissions(this).IsAllowed(AccessOperation.ClusterAction) != false)
         {
-            Exempt();
+            ExemptFromQuotas();
         }
     }
 
@@ -286,24 +286,24 @@ public sealed class Request : LoopTask
     /// Writes the throttle time into the completed response, if the version has that field. Returns the time that the response reports,
     /// which is longer if the controller has already set a longer one. Called on the connection's loop.
     /// </summary>
-    internal int TellThrottle(int waitMs)
+    internal int WriteThrottleTime(int throttleMs)
     {
         if (!_hasReply)
         {
-            return waitMs;
+            return throttleMs;
         }
 
         var bytes = _reply.Bytes;
-        var at = ThrottleAt > 0 ? ThrottleAt : ThrottleField.Find(_header.Api!, _header.Version, bytes.Written, BodyOfReplyAt);
-        if (at < 0 || at + sizeof(int) > bytes.Length)
+        var offset = ThrottleTimeOffset > 0 ? ThrottleTimeOffset : ThrottleField.Find(_header.Api!, _header.Version, bytes.Written, ReplyBodyOffset);
+        if (offset < 0 || offset + sizeof(int) > bytes.Length)
         {
-            return waitMs;
+            return throttleMs;
         }
 
-        var field = bytes.At(at, sizeof(int));
-        waitMs = Math.Max(waitMs, BinaryPrimitives.ReadInt32BigEndian(field));
-        BinaryPrimitives.WriteInt32BigEndian(field, waitMs);
-        return waitMs;
+        var field = bytes.At(offset, sizeof(int));
+        throttleMs = Math.Max(throttleMs, BinaryPrimitives.ReadInt32BigEndian(field));
+        BinaryPrimitives.WriteInt32BigEndian(field, throttleMs);
+        return throttleMs;
     }
 
     /// <summary>Processes a completion from another thread on the connection's loop.</summary>
@@ -323,7 +323,7 @@ public sealed class Request : LoopTask
         IsQueued = false;
         _cancelListener = null;
         Permissions = null;
-        CutReplyAfterBytes = -1;
+        TruncateReplyAfterBytes = -1;
         _hasReply = false;
         _replyBegun = false;
         _bodyReleased = false;
@@ -332,8 +332,8 @@ public sealed class Request : LoopTask
         _completed = false;
         Allowance = null;
         HandledUs = 0;
-        ThrottleAt = 0;
-        IsPutOff = false;
+        ThrottleTimeOffset = 0;
+        IsThrottledFetch = false;
     }
 
     /// <summary>Switches to version 0, in which an ApiVersions request with an unknown version gets its response.</summary>
@@ -346,7 +346,7 @@ public sealed class Request : LoopTask
     /// <summary>
     /// Retains the body beyond the turn, and returns whether that was necessary. Called on the loop after the handler returns.
     /// </summary>
-    internal bool KeepBody()
+    internal bool RetainBody()
     {
         if (_bodyReleased)
         {
@@ -372,11 +372,11 @@ public sealed class Request : LoopTask
     }
 
     /// <summary>Notifies the listener that the broker is shutting down. Called on the loop.</summary>
-    internal void Hurry()
+    internal void NotifyShutdown()
     {
         if (Volatile.Read(ref _cancelListener) is ICancelListener listener)
         {
-            listener.Hurried(this);
+            listener.OnShutdown(this);
         }
     }
 
@@ -385,7 +385,7 @@ public sealed class Request : LoopTask
     {
         if (Interlocked.Exchange(ref _cancelListener, CancelledMark) is ICancelListener listener)
         {
-            listener.Cancelled(this);
+            listener.OnCanceled(this);
         }
     }
 
@@ -403,7 +403,7 @@ public sealed class Request : LoopTask
     private bool HasReplyTags => _header.Api!.ResponseHeaderVersion(_header.Version) >= 1;
 
     // The body follows the length prefix, the correlation ID and the optional tagged fields.
-    private int BodyOfReplyAt => (2 * sizeof(int)) + (HasReplyTags ? 1 : 0);
+    private int ReplyBodyOffset => (2 * sizeof(int)) + (HasReplyTags ? 1 : 0);
 
     private void BeginReply()
     {
@@ -441,7 +441,7 @@ public sealed class Request : LoopTask
     {
         OnApplied();
         IsDone = true;
-        _connection.OnDone(this);
+        _connection.OnCompleted(this);
     }
 
     private void OnApplied()
@@ -462,7 +462,7 @@ public sealed class Request : LoopTask
         _connection.OnApplied(this);
     }
 
-    /// <summary>Carries an <see cref="Applied"/> call from another thread to the loop. Owned by the request.</summary>
+    /// <summary>Carries an <see cref="MarkApplied"/> call from another thread to the loop. Owned by the request.</summary>
     private sealed class AppliedTask(Request request) : LoopTask
     {
         public bool IsPosted { get; set; }

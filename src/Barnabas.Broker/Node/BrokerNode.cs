@@ -15,7 +15,7 @@ using Barnabas.Broker.Platform.Sockets;
 namespace Barnabas.Broker.Node;
 
 /// <summary>The options for starting a node.</summary>
-public sealed record BrokerNodeSetup
+public sealed record BrokerNodeOptions
 {
     public required BrokerConfig Config { get; init; }
 
@@ -34,10 +34,10 @@ public sealed record BrokerNodeSetup
     public bool OpensController { get; init; } = true;
 
     /// <summary>Wraps the node's transport.</summary>
-    internal Func<IWire, IWire> Through { get; init; } = static wire => wire;
+    internal Func<ITransport, ITransport> WrapTransport { get; init; } = static transport => transport;
 
     /// <summary>Wraps the handlers of the broker listeners.</summary>
-    internal Func<IRequestHandler, IRequestHandler>? Before { get; init; }
+    internal Func<IRequestHandler, IRequestHandler>? WrapHandler { get; init; }
 }
 
 /// <summary>
@@ -48,22 +48,22 @@ public sealed class BrokerNode : IAsyncDisposable
 {
     // How long a shutdown waits for clients that do not read their responses and for slow appends. Containers are killed 10 s after the
     // stop signal, and the logs must be closed before that. Measured in real time, not on the broker's clock.
-    private static readonly TimeSpan DrainMax = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(2);
 
-    private readonly BrokerNodeSetup _setup;
+    private readonly BrokerNodeOptions _options;
     private readonly IoLoopGroup _group;
     private readonly TaskCompletionSource<Exception> _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private NodeCore? _core;
-    private NodeHttp? _http;
+    private MonitoringEndpoints? _http;
     private Task<BrokerMeter>? _meter;
     private bool _stopped;
 
-    private BrokerNode(BrokerNodeSetup setup)
+    private BrokerNode(BrokerNodeOptions options)
     {
-        _setup = setup;
-        _group = IoLoopGroup.Acquire(WireOf(setup.Config), setup.Clock, onSlowTurn: (name, us) =>
-            setup.Log.Debug("loops", $"a turn of {name} took {us / 1000} ms"));
-        _group.Background.Post(new ActionTask(FileReserve.Take));
+        _options = options;
+        _group = IoLoopGroup.Acquire(GetTransportKind(options.Config), options.Clock, onSlowTurn: (name, us) =>
+            options.Log.Debug("loops", $"a turn of {name} took {us / 1000} ms"));
+        _group.Background.Post(new ActionTask(DescriptorReserve.EnsureCreated));
     }
 
     /// <summary>The advertised addresses for clients; empty on a node without the broker role.</summary>
@@ -83,9 +83,9 @@ public sealed class BrokerNode : IAsyncDisposable
     /// <summary>Starts a node, and completes when it accepts clients.</summary>
     /// <exception cref="StartupException">The configuration or the stored data prevents the startup.</exception>
     /// <exception cref="IOException">A disk failed, or a listener cannot be bound.</exception>
-    public static async Task<BrokerNode> StartAsync(BrokerNodeSetup setup)
+    public static async Task<BrokerNode> StartAsync(BrokerNodeOptions options)
     {
-        var node = new BrokerNode(setup);
+        var node = new BrokerNode(options);
         try
         {
             await node.StartAsync().ConfigureAwait(false);
@@ -102,7 +102,7 @@ public sealed class BrokerNode : IAsyncDisposable
     /// Moves leadership to other brokers and serves clients until then. When several nodes stop together, call it on each before disposing
     /// any.
     /// </summary>
-    public Task LeaveAsync() => Done(_core!.Leave);
+    public Task LeaveAsync() => RunAsync(_core!.Leave);
 
     /// <summary>Shuts down cleanly: completes the requests in flight, flushes, and writes the clean shutdown markers last.</summary>
     public async ValueTask DisposeAsync()
@@ -125,8 +125,8 @@ public sealed class BrokerNode : IAsyncDisposable
 
         if (_core is { } core)
         {
-            await using var drained = new Timer(_ => core.Network.Cut(), null, DrainMax, Timeout.InfiniteTimeSpan);
-            await Done(core.Stop).ConfigureAwait(false);
+            await using var drainTimer = new Timer(_ => core.Network.AbortConnections(), null, DrainTimeout, Timeout.InfiniteTimeSpan);
+            await RunAsync(core.Stop).ConfigureAwait(false);
         }
 
         _group.Dispose();
@@ -136,19 +136,19 @@ public sealed class BrokerNode : IAsyncDisposable
     internal async Task AbandonAsync(Exception cause)
     {
         _core!.Abandon(cause);
-        _core.Network.Cut();
+        _core.Network.AbortConnections();
         await DisposeAsync().ConfigureAwait(false);
     }
 
-    private static WireKind WireOf(BrokerConfig config) => config.Text("barnabas.network.transport") switch
+    private static TransportKind GetTransportKind(BrokerConfig config) => config.Text("barnabas.network.transport") switch
     {
-        "epoll" when OperatingSystem.IsLinux() => WireKind.Epoll,
+        "epoll" when OperatingSystem.IsLinux() => TransportKind.Epoll,
         "epoll" => throw new StartupException("barnabas.network.transport=epoll requires Linux; remove the setting, or set barnabas.network.transport=sockets"),
-        "sockets" => WireKind.Sockets,
+        "sockets" => TransportKind.Sockets,
         _ => IoLoopGroup.DefaultKind,
     };
 
-    private static Task Done(Action<Action> begin)
+    private static Task RunAsync(Action<Action> begin)
     {
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         begin(done.SetResult);
@@ -157,71 +157,71 @@ public sealed class BrokerNode : IAsyncDisposable
 
     private async Task StartAsync()
     {
-        var core = _core = new NodeCore(new NodeCoreSetup
+        var core = _core = new NodeCore(new NodeDependencies
         {
-            Config = _setup.Config,
-            Log = _setup.Log,
-            Clock = _setup.Clock,
-            Disk = _setup.Disk,
-            Wire = _setup.Through(_group.Kind == WireKind.Epoll ? new EpollWire() : new SocketWire()),
+            Config = _options.Config,
+            Log = _options.Log,
+            Clock = _options.Clock,
+            Disk = _options.Disk,
+            Transport = _options.WrapTransport(_group.Kind == TransportKind.Epoll ? new EpollTransport() : new SocketTransport()),
             Threads = _group,
             Randomness = new Randomness((ulong)Random.Shared.NextInt64()),
             Failed = cause => _failed.TrySetResult(cause),
-            OpensController = _setup.OpensController,
-            JudgeProcess = ProcessRoom.Judge,
-            LacksMemory = static () => MemoryWatch.IsShort,
+            OpensController = _options.OpensController,
+            CheckProcessCapacity = ProcessCapacity.CheckNewPartitions,
+            IsLowOnMemory = static () => MemoryMonitor.IsLow,
             MemoryBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes,
-            Opening = AddFaults,
+            Opening = WrapHandlers,
         });
-        _http = NodeHttp.Open(_setup.Config, core.Network.Loops, _setup.Log);
-        await Done(core.Join).ConfigureAwait(false);
+        _http = MonitoringEndpoints.Open(_options.Config, core.Network.Loops, _options.Log);
+        await RunAsync(core.Join).ConfigureAwait(false);
         core.Load();
-        await Done(done => core.Start(done, _http?.Traffic, _http?.Changes)).ConfigureAwait(false);
+        await RunAsync(done => core.Start(done, _http?.Traffic, _http?.Changes)).ConfigureAwait(false);
         if (core.Failure is { } failure)
         {
             throw failure;
         }
 
-        _http?.Started(MetricsOf(core, _http), () => Problem(core));
+        _http?.OnStarted(CreateMetricsPage(core, _http), () => GetNotReadyReason(core));
 
         // The instruments are created while the first requests are served. Nothing is lost, because the loops count from the first request
         // on.
         _meter = Task.Run(() => new BrokerMeter(
-            _setup.Config.NodeId, core.Network.Totals, _group, () => core.Broker?.Logs.Replicas.Table.Snapshot().Count ?? 0));
+            _options.Config.NodeId, core.Network.Totals, _group, () => core.Broker?.Logs.Replicas.Table.Snapshot().Count ?? 0));
     }
 
-    private void AddFaults(NodeCore core)
+    private void WrapHandlers(NodeCore core)
     {
-        if (_setup.Faults is { } faults)
+        if (_options.Faults is { } faults)
         {
-            core.Network.BrokerApis.Wrap(handler => new FaultyHandler(handler, faults));
+            core.Network.BrokerApis.Wrap(handler => new FaultInjectingHandler(handler, faults));
         }
 
-        if (_setup.Before is { } before)
+        if (_options.WrapHandler is { } wrap)
         {
-            core.Network.BrokerApis.Wrap(before);
+            core.Network.BrokerApis.Wrap(wrap);
         }
     }
 
-    private MetricsPage MetricsOf(NodeCore core, NodeHttp http) => new(new MetricsParts(
-        _setup.Config.NodeId, ClusterId, _setup.Clock, core.Network.Totals, _group, core.Metadata.Driver, http.Changes)
+    private MetricsPage CreateMetricsPage(NodeCore core, MonitoringEndpoints http) => new(new MetricsDependencies(
+        _options.Config.NodeId, ClusterId, _options.Clock, core.Network.Totals, _group, core.Metadata.Driver, http.Changes)
     {
         Audit = core.Audit,
         Quotas = core.Network.Quotas,
         Authorities = core.Authorities,
-        Hosted = core.Broker is { } broker
-            ? new HostedParts(
+        Broker = core.Broker is { } broker
+            ? new BrokerMetricsDependencies(
                 broker.Logs.Replicas.Table, broker.Logs.Directories, broker.Coordinators.Groups, http.Traffic,
                 new RemoteLeaders(broker.MetricsConnections))
             : null,
     });
 
-    private string? Problem(NodeCore core)
+    private string? GetNotReadyReason(NodeCore core)
     {
         var driver = core.Metadata.Driver;
         return core.Failure is not null ? "the broker has failed and is exiting"
             : driver.Status.LeaderId < 0 ? "there is no active controller"
-            : _setup.Config.HasBroker && !driver.Publisher.Image.IsActive(_setup.Config.NodeId) ? "the broker is fenced"
+            : _options.Config.HasBroker && !driver.Publisher.Image.IsActive(_options.Config.NodeId) ? "the broker is fenced"
             : null;
     }
 }

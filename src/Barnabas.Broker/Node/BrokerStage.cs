@@ -23,55 +23,55 @@ namespace Barnabas.Broker.Node;
 internal sealed class BrokerStage
 {
     private readonly MetadataStage _metadata;
-    private readonly DirectoryReports _reports;
-    private readonly NodeParts _parts;
-    private readonly NodeReplication _replication;
+    private readonly DirectoryReporter _reports;
+    private readonly BrokerStageDependencies _dependencies;
+    private readonly BrokerReplication _replication;
 
     /// <summary>Creates the components without opening a log, so that coordinators and replication see every replica.</summary>
-    public BrokerStage(NodeCoreSetup setup, NetworkStage network, MetadataStage metadata, NodeFailure failure, BrokerTraffic? traffic)
+    public BrokerStage(NodeDependencies dependencies, NetworkStage network, MetadataStage metadata, NodeFailure failure, BrokerTraffic? traffic)
     {
         var (config, lifecycle) = (metadata.Config, metadata.Lifecycle);
-        var (threads, clock, random) = (setup.Threads, setup.Clock, setup.Randomness);
+        var (threads, clock, random) = (dependencies.Threads, dependencies.Clock, dependencies.Randomness);
         _metadata = metadata;
         _reports = metadata.CreateDirectoryReports();
-        Logs = new NodeLogs(new NodeLogsSetup(
-            metadata.Directories, metadata.Live, threads, clock, random.Split(), lifecycle, _reports, setup.Log, failure.Set));
+        Logs = new LogManager(new LogManagerDependencies(
+            metadata.Directories, metadata.Live, threads, clock, random.Split(), lifecycle, _reports, dependencies.Log, failure.Set));
 
         var listener = new ReplicationConfig(config).Listener;
-        HostAndPort? FindAddress(int brokerId) => metadata.Driver.Publisher.Image.Brokers.Find(brokerId)?.Endpoint(listener) is { } endpoint
+        HostAndPort? FindAddress(int brokerId) => metadata.Driver.Publisher.Image.Brokers.Find(brokerId)?.FindEndpoint(listener) is { } endpoint
             ? new HostAndPort(endpoint.Host, endpoint.Port)
             : null;
-        var peers = new LinkLoop(
-            network.BrokerWire, new Loop("questions", threads.Io[0], clock), random.Split(), $"broker-{config.NodeId}-coordinators")
+        var peers = new PeerConnectionPool(
+            network.BrokerTransport, new Loop("questions", threads.Io[0], clock), random.Split(), $"broker-{config.NodeId}-coordinators")
         {
-            Login = network.Sasl?.ToBrokers,
+            Authentication = network.Sasl?.ToBrokers,
         };
-        _parts = new NodeParts(
-            config, metadata.Live, metadata.Admin, Logs, threads, clock, random.Split(), () => lifecycle.BrokerEpoch, setup.Log, traffic)
+        _dependencies = new BrokerStageDependencies(
+            config, metadata.Live, metadata.Admin, Logs, threads, clock, random.Split(), () => lifecycle.BrokerEpoch, dependencies.Log, traffic)
         {
-            LacksMemory = setup.LacksMemory,
-            MemoryBytes = setup.MemoryBytes,
-            HoldsSession = () => lifecycle.HoldsSession,
-            AddressOf = FindAddress,
-            Others = new BrokerLinks(peers, FindAddress),
+            IsLowOnMemory = dependencies.IsLowOnMemory,
+            MemoryBytes = dependencies.MemoryBytes,
+            HasValidSession = () => lifecycle.HasValidSession,
+            FindAddress = FindAddress,
+            Brokers = new BrokerConnections(peers, FindAddress),
         };
-        MetricsConnections = new BrokerLinks(peers, FindAddress);
-        Coordinators = new NodeCoordinators(_parts);
-        _replication = new NodeReplication(_parts, network.BrokerWire, network.Sasl?.ToBrokers);
+        MetricsConnections = new BrokerConnections(peers, FindAddress);
+        Coordinators = new BrokerCoordinators(_dependencies);
+        _replication = new BrokerReplication(_dependencies, network.BrokerTransport, network.Sasl?.ToBrokers);
         Logs.Replicas.Changed += _replication.OnReplica;
     }
 
-    public NodeLogs Logs { get; }
+    public LogManager Logs { get; }
 
-    public NodeCoordinators Coordinators { get; }
+    public BrokerCoordinators Coordinators { get; }
 
     /// <summary>Connections to other brokers for metrics, separate so that a slow read does not delay transactions.</summary>
-    public BrokerLinks MetricsConnections { get; }
+    public BrokerConnections MetricsConnections { get; }
 
     /// <summary>Opens the logs of the current metadata image and follows the metadata from then on.</summary>
     public void OpenLogs(IMetadataSubscriber? watcher, Action done)
     {
-        _reports.TellCordoned();
+        _reports.ReportCordoned();
 
         // This runs on the metadata loop, so that no change falls between the loaded image and the first delta.
         var publisher = _metadata.Driver.Publisher;
@@ -81,7 +81,7 @@ internal sealed class BrokerStage
             publisher.SubscribeToChanges(Logs);
             publisher.SubscribeToChanges(_reports);
             publisher.SubscribeToChanges(_metadata.Lifecycle);
-            publisher.SubscribeToChanges(_replication.InSync);
+            publisher.SubscribeToChanges(_replication.IsrProposals);
             if (watcher is not null)
             {
                 publisher.SubscribeToChanges(watcher);
@@ -96,36 +96,36 @@ internal sealed class BrokerStage
     public void RegisterHandlers(HandlerTable table)
     {
         var publisher = _metadata.Driver.Publisher;
-        var deletedTopics = new RecentlyDeletedTopics(_parts.Clock);
+        var deletedTopics = new RecentlyDeletedTopics(_dependencies.Clock);
         _metadata.Driver.Loop.Post(new ActionTask(() =>
         {
             publisher.SubscribeToChanges(Coordinators.Groups);
             publisher.SubscribeToChanges(deletedTopics);
         }));
-        ApiHandlers.Serve(table, new BrokerParts
+        ApiHandlers.Register(table, new BrokerHandlerDependencies
         {
-            Admin = _parts.Admin,
-            Replicas = _parts.Logs.Replicas,
-            Directories = _parts.Logs.Directories,
+            Admin = _dependencies.Admin,
+            Replicas = _dependencies.Logs.Replicas,
+            Directories = _dependencies.Logs.Directories,
             Groups = Coordinators.Groups,
             Transactions = Coordinators.Transactions,
             Verifier = Coordinators.Verifier,
             ProducerIds = Coordinators.ProducerIds,
-            AutoTopics = new AutoTopics(
-                _parts.Admin.Controller, _parts.Quorum, () => _parts.Live.Broker, _parts.Admin.AwaitPartitions)
+            AutoTopics = new AutoTopicCreator(
+                _dependencies.Admin.Controller, _dependencies.Quorum, () => _dependencies.Live.Broker, _dependencies.Admin.WhenPartitionsReady)
             {
-                Tried = new RefusedTopics(_parts.Log, () => _parts.Live.Broker).Note,
+                OnAttempt = new TopicCreationWarnings(_dependencies.Log, () => _dependencies.Live.Broker).Record,
             },
             DeletedTopics = deletedTopics,
-            FetchSessions = new FetchSessionCache(_parts.Config.Network.FetchSessionSlots, _parts.Clock, _parts.Randomness.Split()),
-            ColdReads = new ColdReads(BackgroundLoops("fetch-cold", 2), _parts.Clock, _parts.MemoryBytes),
-            SlowBatches = BackgroundLoops("produce-slow", 2),
-            Lookups = BackgroundLoops("lookups", 1)[0],
-            Clock = _parts.Clock,
-            Traffic = _parts.Traffic,
-            InSync = _replication.InSync,
-            Sending = _replication.Sending,
-            LostLeaders = _replication.Lost,
+            FetchSessions = new FetchSessionCache(_dependencies.Config.Network.FetchSessionSlots, _dependencies.Clock, _dependencies.Randomness.Split()),
+            ColdReads = new ColdReads(CreateBackgroundLoops("fetch-cold", 2), _dependencies.Clock, _dependencies.MemoryBytes),
+            SlowBatches = CreateBackgroundLoops("produce-slow", 2),
+            Lookups = CreateBackgroundLoops("lookups", 1)[0],
+            Clock = _dependencies.Clock,
+            Traffic = _dependencies.Traffic,
+            IsrProposals = _replication.IsrProposals,
+            LeaderThrottle = _replication.LeaderThrottle,
+            LostLeaders = _replication.LostLeaders,
         });
     }
 
@@ -135,7 +135,7 @@ internal sealed class BrokerStage
         if (error is not null)
         {
             // The controller is unreachable, or the metadata log has failed. The shutdown still closes everything that is open.
-            _parts.Log.Warn("broker", $"controlled shutdown failed: {error.Message}");
+            _dependencies.Log.Warn("broker", $"controlled shutdown failed: {error.Message}");
         }
 
         done();
@@ -145,13 +145,13 @@ internal sealed class BrokerStage
     public void StopCoordinators()
     {
         Coordinators.Stop();
-        _parts.Others.Close();
+        _dependencies.Brokers.Close();
         MetricsConnections.Close();
     }
 
     /// <summary>Stops replication and closes the logs. <paramref name="closed"/> receives the directories that closed cleanly.</summary>
     public void CloseLogs(Action<IReadOnlyList<LogDirectory>> closed) => _replication.Stop(() => Logs.Close(closed));
 
-    private Loop[] BackgroundLoops(string name, int count) =>
-        [.. Enumerable.Range(0, count).Select(i => new Loop($"{name}-{i}", _parts.Threads.Background, _parts.Clock))];
+    private Loop[] CreateBackgroundLoops(string name, int count) =>
+        [.. Enumerable.Range(0, count).Select(i => new Loop($"{name}-{i}", _dependencies.Threads.Background, _dependencies.Clock))];
 }

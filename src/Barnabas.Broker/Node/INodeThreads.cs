@@ -24,5 +24,5 @@ internal interface INodeThreads
     /// Runs <paramref name="work"/>, which may block, for each index below <paramref name="count"/> on one thread per core.
     /// <paramref name="done"/> runs on one of these threads after the last.
     /// </summary>
-    void Spread(int count, Action<int> work, Action done);
+    void RunInParallel(int count, Action<int> work, Action done);
 }

@@ -20,14 +20,14 @@ namespace Barnabas.Broker.Node;
 /// </summary>
 internal sealed class MetadataStage
 {
-    private readonly NodeCoreSetup _setup;
+    private readonly NodeDependencies _dependencies;
     private readonly NetworkStage _network;
     private readonly NodeFailure _failure;
-    private readonly Func<NodeLogs?> _getLogs;
+    private readonly Func<LogManager?> _getLogs;
     private bool _hasWarnedAboutSecrets;
 
     /// <summary>Loads the metadata log and registers the controller's handlers. Blocks, and leaves nothing to stop if it throws.</summary>
-    /// <param name="setup">The node's platform.</param>
+    /// <param name="dependencies">The node's platform.</param>
     /// <param name="config">The configuration with the bound ports and the known voters.</param>
     /// <param name="network">The first stage, with its listeners bound.</param>
     /// <param name="directories">The open data directories.</param>
@@ -35,33 +35,33 @@ internal sealed class MetadataStage
     /// <param name="getLogs">Returns the partition logs, or null until the broker stage exists. Called on any thread.</param>
     /// <param name="joinsVoters">Whether cluster discovery decided that this controller adds itself to the voters.</param>
     public MetadataStage(
-        NodeCoreSetup setup, BrokerConfig config, NetworkStage network, NodeDirectories directories, NodeFailure failure,
-        Func<NodeLogs?> getLogs, bool joinsVoters)
+        NodeDependencies dependencies, BrokerConfig config, NetworkStage network, NodeDirectories directories, NodeFailure failure,
+        Func<LogManager?> getLogs, bool joinsVoters)
     {
-        (_setup, _network, _failure, _getLogs) = (setup, network, failure, getLogs);
+        (_dependencies, _network, _failure, _getLogs) = (dependencies, network, failure, getLogs);
         (Config, Directories) = (config, directories);
-        Live = new LiveConfig(config, setup.Shape) { Changed = OnConfigChanged };
-        var settings = NodeController.Settings(config, Live, setup.Randomness.Split(), ClusterId, setup.Randomness.NextUuid()) with
+        Live = new LiveConfig(config, dependencies.LogOverrides) { Changed = OnConfigChanged };
+        var settings = ControllerSettingsFactory.Create(config, Live, dependencies.Randomness.Split(), ClusterId, dependencies.Randomness.NextUuid()) with
         {
-            JudgeRoom = CheckCapacity, PartitionAccountOf = network.Listeners.Quotas.MutationsOf,
+            ValidateCapacity = CheckCapacity, GetPartitionAccount = network.Listeners.Quotas.GetMutationAccount,
         };
         Driver = CreateDriver(settings, joinsVoters);
-        var authorizer = !config.Access.IsOn ? null
-            : new Authorizer(config.Access.Settings, config.Access.IsShadow, network.Audit, () => Driver.Publisher.Image, () => Live.Broker);
-        Controller = ControllerChannel.Anywhere(Driver, config.NodeId, authorizer);
+        var authorizer = !config.Authorization.IsEnabled ? null
+            : new Authorizer(config.Authorization.Settings, config.Authorization.IsShadow, network.Audit, () => Driver.Publisher.Image, () => Live.Broker);
+        Controller = ControllerChannel.Routed(Driver, config.NodeId, authorizer);
         Lifecycle = new BrokerLifecycle(
-            config.NodeId, Controller, Driver, config.Quorum.BrokerHeartbeatIntervalMs, isAlone: !config.HasPeers,
-            sessionMs: config.Quorum.BrokerSessionTimeoutMs);
-        Driver.Accompanied = Lifecycle.EndAlone;
+            config.NodeId, Controller, Driver, config.Quorum.BrokerHeartbeatIntervalMs, isSingleNode: !config.HasPeers,
+            sessionTimeoutMs: config.Quorum.BrokerSessionTimeoutMs);
+        Driver.OnOtherVoterAdded = Lifecycle.OnOtherVoterAdded;
         Registration = new NodeRegistration(config, directories, Driver, Controller, Lifecycle);
         SubscribeToMetadata(authorizer);
-        NodeMetadata.Load(Driver);
-        DirectoryChecks = new StartupDirectoryChecks(setup, config, directories, Driver, failure, CreateDirectoryReports);
+        MetadataLogOpener.Load(Driver);
+        DirectoryChecks = new StartupDirectoryChecks(dependencies, config, directories, Driver, failure, CreateDirectoryReports);
         Admin = new AdminContext(config.NodeId, ClusterId, Driver, Controller, () => Live.Broker, WhenApplied)
         {
-            Authorizer = authorizer, Audit = network.Audit, JudgeCertificates = network.Tls is { } tls ? tls.Judge : null,
+            Authorizer = authorizer, Audit = network.Audit, ValidateCertificates = network.Tls is { } tls ? tls.Validate : null,
         };
-        ApiHandlers.Serve(network.Listeners.ControllerApis, Admin with { Controller = ControllerChannel.Here(Driver, authorizer) });
+        ApiHandlers.Register(network.Listeners.ControllerApis, Admin with { Controller = ControllerChannel.Local(Driver, authorizer) });
     }
 
     /// <summary>The configuration at startup, without dynamic changes.</summary>
@@ -128,15 +128,15 @@ internal sealed class MetadataStage
 
     public void Unfence(Action done) => Registration.Unfence(error =>
     {
-        foreach (var warning in SupportedFeatures.ShortcomingsOf(Driver.Publisher.Image, Config.Access.IsOn))
+        foreach (var warning in SupportedFeatures.GetWarnings(Driver.Publisher.Image, Config.Authorization.IsEnabled))
         {
-            _setup.Log.Warn("metadata", warning);
+            _dependencies.Log.Warn("metadata", warning);
         }
 
         _failure.RecordThen(done)(error);
     });
 
-    public DirectoryReports CreateDirectoryReports() =>
+    public DirectoryReporter CreateDirectoryReports() =>
         new(Config.NodeId, Directories.Logs, Lifecycle, Controller, path => Live.Broker.IsCordoned(path));
 
     /// <summary>Stops Raft and closes the metadata log, if <see cref="StartQuorum"/> has run.</summary>
@@ -154,25 +154,25 @@ internal sealed class MetadataStage
 
     private QuorumDriver CreateDriver(ControllerSettings settings, bool joinsVoters)
     {
-        var node = NodeMetadata.NodeSetup(Config, Directories.Metadata, _setup.Disk, _network.Listeners.Voter, settings, _setup.Shape) with
+        var node = MetadataLogOpener.CreateNodeDependencies(Config, Directories.Metadata, _dependencies.Disk, _network.Listeners.VoterEndpoints, settings, _dependencies.LogOverrides) with
         {
             DataDirectories = Config.HasBroker ? Directories.Logs : [],
-            Report = text => _setup.Log.Warn("metadata", text),
+            Report = message => _dependencies.Log.Warn("metadata", message),
         };
 
         // A single node can gain peers later if it has a controller listener.
         var quorum = Config.Quorum;
         var peers = !Config.HasPeers && _network.Listeners.ControllerEndpoints.Count == 0 ? null : new QuorumPeers(
-            _network.ControllerWire, _setup.Randomness.Split(), ClusterId, Config.Controllers, quorum.FetchTimeoutMs, quorum.RetryBackoffMs)
+            _network.ControllerTransport, _dependencies.Randomness.Split(), ClusterId, Config.Controllers, quorum.FetchTimeoutMs, quorum.RetryBackoffMs)
         {
-            BrokerWire = _network.BrokerWire,
-            Login = _network.Sasl?.ToControllers,
+            BrokerTransport = _network.BrokerTransport,
+            Credentials = _network.Sasl?.ToControllers,
             RequestTimeoutMs = quorum.RequestTimeoutMs,
-            BrokerListener = new ReplicationConfig(Config).Listener,
-            JoinsVoters = Config.HasController && (quorum.JoinsVoters || joinsVoters),
+            InterBrokerListener = new ReplicationConfig(Config).Listener,
+            AutoJoin = Config.HasController && (quorum.AutoJoin || joinsVoters),
         };
         return new QuorumDriver(
-            new QuorumDriverSetup(node, _setup.Threads.Control, _setup.Threads.Background, _setup.Clock, _failure.Set) { Peers = peers });
+            new QuorumDriverDependencies(node, _dependencies.Threads.Control, _dependencies.Threads.Background, _dependencies.Clock, _failure.Set) { Peers = peers });
     }
 
     private void SubscribeToMetadata(Authorizer? authorizer)
@@ -197,19 +197,19 @@ internal sealed class MetadataStage
         if (!_hasWarnedAboutSecrets && config.Dynamic.Keys.Concat(config.DynamicDefault.Keys).FirstOrDefault(ConfigLoader.IsSecret) is { } secret)
         {
             _hasWarnedAboutSecrets = true;
-            _setup.Log.Warn("config", $"{secret} was set dynamically, so it is readable in the metadata log of every node; prefer setting it in a file");
+            _dependencies.Log.Warn("config", $"{secret} was set dynamically, so it is readable in the metadata log of every node; prefer setting it in a file");
         }
 
-        foreach (var conflict in config.PassedOver)
+        foreach (var conflict in config.IgnoredConflicts)
         {
-            _setup.Log.Warn("config", $"ignoring a dynamic setting on this node: {conflict.Text}");
+            _dependencies.Log.Warn("config", $"ignoring a dynamic setting on this node: {conflict.Message}");
         }
 
         _network.Reconfigure(config);
     }
 
-    private Refusal CheckCapacity(int newPartitions) =>
-        _setup.JudgeProcess(newPartitions) is { IsNone: false } error ? error : _getLogs()?.JudgeRoom() ?? Refusal.None;
+    private ApiError CheckCapacity(int newPartitions) =>
+        _dependencies.CheckProcessCapacity(newPartitions) is { IsNone: false } error ? error : _getLogs()?.CheckFreeSpace() ?? ApiError.None;
 
     // Until the logs are open, this broker has no replicas that could lag behind the metadata.
     private void WhenApplied(long offset, Action done)

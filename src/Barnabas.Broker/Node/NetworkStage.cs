@@ -14,42 +14,42 @@ namespace Barnabas.Broker.Node;
 /// </summary>
 internal sealed class NetworkStage
 {
-    public NetworkStage(NodeCoreSetup setup)
+    public NetworkStage(NodeDependencies dependencies)
     {
-        var (config, threads, clock, log) = (setup.Config, setup.Threads, setup.Clock, setup.Log);
-        Tls = NodeTls.Open(config, threads, clock, log);
-        BrokerWire = Tls?.ToBrokers(setup.Wire) ?? setup.Wire;
-        ControllerWire = Tls?.ToControllers(setup.Wire) ?? setup.Wire;
-        Audit = new AuditLog(AuditSettings.Of(config), setup.Disk, log, new Loop("audit", threads.Background, clock));
-        Sasl = NodeLogins.Open(config, threads, clock, log, Audit.LoginFailed);
-        Listeners = new NodeNetwork(config, setup.Wire, threads, clock, setup.OpensController, log, Tls, Sasl);
+        var (config, threads, clock, log) = (dependencies.Config, dependencies.Threads, dependencies.Clock, dependencies.Log);
+        Tls = TlsManager.Open(config, threads, clock, log);
+        BrokerTransport = Tls?.ToBrokers(dependencies.Transport) ?? dependencies.Transport;
+        ControllerTransport = Tls?.ToControllers(dependencies.Transport) ?? dependencies.Transport;
+        Audit = new AuditLog(AuditSettings.FromConfig(config), dependencies.Disk, log, new Loop("audit", threads.Background, clock));
+        Sasl = SaslManager.Open(config, threads, clock, log, Audit.OnAuthenticationFailed);
+        Listeners = new NodeListeners(config, dependencies.Transport, threads, clock, dependencies.OpensController, log, Tls, Sasl);
     }
 
-    public NodeNetwork Listeners { get; }
+    public NodeListeners Listeners { get; }
 
     public AuditLog Audit { get; }
 
     /// <summary>Null if the node does not use TLS.</summary>
-    public NodeTls? Tls { get; }
+    public TlsManager? Tls { get; }
 
     /// <summary>Null if the node does not use SASL.</summary>
-    public NodeLogins? Sasl { get; }
+    public SaslManager? Sasl { get; }
 
     /// <summary>The transport for outgoing connections to brokers, with TLS if their listener requires it.</summary>
-    public IWire BrokerWire { get; }
+    public ITransport BrokerTransport { get; }
 
     /// <summary>The transport for outgoing connections to controllers, with TLS if their listener requires it.</summary>
-    public IWire ControllerWire { get; }
+    public ITransport ControllerTransport { get; }
 
     /// <summary>Applies a dynamic configuration change.</summary>
     public void Reconfigure(BrokerConfig config)
     {
-        Listeners.Use(config.Network.Limits);
-        Tls?.Use(config);
+        Listeners.UpdateLimits(config.Network.Limits);
+        Tls?.Reconfigure(config);
         if (Sasl is not null)
         {
-            Sasl.Use(config);
-            Listeners.UseLogins();
+            Sasl.Reconfigure(config);
+            Listeners.UpdateSasl();
         }
     }
 

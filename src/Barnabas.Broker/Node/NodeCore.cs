@@ -21,33 +21,33 @@ namespace Barnabas.Broker.Node;
 /// </summary>
 internal sealed class NodeCore
 {
-    private readonly NodeCoreSetup _setup;
+    private readonly NodeDependencies _dependencies;
     private readonly NodeFailure _failure;
     private readonly NetworkStage _network;
     private BrokerConfig _config;
 
     // Each of these is null until the startup reaches it. The shutdown handles a startup that ended at any point.
-    private NodeJoin? _join;
-    private FoundCluster? _cluster;
+    private ClusterDiscovery? _discovery;
+    private DiscoveredCluster? _cluster;
     private NodeDirectories? _directories;
     private MetadataStage? _metadata;
     private BrokerStage? _broker;
     private bool _isOpen, _isLeaving;
 
-    public NodeCore(NodeCoreSetup setup)
+    public NodeCore(NodeDependencies dependencies)
     {
-        (_setup, _config) = (setup, setup.Config);
-        _failure = new NodeFailure(setup.Failed);
-        StoredConfigCheck.CheckNewNode(_config, setup.Disk);
-        _network = new NetworkStage(setup);
+        (_dependencies, _config) = (dependencies, dependencies.Config);
+        _failure = new NodeFailure(dependencies.Failed);
+        StoredConfigCheck.CheckNewNode(_config, dependencies.Disk);
+        _network = new NetworkStage(dependencies);
     }
 
-    public NodeNetwork Network => _network.Listeners;
+    public NodeListeners Network => _network.Listeners;
 
     public AuditLog Audit => _network.Audit;
 
     /// <summary>When each trusted CA was last used by a peer; null if the node does not use TLS.</summary>
-    public AuthorityUses? Authorities => _network.Tls?.Uses;
+    public CaUsageTracker? Authorities => _network.Tls?.Uses;
 
     /// <summary>Available once <see cref="Load"/> has returned.</summary>
     public MetadataStage Metadata => _metadata!;
@@ -56,7 +56,7 @@ internal sealed class NodeCore
     public BrokerStage? Broker => Volatile.Read(ref _broker);
 
     /// <summary>The directories whose logs the shutdown has closed cleanly; empty until then.</summary>
-    public IReadOnlyList<LogDirectory> Clean { get; private set; } = [];
+    public IReadOnlyList<LogDirectory> CleanDirectories { get; private set; } = [];
 
     /// <summary>The fatal failure of the node, or null. Any thread may read it.</summary>
     public Exception? Failure => _failure.Cause;
@@ -68,17 +68,17 @@ internal sealed class NodeCore
     /// <exception cref="IOException">The controller listener cannot be bound.</exception>
     public void Join(Action joined)
     {
-        if (!NodeJoin.IsNeeded(_config, _setup.Disk))
+        if (!ClusterDiscovery.IsNeeded(_config, _dependencies.Disk))
         {
             joined();
             return;
         }
 
         CreateWarnings().WarnIfNodeIsUnauthorized(MetadataImage.Empty);
-        _join = new NodeJoin(
-            _config, _setup.Wire, _network.ControllerWire, _setup.Threads, _setup.Clock, _setup.Randomness.Split(), _setup.Log,
+        _discovery = new ClusterDiscovery(
+            _config, _dependencies.Transport, _network.ControllerTransport, _dependencies.Threads, _dependencies.Clock, _dependencies.Randomness.Split(), _dependencies.Log,
             _network.Tls, _network.Sasl);
-        _join.Start(_setup.Disk, cluster =>
+        _discovery.Start(_dependencies.Disk, cluster =>
         {
             _cluster = cluster;
             joined();
@@ -94,23 +94,23 @@ internal sealed class NodeCore
     public void Load()
     {
         Network.Bind();
-        var (config, voter) = (_config = _config.Bound(Network.Opened), Network.Voter);
+        var (config, voter) = (_config = _config.WithBoundPorts(Network.BoundListeners), Network.VoterEndpoints);
         IReadOnlyList<HostAndPort> otherVoters = [];
-        _directories = NodeStorage.Open(new NodeStorageSetup(config, _setup.Disk, _setup.Clock, _setup.Randomness, voter, _setup.Log)
+        _directories = DataDirectoryOpener.Open(new DataDirectoryOptions(config, _dependencies.Disk, _dependencies.Clock, _dependencies.Randomness, voter, _dependencies.Log)
         {
             Cluster = _cluster,
-            JudgeMetadata = directory => otherVoters = NodeMetadata.Judge(config, directory, _setup.Disk, voter, _setup.Clock),
+            ValidateMetadata = directory => otherVoters = MetadataLogOpener.Validate(config, directory, _dependencies.Disk, voter, _dependencies.Clock),
         });
         if (!config.HasPeers && otherVoters.Count > 0)
         {
             // The other controllers appear only in the metadata log, not in the configuration.
-            _config = config.Beside(otherVoters);
+            _config = config.WithControllers(otherVoters);
         }
 
         _metadata = new MetadataStage(
-            _setup, _config, _network, _directories, _failure, () => Broker?.Logs, joinsVoters: _cluster?.AddsItself == true);
+            _dependencies, _config, _network, _directories, _failure, () => Broker?.Logs, joinsVoters: _cluster?.AutoJoin == true);
         var (warnings, node) = (CreateWarnings(), _metadata.Driver.Node);
-        if (_join is null)
+        if (_discovery is null)
         {
             warnings.WarnIfNodeIsUnauthorized(node.Replica.Images.Latest);
         }
@@ -133,7 +133,7 @@ internal sealed class NodeCore
         {
             steps = [metadata.StartQuorum, metadata.RegisterController, OpenControllerOnly];
         }
-        else if (_setup.LeadsLate || _config.HasPeers)
+        else if (_dependencies.UnfencesAfterOpeningLogs || _config.HasPeers)
         {
             steps =
             [
@@ -152,11 +152,11 @@ internal sealed class NodeCore
             ];
         }
 
-        Steps.InTurn([.. steps.Select(_failure.SkipAfterFailure)], ended);
+        AsyncSteps.RunInSequence([.. steps.Select(_failure.SkipAfterFailure)], ended);
 
         void OpenLogs(Action done)
         {
-            var broker = new BrokerStage(_setup, _network, metadata, _failure, traffic);
+            var broker = new BrokerStage(_dependencies, _network, metadata, _failure, traffic);
             Volatile.Write(ref _broker, broker);
             broker.OpenLogs(watcher, done);
         }
@@ -168,7 +168,7 @@ internal sealed class NodeCore
                 metadata.Driver.Post(() => metadata.Driver.Publisher.SubscribeToChanges(watcher));
             }
 
-            _setup.Opening(this);
+            _dependencies.Opening(this);
             _isOpen = true;
             done();
         }
@@ -198,14 +198,14 @@ internal sealed class NodeCore
 
     /// <summary>
     /// Shuts down from any point of the startup: completes the requests in flight, flushes, and writes the clean shutdown markers last.
-    /// <paramref name="stopped"/> runs on a thread that may block. Use <see cref="NodeNetwork.Cut"/> to stop waiting for clients.
+    /// <paramref name="stopped"/> runs on a thread that may block. Use <see cref="NodeListeners.AbortConnections"/> to stop waiting for clients.
     /// </summary>
-    public void Stop(Action stopped) => Steps.InTurn(
+    public void Stop(Action stopped) => AsyncSteps.RunInSequence(
 
         // In a cluster, clients are served until leadership has moved. On a single node, leaving first would only reject them earlier.
-        _config.HasPeers || _metadata?.Driver.HasCompany == true
-            ? [StopJoin, Leave, StopNetwork, CloseLogs, StopMetadata, Audit.Close]
-            : [StopJoin, StopNetwork, Leave, CloseLogs, StopMetadata, Audit.Close],
+        _config.HasPeers || _metadata?.Driver.HasOtherVoters == true
+            ? [StopDiscovery, Leave, StopNetwork, CloseLogs, StopMetadata, Audit.Close]
+            : [StopDiscovery, StopNetwork, Leave, CloseLogs, StopMetadata, Audit.Close],
         () =>
         {
             _network.StopCredentialRefresh();
@@ -213,22 +213,22 @@ internal sealed class NodeCore
             stopped();
         });
 
-    private AuthorizationWarnings CreateWarnings() => new(_config, _setup.Log, _network.Tls, _network.Sasl);
+    private AuthorizationWarnings CreateWarnings() => new(_config, _dependencies.Log, _network.Tls, _network.Sasl);
 
     private void OpenBroker(Action done)
     {
         _broker!.RegisterHandlers(Network.BrokerApis);
-        _setup.Opening(this);
+        _dependencies.Opening(this);
         Network.Open();
         _isOpen = true;
         done();
     }
 
-    private void StopJoin(Action done)
+    private void StopDiscovery(Action done)
     {
-        if (_join is not null && _cluster is null)
+        if (_discovery is not null && _cluster is null)
         {
-            _join.Stop(done);
+            _discovery.Stop(done);
         }
         else
         {
@@ -253,7 +253,7 @@ internal sealed class NodeCore
 
         _broker.CloseLogs(clean =>
         {
-            Clean = clean;
+            CleanDirectories = clean;
             done();
         });
     }
@@ -274,7 +274,7 @@ internal sealed class NodeCore
     {
         if (_isOpen && _config.HasBroker && Failure is null)
         {
-            Metadata.Directories.CloseClean(Clean, Metadata.Lifecycle.BrokerEpoch, (directory, e) => _setup.Log.Warn(
+            Metadata.Directories.CloseClean(CleanDirectories, Metadata.Lifecycle.BrokerEpoch, (directory, e) => _dependencies.Log.Warn(
                 "broker", $"cannot write the clean shutdown marker to {directory.Path}; it will be recovered at the next startup: {e.Message}"));
         }
 

@@ -10,20 +10,20 @@ namespace Barnabas.Broker.Platform;
 public sealed class BackgroundPool : IDisposable
 {
     /// <summary>The maximum number of queued tasks, so that a slow disk cannot exhaust the memory.</summary>
-    public const int WaitingMax = 10_000;
+    public const int MaxQueuedTasks = 10_000;
 
-    private readonly Queue<LoopTask> _waiting = new();
+    private readonly Queue<LoopTask> _queue = new();
     private readonly Thread[] _threads;
-    private readonly bool _givesWay;
+    private readonly bool _isLowPriority;
     private bool _stopping;
 
     /// <summary>Starts the threads.</summary>
     /// <param name="threads">The number of threads.</param>
     /// <param name="name">The prefix of the thread names.</param>
-    /// <param name="givesWay">Whether the threads run at low priority, for long CPU-bound work.</param>
-    public BackgroundPool(int threads, string name = "background", bool givesWay = false)
+    /// <param name="isLowPriority">Whether the threads run at low priority, for long CPU-bound work.</param>
+    public BackgroundPool(int threads, string name = "background", bool isLowPriority = false)
     {
-        _givesWay = givesWay;
+        _isLowPriority = isLowPriority;
         _threads = new Thread[threads];
         for (var i = 0; i < threads; i++)
         {
@@ -33,14 +33,14 @@ public sealed class BackgroundPool : IDisposable
     }
 
     /// <summary>
-    /// Queues a task, or returns false if <see cref="WaitingMax"/> tasks are queued. The caller then retries later or reports that it is
+    /// Queues a task, or returns false if <see cref="MaxQueuedTasks"/> tasks are queued. The caller then retries later or reports that it is
     /// busy.
     /// </summary>
     public bool TryPost(LoopTask work)
     {
-        lock (_waiting)
+        lock (_queue)
         {
-            if (_waiting.Count >= WaitingMax)
+            if (_queue.Count >= MaxQueuedTasks)
             {
                 return false;
             }
@@ -55,7 +55,7 @@ public sealed class BackgroundPool : IDisposable
     /// </summary>
     public void Post(LoopTask work)
     {
-        lock (_waiting)
+        lock (_queue)
         {
             Enqueue(work);
         }
@@ -64,10 +64,10 @@ public sealed class BackgroundPool : IDisposable
     /// <summary>Runs all queued tasks, then stops the threads. Do not call it from a pool thread.</summary>
     public void Dispose()
     {
-        lock (_waiting)
+        lock (_queue)
         {
             _stopping = true;
-            Monitor.PulseAll(_waiting);
+            Monitor.PulseAll(_queue);
         }
 
         foreach (var thread in _threads)
@@ -79,39 +79,39 @@ public sealed class BackgroundPool : IDisposable
 
     private void Enqueue(LoopTask work)
     {
-        _waiting.Enqueue(work);
-        Monitor.Pulse(_waiting);
+        _queue.Enqueue(work);
+        Monitor.Pulse(_queue);
     }
 
     private void RunThread()
     {
-        if (_givesWay)
+        if (_isLowPriority)
         {
-            ThreadShare.GiveWay();
+            ThreadScheduling.LowerPriority();
         }
 
         while (Next() is { } work)
         {
             work.Run();
-            GarbageWatch.Look();
+            GcTrigger.CollectIfDue();
         }
     }
 
     private LoopTask? Next()
     {
-        lock (_waiting)
+        lock (_queue)
         {
-            while (_waiting.Count == 0)
+            while (_queue.Count == 0)
             {
                 if (_stopping)
                 {
                     return null;
                 }
 
-                Monitor.Wait(_waiting);
+                Monitor.Wait(_queue);
             }
 
-            return _waiting.Dequeue();
+            return _queue.Dequeue();
         }
     }
 }

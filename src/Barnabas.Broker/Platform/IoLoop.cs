@@ -13,8 +13,8 @@ public abstract class IoLoop : IDisposable
     /// <summary>Turns that take longer than this are counted and reported.</summary>
     public const int SlowTurnMs = 5;
 
-    private const int TasksPerRoundMax = 256;
-    private const int LongestSleepMs = 60_000;
+    private const int MaxTasksPerIteration = 256;
+    private const int MaxSleepMs = 60_000;
     private static readonly long SlowTurnTicks = Stopwatch.Frequency * SlowTurnMs / 1000;
 
     private readonly TaskQueue _queue = new();
@@ -100,7 +100,7 @@ public abstract class IoLoop : IDisposable
     }
 
     /// <summary>Wakes the thread if it would sleep past <paramref name="dueUs"/> on the system clock. Thread-safe.</summary>
-    internal void DueMoved(long dueUs)
+    internal void OnDueChanged(long dueUs)
     {
         if (dueUs < Volatile.Read(ref _sleepUntilUs))
         {
@@ -123,7 +123,7 @@ public abstract class IoLoop : IDisposable
     protected abstract void Close();
 
     /// <summary>Records a turn's duration, and reports it if it was slow. Only this thread calls it.</summary>
-    protected void Watch(string name, ref long since)
+    protected void RecordTurn(string name, ref long since)
     {
         var now = Stopwatch.GetTimestamp();
         var ticks = now - since;
@@ -146,7 +146,7 @@ public abstract class IoLoop : IDisposable
     {
         while (!Volatile.Read(ref _stopping))
         {
-            var timeoutMs = LieDown();
+            var timeoutMs = PrepareToSleep();
             Wait(timeoutMs);
 
             // The thread is marked awake before the first turn, so that tasks posted meanwhile need no signal.
@@ -159,8 +159,8 @@ public abstract class IoLoop : IDisposable
                 host.TickDue();
             }
 
-            GarbageWatch.Look();
-            CoreWait.Look();
+            GcTrigger.CollectIfDue();
+            RunQueueDelay.ResetIfDue();
         }
     }
 
@@ -172,10 +172,10 @@ public abstract class IoLoop : IDisposable
         }
 
         var since = Stopwatch.GetTimestamp();
-        for (var i = 0; i < TasksPerRoundMax && _queue.Take() is { } task; i++)
+        for (var i = 0; i < MaxTasksPerIteration && _queue.Take() is { } task; i++)
         {
             task.Run();
-            Watch(task.Name, ref since);
+            RecordTurn(task.Name, ref since);
         }
     }
 
@@ -183,7 +183,7 @@ public abstract class IoLoop : IDisposable
     /// Marks the thread as sleeping and returns the timeout. It sets the flag first and then checks again, so a concurrent task or timer
     /// either sees the flag or is seen here.
     /// </summary>
-    private int LieDown()
+    private int PrepareToSleep()
     {
         if (!_queue.IsEmpty)
         {
@@ -205,7 +205,7 @@ public abstract class IoLoop : IDisposable
         }
 
         var waitUs = dueUs - SystemClock.Instance.MonotonicUs;
-        return waitUs <= 0 ? 0 : (int)Math.Min(LongestSleepMs, (waitUs + 999) / 1000);
+        return waitUs <= 0 ? 0 : (int)Math.Min(MaxSleepMs, (waitUs + 999) / 1000);
     }
 
     private long EarliestDueUs()

@@ -7,7 +7,7 @@ using Barnabas.Broker.Platform.Sockets;
 namespace Barnabas.Broker.Platform;
 
 /// <summary>The transport implementations.</summary>
-public enum WireKind
+public enum TransportKind
 {
     /// <summary>Barnabas's epoll loops. Linux only.</summary>
     Epoll,
@@ -24,7 +24,7 @@ public enum WireKind
 public sealed class IoLoopGroup : INodeThreads, IDisposable
 {
     private static readonly Lock Gate = new();
-    private static readonly Dictionary<WireKind, SharedThreads> Shared = [];
+    private static readonly Dictionary<TransportKind, SharedThreads> Shared = [];
 
     private readonly SharedThreads _threads;
     private readonly LoopHost[] _hosts;
@@ -41,10 +41,10 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
     }
 
     /// <summary>The default transport on this platform.</summary>
-    public static WireKind DefaultKind => OperatingSystem.IsLinux() ? WireKind.Epoll : WireKind.Sockets;
+    public static TransportKind DefaultKind => OperatingSystem.IsLinux() ? TransportKind.Epoll : TransportKind.Sockets;
 
     /// <summary>The transport that these loops support.</summary>
-    public WireKind Kind => _threads.Kind;
+    public TransportKind Kind => _threads.Kind;
 
     /// <summary>One host per I/O thread, for the connections and shards of one broker.</summary>
     public IReadOnlyList<LoopHost> Io => _hosts;
@@ -75,9 +75,9 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
     /// <param name="ioThreads">The number of I/O threads, or 0 for one per core. Ignored if the threads are already running.</param>
     /// <param name="onSlowTurn">Called on the affected thread with the name and duration in microseconds of each slow turn. Ignored if the
     /// threads are already running.</param>
-    public static IoLoopGroup Acquire(WireKind kind, SystemClock clock, int ioThreads = 0, Action<string, long>? onSlowTurn = null)
+    public static IoLoopGroup Acquire(TransportKind kind, SystemClock clock, int ioThreads = 0, Action<string, long>? onSlowTurn = null)
     {
-        Check.That(kind != WireKind.Epoll || OperatingSystem.IsLinux());
+        Check.That(kind != TransportKind.Epoll || OperatingSystem.IsLinux());
         lock (Gate)
         {
             if (!Shared.TryGetValue(kind, out var threads))
@@ -100,7 +100,7 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
     }
 
     // This uses the runtime's thread pool, which has one thread per core, because the background pool is small.
-    void INodeThreads.Spread(int count, Action<int> work, Action done) => ThreadPool.UnsafeQueueUserWorkItem(
+    void INodeThreads.RunInParallel(int count, Action<int> work, Action done) => ThreadPool.UnsafeQueueUserWorkItem(
         _ =>
         {
             Parallel.For(0, count, work);
@@ -143,7 +143,7 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
     {
         private const int BackgroundThreads = 3, CleaningThreads = 2;
 
-        public SharedThreads(WireKind kind, int ioThreads, Action<string, long>? onSlowTurn)
+        public SharedThreads(TransportKind kind, int ioThreads, Action<string, long>? onSlowTurn)
         {
             Kind = kind;
             Io = new IoLoop[ioThreads];
@@ -154,7 +154,7 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
 
             Control = NewLoop(kind, "control");
             Background = new BackgroundPool(BackgroundThreads);
-            Cleaning = new BackgroundPool(CleaningThreads, "cleaner", givesWay: true);
+            Cleaning = new BackgroundPool(CleaningThreads, "cleaner", isLowPriority: true);
             foreach (var thread in Io.Append(Control))
             {
                 thread.OnSlowTurn = onSlowTurn;
@@ -162,7 +162,7 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
             }
         }
 
-        public WireKind Kind { get; }
+        public TransportKind Kind { get; }
 
         public IoLoop[] Io { get; }
 
@@ -174,7 +174,7 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
 
         public int Users { get; set; }
 
-        public static IoLoop NewLoop(WireKind kind, string name) => kind == WireKind.Epoll ? new EpollIoLoop(name) : new PortableIoLoop(name);
+        public static IoLoop NewLoop(TransportKind kind, string name) => kind == TransportKind.Epoll ? new EpollIoLoop(name) : new PortableIoLoop(name);
 
         public void Stop()
         {

@@ -9,10 +9,10 @@ namespace Barnabas.Broker.Platform;
 public sealed class LoopHost : ILoopHost, IDisposable
 {
     // A shorter wait would be rounded down to zero.
-    private const long ForeignWaitUsMin = 1000;
+    private const long MinCustomTimerWaitUs = 1000;
     private readonly SystemClock _clock;
     private readonly BackgroundPool? _pool;
-    private readonly ITimer? _foreignTimer;
+    private readonly ITimer? _customTimer;
     private readonly TickDueTask _tickDue;
     private Loop[] _loops = [];
     private long _earliestUs = long.MaxValue;
@@ -26,7 +26,7 @@ public sealed class LoopHost : ILoopHost, IDisposable
         _tickDue = new TickDueTask(this);
         if (!clock.IsSystem)
         {
-            _foreignTimer = clock.Provider.CreateTimer(_ => _tickDue.PostOnce(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            _customTimer = clock.Provider.CreateTimer(_ => _tickDue.PostOnce(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         }
 
         thread.Add(this);
@@ -54,8 +54,8 @@ public sealed class LoopHost : ILoopHost, IDisposable
     /// <inheritdoc/>
     public void DueChanged(Loop loop)
     {
-        Know(loop);
-        Expect(loop.NextDueUs);
+        Register(loop);
+        LowerEarliestDue(loop.NextDueUs);
     }
 
     /// <summary>Ticks the loops that are due. Only the host's thread calls it.</summary>
@@ -88,18 +88,18 @@ public sealed class LoopHost : ILoopHost, IDisposable
             }
         }
 
-        Expect(earliestUs);
+        LowerEarliestDue(earliestUs);
     }
 
     /// <summary>Stops ticking the loops.</summary>
     public void Dispose()
     {
         Thread.Remove(this);
-        _foreignTimer?.Dispose();
+        _customTimer?.Dispose();
         Volatile.Write(ref _loops, []);
     }
 
-    private void Know(Loop loop)
+    private void Register(Loop loop)
     {
         if (loop.HostData is not null)
         {
@@ -116,53 +116,53 @@ public sealed class LoopHost : ILoopHost, IDisposable
         }
     }
 
-    private void Expect(long dueUs)
+    private void LowerEarliestDue(long dueUs)
     {
         var before = Volatile.Read(ref _earliestUs);
         while (dueUs < before)
         {
-            var seen = Interlocked.CompareExchange(ref _earliestUs, dueUs, before);
-            if (seen == before)
+            var current = Interlocked.CompareExchange(ref _earliestUs, dueUs, before);
+            if (current == before)
             {
-                Announce(dueUs);
+                ScheduleWakeUp(dueUs);
                 return;
             }
 
-            before = seen;
+            before = current;
         }
     }
 
-    private void Announce(long dueUs)
+    private void ScheduleWakeUp(long dueUs)
     {
-        if (_foreignTimer is null)
+        if (_customTimer is null)
         {
-            Thread.DueMoved(dueUs);
+            Thread.OnDueChanged(dueUs);
             return;
         }
 
-        SetForeignTimer(_foreignTimer, waitUsMin: 0);
+        SetCustomTimer(_customTimer, minWaitUs: 0);
     }
 
     /// <summary>
     /// Handles a callback of the custom clock's timer. .NET timers round down to whole milliseconds, so the callback can be early; the
     /// timer is then set again for the remainder. Only the host's thread calls it.
     /// </summary>
-    private void ForeignTimerCalled()
+    private void OnCustomTimer()
     {
         TickDue();
         if (Volatile.Read(ref _earliestUs) != long.MaxValue)
         {
-            SetForeignTimer(_foreignTimer!, ForeignWaitUsMin);
+            SetCustomTimer(_customTimer!, MinCustomTimerWaitUs);
         }
     }
 
-    private void SetForeignTimer(ITimer timer, long waitUsMin)
+    private void SetCustomTimer(ITimer timer, long minWaitUs)
     {
         // Concurrent callers can arrive in any order, so each sets the timer to the currently earliest due time.
         lock (timer)
         {
-            var leftUs = Volatile.Read(ref _earliestUs) - _clock.MonotonicUs;
-            var waitUs = leftUs <= 0 ? 0 : Math.Clamp(leftUs, waitUsMin, (long)int.MaxValue * 1000);
+            var remainingUs = Volatile.Read(ref _earliestUs) - _clock.MonotonicUs;
+            var waitUs = remainingUs <= 0 ? 0 : Math.Clamp(remainingUs, minWaitUs, (long)int.MaxValue * 1000);
             timer.Change(TimeSpan.FromMicroseconds(waitUs), Timeout.InfiniteTimeSpan);
         }
     }
@@ -183,7 +183,7 @@ public sealed class LoopHost : ILoopHost, IDisposable
         public override void Run()
         {
             Volatile.Write(ref _queued, 0);
-            host.ForeignTimerCalled();
+            host.OnCustomTimer();
         }
     }
 }

@@ -21,7 +21,7 @@ internal static unsafe partial class SystemCalls
     public const int ErrorInterrupted = 4;
     public const int ErrorAgain = 11;
     public const int ErrorTooManyFiles = 24;
-    public const int ErrorTooManyFilesInAll = 23;
+    public const int ErrorTooManyFilesInSystem = 23;
     public const int ErrorNoBuffers = 105;
     public const int ErrorNoMemory = 12;
     public const int ErrorInProgress = 115;
@@ -84,5 +84,5 @@ internal static unsafe partial class SystemCalls
     public static int LastError => Marshal.GetLastPInvokeError();
 
     /// <summary>Creates an exception for <see cref="LastError"/>.</summary>
-    public static IOException Failure(string call) => new($"{call}: {Marshal.GetPInvokeErrorMessage(Marshal.GetLastPInvokeError())}");
+    public static IOException CreateException(string call) => new($"{call}: {Marshal.GetPInvokeErrorMessage(Marshal.GetLastPInvokeError())}");
 }

@@ -31,5 +31,5 @@ public sealed class SystemClock : IClock
     public long MonotonicUs => (long)(_provider.GetTimestamp() * _usPerTick);
 
     /// <inheritdoc/>
-    public long TakeCoreWaitUs() => IsSystem ? CoreWait.TakeUs() : 0;
+    public long TakeCoreWaitUs() => IsSystem ? RunQueueDelay.TakeUs() : 0;
 }

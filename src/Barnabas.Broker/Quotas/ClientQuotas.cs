@@ -11,37 +11,37 @@ namespace Barnabas.Broker.Quotas;
 /// them and charge usage.
 /// </summary>
 /// <param name="window">The quota window, which determines the allowed burst.</param>
-/// <param name="ofController">The quota window for controller mutations.</param>
-internal sealed class ClientQuotas(QuotaWindow window, QuotaWindow ofController) : IMetadataSubscriber
+/// <param name="controllerWindow">The quota window for controller mutations.</param>
+internal sealed class ClientQuotas(QuotaWindow window, QuotaWindow controllerWindow) : IMetadataSubscriber
 {
     /// <summary>
     /// The maximum throttle time, which also caps a client's debt. Clients time out after 30 s without a response, and a longer wait would
     /// expire their sessions.
     /// </summary>
-    public const long WaitUsMax = 30_000_000;
+    public const long MaxThrottleUs = 30_000_000;
 
     /// <summary>The maximum time for which partition mutations are rejected. It can be long, because it blocks no other requests.</summary>
-    private const long RefusedUsMax = 3_600_000_000;
+    private const long MaxMutationThrottleUs = 3_600_000_000;
 
     /// <summary>The maximum delay for a new connection. Clients abandon a silent connection after 10 s.</summary>
-    public const long ConnectionWaitUsMax = 5_000_000;
+    public const long MaxConnectionDelayUs = 5_000_000;
 
     /// <summary>The maximum number of accounts. Further clients share one account per quota type and rate.</summary>
-    public const int AccountsMax = 100_000;
+    public const int MaxAccounts = 100_000;
 
     private const int AccountsBeforeSweep = 1_000;
     private const long SweepPauseUs = 1_000_000;
 
     /// <summary>One percent of a thread, in microseconds per second.</summary>
-    private const double UsOfPercent = 10_000;
+    private const double UsPerPercent = 10_000;
 
     private readonly ConcurrentDictionary<(QuotaKind Kind, QuotaRule Rule), QuotaAccount> _accounts = new();
-    private QuotaRules? _ofClients, _ofAddresses;
+    private QuotaRules? _clientRules, _addressRules;
     private int _count, _sweepAt = AccountsBeforeSweep;
     private long _nextSweepUs = long.MinValue;
 
     /// <summary>Whether any user or client ID quota exists. If not, clients need not be identified.</summary>
-    public bool HoldClients => Volatile.Read(ref _ofClients) is not null;
+    public bool HasClientQuotas => Volatile.Read(ref _clientRules) is not null;
 
     /// <summary>All accounts in use, for the metrics.</summary>
     public IEnumerable<QuotaAccount> Accounts => _accounts.Select(pair => pair.Value);
@@ -49,11 +49,11 @@ internal sealed class ClientQuotas(QuotaWindow window, QuotaWindow ofController)
     /// <inheritdoc/>
     public void OnMetadata(MetadataDelta delta)
     {
-        if (!delta.After.Kept.HasQuotasOf(delta.Before.Kept))
+        if (!delta.After.Security.HasSameQuotas(delta.Before.Security))
         {
-            var rules = new QuotaRules(delta.After.Kept.Quotas);
-            Volatile.Write(ref _ofClients, rules.HoldClients ? rules : null);
-            Volatile.Write(ref _ofAddresses, rules.HoldAddresses ? rules : null);
+            var rules = new QuotaRules(delta.After.Security.Quotas);
+            Volatile.Write(ref _clientRules, rules.HasClientQuotas ? rules : null);
+            Volatile.Write(ref _addressRules, rules.HasAddressQuotas ? rules : null);
         }
     }
 
@@ -62,9 +62,9 @@ internal sealed class ClientQuotas(QuotaWindow window, QuotaWindow ofController)
     /// <param name="user">The authenticated user.</param>
     /// <param name="clientId">The client ID in UTF-8.</param>
     /// <param name="nowUs">The current monotonic time.</param>
-    public ClientAllowance? AllowanceOf(ClientAllowance? last, string user, ReadOnlySpan<byte> clientId, long nowUs)
+    public ClientQuotaAccounts? GetAccounts(ClientQuotaAccounts? last, string user, ReadOnlySpan<byte> clientId, long nowUs)
     {
-        if (Volatile.Read(ref _ofClients) is not { } rules)
+        if (Volatile.Read(ref _clientRules) is not { } rules)
         {
             return null;
         }
@@ -75,29 +75,29 @@ internal sealed class ClientQuotas(QuotaWindow window, QuotaWindow ofController)
         }
 
         var name = Encoding.UTF8.GetString(clientId);
-        return new ClientAllowance(rules, user, clientId.ToArray())
+        return new ClientQuotaAccounts(rules, user, clientId.ToArray())
         {
             Produced = Find(QuotaKind.Produced),
             Fetched = Find(QuotaKind.Fetched),
             RequestTime = Find(QuotaKind.RequestTime),
         };
 
-        QuotaAccount? Find(QuotaKind kind) => rules.Find(kind, user, name) is { } rule ? AccountOf(kind, rule, nowUs) : null;
+        QuotaAccount? Find(QuotaKind kind) => rules.Find(kind, user, name) is { } rule ? GetOrAddAccount(kind, rule, nowUs) : null;
     }
 
     /// <summary>Returns the account for the partitions that a client creates and deletes, or null if they are unlimited.</summary>
-    public QuotaAccount? MutationsOf(string user, string clientId, long nowUs) =>
-        Volatile.Read(ref _ofClients)?.Find(QuotaKind.Mutations, user, clientId) is { } rule ? AccountOf(QuotaKind.Mutations, rule, nowUs) : null;
+    public QuotaAccount? GetMutationAccount(string user, string clientId, long nowUs) =>
+        Volatile.Read(ref _clientRules)?.Find(QuotaKind.Mutations, user, clientId) is { } rule ? GetOrAddAccount(QuotaKind.Mutations, rule, nowUs) : null;
 
     /// <summary>Returns the account for connections from an address, or null if they are unlimited.</summary>
-    public QuotaAccount? ConnectionsOf(IPAddress address, long nowUs)
+    public QuotaAccount? GetConnectionAccount(IPAddress address, long nowUs)
     {
-        var perSecond = Volatile.Read(ref _ofAddresses)?.ConnectionsPerSecond(address) ?? double.PositiveInfinity;
+        var perSecond = Volatile.Read(ref _addressRules)?.GetConnectionRate(address) ?? double.PositiveInfinity;
         return double.IsInfinity(perSecond) ? null
-            : AccountOf(QuotaKind.Connections, new QuotaRule(perSecond, null, address.ToString()), nowUs);
+            : GetOrAddAccount(QuotaKind.Connections, new QuotaRule(perSecond, null, address.ToString()), nowUs);
     }
 
-    private QuotaAccount AccountOf(QuotaKind kind, QuotaRule rule, long nowUs)
+    private QuotaAccount GetOrAddAccount(QuotaKind kind, QuotaRule rule, long nowUs)
     {
         if (_accounts.TryGetValue((kind, rule), out var known))
         {
@@ -110,23 +110,23 @@ internal sealed class ClientQuotas(QuotaWindow window, QuotaWindow ofController)
             Sweep(nowUs);
         }
 
-        rule = Volatile.Read(ref _count) < AccountsMax ? rule : new QuotaRule(rule.PerSecond, null, null);
-        var account = new QuotaAccount(kind, rule, PaceOf(kind, rule.PerSecond));
-        var kept = _accounts.GetOrAdd((kind, rule), account);
-        if (ReferenceEquals(kept, account))
+        rule = Volatile.Read(ref _count) < MaxAccounts ? rule : new QuotaRule(rule.PerSecond, null, null);
+        var account = new QuotaAccount(kind, rule, CreateRateLimiter(kind, rule.PerSecond));
+        var stored = _accounts.GetOrAdd((kind, rule), account);
+        if (ReferenceEquals(stored, account))
         {
             Interlocked.Increment(ref _count);
         }
 
-        return kept;
+        return stored;
     }
 
-    private Pace PaceOf(QuotaKind kind, double perSecond) => kind switch
+    private RateLimiter CreateRateLimiter(QuotaKind kind, double perSecond) => kind switch
     {
-        QuotaKind.RequestTime => new Pace(perSecond * UsOfPercent, window.AheadUs, window.SampleUs),
-        QuotaKind.Mutations => new Pace(perSecond, ofController.WholeUs, RefusedUsMax),
-        QuotaKind.Connections => new Pace(perSecond, window.AheadUs, ConnectionWaitUsMax),
-        _ => new Pace(perSecond, window.AheadUs, WaitUsMax),
+        QuotaKind.RequestTime => new RateLimiter(perSecond * UsPerPercent, window.BurstUs, window.SampleUs),
+        QuotaKind.Mutations => new RateLimiter(perSecond, controllerWindow.TotalUs, MaxMutationThrottleUs),
+        QuotaKind.Connections => new RateLimiter(perSecond, window.BurstUs, MaxConnectionDelayUs),
+        _ => new RateLimiter(perSecond, window.BurstUs, MaxThrottleUs),
     };
 
     // The next sweep runs when the count has doubled, so that the cost per new account is constant.
@@ -134,12 +134,12 @@ internal sealed class ClientQuotas(QuotaWindow window, QuotaWindow ofController)
     {
         foreach (var (key, account) in _accounts)
         {
-            if (account.TryForget(nowUs) && _accounts.TryRemove(KeyValuePair.Create(key, account)))
+            if (account.TryExpire(nowUs) && _accounts.TryRemove(KeyValuePair.Create(key, account)))
             {
                 Interlocked.Decrement(ref _count);
             }
         }
 
-        Volatile.Write(ref _sweepAt, Math.Clamp(2 * Volatile.Read(ref _count), AccountsBeforeSweep, AccountsMax));
+        Volatile.Write(ref _sweepAt, Math.Clamp(2 * Volatile.Read(ref _count), AccountsBeforeSweep, MaxAccounts));
     }
 }

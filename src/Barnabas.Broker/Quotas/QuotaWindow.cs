@@ -10,15 +10,15 @@ public readonly record struct QuotaWindow(int Samples, int SampleSeconds)
     private const long SecondUs = 1_000_000;
 
     /// <summary>The duration of the completed samples, which determines the allowed burst.</summary>
-    public long AheadUs => Math.Max(1, Samples - 1) * SampleUs;
+    public long BurstUs => Math.Max(1, Samples - 1) * SampleUs;
 
     /// <summary>The duration of all samples.</summary>
-    public long WholeUs => Samples * SampleUs;
+    public long TotalUs => Samples * SampleUs;
 
     /// <summary>The duration of one sample.</summary>
     public long SampleUs => SampleSeconds * SecondUs;
 
     /// <summary>Reads the window for client quotas or, with the prefix <c>controller.</c>, for controller mutations.</summary>
-    public static QuotaWindow Of(BrokerConfig config, string prefix = "") =>
+    public static QuotaWindow FromConfig(BrokerConfig config, string prefix = "") =>
         new(config.Int($"{prefix}quota.window.num"), config.Int($"{prefix}quota.window.size.seconds"));
 }

@@ -49,7 +49,7 @@ internal sealed class CommittedOffsetWriter(QuorumContext context, MetadataExecu
             {
                 node.Committed.File.Store(image.EndOffset, image.Epoch);
             }
-            catch (ShortageException)
+            catch (ResourceExhaustedException)
             {
                 // The old offset is still correct, and the next commit tries again.
             }

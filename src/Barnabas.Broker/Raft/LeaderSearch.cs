@@ -7,11 +7,11 @@ namespace Barnabas.Broker.Raft;
 internal sealed class LeaderSearch
 {
     /// <summary>How long a node may be without a leader before it logs that. An election takes much less.</summary>
-    public const long PatienceMs = 10_000;
+    public const long WarningDelayMs = 10_000;
 
     private readonly QuorumContext _context;
     private readonly QuorumPeers _peers;
-    private readonly LoopTimer _giveUp;
+    private readonly LoopTimer _failTimer;
 
     // Bounded by the configured servers and the voters.
     private readonly HashSet<HostAndPort> _foreign = [];
@@ -23,7 +23,7 @@ internal sealed class LeaderSearch
     public LeaderSearch(QuorumContext context, MetadataExecutor executor, QuorumPeers peers)
     {
         (_context, _peers) = (context, peers);
-        _giveUp = new LoopTimer(context.Loop, () => executor.RunGuarded(() => throw new IOException(_conflict!.Value.Message)));
+        _failTimer = new LoopTimer(context.Loop, () => executor.RunGuarded(() => throw new IOException(_conflict!.Value.Message)));
     }
 
     /// <summary>Whether the last leader that responded has a different metadata history.</summary>
@@ -53,18 +53,18 @@ internal sealed class LeaderSearch
     }
 
     /// <summary>Records that a controller leads an epoch older than this node's.</summary>
-    public void OnOlderLeader(HostAndPort address, int epoch, int ownEpoch) => _olderEpoch =
-        $"; the controller at {address} leads epoch {epoch}, but this node has seen epoch {ownEpoch}: if that controller was wiped or "
+    public void OnOlderLeader(HostAndPort address, int epoch, int localEpoch) => _olderEpoch =
+        $"; the controller at {address} leads epoch {epoch}, but this node has seen epoch {localEpoch}: if that controller was wiped or "
         + "restored from an old copy, keep this node's directory, which has newer metadata";
 
     /// <summary>Records a failed attempt to fetch from a leader.</summary>
     public void OnFailure(IEnumerable<HostAndPort> servers)
     {
         _lostMs ??= _context.NowMs;
-        if (!_hasReportedLoss && _context.HasBeenReady && _context.NowMs - _lostMs >= PatienceMs)
+        if (!_hasReportedLoss && _context.HasBeenReady && _context.NowMs - _lostMs >= WarningDelayMs)
         {
             _hasReportedLoss = true;
-            Report($"this node has had no active controller for {PatienceMs / 1000} s, so leaders and topics cannot change; check the "
+            Report($"this node has had no active controller for {WarningDelayMs / 1000} s, so leaders and topics cannot change; check the "
                 + $"controllers at {string.Join(", ", servers)}{Hint}");
         }
     }
@@ -77,7 +77,7 @@ internal sealed class LeaderSearch
             Report("this node has an active controller again");
         }
 
-        _giveUp.Cancel();
+        _failTimer.Cancel();
         (_conflict, _olderEpoch, _lostMs, _hasReportedLoss) = (null, null, null, false);
     }
 
@@ -99,13 +99,13 @@ internal sealed class LeaderSearch
         if (!HasConflict)
         {
             Report(message);
-            _giveUp.Set(5 * _peers.FetchTimeoutMs);
+            _failTimer.Set(5 * _peers.FetchTimeoutMs);
         }
 
         _conflict = (leader, message);
     }
 
-    public void Stop() => _giveUp.Cancel();
+    public void Stop() => _failTimer.Cancel();
 
     private void Report(string message) => _context.Setup.Report(message);
 }

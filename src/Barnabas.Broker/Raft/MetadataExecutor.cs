@@ -10,7 +10,7 @@ namespace Barnabas.Broker.Raft;
 internal sealed class MetadataExecutor
 {
     private readonly Loop _loop;
-    private readonly MetadataJobs _jobs;
+    private readonly MetadataJobQueue _jobs;
     private readonly Action<Exception> _fail;
 
     /// <param name="loop">The metadata loop.</param>
@@ -20,7 +20,7 @@ internal sealed class MetadataExecutor
     public MetadataExecutor(Loop loop, Loop background, Action<string> report, Action<Exception> fail)
     {
         (_loop, _fail) = (loop, fail);
-        _jobs = new MetadataJobs(background, report, PostFailure);
+        _jobs = new MetadataJobQueue(background, report, PostFailure);
     }
 
     /// <summary>Runs an action on the metadata loop. A failure takes effect before the next task, so a broken log accepts no more writes.</summary>
@@ -53,8 +53,8 @@ internal sealed class MetadataExecutor
         }
     }));
 
-    /// <inheritdoc cref="MetadataJobs.Wait"/>
-    public void SetWaitForFreeSpace(bool mayWait) => _jobs.Wait(mayWait);
+    /// <inheritdoc cref="MetadataJobQueue.SetWaitForResources"/>
+    public void SetWaitForFreeSpace(bool mayWait) => _jobs.SetWaitForResources(mayWait);
 
     private static void Run(Action action, Action<Exception> fail)
     {

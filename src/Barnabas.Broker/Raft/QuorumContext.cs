@@ -9,13 +9,13 @@ namespace Barnabas.Broker.Raft;
 /// The state that a <see cref="QuorumDriver"/> shares with its components. Only the driver sets it. Owned by the metadata loop, except where
 /// a member allows any thread.
 /// </summary>
-internal sealed class QuorumContext(MetadataNodeSetup setup, Loop loop, IClock clock)
+internal sealed class QuorumContext(MetadataNodeDependencies setup, Loop loop, IClock clock)
 {
     private readonly long _startWallMs = clock.WallMs, _startUs = clock.MonotonicUs;
     private volatile QuorumStatus _status = QuorumStatus.None;
     private volatile bool _hasOtherVoters;
 
-    public MetadataNodeSetup Setup => setup;
+    public MetadataNodeDependencies Setup => setup;
 
     /// <summary>The metadata loop.</summary>
     public Loop Loop => loop;
@@ -29,7 +29,7 @@ internal sealed class QuorumContext(MetadataNodeSetup setup, Loop loop, IClock c
     /// <inheritdoc cref="QuorumDriver.Status"/>
     public QuorumStatus Status { get => _status; set => _status = value; }
 
-    /// <inheritdoc cref="QuorumDriver.HasCompany"/>
+    /// <inheritdoc cref="QuorumDriver.HasOtherVoters"/>
     public bool HasOtherVoters { get => _hasOtherVoters; set => _hasOtherVoters = value; }
 
     /// <summary>Whether the metadata log has failed, after which it accepts no writes.</summary>

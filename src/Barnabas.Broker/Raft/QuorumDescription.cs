@@ -12,25 +12,25 @@ internal static class QuorumDescription
     /// Returns the leader's view of the quorum, or an error if this node is not the leader. Call it on the metadata loop, which owns the
     /// followers' progress.
     /// </summary>
-    public static DescribeQuorumResponse Of(QuorumDriver quorum, DescribeQuorumRequest message, short version)
+    public static DescribeQuorumResponse Create(QuorumDriver quorum, DescribeQuorumRequest message, short version)
     {
         var response = new DescribeQuorumResponse { ErrorMessage = "" };
-        var leads = quorum.Status.IsLeader;
-        var isAsked = false;
+        var isLeader = quorum.Status.IsLeader;
+        var isMetadataRequested = false;
         foreach (var topic in message.Topics)
         {
-            var answer = new DescribeQuorumResponse.TopicData { TopicName = topic.TopicName };
+            var topicResult = new DescribeQuorumResponse.TopicData { TopicName = topic.TopicName };
             foreach (var partition in topic.Partitions)
             {
                 var isMetadata = topic.TopicName == TopicNames.ClusterMetadata && partition.PartitionIndex == 0;
-                isAsked |= isMetadata;
-                answer.Partitions.Add(!isMetadata ? Unknown(partition.PartitionIndex) : leads ? Metadata(quorum, version) : NotLeader());
+                isMetadataRequested |= isMetadata;
+                topicResult.Partitions.Add(!isMetadata ? CreateUnknownPartition(partition.PartitionIndex) : isLeader ? DescribeMetadataPartition(quorum, version) : CreateNotLeader());
             }
 
-            response.Topics.Add(answer);
+            response.Topics.Add(topicResult);
         }
 
-        if (isAsked && leads && version >= 2)
+        if (isMetadataRequested && isLeader && version >= 2)
         {
             AddNodes(response, quorum.Status);
         }
@@ -38,21 +38,21 @@ internal static class QuorumDescription
         return response;
     }
 
-    private static DescribeQuorumResponse.PartitionData Unknown(int partition) => new()
+    private static DescribeQuorumResponse.PartitionData CreateUnknownPartition(int partition) => new()
     {
         PartitionIndex = partition,
         ErrorCode = ErrorCode.UnknownTopicOrPartition,
         ErrorMessage = "This server does not host this topic-partition.",
     };
 
-    private static DescribeQuorumResponse.PartitionData NotLeader() => new()
+    private static DescribeQuorumResponse.PartitionData CreateNotLeader() => new()
     {
         ErrorCode = ErrorCode.NotLeaderOrFollower,
         ErrorMessage = "For requests intended only for the leader, this error indicates that the broker is not the current leader. For "
             + "requests intended for any replica, this error indicates that the broker is not a replica of the topic partition.",
     };
 
-    private static DescribeQuorumResponse.PartitionData Metadata(QuorumDriver quorum, short version)
+    private static DescribeQuorumResponse.PartitionData DescribeMetadataPartition(QuorumDriver quorum, short version)
     {
         var status = quorum.Status;
         var partition = new DescribeQuorumResponse.PartitionData
@@ -63,17 +63,17 @@ internal static class QuorumDescription
         var followers = raft.Followers!.List(nowMs);
         foreach (var voter in status.Voters.Voters)
         {
-            var log = voter.Key.Matches(raft.Setup.Self.Key)
+            var log = voter.Key.Matches(raft.Settings.Self.Key)
                 ? new FollowerLog(voter.Key, status.EndOffset, status.EndOffset, nowMs, nowMs)
                 : followers.Where(f => voter.Key.Matches(f.Key)).MaxBy(f => f.FetchedMs) ?? new FollowerLog(voter.Key, -1, -1, -1, -1);
-            partition.CurrentVoters.Add(State(log with { Key = voter.Key }, version));
+            partition.CurrentVoters.Add(ToReplicaState(log with { Key = voter.Key }, version));
         }
 
-        partition.Observers = [.. followers.Where(f => status.Voters.Find(f.Key) is null).Select(f => State(f, version))];
+        partition.Observers = [.. followers.Where(f => status.Voters.Find(f.Key) is null).Select(f => ToReplicaState(f, version))];
         return partition;
     }
 
-    private static DescribeQuorumResponse.ReplicaState State(FollowerLog log, short version) => new()
+    private static DescribeQuorumResponse.ReplicaState ToReplicaState(FollowerLog log, short version) => new()
     {
         ReplicaId = log.Key.Id,
         ReplicaDirectoryId = version >= 2 ? log.Key.DirectoryId : Uuid.Zero,

@@ -16,8 +16,8 @@ namespace Barnabas.Broker.Raft;
 /// <param name="Background">Runs blocking work, such as syncs and snapshots.</param>
 /// <param name="Clock">The node's clock.</param>
 /// <param name="Failed">Called once, on the metadata loop, when the metadata log can no longer be written. The node must then stop.</param>
-public sealed record QuorumDriverSetup(
-    MetadataNodeSetup Node, ILoopHost Host, ILoopHost Background, IClock Clock, Action<Exception> Failed)
+public sealed record QuorumDriverDependencies(
+    MetadataNodeDependencies Node, ILoopHost Host, ILoopHost Background, IClock Clock, Action<Exception> Failed)
 {
     /// <summary>How to reach the other controllers; null for a node that cannot have peers.</summary>
     public QuorumPeers? Peers { get; init; }
@@ -30,53 +30,53 @@ public sealed record QuorumDriverSetup(
 /// </summary>
 public sealed class QuorumDriver
 {
-    private readonly QuorumDriverSetup _setup;
+    private readonly QuorumDriverDependencies _setup;
     private readonly QuorumContext _context;
     private readonly MetadataExecutor _executor;
-    private readonly VoterPlaces _places;
-    private readonly SnapshotKeeper _keeper;
+    private readonly VoterAddresses _voterAddresses;
+    private readonly SnapshotScheduler _snapshots;
     private readonly CommittedOffsetWriter _committed;
-    private readonly LogFollower? _follower;
-    private readonly ControllerChores _chores;
-    private readonly VoterLinks? _voters;
-    private readonly OwnVote? _ownVote;
-    private readonly DeadBrokers? _dead;
+    private readonly MetadataFetcher? _follower;
+    private readonly ControllerTimers _timers;
+    private readonly VoterClient? _voterClient;
+    private readonly VoterRegistration? _voterRegistration;
+    private readonly DeadBrokerDetector? _deadBrokers;
     private readonly LoopTimer _tick;
     private Action? _ready;
-    private bool _wantsSync, _isSyncing, _isStopped, _isRefusing;
+    private bool _wantsSync, _isSyncing, _isStopped, _isRejecting;
 
     /// <summary>Creates a driver. Call <see cref="Load()"/> before starting it.</summary>
-    public QuorumDriver(QuorumDriverSetup setup)
+    public QuorumDriver(QuorumDriverDependencies setup)
     {
         _setup = setup;
         _context = new QuorumContext(setup.Node, new Loop("metadata", setup.Host, setup.Clock), setup.Clock);
         _executor = new MetadataExecutor(Loop, new Loop("metadata-sync", setup.Background, setup.Clock), setup.Node.Report, Fail);
-        _keeper = new SnapshotKeeper(_context, _executor, new Loop("metadata-snapshot", setup.Background, setup.Clock));
+        _snapshots = new SnapshotScheduler(_context, _executor, new Loop("metadata-snapshot", setup.Background, setup.Clock));
         _committed = new CommittedOffsetWriter(_context, _executor, new Loop("metadata-committed", setup.Background, setup.Clock));
-        Reading = new Loop("metadata-reading", setup.Background, setup.Clock);
-        Fetches = new LogFetches(_context, _executor, Reading, Drain);
-        _places = new VoterPlaces(_context);
-        _chores = new ControllerChores(_context, Decide);
+        ReadLoop = new Loop("metadata-reading", setup.Background, setup.Clock);
+        Fetches = new MetadataFetchServer(_context, _executor, ReadLoop, Drain);
+        _voterAddresses = new VoterAddresses(_context);
+        _timers = new ControllerTimers(_context, Decide);
         _tick = new LoopTimer(Loop, Tick);
         if (setup.Peers is { } peers)
         {
-            _follower = new LogFollower(_context, _executor, peers, _places, Drain);
-            _voters = new VoterLinks(_context, peers, _follower.Search, _places, Answered);
-            _ownVote = new OwnVote(_context, peers, _voters, _follower);
-            _dead = new DeadBrokers(_context, peers, _places, Decide);
+            _follower = new MetadataFetcher(_context, _executor, peers, _voterAddresses, Drain);
+            _voterClient = new VoterClient(_context, peers, _follower.Search, _voterAddresses, OnReply);
+            _voterRegistration = new VoterRegistration(_context, peers, _voterClient, _follower);
+            _deadBrokers = new DeadBrokerDetector(_context, peers, _voterAddresses, Decide);
         }
 
-        VoterRequests = new VoterRequests(_context, setup.Peers, _voters, Drain);
+        VoterRequests = new VoterRequests(_context, setup.Peers, _voterClient, Drain);
     }
 
     /// <summary>The metadata loop.</summary>
     public Loop Loop => _context.Loop;
 
     /// <summary>Whether the quorum has had another voter at any time since startup. Any thread may read it.</summary>
-    public bool HasCompany => _context.HasOtherVoters;
+    public bool HasOtherVoters => _context.HasOtherVoters;
 
     /// <summary>Called on the metadata loop when the quorum first has another voter. Set it before <see cref="Start"/>.</summary>
-    public Action Accompanied { get; set; } = static () => { };
+    public Action OnOtherVoterAdded { get; set; } = static () => { };
 
     /// <summary>Publishes the latest committed metadata. Any thread may use it.</summary>
     public MetadataPublisher Publisher => _context.Publisher;
@@ -91,18 +91,18 @@ public sealed class QuorumDriver
     public long NowMs => _context.NowMs;
 
     /// <summary>Why the last controller operation could not be written, such as a full disk. Read it on the metadata loop.</summary>
-    internal IOException? Shortage => Node.Journal.Failure;
+    internal IOException? WriteFailure => Node.Journal.Failure;
 
     /// <summary>The background loop that reads the log and its snapshots for other nodes. It may block.</summary>
-    internal Loop Reading { get; }
+    internal Loop ReadLoop { get; }
 
     /// <summary>Serves the metadata log to other nodes.</summary>
-    internal LogFetches Fetches { get; }
+    internal MetadataFetchServer Fetches { get; }
 
     /// <summary>Handles changes of the voter set.</summary>
     internal VoterRequests VoterRequests { get; }
 
-    internal QuorumDriverSetup Setup => _setup;
+    internal QuorumDriverDependencies Setup => _setup;
 
     internal MetadataNode Node => _context.Node;
 
@@ -118,12 +118,12 @@ public sealed class QuorumDriver
     /// <exception cref="QuorumException">The node has no peers and cannot lead its quorum alone.</exception>
     public void Load() => _context.Node = Load(_setup.Node, Publisher, _setup.Clock.WallMs);
 
-    private static MetadataNode Load(MetadataNodeSetup setup, MetadataPublisher publisher, long nowMs)
+    private static MetadataNode Load(MetadataNodeDependencies setup, MetadataPublisher publisher, long nowMs)
     {
         var node = MetadataNode.Load(setup, publisher, nowMs);
         if (!setup.HasPeers)
         {
-            CheckAlone(setup, node.Raft);
+            ValidateSoleVoter(setup, node.Raft);
         }
 
         return node;
@@ -131,7 +131,7 @@ public sealed class QuorumDriver
 
     /// <summary>Validates that a node without configured peers is the only voter of its quorum.</summary>
     /// <exception cref="QuorumException">The node is not a voter, or there are others.</exception>
-    internal static void CheckAlone(MetadataNodeSetup setup, RaftNode raft)
+    internal static void ValidateSoleVoter(MetadataNodeDependencies setup, RaftNode raft)
     {
         var self = setup.Raft.Self.Key;
         if (raft.Voters.Find(self) is null)
@@ -158,7 +158,7 @@ public sealed class QuorumDriver
         _ready = ready;
         if (_setup is { Node.HasPeers: true, Peers: { } peers })
         {
-            new LoopTimer(Loop, () => TellWaiting(peers)).Set(LeaderSearch.PatienceMs);
+            new LoopTimer(Loop, () => WarnIfStillWaiting(peers)).Set(LeaderSearch.WarningDelayMs);
         }
 
         Node.Raft.Start(NowMs);
@@ -170,13 +170,13 @@ public sealed class QuorumDriver
     {
         _isStopped = true;
         _follower?.Stop();
-        _ownVote?.Stop();
+        _voterRegistration?.Stop();
         _tick.Cancel();
         Node.Raft.Resign(NowMs);
         Drain();
-        _voters?.Close();
+        _voterClient?.Close();
         _executor.SetWaitForFreeSpace(false);
-        _committed.Stop(() => Post(() => _keeper.Stop(() => _executor.PostJob(() =>
+        _committed.Stop(() => Post(() => _snapshots.Stop(() => _executor.PostJob(() =>
         {
             Close();
             stopped();
@@ -187,37 +187,37 @@ public sealed class QuorumDriver
     internal void Post(Action action) => _executor.Post(action);
 
     /// <summary>Reports that a connection over which another node fetched the log has closed. Any thread may call it.</summary>
-    internal void Disconnected(int nodeId) => Post(() => _dead?.Look(nodeId));
+    internal void OnFetcherDisconnected(int nodeId) => Post(() => _deadBrokers?.CheckBroker(nodeId));
 
     /// <summary>Submits an operation to the controller. Call it on the metadata loop, where the operation also completes.</summary>
-    internal void Decide(Operation<ControllerMachine, MetadataRecord> operation)
+    internal void Decide(Operation<ControllerStateMachine, MetadataRecord> operation)
     {
         Loop.CheckOwned();
-        Node.Controller.Machine.NowUs = Loop.NowUs;
+        Node.Controller.StateMachine.NowUs = Loop.NowUs;
         Node.Controller.Submit(operation, Loop.NowWallMs);
-        Judge(Node.Journal.Failure);
+        OnWriteResult(Node.Journal.Failure);
         Drain();
-        _chores.Watch();
+        _timers.Update();
     }
 
     // Running out of resources rejects only this operation, and the next may succeed. Any other I/O error is fatal.
-    private void Judge(IOException? failure)
+    private void OnWriteResult(IOException? failure)
     {
-        if (failure is not null and not ShortageException)
+        if (failure is not null and not ResourceExhaustedException)
         {
             Fail(failure);
         }
-        else if (_isRefusing != failure is not null)
+        else if (_isRejecting != failure is not null)
         {
-            _isRefusing = failure is not null;
-            _setup.Node.Report(_isRefusing
+            _isRejecting = failure is not null;
+            _setup.Node.Report(_isRejecting
                 ? $"rejecting metadata changes, such as new topics and configurations, until the metadata log can be written: {failure!.Message}"
                 : "accepting metadata changes again");
         }
     }
 
     /// <summary>Delivers a Raft message from another node. Any thread may call it; the reply callback runs on the metadata loop.</summary>
-    internal void Take(RaftMessage message, ReplicaKey to, Action<RaftReply> reply) => Post(() =>
+    internal void Receive(RaftMessage message, ReplicaKey to, Action<RaftReply> reply) => Post(() =>
     {
         if (_context.HasFailed)
         {
@@ -225,21 +225,21 @@ public sealed class QuorumDriver
             return;
         }
 
-        Node.Raft.Take(message, to, reply, NowMs);
+        Node.Raft.HandleRequest(message, to, reply, NowMs);
         Drain();
     });
 
     /// <summary>Records the address that a leader announced, which the log may not have yet. Any thread may call it.</summary>
-    internal void LeaderIsAt(int id, HostAndPort at) => Post(() => _places.Found(id, at));
+    internal void SetLeaderAddress(int id, HostAndPort address) => Post(() => _voterAddresses.Record(id, address));
 
-    private void Answered(RaftMessage message, ReplicaKey from, RaftReply reply)
+    private void OnReply(RaftMessage message, ReplicaKey from, RaftReply reply)
     {
-        Node.Raft.Answered(message, from, reply, NowMs);
+        Node.Raft.HandleReply(message, from, reply, NowMs);
         Drain();
     }
 
     /// <summary>Returns a voter's endpoint on the listener with this name. Call it on the metadata loop.</summary>
-    internal VoterEndpoint? EndpointOf(int nodeId, string listener) => Node.Raft.Voters.EndpointOf(nodeId, listener);
+    internal VoterEndpoint? FindEndpoint(int nodeId, string listener) => Node.Raft.Voters.FindEndpoint(nodeId, listener);
 
     private void Tick()
     {
@@ -253,7 +253,7 @@ public sealed class QuorumDriver
         Loop.CheckOwned();
         while (!_context.HasFailed && Node.Raft.Next() is { } effect)
         {
-            CarryOut(effect);
+            Execute(effect);
         }
 
         if (_wantsSync && !_isSyncing && !_context.HasFailed && !_isStopped)
@@ -261,13 +261,13 @@ public sealed class QuorumDriver
             BeginSync();
         }
 
-        Tell();
-        TellReady();
+        PublishStatus();
+        NotifyIfReady();
         if (!_context.HasFailed && !_isStopped)
         {
             _committed.Update();
-            _follower?.GoOn();
-            _ownVote?.Look();
+            _follower?.FetchIfIdle();
+            _voterRegistration?.Update();
             if (Node.Raft.NextDueMs is var dueMs && dueMs != long.MaxValue)
             {
                 _tick.Set(Math.Max(0, dueMs - NowMs));
@@ -276,19 +276,19 @@ public sealed class QuorumDriver
     }
 
     // Publishing after every change keeps the status exact for readers on this loop.
-    private void Tell()
+    private void PublishStatus()
     {
-        _context.Status = QuorumStatus.Of(Node.Raft, NowMs);
-        if (!HasCompany && Status.Voters.Voters.Any(voter => voter.Key.Id != Node.Raft.Setup.Self.Key.Id))
+        _context.Status = QuorumStatus.From(Node.Raft, NowMs);
+        if (!HasOtherVoters && Status.Voters.Voters.Any(voter => voter.Key.Id != Node.Raft.Settings.Self.Key.Id))
         {
             _context.HasOtherVoters = true;
-            Accompanied();
+            OnOtherVoterAdded();
         }
 
-        Fetches.Moved();
+        Fetches.OnStateChanged();
     }
 
-    private void CarryOut(RaftEffect effect)
+    private void Execute(RaftEffect effect)
     {
         switch (effect.Kind)
         {
@@ -306,17 +306,17 @@ public sealed class QuorumDriver
                 break;
             case RaftEffectKind.StopLeading:
                 Node.Controller.Unload(ErrorCode.NotController);
-                VoterRequests.Lost();
-                _chores.Watch();
+                VoterRequests.OnLeadershipLost();
+                _timers.Update();
                 break;
             case RaftEffectKind.Commit:
                 Commit(effect.Offset);
                 break;
             case RaftEffectKind.Send:
-                _voters?.Send(effect.Message!, effect.To!);
+                _voterClient?.Send(effect.Message!, effect.To!);
                 break;
-            case RaftEffectKind.Answer:
-                effect.Asker!(effect.Reply!);
+            case RaftEffectKind.Reply:
+                effect.Respond!(effect.Reply!);
                 break;
         }
     }
@@ -329,7 +329,7 @@ public sealed class QuorumDriver
             Node.StateFile.Store(state, staticVoters);
             Post(() =>
             {
-                Node.Raft.StateStored(NowMs);
+                Node.Raft.OnStateStored(NowMs);
                 Drain();
             });
         });
@@ -338,14 +338,14 @@ public sealed class QuorumDriver
     // The replica has already replayed the whole log, so the controller has nothing to load.
     private void BeginLeading()
     {
-        Node.Controller.Machine.NowUs = Loop.NowUs;
+        Node.Controller.StateMachine.NowUs = Loop.NowUs;
         Node.Controller.BeginLoad(Node.Journal.EndOffset);
         Node.Controller.EndLoad(Loop.NowWallMs);
         Node.Controller.Submit(
             new ControllerOperation<object>((machine, decision) => Activation.Decide(machine, Node.Bootstrap, decision), (_, _) => { }),
             Loop.NowWallMs);
-        _chores.Watch();
-        Post(() => _dead?.LookAtAll());
+        _timers.Update();
+        Post(() => _deadBrokers?.CheckAllBrokers());
         if (Node.Journal.Failure is { } failure)
         {
             Fail(failure);
@@ -357,15 +357,15 @@ public sealed class QuorumDriver
         // Publish before responding, so that a client that gets the response also finds its change in the metadata.
         Node.Replica.Commit(highWatermark);
         Node.Controller.Release();
-        VoterRequests.Committed();
-        _keeper.Committed();
-        _dead?.VerifyAddresses();
+        VoterRequests.OnCommitted();
+        _snapshots.OnCommitted();
+        _deadBrokers?.VerifyAddresses();
     }
 
-    private void TellReady()
+    private void NotifyIfReady()
     {
-        var knowsAll = Node.Raft.IsLeader ? Node.Raft.ToldHighWatermark >= 0 : _follower is { HasCaughtUp: true };
-        if (_ready is { } ready && knowsAll && Publisher.Image.Features.HasMetadataVersion)
+        var isCaughtUp = Node.Raft.IsLeader ? Node.Raft.ReportedHighWatermark >= 0 : _follower is { HasCaughtUp: true };
+        if (_ready is { } ready && isCaughtUp && Publisher.Image.Features.HasMetadataVersion)
         {
             (_ready, _context.HasBeenReady) = (null, true);
             _executor.SetWaitForFreeSpace(true);
@@ -373,7 +373,7 @@ public sealed class QuorumDriver
         }
     }
 
-    private void TellWaiting(QuorumPeers peers)
+    private void WarnIfStillWaiting(QuorumPeers peers)
     {
         if (_ready is not null && !_isStopped && !_context.HasFailed)
         {
@@ -395,14 +395,14 @@ public sealed class QuorumDriver
     private void Sync(FlushJob job)
     {
         FaultPoint.Here("metadata.before-sync");
-        job.RunAndHold();
+        job.RunAndKeepOpen();
         FaultPoint.Here("metadata.synced");
         job.Abandon();
         Post(() =>
         {
             _isSyncing = false;
             Node.Replica.Log.CompleteFlush(job);
-            Node.Raft.LogStored(Node.Replica.Log.StoredOffset, NowMs);
+            Node.Raft.OnLogStored(Node.Replica.Log.StoredOffset, NowMs);
             Drain();
         });
     }
@@ -419,7 +419,7 @@ public sealed class QuorumDriver
         }
         catch (IOException e)
         {
-            if (e is not ShortageException)
+            if (e is not ResourceExhaustedException)
             {
                 _executor.PostFailure(e);
             }
@@ -435,8 +435,8 @@ public sealed class QuorumDriver
             _context.HasFailed = true;
             Node.Raft.Resign(NowMs);
             Node.Controller.Unload(ErrorCode.NotController);
-            VoterRequests.Lost();
-            Tell();
+            VoterRequests.OnLeadershipLost();
+            PublishStatus();
             _setup.Failed(cause);
         }
     }

@@ -11,9 +11,9 @@ namespace Barnabas.Broker.Raft;
 /// <param name="EndOffset">The log end offset.</param>
 /// <param name="KRaftVersion">The level of <c>kraft.version</c>.</param>
 /// <param name="Voters">The voters and their endpoints.</param>
-/// <param name="AtMs">The time of the snapshot.</param>
+/// <param name="TimestampMs">The time of the snapshot.</param>
 public sealed record QuorumStatus(
-    string Role, int LeaderId, int LeaderEpoch, long HighWatermark, long EndOffset, short KRaftVersion, VoterSet Voters, long AtMs)
+    string Role, int LeaderId, int LeaderEpoch, long HighWatermark, long EndOffset, short KRaftVersion, VoterSet Voters, long TimestampMs)
 {
     /// <summary>The status before Raft has started.</summary>
     public static readonly QuorumStatus None = new("unattached", -1, 0, 0, 0, 0, VoterSet.Empty, 0);
@@ -22,17 +22,17 @@ public sealed record QuorumStatus(
     public bool IsLeader { get; init; }
 
     /// <summary>Returns the error for a request to the leader of this epoch, or none if this node is that leader.</summary>
-    public ErrorCode CheckLeads(int epoch) =>
+    public ErrorCode CheckLeader(int epoch) =>
         epoch < LeaderEpoch ? ErrorCode.FencedLeaderEpoch
         : epoch > LeaderEpoch ? ErrorCode.UnknownLeaderEpoch
         : IsLeader ? ErrorCode.None
         : ErrorCode.NotLeaderOrFollower;
 
     /// <summary>Returns the leader's endpoint on the listener with this name, or null if it is unknown.</summary>
-    public VoterEndpoint? LeaderOn(string listener) => Voters.EndpointOf(LeaderId, listener);
+    public VoterEndpoint? FindLeaderEndpoint(string listener) => Voters.FindEndpoint(LeaderId, listener);
 
-    internal static QuorumStatus Of(RaftNode raft, long nowMs) => new(
-        raft.Role, raft.State.LeaderId, raft.State.Epoch, raft.ToldHighWatermark, raft.EndOffset, raft.KRaftVersion, raft.Voters, nowMs)
+    internal static QuorumStatus From(RaftNode raft, long nowMs) => new(
+        raft.Role, raft.State.LeaderId, raft.State.Epoch, raft.ReportedHighWatermark, raft.EndOffset, raft.KRaftVersion, raft.Voters, nowMs)
     {
         IsLeader = raft.IsLeader,
     };

@@ -11,82 +11,82 @@ namespace Barnabas.Broker.Raft;
 /// Handles requests to change the voter set on the leader, within the rules of <see cref="VoterChanges"/>. One change runs at a time;
 /// concurrent requests get a retriable error. Owned by the metadata loop.
 /// </summary>
-internal sealed class VoterRequests(QuorumContext context, QuorumPeers? peers, VoterLinks? links, Action drain)
+internal sealed class VoterRequests(QuorumContext context, QuorumPeers? peers, VoterClient? client, Action drain)
 {
-    private static readonly Refusal NotLeader = new(ErrorCode.NotLeaderOrFollower, "");
+    private static readonly ApiError NotLeader = new(ErrorCode.NotLeaderOrFollower, "");
 
     private Change? _current;
 
     private RaftNode Raft => context.Node.Raft;
 
     /// <summary>Returns whether this class handles the request.</summary>
-    public static bool Decides(IMessage request) => request is AddRaftVoterRequest or RemoveRaftVoterRequest or UpdateRaftVoterRequest;
+    public static bool CanHandle(IMessage request) => request is AddRaftVoterRequest or RemoveRaftVoterRequest or UpdateRaftVoterRequest;
 
     /// <summary>
     /// Handles a request. It completes with NOT_CONTROLLER and no response if this node is not the leader or loses leadership, in which
     /// case the change may or may not have been made.
     /// </summary>
-    public void Ask(IMessage request, Action<ErrorCode, IMessage?> done)
+    public void Handle(IMessage request, Action<ErrorCode, IMessage?> done)
     {
-        void Answer(Refusal outcome, Func<Refusal, IMessage> response) =>
+        void Respond(ApiError outcome, Func<ApiError, IMessage> response) =>
             done(outcome == NotLeader ? ErrorCode.NotController : ErrorCode.None, outcome == NotLeader ? null : response(outcome));
 
         switch (request)
         {
             case AddRaftVoterRequest add:
-                Add(add, outcome => Answer(outcome, o => new AddRaftVoterResponse { ErrorCode = o.Error, ErrorMessage = o.Message }));
+                Add(add, outcome => Respond(outcome, o => new AddRaftVoterResponse { ErrorCode = o.Error, ErrorMessage = o.Message }));
                 break;
             case RemoveRaftVoterRequest remove:
-                Remove(remove, outcome => Answer(outcome, o => new RemoveRaftVoterResponse { ErrorCode = o.Error, ErrorMessage = o.Message }));
+                Remove(remove, outcome => Respond(outcome, o => new RemoveRaftVoterResponse { ErrorCode = o.Error, ErrorMessage = o.Message }));
                 break;
             case UpdateRaftVoterRequest update:
-                Answer(Update(update), o => UpdateResponse(o.Error, context.Status, context.Listener));
+                Respond(Update(update), o => CreateUpdateResponse(o.Error, context.Status, context.Listener));
                 break;
         }
     }
 
     /// <summary>
     /// Upgrades a static quorum by writing its voters to the log, unless they are already there. <paramref name="done"/> receives
-    /// NOT_CONTROLLER as in <see cref="Ask"/>, an error response, or no response on success.
+    /// NOT_CONTROLLER as in <see cref="Handle"/>, an error response, or no response on success.
     /// </summary>
-    public void BeginLog(Action<ErrorCode, UpdateFeaturesResponse?> done)
+    public void UpgradeToDynamicQuorum(Action<ErrorCode, UpdateFeaturesResponse?> done)
     {
-        void Answer(Refusal outcome) => done(
+        void Respond(ApiError outcome) => done(
             outcome == NotLeader ? ErrorCode.NotController : ErrorCode.None,
             outcome.IsNone || outcome == NotLeader ? null : new UpdateFeaturesResponse { ErrorCode = outcome.Error, ErrorMessage = outcome.Message });
 
-        var refusal = FirstOf(() => Raft.IsLeader ? Refusal.None : NotLeader, () => Raft.KRaftVersion > 0 ? Refusal.None : JudgeTurn());
-        if (!refusal.IsNone || Raft.KRaftVersion > 0)
+        var result = FirstError(() => Raft.IsLeader ? ApiError.None : NotLeader, () => Raft.KRaftVersion > 0 ? ApiError.None : ValidateCanChange());
+        if (!result.IsNone || Raft.KRaftVersion > 0)
         {
-            Answer(refusal);
+            Respond(result);
             return;
         }
 
-        Await(Begin(0, Answer), Raft.VoterChanges!.BeginLog(context.NowMs), untilCommitted: true);
+        Await(Begin(0, Respond), Raft.VoterChanges!.UpgradeKRaftVersion(context.NowMs), untilCommitted: true);
     }
 
     /// <summary>Returns an UpdateRaftVoter response with the leader that this node knows.</summary>
-    public static UpdateRaftVoterResponse UpdateResponse(ErrorCode error, QuorumStatus status, string listener)
+    public static UpdateRaftVoterResponse CreateUpdateResponse(ErrorCode error, QuorumStatus status, string listener)
     {
-        var at = status.LeaderOn(listener);
+        var endpoint = status.FindLeaderEndpoint(listener);
         return new UpdateRaftVoterResponse
         {
             ErrorCode = error,
-            CurrentLeader = new() { LeaderId = status.LeaderId, LeaderEpoch = status.LeaderEpoch, Host = at?.Host ?? "", Port = at?.Port ?? 0 },
+            CurrentLeader = new() { LeaderId = status.LeaderId, LeaderEpoch = status.LeaderEpoch, Host = endpoint?.Host ?? "", Port = endpoint?.Port ?? 0 },
         };
     }
 
     /// <summary>Completes the current change if it is now committed.</summary>
-    public void Committed()
+    public void OnCommitted()
     {
         if (_current is { Offset: >= 0 } change && change.Offset < Raft.HighWatermark)
         {
-            End(change, Refusal.None);
+            End(change, ApiError.None);
         }
     }
 
     /// <summary>Fails the current change after this node has lost leadership.</summary>
-    public void Lost()
+    public void OnLeadershipLost()
     {
         if (_current is { } change)
         {
@@ -94,21 +94,21 @@ internal sealed class VoterRequests(QuorumContext context, QuorumPeers? peers, V
         }
     }
 
-    private void Add(AddRaftVoterRequest asked, Action<Refusal> done)
+    private void Add(AddRaftVoterRequest request, Action<ApiError> done)
     {
-        var key = new ReplicaKey(asked.VoterId, asked.VoterDirectoryId);
-        var endpoints = asked.Listeners.Select(at => new VoterEndpoint(at.Name, at.Host, at.Port)).ToList();
-        var refusal = FirstOf(
-            () => JudgeAsked(asked.ClusterId, key), () => JudgeListeners(endpoints), JudgeTurn, () => Raft.VoterChanges!.JudgeNew(key));
-        if (!refusal.IsNone)
+        var key = new ReplicaKey(request.VoterId, request.VoterDirectoryId);
+        var endpoints = request.Listeners.Select(endpoint => new VoterEndpoint(endpoint.Name, endpoint.Host, endpoint.Port)).ToList();
+        var result = FirstError(
+            () => ValidateRequest(request.ClusterId, key), () => ValidateListeners(endpoints), ValidateCanChange, () => Raft.VoterChanges!.ValidateAdd(key));
+        if (!result.IsNone)
         {
-            done(refusal);
+            done(result);
             return;
         }
 
-        var change = Begin(asked.TimeoutMs, done);
-        var at = endpoints.Find(at => at.Listener == context.Listener)!;
-        links!.AskLevels(new HostAndPort(at.Host, at.Port), levels =>
+        var change = Begin(request.TimeoutMs, done);
+        var endpoint = endpoints.Find(endpoint => endpoint.Listener == context.Listener)!;
+        client!.GetKRaftVersionRange(new HostAndPort(endpoint.Host, endpoint.Port), levels =>
         {
             if (_current != change)
             {
@@ -117,21 +117,21 @@ internal sealed class VoterRequests(QuorumContext context, QuorumPeers? peers, V
 
             if (levels is not { } range)
             {
-                End(change, new Refusal(ErrorCode.RequestTimedOut, $"No response from node {key.Id} at {at.Host}:{at.Port}; check that it is running and reachable"));
+                End(change, new ApiError(ErrorCode.RequestTimedOut, $"No response from node {key.Id} at {endpoint.Host}:{endpoint.Port}; check that it is running and reachable"));
                 return;
             }
 
-            Await(change, Raft.VoterChanges!.Add(new Voter(key, [.. endpoints], range.Lowest, range.Highest), context.NowMs), asked.AckWhenCommitted);
+            Await(change, Raft.VoterChanges!.Add(new Voter(key, [.. endpoints], range.Lowest, range.Highest), context.NowMs), request.AckWhenCommitted);
         });
     }
 
-    private void Remove(RemoveRaftVoterRequest asked, Action<Refusal> done)
+    private void Remove(RemoveRaftVoterRequest request, Action<ApiError> done)
     {
-        var key = new ReplicaKey(asked.VoterId, asked.VoterDirectoryId);
-        var refusal = FirstOf(() => JudgeAsked(asked.ClusterId, key), JudgeTurn);
-        if (!refusal.IsNone)
+        var key = new ReplicaKey(request.VoterId, request.VoterDirectoryId);
+        var result = FirstError(() => ValidateRequest(request.ClusterId, key), ValidateCanChange);
+        if (!result.IsNone)
         {
-            done(refusal);
+            done(result);
             return;
         }
 
@@ -139,67 +139,67 @@ internal sealed class VoterRequests(QuorumContext context, QuorumPeers? peers, V
     }
 
     // This responds as soon as the change is appended; the voter learns the outcome from its log.
-    private Refusal Update(UpdateRaftVoterRequest asked)
+    private ApiError Update(UpdateRaftVoterRequest request)
     {
-        var key = new ReplicaKey(asked.VoterId, asked.VoterDirectoryId);
-        var endpoints = asked.Listeners.Select(at => new VoterEndpoint(at.Name, at.Host, at.Port)).ToList();
-        var (lowest, highest) = (asked.KRaftVersionFeature.MinSupportedVersion, asked.KRaftVersionFeature.MaxSupportedVersion);
-        var error = IsOther(asked.ClusterId) ? ErrorCode.InconsistentClusterId : context.Status.CheckLeads(asked.CurrentLeaderEpoch);
-        var refusal = FirstOf(
-            () => new Refusal(error, error == ErrorCode.None ? null : ""),
-            () => JudgeAsked(asked.ClusterId, key),
-            () => JudgeListeners(endpoints),
-            JudgeTurn,
+        var key = new ReplicaKey(request.VoterId, request.VoterDirectoryId);
+        var endpoints = request.Listeners.Select(endpoint => new VoterEndpoint(endpoint.Name, endpoint.Host, endpoint.Port)).ToList();
+        var (lowest, highest) = (request.KRaftVersionFeature.MinSupportedVersion, request.KRaftVersionFeature.MaxSupportedVersion);
+        var error = IsOtherCluster(request.ClusterId) ? ErrorCode.InconsistentClusterId : context.Status.CheckLeader(request.CurrentLeaderEpoch);
+        var result = FirstError(
+            () => new ApiError(error, error == ErrorCode.None ? null : ""),
+            () => ValidateRequest(request.ClusterId, key),
+            () => ValidateListeners(endpoints),
+            ValidateCanChange,
             () => Raft.VoterChanges!.Update(new Voter(key, [.. endpoints], lowest, highest), context.NowMs));
         drain();
-        return refusal;
+        return result;
     }
 
-    private static Refusal FirstOf(params ReadOnlySpan<Func<Refusal>> judgements)
+    private static ApiError FirstError(params ReadOnlySpan<Func<ApiError>> checks)
     {
-        foreach (var judge in judgements)
+        foreach (var check in checks)
         {
-            if (judge() is { IsNone: false } refusal)
+            if (check() is { IsNone: false } result)
             {
-                return refusal;
+                return result;
             }
         }
 
-        return Refusal.None;
+        return ApiError.None;
     }
 
-    private bool IsOther(string? clusterId) => clusterId is not null && clusterId != context.Setup.Controller.ClusterId;
+    private bool IsOtherCluster(string? clusterId) => clusterId is not null && clusterId != context.Setup.Controller.ClusterId;
 
-    private Refusal JudgeAsked(string? clusterId, ReplicaKey key) =>
-        IsOther(clusterId) ? new Refusal(
+    private ApiError ValidateRequest(string? clusterId, ReplicaKey key) =>
+        IsOtherCluster(clusterId) ? new ApiError(
             ErrorCode.InconsistentClusterId, $"The request is for cluster {clusterId}, but this is cluster {context.Setup.Controller.ClusterId}")
         : !Raft.IsLeader ? NotLeader
-        : key.Id < 0 || key.DirectoryId == Uuid.Zero ? new Refusal(ErrorCode.InvalidRequest, "A voter needs a valid node ID and directory ID")
-        : Refusal.None;
+        : key.Id < 0 || key.DirectoryId == Uuid.Zero ? new ApiError(ErrorCode.InvalidRequest, "A voter needs a valid node ID and directory ID")
+        : ApiError.None;
 
-    private Refusal JudgeListeners(List<VoterEndpoint> endpoints) => endpoints.Exists(at => at.Listener == context.Listener) ? Refusal.None
-        : new Refusal(ErrorCode.InvalidRequest, $"A voter of this quorum needs an endpoint for the listener {context.Listener}");
+    private ApiError ValidateListeners(List<VoterEndpoint> endpoints) => endpoints.Exists(endpoint => endpoint.Listener == context.Listener) ? ApiError.None
+        : new ApiError(ErrorCode.InvalidRequest, $"A voter of this quorum needs an endpoint for the listener {context.Listener}");
 
-    private Refusal JudgeTurn() =>
-        links is null ? new Refusal(
-            ErrorCode.InvalidRequest, $"Node {Raft.Setup.Self.Key.Id} has no controller listener for other controllers")
-        : _current is not null ? new Refusal(ErrorCode.RequestTimedOut, "Another voter change is in progress; try again")
-        : Refusal.None;
+    private ApiError ValidateCanChange() =>
+        client is null ? new ApiError(
+            ErrorCode.InvalidRequest, $"Node {Raft.Settings.Self.Key.Id} has no controller listener for other controllers")
+        : _current is not null ? new ApiError(ErrorCode.RequestTimedOut, "Another voter change is in progress; try again")
+        : ApiError.None;
 
-    private Change Begin(int timeoutMs, Action<Refusal> done)
+    private Change Begin(int timeoutMs, Action<ApiError> done)
     {
         var change = _current = new Change(done);
-        change.Timer = new LoopTimer(context.Loop, () => End(change, new Refusal(
+        change.Timer = new LoopTimer(context.Loop, () => End(change, new ApiError(
             ErrorCode.RequestTimedOut, change.Offset < 0 ? "The new voter did not respond" : "The voter change was written but is not committed yet")));
         change.Timer.Set(Math.Max(timeoutMs, peers!.RequestTimeoutMs));
         return change;
     }
 
-    private void Await(Change change, Refusal refusal, bool untilCommitted)
+    private void Await(Change change, ApiError result, bool untilCommitted)
     {
-        if (!refusal.IsNone || !untilCommitted)
+        if (!result.IsNone || !untilCommitted)
         {
-            End(change, refusal);
+            End(change, result);
         }
         else
         {
@@ -209,7 +209,7 @@ internal sealed class VoterRequests(QuorumContext context, QuorumPeers? peers, V
         drain();
     }
 
-    private void End(Change change, Refusal outcome)
+    private void End(Change change, ApiError outcome)
     {
         if (_current == change)
         {
@@ -220,9 +220,9 @@ internal sealed class VoterRequests(QuorumContext context, QuorumPeers? peers, V
     }
 
     /// <summary>The voter change in progress.</summary>
-    private sealed class Change(Action<Refusal> done)
+    private sealed class Change(Action<ApiError> done)
     {
-        public Action<Refusal> Done => done;
+        public Action<ApiError> Done => done;
 
         /// <summary>The offset of the change in the log; -1 until it is written.</summary>
         public long Offset { get; set; } = -1;

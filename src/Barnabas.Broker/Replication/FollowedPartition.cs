@@ -9,13 +9,13 @@ namespace Barnabas.Broker.Replication;
 internal sealed class FollowedPartition
 {
     /// <summary>
-    /// Creates the fetch state for one leader epoch. <paramref name="taken"/> is called on the shard after a response is applied.
+    /// Creates the fetch state for one leader epoch. <paramref name="applied"/> is called on the shard after a response is applied.
     /// </summary>
-    public FollowedPartition(Replica replica, int leaderEpoch, Action<FollowedPartition> taken)
+    public FollowedPartition(Replica replica, int leaderEpoch, Action<FollowedPartition> applied)
     {
         Replica = replica;
         LeaderEpoch = leaderEpoch;
-        Task = new FollowTask(replica, _ => taken(this));
+        Task = new FollowTask(replica, _ => applied(this));
     }
 
     public Replica Replica { get; }
@@ -29,10 +29,10 @@ internal sealed class FollowedPartition
     public FollowTask Task { get; }
 
     /// <summary>Whether the task is reading from the response buffer, which must not be released yet.</summary>
-    public bool HoldsAnswer { get; set; }
+    public bool HoldsResponse { get; set; }
 
     /// <summary>The position that was last sent to the leader.</summary>
-    public FollowerPosition Asked { get; set; }
+    public FollowerPosition Requested { get; set; }
 
     /// <summary>Whether the partition is in the leader's fetch session.</summary>
     public bool IsInSession { get; set; }
@@ -44,14 +44,14 @@ internal sealed class FollowedPartition
     public long EndBefore { get; set; }
 
     /// <summary>The lag in offsets after the last response, or -1 before the first.</summary>
-    public long Left { get; set; } = -1;
+    public long Lag { get; set; } = -1;
 
     /// <summary>The number of consecutive responses with an error.</summary>
-    public int Faults { get; set; }
+    public int ErrorCount { get; set; }
 
     /// <summary>True once the operator was warned that the next records are only in the leader's tiered storage.</summary>
     public bool HasWarnedOfTieredStorage { get; set; }
 
     /// <summary>Ends the backoff.</summary>
-    public LoopTimer? Rest { get; set; }
+    public LoopTimer? BackoffTimer { get; set; }
 }

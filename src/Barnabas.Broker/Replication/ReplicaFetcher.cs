@@ -16,12 +16,12 @@ namespace Barnabas.Broker.Replication;
 /// <param name="NodeId">This broker's ID.</param>
 /// <param name="BrokerEpoch">Returns this broker's epoch.</param>
 /// <param name="Config">The replication settings.</param>
-/// <param name="Fetching">The follower replication throttle.</param>
-/// <param name="AddressOf">Returns a broker's inter-broker address, or null if it is unknown.</param>
+/// <param name="Throttle">The follower replication throttle.</param>
+/// <param name="GetAddress">Returns a broker's inter-broker address, or null if it is unknown.</param>
 /// <param name="Lost">Records leaders whose connection was lost.</param>
 /// <param name="Warn">Notifies the operator of a leader or a partition that cannot be replicated.</param>
-internal sealed record ReplicaFetcherSetup(
-    int NodeId, Func<long> BrokerEpoch, ReplicationConfig Config, ReplicationThrottle Fetching, Func<int, HostAndPort?> AddressOf, LostLeaders Lost,
+internal sealed record ReplicaFetcherDependencies(
+    int NodeId, Func<long> BrokerEpoch, ReplicationConfig Config, ReplicationThrottle Throttle, Func<int, HostAndPort?> GetAddress, UnreachableLeaders Lost,
     Action<string> Warn);
 
 /// <summary>
@@ -31,41 +31,41 @@ internal sealed record ReplicaFetcherSetup(
 /// </summary>
 internal sealed class ReplicaFetcher
 {
-    private const long SoonMs = 2, FirstRestMs = 20, WarnAgainMs = 600_000;
+    private const long ShortRetryMs = 2, InitialBackoffMs = 20, WarningIntervalMs = 600_000;
     private readonly int _leaderId;
-    private readonly ReplicaFetcherSetup _setup;
-    private readonly LinkLoop _shared;
+    private readonly ReplicaFetcherDependencies _dependencies;
+    private readonly PeerConnectionPool _shared;
     private readonly Dictionary<(Uuid TopicId, int Partition), FollowedPartition> _partitions = [];
 
     // The pending fetch session changes: partitions that are new or have advanced, and partitions to forget.
-    private readonly List<FollowedPartition> _news = [];
-    private readonly HashSet<(Uuid TopicId, int Partition)> _gone = [];
-    private readonly LoopTimer _again;
-    private readonly CatchUp _catchUp;
-    private Link? _link;
-    private BufferLease? _answer;
-    private int _taking;
-    private long _askedUs, _restEndsUs;
+    private readonly List<FollowedPartition> _updated = [];
+    private readonly HashSet<(Uuid TopicId, int Partition)> _forgotten = [];
+    private readonly LoopTimer _retryTimer;
+    private readonly CatchUpScheduler _catchUp;
+    private PeerConnection? _connection;
+    private BufferLease? _responseBuffer;
+    private int _pendingAppends;
+    private long _sentUs, _backoffEndUs;
 
     // When to warn next. Null while the leader responds or no partition is fetched.
-    private long? _warnsUs;
+    private long? _nextWarningUs;
     private int _sessionId, _sessionEpoch;
-    private bool _isAsking, _isLost;
+    private bool _isInFlight, _isLost;
 
-    public ReplicaFetcher(int leaderId, ReplicaFetcherSetup setup, LinkLoop shared)
+    public ReplicaFetcher(int leaderId, ReplicaFetcherDependencies dependencies, PeerConnectionPool shared)
     {
         _leaderId = leaderId;
-        _setup = setup;
+        _dependencies = dependencies;
         _shared = shared;
-        _catchUp = new CatchUp(setup.Config, followed =>
+        _catchUp = new CatchUpScheduler(dependencies.Config, followed =>
         {
             Continue(followed);
-            GoOn();
+            FetchNext();
         });
-        _again = new LoopTimer(shared.Loop, () =>
+        _retryTimer = new LoopTimer(shared.Loop, () =>
         {
-            _isAsking = false;
-            GoOn();
+            _isInFlight = false;
+            FetchNext();
         });
     }
 
@@ -73,15 +73,15 @@ internal sealed class ReplicaFetcher
     public void Add(Replica replica, int leaderEpoch) => _shared.Loop.Post(new ActionTask(() => Follow(replica, leaderEpoch)));
 
     /// <summary>Stops replicating a partition.</summary>
-    public void Remove(Replica replica) => _shared.Loop.Post(new ActionTask(() => Leave(replica)));
+    public void Remove(Replica replica) => _shared.Loop.Post(new ActionTask(() => Unfollow(replica)));
 
     /// <summary>Closes the connection and stops all fetching.</summary>
     public void Close() => _shared.Loop.Post(new ActionTask(() =>
     {
         _partitions.Clear();
-        _again.Cancel();
-        _link?.Close();
-        Note(isLost: false);
+        _retryTimer.Cancel();
+        _connection?.Close();
+        SetLost(isLost: false);
     }));
 
     private void Follow(Replica replica, int leaderEpoch)
@@ -93,131 +93,131 @@ internal sealed class ReplicaFetcher
                 return;
             }
 
-            Leave(replica);
+            Unfollow(replica);
         }
 
-        var followed = new FollowedPartition(replica, leaderEpoch, Taken);
+        var followed = new FollowedPartition(replica, leaderEpoch, OnApplied);
         _partitions.Add(followed.Key, followed);
-        _news.Add(followed);
-        GoOn();
+        _updated.Add(followed);
+        FetchNext();
     }
 
-    private void Leave(Replica replica)
+    private void Unfollow(Replica replica)
     {
         if (_partitions.Remove((replica.TopicId, replica.Partition.Partition), out var followed))
         {
-            followed.Rest?.Cancel();
-            _catchUp.Leave(followed);
-            _news.Remove(followed);
+            followed.BackoffTimer?.Cancel();
+            _catchUp.Release(followed);
+            _updated.Remove(followed);
             Forget(followed);
             if (_partitions.Count == 0)
             {
-                _warnsUs = null;
-                Note(isLost: false);
+                _nextWarningUs = null;
+                SetLost(isLost: false);
             }
         }
     }
 
-    private void GoOn()
+    private void FetchNext()
     {
-        if (_isAsking || _partitions.Count == 0)
+        if (_isInFlight || _partitions.Count == 0)
         {
             return;
         }
 
-        _isAsking = true;
-        if (_setup.AddressOf(_leaderId) is not { } address)
+        _isInFlight = true;
+        if (_dependencies.GetAddress(_leaderId) is not { } address)
         {
-            Missed($"it does not advertise the listener {_setup.Config.Listener}; use the same inter.broker.listener.name on all brokers");
-            _again.Set(_setup.Config.BackoffMs);
+            WarnIfPersistent($"it does not advertise the listener {_dependencies.Config.Listener}; use the same inter.broker.listener.name on all brokers");
+            _retryTimer.Set(_dependencies.Config.BackoffMs);
             return;
         }
 
-        if (_link?.Peer != address)
+        if (_connection?.Peer != address)
         {
-            if (address == _setup.AddressOf(_setup.NodeId))
+            if (address == _dependencies.GetAddress(_dependencies.NodeId))
             {
-                Missed($"it advertises {address}, which is also this broker's address; give each broker a unique address in advertised.listeners");
-                _again.Set(_setup.Config.BackoffMs);
+                WarnIfPersistent($"it advertises {address}, which is also this broker's address; give each broker a unique address in advertised.listeners");
+                _retryTimer.Set(_dependencies.Config.BackoffMs);
                 return;
             }
 
-            _link?.Close();
-            _link = new Link(_shared, address);
+            _connection?.Close();
+            _connection = new PeerConnection(_shared, address);
             EndSession();
         }
 
-        _askedUs = _shared.Loop.NowUs;
-        _link.Ask(new FetchCall(this, Request()), _setup.Config.SocketTimeoutMs);
+        _sentUs = _shared.Loop.NowUs;
+        _connection.Send(new FetchCall(this, BuildRequest()), _dependencies.Config.SocketTimeoutMs);
     }
 
-    private FetchRequest Request()
+    private FetchRequest BuildRequest()
     {
         if (_sessionId == 0)
         {
             // Without a fetch session, every request lists all partitions.
-            _gone.Clear();
-            _news.Clear();
-            _news.AddRange(_partitions.Values.Where(followed => !followed.IsBusy));
+            _forgotten.Clear();
+            _updated.Clear();
+            _updated.AddRange(_partitions.Values.Where(followed => !followed.IsBusy));
         }
 
         // The leader does not repeat what it already sent in this session, so a partition must be forgotten before it is added again.
-        var later = _news.FindAll(followed => _gone.Contains(followed.Key));
+        var later = _updated.FindAll(followed => _forgotten.Contains(followed.Key));
         var request = new FetchRequest
         {
-            ReplicaState = { ReplicaId = _setup.NodeId, ReplicaEpoch = _setup.BrokerEpoch() },
-            MaxWaitMs = later.Count > 0 ? 0 : WaitMs(),
-            MinBytes = _setup.Config.FetchBytesMin,
-            MaxBytes = _setup.Config.ResponseBytesMax,
+            ReplicaState = { ReplicaId = _dependencies.NodeId, ReplicaEpoch = _dependencies.BrokerEpoch() },
+            MaxWaitMs = later.Count > 0 ? 0 : GetMaxWaitMs(),
+            MinBytes = _dependencies.Config.MinFetchBytes,
+            MaxBytes = _dependencies.Config.MaxResponseBytes,
             SessionId = _sessionId,
             SessionEpoch = _sessionEpoch,
         };
-        foreach (var topic in _news.Except(later).GroupBy(followed => followed.Replica.TopicId))
+        foreach (var topic in _updated.Except(later).GroupBy(followed => followed.Replica.TopicId))
         {
-            request.Topics.Add(new FetchRequest.FetchTopic { TopicId = topic.Key, Partitions = [.. topic.Select(Ask)] });
+            request.Topics.Add(new FetchRequest.FetchTopic { TopicId = topic.Key, Partitions = [.. topic.Select(BuildPartitionRequest)] });
         }
 
-        foreach (var topic in _gone.GroupBy(gone => gone.TopicId))
+        foreach (var topic in _forgotten.GroupBy(forgotten => forgotten.TopicId))
         {
             request.ForgottenTopicsData.Add(new FetchRequest.ForgottenTopic
             {
-                TopicId = topic.Key, Partitions = [.. topic.Select(gone => gone.Partition)],
+                TopicId = topic.Key, Partitions = [.. topic.Select(forgotten => forgotten.Partition)],
             });
         }
 
-        _news.Clear();
-        _news.AddRange(later);
-        _gone.Clear();
+        _updated.Clear();
+        _updated.AddRange(later);
+        _forgotten.Clear();
         return request;
     }
 
     // The leader delays an empty response. Shorten the wait, so that a partition whose backoff ends is not held up.
-    private int WaitMs()
+    private int GetMaxWaitMs()
     {
-        var restMs = (_restEndsUs - _shared.Loop.NowUs) / 1000;
-        return restMs > 0 && restMs < _setup.Config.FetchWaitMsMax ? (int)restMs : _setup.Config.FetchWaitMsMax;
+        var backoffMs = (_backoffEndUs - _shared.Loop.NowUs) / 1000;
+        return backoffMs > 0 && backoffMs < _dependencies.Config.MaxFetchWaitMs ? (int)backoffMs : _dependencies.Config.MaxFetchWaitMs;
     }
 
-    private FetchRequest.FetchPartition Ask(FollowedPartition followed)
+    private FetchRequest.FetchPartition BuildPartitionRequest(FollowedPartition followed)
     {
-        followed.Asked = FollowerPosition.Of(followed.Replica) with { LeaderEpoch = followed.LeaderEpoch };
-        followed.EndBefore = followed.Asked.EndOffset;
+        followed.Requested = FollowerPosition.From(followed.Replica) with { LeaderEpoch = followed.LeaderEpoch };
+        followed.EndBefore = followed.Requested.EndOffset;
         followed.IsInSession = true;
         return new FetchRequest.FetchPartition
         {
             Partition = followed.Replica.Partition.Partition,
-            CurrentLeaderEpoch = followed.Asked.LeaderEpoch,
-            FetchOffset = followed.Asked.EndOffset,
-            LastFetchedEpoch = followed.Asked.LastEpoch,
-            LogStartOffset = followed.Asked.StartOffset,
-            PartitionMaxBytes = _setup.Config.PartitionBytesMax,
+            CurrentLeaderEpoch = followed.Requested.LeaderEpoch,
+            FetchOffset = followed.Requested.EndOffset,
+            LastFetchedEpoch = followed.Requested.LastEpoch,
+            LogStartOffset = followed.Requested.StartOffset,
+            PartitionMaxBytes = _dependencies.Config.MaxPartitionBytes,
         };
     }
 
-    private void Take(in Frame frame, short version)
+    private void OnResponse(in Frame frame, short version)
     {
-        _warnsUs = null;
-        Note(isLost: false);
+        _nextWarningUs = null;
+        SetLost(isLost: false);
         var bytes = frame.Lease.Span.Slice(frame.Offset, frame.Length);
         var reader = new ByteReader(bytes);
         FrameCodec.ReadResponseHeader(ref reader, ApiKey.Fetch, version);
@@ -225,15 +225,15 @@ internal sealed class ReplicaFetcher
         if (response.Error != ErrorCode.None)
         {
             EndSession();
-            _again.Set(FirstRestMs);
+            _retryTimer.Set(InitialBackoffMs);
             return;
         }
 
         _sessionId = response.SessionId;
         _sessionEpoch = _sessionId == 0 ? 0 : _sessionEpoch == int.MaxValue ? 1 : _sessionEpoch + 1;
-        _answer = frame.Lease;
-        _answer.Retain();
-        _taking = 1;
+        _responseBuffer = frame.Lease;
+        _responseBuffer.Retain();
+        _pendingAppends = 1;
         var cursor = response.Cursor();
         while (cursor.NextTopic())
         {
@@ -241,101 +241,101 @@ internal sealed class ReplicaFetcher
             {
                 if (_partitions.TryGetValue((cursor.TopicId, cursor.Partition), out var followed) && followed is { IsInSession: true, IsBusy: false })
                 {
-                    Take(followed, cursor, frame);
+                    OnResponse(followed, cursor, frame);
                 }
             }
         }
 
-        EndTaking();
+        OnAppendDone();
     }
 
-    private void Take(FollowedPartition followed, in FetchResponseCursor answer, in Frame frame)
+    private void OnResponse(FollowedPartition followed, in FetchResponseCursor response, in Frame frame)
     {
-        if (answer.Error == ErrorCode.OffsetOutOfRange)
+        if (response.Error == ErrorCode.OffsetOutOfRange)
         {
-            AskForStart(followed);
+            RequestLogStart(followed);
             return;
         }
 
-        if (answer.Error == ErrorCode.OffsetMovedToTieredStorage && !followed.HasWarnedOfTieredStorage)
+        if (response.Error == ErrorCode.OffsetMovedToTieredStorage && !followed.HasWarnedOfTieredStorage)
         {
             followed.HasWarnedOfTieredStorage = true;
-            _setup.Warn($"Cannot replicate {followed.Replica.Partition} from broker {_leaderId}: {answer.Error.ProtocolName()}. "
+            _dependencies.Warn($"Cannot replicate {followed.Replica.Partition} from broker {_leaderId}: {response.Error.ProtocolName()}. "
                 + "Barnabas does not support tiered storage, so this replica stays out of the ISR. "
                 + "Cancel the reassignment, or move the replica to a Kafka broker");
         }
 
-        if (answer.Error != ErrorCode.None)
+        if (response.Error != ErrorCode.None)
         {
-            RestFor(followed);
+            BackOff(followed);
             return;
         }
 
-        _setup.Fetching.Count(followed.Replica, _setup.NodeId, answer.RecordsLength, _shared.Loop.NowUs);
-        followed.IsBusy = followed.HoldsAnswer = true;
-        _taking++;
+        _dependencies.Throttle.RecordBytes(followed.Replica, _dependencies.NodeId, response.RecordsLength, _shared.Loop.NowUs);
+        followed.IsBusy = followed.HoldsResponse = true;
+        _pendingAppends++;
         var task = followed.Task;
-        task.Asked = followed.Asked;
-        task.Records = frame.Lease.Piece(frame.Offset + answer.RecordsAt, answer.RecordsLength);
-        task.HighWatermark = answer.HighWatermark;
-        task.LogStartOffset = answer.LogStartOffset;
-        task.Diverging = answer.DivergingEpoch >= 0 ? new EpochEntry(answer.DivergingEpoch, answer.DivergingEndOffset) : null;
-        task.StartsOver = false;
+        task.Requested = followed.Requested;
+        task.Records = frame.Lease.Piece(frame.Offset + response.RecordsAt, response.RecordsLength);
+        task.HighWatermark = response.HighWatermark;
+        task.LogStartOffset = response.LogStartOffset;
+        task.Diverging = response.DivergingEpoch >= 0 ? new EpochEntry(response.DivergingEpoch, response.DivergingEndOffset) : null;
+        task.ResetsLog = false;
         followed.Replica.Shard.Loop.Post(task);
     }
 
     // Called on the shard.
-    private void Taken(FollowedPartition followed) => _shared.Loop.Post(new ActionTask(() =>
+    private void OnApplied(FollowedPartition followed) => _shared.Loop.Post(new ActionTask(() =>
     {
         var isCurrent = IsCurrent(followed);
         if (isCurrent && followed.Task.Error == ErrorCode.ReplicaNotAvailable)
         {
-            new LoopTimer(_shared.Loop, () => followed.Replica.Shard.Loop.Post(followed.Task)).Set(SoonMs);
+            new LoopTimer(_shared.Loop, () => followed.Replica.Shard.Loop.Post(followed.Task)).Set(ShortRetryMs);
         }
         else if (isCurrent && followed.Task.Error != ErrorCode.None)
         {
-            RestFor(followed);
+            BackOff(followed);
         }
         else if (isCurrent)
         {
-            followed.Faults = 0;
-            GoOnWith(followed);
+            followed.ErrorCount = 0;
+            ScheduleNextFetch(followed);
         }
 
-        if (followed.HoldsAnswer)
+        if (followed.HoldsResponse)
         {
-            followed.HoldsAnswer = false;
-            EndTaking();
+            followed.HoldsResponse = false;
+            OnAppendDone();
         }
         else
         {
-            GoOn();
+            FetchNext();
         }
     }));
 
     // False once the partition was removed, or replaced for another leader epoch.
     private bool IsCurrent(FollowedPartition followed) => _partitions.GetValueOrDefault(followed.Key) == followed;
 
-    private void EndTaking()
+    private void OnAppendDone()
     {
-        if (--_taking == 0)
+        if (--_pendingAppends == 0)
         {
-            _answer!.Release();
-            _answer = null;
-            _isAsking = false;
-            GoOn();
+            _responseBuffer!.Release();
+            _responseBuffer = null;
+            _isInFlight = false;
+            FetchNext();
         }
     }
 
     /// <summary>Handles OFFSET_OUT_OF_RANGE by requesting the leader's log start offset.</summary>
-    private void AskForStart(FollowedPartition followed)
+    private void RequestLogStart(FollowedPartition followed)
     {
         const long Earliest = -2;
         followed.IsBusy = true;
         Forget(followed);
         var request = new ListOffsetsRequest
         {
-            ReplicaId = _setup.NodeId,
+            ReplicaId = _dependencies.NodeId,
             Topics =
             [
                 new()
@@ -348,33 +348,33 @@ internal sealed class ReplicaFetcher
                 },
             ],
         };
-        _link!.Ask(
-            new LinkCall<ListOffsetsResponse>(request, (response, _) =>
+        _connection!.Send(
+            new PeerCall<ListOffsetsResponse>(request, (response, _) =>
             {
                 if (response?.Topics is not [{ Partitions: [{ ErrorCode: ErrorCode.None } found] }])
                 {
-                    RestFor(followed);
+                    BackOff(followed);
                     return;
                 }
 
-                (followed.Task.Asked, followed.Task.LogStartOffset, followed.Task.StartsOver) = (followed.Asked, found.Offset, true);
+                (followed.Task.Requested, followed.Task.LogStartOffset, followed.Task.ResetsLog) = (followed.Requested, found.Offset, true);
                 followed.Replica.Shard.Loop.Post(followed.Task);
             }),
-            _setup.Config.SocketTimeoutMs);
+            _dependencies.Config.SocketTimeoutMs);
     }
 
-    private void GoOnWith(FollowedPartition followed)
+    private void ScheduleNextFetch(FollowedPartition followed)
     {
         var nowUs = _shared.Loop.NowUs;
-        var restMs = _catchUp.Took(
-            followed, followed.EndBefore, followed.Replica.View.LogEndOffset, followed.Task.HighWatermark, nowUs, nowUs - _askedUs);
-        if (restMs == 0)
+        var backoffMs = _catchUp.OnFetchResponse(
+            followed, followed.EndBefore, followed.Replica.View.LogEndOffset, followed.Task.HighWatermark, nowUs, nowUs - _sentUs);
+        if (backoffMs == 0)
         {
             Continue(followed);
         }
-        else if (restMs > 0)
+        else if (backoffMs > 0)
         {
-            RestFor(followed, restMs);
+            BackOff(followed, backoffMs);
         }
         else
         {
@@ -385,38 +385,38 @@ internal sealed class ReplicaFetcher
     // Makes the partition fetchable again, unless the replication throttle is exceeded.
     private void Continue(FollowedPartition followed)
     {
-        var pauseUs = _setup.Fetching.PauseUs(followed.Replica, _setup.NodeId, _shared.Loop.NowUs);
+        var pauseUs = _dependencies.Throttle.GetPauseUs(followed.Replica, _dependencies.NodeId, _shared.Loop.NowUs);
         if (pauseUs > 0)
         {
-            RestFor(followed, Math.Min(_setup.Config.FetchWaitMsMax, (pauseUs / 1000) + 1));
+            BackOff(followed, Math.Min(_dependencies.Config.MaxFetchWaitMs, (pauseUs / 1000) + 1));
             return;
         }
 
         followed.IsBusy = false;
-        _news.Add(followed);
+        _updated.Add(followed);
     }
 
-    private void RestFor(FollowedPartition followed)
+    private void BackOff(FollowedPartition followed)
     {
         if (IsCurrent(followed))
         {
-            _catchUp.Leave(followed);
-            RestFor(followed, Math.Min(_setup.Config.BackoffMs, FirstRestMs << Math.Min(followed.Faults++, 16)));
+            _catchUp.Release(followed);
+            BackOff(followed, Math.Min(_dependencies.Config.BackoffMs, InitialBackoffMs << Math.Min(followed.ErrorCount++, 16)));
         }
     }
 
-    private void RestFor(FollowedPartition followed, long ms)
+    private void BackOff(FollowedPartition followed, long ms)
     {
         followed.IsBusy = true;
         Forget(followed);
-        followed.Rest ??= new LoopTimer(_shared.Loop, () =>
+        followed.BackoffTimer ??= new LoopTimer(_shared.Loop, () =>
         {
             Continue(followed);
-            GoOn();
+            FetchNext();
         });
-        followed.Rest.Set(ms);
+        followed.BackoffTimer.Set(ms);
         var (nowUs, endsUs) = (_shared.Loop.NowUs, _shared.Loop.DueIn(ms));
-        _restEndsUs = _restEndsUs <= nowUs ? endsUs : Math.Min(_restEndsUs, endsUs);
+        _backoffEndUs = _backoffEndUs <= nowUs ? endsUs : Math.Min(_backoffEndUs, endsUs);
     }
 
     // Otherwise, the leader would return the partition's error immediately for every request.
@@ -425,55 +425,55 @@ internal sealed class ReplicaFetcher
         if (followed.IsInSession)
         {
             followed.IsInSession = false;
-            _gone.Add(followed.Key);
+            _forgotten.Add(followed.Key);
         }
     }
 
     private void EndSession()
     {
         (_sessionId, _sessionEpoch) = (0, 0);
-        _gone.Clear();
+        _forgotten.Clear();
     }
 
-    private void Fail(LinkFault fault)
+    private void Fail(PeerFailure failure)
     {
         EndSession();
-        if (fault != LinkFault.Closed)
+        if (failure != PeerFailure.Closed)
         {
-            Note(isLost: _partitions.Count > 0 && fault is LinkFault.Disconnected or LinkFault.Refused);
-            _again.Set(FirstRestMs);
+            SetLost(isLost: _partitions.Count > 0 && failure is PeerFailure.Disconnected or PeerFailure.Refused);
+            _retryTimer.Set(InitialBackoffMs);
         }
 
         // The connection reports authentication failures itself.
-        if (_partitions.Count > 0 && fault is not (LinkFault.Closed or LinkFault.NotLoggedIn))
+        if (_partitions.Count > 0 && failure is not (PeerFailure.Closed or PeerFailure.NotLoggedIn))
         {
-            Missed($"no response from {_link!.Peer}; if that broker is running, check the firewall and its advertised.listeners");
+            WarnIfPersistent($"no response from {_connection!.Peer}; if that broker is running, check the firewall and its advertised.listeners");
         }
     }
 
     // Delay the warning: a dead leader is replaced long before replica.lag.time.max.ms elapses.
-    private void Missed(string reason)
+    private void WarnIfPersistent(string reason)
     {
-        _warnsUs ??= _shared.Loop.DueIn(_setup.Config.LagTimeMsMax);
-        if (_shared.Loop.NowUs >= _warnsUs)
+        _nextWarningUs ??= _shared.Loop.DueIn(_dependencies.Config.MaxLagTimeMs);
+        if (_shared.Loop.NowUs >= _nextWarningUs)
         {
-            _warnsUs = _shared.Loop.DueIn(WarnAgainMs);
-            _setup.Warn($"Cannot replicate from broker {_leaderId}: {reason}");
+            _nextWarningUs = _shared.Loop.DueIn(WarningIntervalMs);
+            _dependencies.Warn($"Cannot replicate from broker {_leaderId}: {reason}");
         }
     }
 
-    private void Note(bool isLost)
+    private void SetLost(bool isLost)
     {
         if (isLost != _isLost)
         {
-            _setup.Lost.Note(_leaderId, _isLost = isLost, _shared.Loop.NowUs);
+            _dependencies.Lost.SetLost(_leaderId, _isLost = isLost, _shared.Loop.NowUs);
         }
     }
 
-    private sealed class FetchCall(ReplicaFetcher fetcher, FetchRequest request) : LinkCall(request)
+    private sealed class FetchCall(ReplicaFetcher fetcher, FetchRequest request) : PeerCall(request)
     {
-        internal override void Answer(in Frame frame) => fetcher.Take(frame, Version);
+        internal override void OnResponse(in Frame frame) => fetcher.OnResponse(frame, Version);
 
-        internal override void Fail(LinkFault fault) => fetcher.Fail(fault);
+        internal override void Fail(PeerFailure failure) => fetcher.Fail(failure);
     }
 }

@@ -8,18 +8,18 @@ namespace Barnabas.Broker.Replication;
 /// Replicates every partition that another broker leads, with one fetcher per leader, created on demand. Owned by its loop; any thread may
 /// report a change.
 /// </summary>
-internal sealed class ReplicaFetchers(ReplicaFetcherSetup setup, Loop loop, Func<LinkLoop> newLinks)
+internal sealed class ReplicaFetchers(ReplicaFetcherDependencies dependencies, Loop loop, Func<PeerConnectionPool> createConnectionLoop)
 {
     private readonly Dictionary<int, ReplicaFetcher> _byLeader = [];
     private readonly Dictionary<Replica, int> _leaders = [];
     private bool _isStopped;
 
     /// <summary>Called when a local replica is created, changed or removed. Takes effect after the shard has applied the change.</summary>
-    public void Changed(Replica replica, bool isHere) => replica.Shard.Loop.Post(new ActionTask(() =>
+    public void OnReplicaChanged(Replica replica, bool isPresent) => replica.Shard.Loop.Post(new ActionTask(() =>
     {
         // Read the state on the shard, which has applied the change by then.
-        var (leader, epoch) = isHere && replica.Failure is null ? (replica.State.LeaderId, replica.State.LeaderEpoch) : (-1, -1);
-        loop.Post(new ActionTask(() => Follow(replica, leader == setup.NodeId ? -1 : leader, epoch)));
+        var (leader, epoch) = isPresent && replica.Failure is null ? (replica.State.LeaderId, replica.State.LeaderEpoch) : (-1, -1);
+        loop.Post(new ActionTask(() => Follow(replica, leader == dependencies.NodeId ? -1 : leader, epoch)));
     }));
 
     /// <summary>Stops all fetchers. <paramref name="stopped"/> runs on the owning loop.</summary>
@@ -50,7 +50,7 @@ internal sealed class ReplicaFetchers(ReplicaFetcherSetup setup, Loop loop, Func
         {
             if (!_byLeader.TryGetValue(leader, out var fetcher))
             {
-                _byLeader.Add(leader, fetcher = new ReplicaFetcher(leader, setup, newLinks()));
+                _byLeader.Add(leader, fetcher = new ReplicaFetcher(leader, dependencies, createConnectionLoop()));
             }
 
             _leaders.Add(replica, leader);

@@ -15,7 +15,7 @@ namespace Barnabas.Broker.Replication;
 internal sealed class ReplicationThrottle(string side, int nodeId, Func<string, long?> rate, Func<MetadataImage> image)
 {
     // The allowed burst, because one response carries many bytes.
-    private const long AheadUs = 1_000_000;
+    private const long BurstUs = 1_000_000;
     private readonly string _rateKey = $"{side}.replication.throttled.rate", _replicasKey = $"{side}.replication.throttled.replicas";
     private readonly string _node = nodeId.ToString(CultureInfo.InvariantCulture);
 
@@ -24,16 +24,16 @@ internal sealed class ReplicationThrottle(string side, int nodeId, Func<string, 
     private long _rate;
 
     /// <summary>Whether a rate is configured.</summary>
-    public bool IsOn => Rate() is not null;
+    public bool IsEnabled => GetRate() is not null;
 
     /// <summary>Returns how long replication of the replica to the follower must pause, or 0.</summary>
-    public long PauseUs(Replica replica, int followerId, long nowUs) =>
-        IsOn && Volatile.Read(ref _paidUs) - nowUs is var pauseUs && pauseUs > AheadUs && Holds(replica, followerId) ? pauseUs - AheadUs : 0;
+    public long GetPauseUs(Replica replica, int followerId, long nowUs) =>
+        IsEnabled && Volatile.Read(ref _paidUs) - nowUs is var pauseUs && pauseUs > BurstUs && IsThrottled(replica, followerId) ? pauseUs - BurstUs : 0;
 
     /// <summary>Records replicated bytes.</summary>
-    public void Count(Replica replica, int followerId, int bytes, long nowUs)
+    public void RecordBytes(Replica replica, int followerId, int bytes, long nowUs)
     {
-        if (bytes == 0 || Rate() is not { } perSecond || !Holds(replica, followerId))
+        if (bytes == 0 || GetRate() is not { } perSecond || !IsThrottled(replica, followerId))
         {
             return;
         }
@@ -52,20 +52,20 @@ internal sealed class ReplicationThrottle(string side, int nodeId, Func<string, 
     }
 
     // A rate change resets the accounting.
-    private long? Rate()
+    private long? GetRate()
     {
-        var now = rate(_rateKey);
-        if (now is { } perSecond && Interlocked.Exchange(ref _rate, perSecond) != perSecond)
+        var current = rate(_rateKey);
+        if (current is { } perSecond && Interlocked.Exchange(ref _rate, perSecond) != perSecond)
         {
             Volatile.Write(ref _paidUs, 0);
         }
 
-        return now;
+        return current;
     }
 
-    private bool Holds(Replica replica, int followerId)
+    private bool IsThrottled(Replica replica, int followerId)
     {
-        if (Array.IndexOf(replica.State.InSyncReplicas, followerId) >= 0)
+        if (Array.IndexOf(replica.State.Isr, followerId) >= 0)
         {
             return false;
         }

@@ -20,9 +20,9 @@ public sealed class AclAdmin
             ResourceTypeFilter = Any, ResourceNameFilter = null, PatternTypeFilter = Any, PrincipalFilter = null, HostFilter = null, Operation = Any,
             PermissionType = Any,
         };
-        var answer = await _calls.AskAsync<DescribeAclsResponse>(
-            Target.Any, request, "rules", response => (response.ErrorCode, response.ErrorMessage), _calls.Begin(cancel)).ConfigureAwait(false);
-        return [.. answer.Resources.SelectMany(resource => resource.Acls, (resource, acl) =>
+        var reply = await _calls.SendAsync<DescribeAclsResponse>(
+            RequestTarget.Any, request, "rules", response => (response.ErrorCode, response.ErrorMessage), _calls.Begin(cancel)).ConfigureAwait(false);
+        return [.. reply.Resources.SelectMany(resource => resource.Acls, (resource, acl) =>
                 new Acl((AclResource)resource.ResourceType, resource.ResourceName, acl.Principal, (AclOperation)acl.Operation)
                 {
                     IsPrefix = resource.PatternType == Prefixed, Host = acl.Host, IsDenial = acl.PermissionType == Deny,
@@ -48,12 +48,12 @@ public sealed class AclAdmin
                 PermissionType = acl.IsDenial ? Deny : Allow,
             })],
         };
-        var answer = await _calls.AskAsync<CreateAclsResponse>(
-            Target.One, request, response => AdminCalls.Common(response.Results.Select(result => result.ErrorCode)), _calls.Begin(cancel)).ConfigureAwait(false);
-        var failures = new Failures();
-        foreach (var (acl, result) in acls.Zip(answer.Results))
+        var reply = await _calls.SendAsync<CreateAclsResponse>(
+            RequestTarget.AnyWithoutHedging, request, response => AdminCalls.GetSharedError(response.Results.Select(result => result.ErrorCode)), _calls.Begin(cancel)).ConfigureAwait(false);
+        var failures = new AdminFailureCollector();
+        foreach (var (acl, result) in acls.Zip(reply.Results))
         {
-            failures.Look(NameOf(acl), result.ErrorCode, result.ErrorMessage);
+            failures.Check(Describe(acl), result.ErrorCode, result.ErrorMessage);
         }
 
         failures.ThrowIfAny();
@@ -76,14 +76,14 @@ public sealed class AclAdmin
                 PermissionType = acl.IsDenial ? Deny : Allow,
             })],
         };
-        var answer = await _calls.AskAsync<DeleteAclsResponse>(
-            Target.One, request, response => AdminCalls.Common(response.FilterResults.Select(result => result.ErrorCode)), _calls.Begin(cancel))
+        var reply = await _calls.SendAsync<DeleteAclsResponse>(
+            RequestTarget.AnyWithoutHedging, request, response => AdminCalls.GetSharedError(response.FilterResults.Select(result => result.ErrorCode)), _calls.Begin(cancel))
             .ConfigureAwait(false);
-        var failures = new Failures();
+        var failures = new AdminFailureCollector();
         var removed = new List<Acl>();
-        foreach (var (acl, result) in acls.Zip(answer.FilterResults))
+        foreach (var (acl, result) in acls.Zip(reply.FilterResults))
         {
-            if (failures.Look(NameOf(acl), result.ErrorCode, result.ErrorMessage) && result.MatchingAcls.Count > 0)
+            if (failures.Check(Describe(acl), result.ErrorCode, result.ErrorMessage) && result.MatchingAcls.Count > 0)
             {
                 removed.Add(acl);
             }
@@ -93,5 +93,5 @@ public sealed class AclAdmin
         return removed;
     }
 
-    private static string NameOf(Acl acl) => $"{acl.Principal} {acl.Operation} on {acl.Resource} {acl.Name}{(acl.IsPrefix ? "*" : "")}";
+    private static string Describe(Acl acl) => $"{acl.Principal} {acl.Operation} on {acl.Resource} {acl.Name}{(acl.IsPrefix ? "*" : "")}";
 }

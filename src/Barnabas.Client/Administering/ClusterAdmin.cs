@@ -17,16 +17,16 @@ public sealed class ClusterAdmin
     {
         // KRaft brokers report an arbitrary broker as the controller, so the quorum is queried for the real one. A ZooKeeper cluster has no
         // quorum, and reports the real controller.
-        var end = _calls.Begin(cancel);
-        var quorum = AdminCalls.IfSupportedAsync(QuorumRequests.DescribeAsync(_calls, end));
-        var answer = await _calls.AskAsync<DescribeClusterResponse>(
-            Target.Any, version => new DescribeClusterRequest { IncludeFencedBrokers = version >= FirstVersionWithFencedBrokers },
-            "cluster", response => (response.ErrorCode, response.ErrorMessage), end)
+        var deadline = _calls.Begin(cancel);
+        var quorum = AdminCalls.IfSupportedAsync(QuorumRequests.DescribeAsync(_calls, deadline));
+        var reply = await _calls.SendAsync<DescribeClusterResponse>(
+            RequestTarget.Any, version => new DescribeClusterRequest { IncludeFencedBrokers = version >= FirstVersionWithFencedBrokers },
+            "cluster", response => (response.ErrorCode, response.ErrorMessage), deadline)
             .ConfigureAwait(false);
-        var leader = await quorum.ConfigureAwait(false) is { } found ? QuorumRequests.Partition(found).LeaderId : answer.ControllerId;
+        var leader = await quorum.ConfigureAwait(false) is { } found ? QuorumRequests.GetPartition(found).LeaderId : reply.ControllerId;
         return new ClusterInfo(
-            answer.ClusterId, leader < 0 ? null : leader,
-            [.. (answer.Brokers ?? []).Select(broker => new BrokerInfo(broker.BrokerId, broker.Host, broker.Port, broker.Rack, broker.IsFenced))
+            reply.ClusterId, leader < 0 ? null : leader,
+            [.. (reply.Brokers ?? []).Select(broker => new BrokerInfo(broker.BrokerId, broker.Host, broker.Port, broker.Rack, broker.IsFenced))
                 .OrderBy(broker => broker.Id)]);
     }
 
@@ -34,8 +34,8 @@ public sealed class ClusterAdmin
     /// <exception cref="AdminException">The cluster rejects the request.</exception>
     public async Task UnregisterBrokerAsync(int id, CancellationToken cancel = default)
     {
-        var answer = await _calls.AskAsync<UnregisterBrokerResponse>(
-            Target.One, new UnregisterBrokerRequest { BrokerId = id }, $"broker {id}",
+        var reply = await _calls.SendAsync<UnregisterBrokerResponse>(
+            RequestTarget.AnyWithoutHedging, new UnregisterBrokerRequest { BrokerId = id }, $"broker {id}",
             response => (response.ErrorCode, response.ErrorMessage), _calls.Begin(cancel))
             .ConfigureAwait(false);
     }
@@ -43,19 +43,19 @@ public sealed class ClusterAdmin
     /// <summary>Lists the API versions that a broker supports, sorted by API key.</summary>
     public async Task<IReadOnlyList<ServedApi>> ListApisAsync(int broker, CancellationToken cancel = default)
     {
-        var answer = await _calls.AskAsync<ApiVersionsResponse>(
-            new Target.Node(broker), NewApiVersionsRequest(), $"broker {broker}", response => (response.ErrorCode, null), _calls.Begin(cancel)).ConfigureAwait(false);
-        return [.. (answer.ApiKeys ?? []).Select(api => new ServedApi(api.ApiKey, api.MinVersion, api.MaxVersion)).OrderBy(api => api.Key)];
+        var reply = await _calls.SendAsync<ApiVersionsResponse>(
+            new RequestTarget.Node(broker), CreateApiVersionsRequest(), $"broker {broker}", response => (response.ErrorCode, null), _calls.Begin(cancel)).ConfigureAwait(false);
+        return [.. (reply.ApiKeys ?? []).Select(api => new ServedApi(api.ApiKey, api.MinVersion, api.MaxVersion)).OrderBy(api => api.Key)];
     }
 
     /// <summary>Lists the supported features and their finalized levels, sorted by name.</summary>
     public async Task<IReadOnlyList<FeatureInfo>> ListFeaturesAsync(CancellationToken cancel = default)
     {
-        var answer = await _calls.AskAsync<ApiVersionsResponse>(
-            Target.Any, NewApiVersionsRequest(), "features", response => (response.ErrorCode, null), _calls.Begin(cancel)).ConfigureAwait(false);
-        var agreed = (answer.FinalizedFeatures ?? []).ToLookup(feature => feature.Name, feature => (int)feature.MaxVersionLevel);
-        return [.. (answer.SupportedFeatures ?? []).Select(feature => new FeatureInfo(
-            feature.Name, agreed[feature.Name].FirstOrDefault(), feature.MinVersion, feature.MaxVersion))
+        var reply = await _calls.SendAsync<ApiVersionsResponse>(
+            RequestTarget.Any, CreateApiVersionsRequest(), "features", response => (response.ErrorCode, null), _calls.Begin(cancel)).ConfigureAwait(false);
+        var finalized = (reply.FinalizedFeatures ?? []).ToLookup(feature => feature.Name, feature => (int)feature.MaxVersionLevel);
+        return [.. (reply.SupportedFeatures ?? []).Select(feature => new FeatureInfo(
+            feature.Name, finalized[feature.Name].FirstOrDefault(), feature.MinVersion, feature.MaxVersion))
             .OrderBy(feature => feature.Name, StringComparer.Ordinal)];
     }
 
@@ -67,7 +67,7 @@ public sealed class ClusterAdmin
         // Version 0 has only a flag, which means a safe downgrade.
         UpdateFeaturesRequest CreateRequest(short version) => new()
         {
-            TimeoutMs = _calls.BrokerLimitMs,
+            TimeoutMs = _calls.BrokerTimeoutMs,
             FeatureUpdates =
             [
                 version == 0 && change == FeatureChange.SafeDowngrade
@@ -76,14 +76,14 @@ public sealed class ClusterAdmin
             ],
         };
 
-        var answer = await _calls.AskAsync<UpdateFeaturesResponse>(
-            Target.One, CreateRequest, name, response => (response.ErrorCode, response.ErrorMessage), _calls.Begin(cancel))
+        var reply = await _calls.SendAsync<UpdateFeaturesResponse>(
+            RequestTarget.AnyWithoutHedging, CreateRequest, name, response => (response.ErrorCode, response.ErrorMessage), _calls.Begin(cancel))
             .ConfigureAwait(false);
-        foreach (var result in answer.Results ?? [])
+        foreach (var result in reply.Results ?? [])
         {
-            Failures.ThrowIf(name, result.ErrorCode, result.ErrorMessage);
+            AdminFailureCollector.ThrowIf(name, result.ErrorCode, result.ErrorMessage);
         }
     }
 
-    private static ApiVersionsRequest NewApiVersionsRequest() => new() { ClientSoftwareName = "barnabas", ClientSoftwareVersion = "0" };
+    private static ApiVersionsRequest CreateApiVersionsRequest() => new() { ClientSoftwareName = "barnabas", ClientSoftwareVersion = "0" };
 }

@@ -20,11 +20,11 @@ public sealed class ConfigAdmin
         {
             Resources = [new() { ResourceType = (sbyte)resource.Kind, ResourceName = resource.Name, ConfigurationKeys = null }], IncludeSynonyms = true,
         };
-        var answer = await _calls.AskAsync<DescribeConfigsResponse>(
-            TargetOf(resource, Target.Any), request, $"{resource}",
-            response => (AdminCalls.One(response.Results).ErrorCode, AdminCalls.One(response.Results).ErrorMessage), _calls.Begin(cancel))
+        var reply = await _calls.SendAsync<DescribeConfigsResponse>(
+            GetTarget(resource, RequestTarget.Any), request, $"{resource}",
+            response => (AdminCalls.GetSingle(response.Results).ErrorCode, AdminCalls.GetSingle(response.Results).ErrorMessage), _calls.Begin(cancel))
             .ConfigureAwait(false);
-        return [.. (AdminCalls.One(answer.Results).Configs ?? []).Select(config => ToEntry(resource, config))
+        return [.. (AdminCalls.GetSingle(reply.Results).Configs ?? []).Select(config => ToEntry(resource, config))
             .OrderBy(config => config.Name, StringComparer.Ordinal)];
     }
 
@@ -49,9 +49,9 @@ public sealed class ConfigAdmin
                 },
             ],
         };
-        await _calls.AskAsync<IncrementalAlterConfigsResponse>(
-            TargetOf(resource, Target.One), request, $"{resource}",
-            response => (AdminCalls.One(response.Responses).ErrorCode, AdminCalls.One(response.Responses).ErrorMessage), _calls.Begin(cancel))
+        await _calls.SendAsync<IncrementalAlterConfigsResponse>(
+            GetTarget(resource, RequestTarget.AnyWithoutHedging), request, $"{resource}",
+            response => (AdminCalls.GetSingle(response.Responses).ErrorCode, AdminCalls.GetSingle(response.Responses).ErrorMessage), _calls.Begin(cancel))
             .ConfigureAwait(false);
     }
 
@@ -61,30 +61,30 @@ public sealed class ConfigAdmin
     /// </summary>
     public async Task<IReadOnlyList<string>> ListAsync(ConfigKind kind, CancellationToken cancel = default)
     {
-        var answer = await _calls.AskAsync<ListConfigResourcesResponse>(
-            Target.Any, new ListConfigResourcesRequest { ResourceTypes = [(sbyte)kind] }, $"{kind}",
+        var reply = await _calls.SendAsync<ListConfigResourcesResponse>(
+            RequestTarget.Any, new ListConfigResourcesRequest { ResourceTypes = [(sbyte)kind] }, $"{kind}",
             response => (response.ErrorCode, null), _calls.Begin(cancel))
             .ConfigureAwait(false);
-        return [.. (answer.ConfigResources ?? []).Select(resource => resource.ResourceName).Order(StringComparer.Ordinal)];
+        return [.. (reply.ConfigResources ?? []).Select(resource => resource.ResourceName).Order(StringComparer.Ordinal)];
     }
 
     /// <summary>Routes a broker's configuration to that broker, the only one that knows its static settings.</summary>
-    private static Target TargetOf(ConfigResource resource, Target others) =>
+    private static RequestTarget GetTarget(ConfigResource resource, RequestTarget fallback) =>
         resource.Kind is ConfigKind.Broker or ConfigKind.BrokerLogger
         && int.TryParse(resource.Name, NumberStyles.None, CultureInfo.InvariantCulture, out var id)
-            ? new Target.Node(id) : others;
+            ? new RequestTarget.Node(id) : fallback;
 
     private static ConfigEntry ToEntry(ConfigResource resource, DescribeConfigsResponse.DescribeConfigsResourceResult config)
     {
         var source = (ConfigSource)config.ConfigSource;
-        var own = resource switch
+        var overrideSource = resource switch
         {
             { Kind: ConfigKind.Topic } => ConfigSource.Topic,
             { Kind: ConfigKind.Group } => ConfigSource.Group,
             { Kind: ConfigKind.Broker, Name: "" } => ConfigSource.AllBrokers,
             _ => ConfigSource.Broker,
         };
-        var inherited = source == own ? config.Synonyms?.FirstOrDefault(synonym => (ConfigSource)synonym.Source != own)?.Value : config.Value;
+        var inherited = source == overrideSource ? config.Synonyms?.FirstOrDefault(synonym => (ConfigSource)synonym.Source != overrideSource)?.Value : config.Value;
         return new ConfigEntry(config.Name, config.Value, source, inherited, config.IsSensitive, config.ReadOnly)
         {
             Synonyms = [.. (config.Synonyms ?? []).Select(synonym => new ConfigSynonym(synonym.Name, synonym.Value, (ConfigSource)synonym.Source))],

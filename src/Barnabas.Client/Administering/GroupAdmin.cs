@@ -10,10 +10,10 @@ namespace Barnabas.Client.Administering;
 public sealed class GroupAdmin
 {
     /// <summary>The last version of OffsetCommit and OffsetFetch that identifies topics by name.</summary>
-    private const short VersionOfNames = 9;
+    private const short LastVersionWithTopicNames = 9;
 
     /// <summary>The first version of OffsetFetch that takes a list of groups.</summary>
-    private const short FirstVersionOfGroups = 8;
+    private const short FirstVersionWithGroupList = 8;
 
     private readonly AdminCalls _calls;
 
@@ -23,19 +23,19 @@ public sealed class GroupAdmin
     /// <exception cref="AdminException">Some brokers did not return their groups.</exception>
     public async Task<IReadOnlyList<GroupSummary>> ListAsync(CancellationToken cancel = default)
     {
-        var end = _calls.Begin(cancel);
-        var brokers = await _calls.BrokersAsync(end).ConfigureAwait(false);
-        var lists = await AdminCalls.EachAsync(brokers, async broker =>
+        var deadline = _calls.Begin(cancel);
+        var brokers = await _calls.GetBrokerIdsAsync(deadline).ConfigureAwait(false);
+        var lists = await AdminCalls.ForEachAsync(brokers, async broker =>
         {
-            var answer = await _calls.AskAsync<ListGroupsResponse>(
-                new Target.Node(broker), new ListGroupsRequest(), $"broker {broker}", response => (response.ErrorCode, null), end)
+            var reply = await _calls.SendAsync<ListGroupsResponse>(
+                new RequestTarget.Node(broker), new ListGroupsRequest(), $"broker {broker}", response => (response.ErrorCode, null), deadline)
                 .ConfigureAwait(false);
-            return answer.Groups ?? [];
+            return reply.Groups ?? [];
         }).ConfigureAwait(false);
         return [.. lists.SelectMany(list => list).DistinctBy(group => group.GroupId).OrderBy(group => group.GroupId, StringComparer.Ordinal)
             .Select(group => new GroupSummary(
-                group.GroupId, group.GroupType is "" ? GroupKind.Classic : Names.Parse<GroupKind>(group.GroupType),
-                Names.Parse<GroupState>(group.GroupState))
+                group.GroupId, group.GroupType is "" ? GroupKind.Classic : StateNames.Parse<GroupKind>(group.GroupType),
+                StateNames.Parse<GroupState>(group.GroupState))
             {
                 ProtocolType = group.ProtocolType,
             })];
@@ -44,17 +44,17 @@ public sealed class GroupAdmin
     /// <summary>Describes a group, its members and their assignments.</summary>
     /// <exception cref="BarnabasException">The group does not exist.</exception>
     public Task<GroupInfo> DescribeAsync(string group, CancellationToken cancel = default) =>
-        GroupDescriptions.FindAsync(_calls, group, _calls.Begin(cancel));
+        GroupDescriptions.DescribeAsync(_calls, group, _calls.Begin(cancel));
 
     /// <summary>Returns the broker that coordinates a group.</summary>
     public async Task<BrokerInfo> FindCoordinatorAsync(string group, CancellationToken cancel = default)
     {
-        var answer = await _calls.AskAsync<FindCoordinatorResponse>(
-            Target.Any, version => FindCoordinatorMessages.CreateRequest(Coordinator(group), version), group,
+        var reply = await _calls.SendAsync<FindCoordinatorResponse>(
+            RequestTarget.Any, version => FindCoordinatorMessages.CreateRequest(GetCoordinatorTarget(group), version), group,
             response => (FindCoordinatorMessages.GetCoordinator(response).ErrorCode,
                 FindCoordinatorMessages.GetCoordinator(response).ErrorMessage),
             _calls.Begin(cancel)).ConfigureAwait(false);
-        var found = FindCoordinatorMessages.GetCoordinator(answer);
+        var found = FindCoordinatorMessages.GetCoordinator(reply);
         return new BrokerInfo(found.NodeId, found.Host, found.Port, null, IsFenced: false);
     }
 
@@ -66,28 +66,28 @@ public sealed class GroupAdmin
     /// <exception cref="BarnabasException">The group does not exist.</exception>
     public async Task<IReadOnlyList<GroupLag>> GetLagAsync(string group, CancellationToken cancellationToken = default)
     {
-        var end = _calls.Begin(cancellationToken);
-        var described = GroupDescriptions.FindAsync(_calls, group, end);
-        var committed = await GetOffsetsAsync(group, end).ConfigureAwait(false);
+        var deadline = _calls.Begin(cancellationToken);
+        var described = GroupDescriptions.DescribeAsync(_calls, group, deadline);
+        var committed = await GetOffsetsAsync(group, deadline).ConfigureAwait(false);
         var owners = new Dictionary<TopicPartition, GroupMemberInfo>();
         foreach (var member in (await described.ConfigureAwait(false)).Members)
         {
-            foreach (var at in member.Partitions)
+            foreach (var partition in member.Partitions)
             {
-                owners[at] = member;
+                owners[partition] = member;
             }
         }
 
         TopicPartition[] partitions = [.. committed.Keys.Union(owners.Keys).Order()];
-        var view = await _calls.LookAsync([.. partitions.Select(at => at.Topic).Distinct()], end).ConfigureAwait(false);
-        TopicPartition[] led = [.. partitions.Where(at => view.Topics[at.Topic].Partitions.ElementAtOrDefault(at.Partition) is { Leader: >= 0 })];
-        var starting = _calls.FindOffsetsAsync(led.ToDictionary(at => at, _ => OffsetLookup.Earliest), end);
-        var ends = await _calls.FindOffsetsAsync(led.ToDictionary(at => at, _ => OffsetLookup.Latest), end, readsCommitted: true).ConfigureAwait(false);
-        var starts = await starting.ConfigureAwait(false);
-        return [.. partitions.Select(at => new GroupLag(
-            at, committed.GetValueOrDefault(at)?.Offset, ends.TryGetValue(at, out var found) ? found.Offset : null, owners.GetValueOrDefault(at))
+        var view = await _calls.GetMetadataAsync([.. partitions.Select(partition => partition.Topic).Distinct()], deadline).ConfigureAwait(false);
+        TopicPartition[] withLeader = [.. partitions.Where(partition => view.Topics[partition.Topic].Partitions.ElementAtOrDefault(partition.Partition) is { Leader: >= 0 })];
+        var startsTask = _calls.FindOffsetsAsync(withLeader.ToDictionary(partition => partition, _ => OffsetLookup.Earliest), deadline);
+        var ends = await _calls.FindOffsetsAsync(withLeader.ToDictionary(partition => partition, _ => OffsetLookup.Latest), deadline, readsCommitted: true).ConfigureAwait(false);
+        var starts = await startsTask.ConfigureAwait(false);
+        return [.. partitions.Select(partition => new GroupLag(
+            partition, committed.GetValueOrDefault(partition)?.Offset, ends.TryGetValue(partition, out var found) ? found.Offset : null, owners.GetValueOrDefault(partition))
         {
-            Start = starts.GetValueOrDefault(at).Offset,
+            Start = starts.GetValueOrDefault(partition).Offset,
         })];
     }
 
@@ -107,14 +107,14 @@ public sealed class GroupAdmin
                 })],
             })],
         };
-        var answer = await _calls.AskAsync<OffsetCommitResponse>(
-            Coordinator(group), request,
-            response => AdminCalls.Common(response.Topics.SelectMany(topic => topic.Partitions).Select(each => each.ErrorCode)),
-            _calls.Begin(cancel), VersionOfNames).ConfigureAwait(false);
-        var failures = new Failures();
-        foreach (var topic in answer.Topics)
+        var reply = await _calls.SendAsync<OffsetCommitResponse>(
+            GetCoordinatorTarget(group), request,
+            response => AdminCalls.GetSharedError(response.Topics.SelectMany(topic => topic.Partitions).Select(each => each.ErrorCode)),
+            _calls.Begin(cancel), LastVersionWithTopicNames).ConfigureAwait(false);
+        var failures = new AdminFailureCollector();
+        foreach (var topic in reply.Topics)
         {
-            topic.Partitions.ForEach(each => failures.Look($"{new TopicPartition(topic.Name, each.PartitionIndex)}", each.ErrorCode));
+            topic.Partitions.ForEach(each => failures.Check($"{new TopicPartition(topic.Name, each.PartitionIndex)}", each.ErrorCode));
         }
 
         failures.ThrowIfAny();
@@ -127,19 +127,19 @@ public sealed class GroupAdmin
         var request = new OffsetDeleteRequest
         {
             GroupId = group,
-            Topics = [.. partitions.GroupBy(at => at.Topic).Select(topic => new OffsetDeleteRequest.OffsetDeleteRequestTopic
+            Topics = [.. partitions.GroupBy(partition => partition.Topic).Select(topic => new OffsetDeleteRequest.OffsetDeleteRequestTopic
             {
                 Name = topic.Key,
-                Partitions = [.. topic.Select(at => new OffsetDeleteRequest.OffsetDeleteRequestPartition { PartitionIndex = at.Partition })],
+                Partitions = [.. topic.Select(partition => new OffsetDeleteRequest.OffsetDeleteRequestPartition { PartitionIndex = partition.Partition })],
             })],
         };
-        var answer = await _calls.AskAsync<OffsetDeleteResponse>(
-            Coordinator(group), request, group, response => (response.ErrorCode, null), _calls.Begin(cancel))
+        var reply = await _calls.SendAsync<OffsetDeleteResponse>(
+            GetCoordinatorTarget(group), request, group, response => (response.ErrorCode, null), _calls.Begin(cancel))
             .ConfigureAwait(false);
-        var failures = new Failures();
-        foreach (var topic in answer.Topics)
+        var failures = new AdminFailureCollector();
+        foreach (var topic in reply.Topics)
         {
-            topic.Partitions.ForEach(each => failures.Look($"{new TopicPartition(topic.Name, each.PartitionIndex)}", each.ErrorCode));
+            topic.Partitions.ForEach(each => failures.Check($"{new TopicPartition(topic.Name, each.PartitionIndex)}", each.ErrorCode));
         }
 
         failures.ThrowIfAny();
@@ -153,12 +153,12 @@ public sealed class GroupAdmin
     /// <exception cref="AdminException">Some groups still have members, or do not exist.</exception>
     public Task DeleteAsync(IReadOnlyCollection<string> groups, CancellationToken cancel = default)
     {
-        var end = _calls.Begin(cancel);
-        return AdminCalls.EachAsync(groups, async group =>
+        var deadline = _calls.Begin(cancel);
+        return AdminCalls.ForEachAsync(groups, async group =>
         {
-            await _calls.AskAsync<DeleteGroupsResponse>(
-                Coordinator(group), new DeleteGroupsRequest { GroupsNames = [group] }, group,
-                response => (AdminCalls.One(response.Results).ErrorCode, AdminCalls.One(response.Results).ErrorMessage), end).ConfigureAwait(false);
+            await _calls.SendAsync<DeleteGroupsResponse>(
+                GetCoordinatorTarget(group), new DeleteGroupsRequest { GroupsNames = [group] }, group,
+                response => (AdminCalls.GetSingle(response.Results).ErrorCode, AdminCalls.GetSingle(response.Results).ErrorMessage), deadline).ConfigureAwait(false);
             return true;
         });
     }
@@ -177,42 +177,42 @@ public sealed class GroupAdmin
                 MemberId = member.InstanceId is null ? member.Id : "", GroupInstanceId = member.InstanceId, Reason = "removed by an operator",
             })],
         };
-        var answer = await _calls.AskAsync<LeaveGroupResponse>(
-            Coordinator(group), request, group, response => (response.ErrorCode, null), _calls.Begin(cancel))
+        var reply = await _calls.SendAsync<LeaveGroupResponse>(
+            GetCoordinatorTarget(group), request, group, response => (response.ErrorCode, null), _calls.Begin(cancel))
             .ConfigureAwait(false);
-        var failures = new Failures();
-        foreach (var member in answer.Members ?? [])
+        var failures = new AdminFailureCollector();
+        foreach (var member in reply.Members ?? [])
         {
-            failures.Look(member.GroupInstanceId ?? member.MemberId, member.ErrorCode);
+            failures.Check(member.GroupInstanceId ?? member.MemberId, member.ErrorCode);
         }
 
         failures.ThrowIfAny();
     }
 
-    private static Target.Coordinator Coordinator(string group) => new(CoordinatorKind.Group, group);
+    private static RequestTarget.Coordinator GetCoordinatorTarget(string group) => new(CoordinatorKind.Group, group);
 
-    private async Task<IReadOnlyDictionary<TopicPartition, GroupOffset>> GetOffsetsAsync(string group, Deadline end)
+    private async Task<IReadOnlyDictionary<TopicPartition, GroupOffset>> GetOffsetsAsync(string group, Deadline deadline)
     {
-        var answer = await _calls.AskAsync<OffsetFetchResponse>(
-            Coordinator(group),
-            version => version >= FirstVersionOfGroups
+        var reply = await _calls.SendAsync<OffsetFetchResponse>(
+            GetCoordinatorTarget(group),
+            version => version >= FirstVersionWithGroupList
                 ? new OffsetFetchRequest { Groups = [new() { GroupId = group, MemberEpoch = -1, Topics = null }] }
                 : new OffsetFetchRequest { GroupId = group, Topics = null },
-            group, response => (response.Groups is [var one, ..] ? one.ErrorCode : response.ErrorCode, null), end, VersionOfNames)
+            group, response => (response.Groups is [var first, ..] ? first.ErrorCode : response.ErrorCode, null), deadline, LastVersionWithTopicNames)
             .ConfigureAwait(false);
-        var partitions = answer.Groups is [var found, ..]
+        var partitions = reply.Groups is [var found, ..]
             ? found.Topics.SelectMany(topic => topic.Partitions.Select(each =>
                 (topic.Name, each.PartitionIndex, each.ErrorCode, each.CommittedOffset, each.CommittedLeaderEpoch, each.Metadata)))
-            : answer.Topics.SelectMany(topic => topic.Partitions.Select(each =>
+            : reply.Topics.SelectMany(topic => topic.Partitions.Select(each =>
                 (topic.Name, each.PartitionIndex, each.ErrorCode, each.CommittedOffset, each.CommittedLeaderEpoch, each.Metadata)));
-        var failures = new Failures();
+        var failures = new AdminFailureCollector();
         var offsets = new Dictionary<TopicPartition, GroupOffset>();
         foreach (var (topic, index, error, offset, leaderEpoch, metadata) in partitions)
         {
-            var at = new TopicPartition(topic, index);
-            if (failures.Look($"{at}", error) && offset >= 0)
+            var partition = new TopicPartition(topic, index);
+            if (failures.Check($"{partition}", error) && offset >= 0)
             {
-                offsets[at] = new GroupOffset(offset, metadata ?? "") { LeaderEpoch = leaderEpoch < 0 ? null : leaderEpoch };
+                offsets[partition] = new GroupOffset(offset, metadata ?? "") { LeaderEpoch = leaderEpoch < 0 ? null : leaderEpoch };
             }
         }
 

@@ -9,17 +9,17 @@ namespace Barnabas.Client.Administering;
 internal static class GroupDescriptions
 {
     /// <summary>Sends the describe requests of both group protocols concurrently, and uses the response that matches the group.</summary>
-    public static async Task<GroupInfo> FindAsync(AdminCalls calls, string group, Deadline end)
+    public static async Task<GroupInfo> DescribeAsync(AdminCalls calls, string group, Deadline deadline)
     {
-        var target = new Target.Coordinator(CoordinatorKind.Group, group);
-        var asClassic = calls.AskAsync<DescribeGroupsResponse>(
-            target, new DescribeGroupsRequest { Groups = [group] }, response => AdminCalls.One(response.Groups).ErrorCode, end);
-        var asConsumer = AdminCalls.IfSupportedAsync(calls.AskAsync<ConsumerGroupDescribeResponse>(
-            target, new ConsumerGroupDescribeRequest { GroupIds = [group] }, response => AdminCalls.One(response.Groups).ErrorCode, end));
-        var classic = AdminCalls.One((await asClassic.ConfigureAwait(false)).Groups);
-        if (await asConsumer.ConfigureAwait(false) is { Groups: [{ ErrorCode: ErrorCode.None } consumer, ..] })
+        var target = new RequestTarget.Coordinator(CoordinatorKind.Group, group);
+        var classicTask = calls.SendAsync<DescribeGroupsResponse>(
+            target, new DescribeGroupsRequest { Groups = [group] }, response => AdminCalls.GetSingle(response.Groups).ErrorCode, deadline);
+        var consumerTask = AdminCalls.IfSupportedAsync(calls.SendAsync<ConsumerGroupDescribeResponse>(
+            target, new ConsumerGroupDescribeRequest { GroupIds = [group] }, response => AdminCalls.GetSingle(response.Groups).ErrorCode, deadline));
+        var classic = AdminCalls.GetSingle((await classicTask.ConfigureAwait(false)).Groups);
+        if (await consumerTask.ConfigureAwait(false) is { Groups: [{ ErrorCode: ErrorCode.None } consumer, ..] })
         {
-            var state = Names.Parse<GroupState>(consumer.GroupState);
+            var state = StateNames.Parse<GroupState>(consumer.GroupState);
             return new GroupInfo(group, GroupKind.Consumer, state, consumer.AssignorName, [.. consumer.Members.Select(ToInfo)])
             {
                 Epoch = consumer.GroupEpoch, AssignmentEpoch = consumer.AssignmentEpoch,
@@ -27,11 +27,11 @@ internal static class GroupDescriptions
         }
 
         // Brokers before Kafka 4.0 describe an unknown group as dead.
-        Failures.ThrowIf(
+        AdminFailureCollector.ThrowIf(
             group, classic is { ErrorCode: ErrorCode.None, GroupState: "Dead" } ? ErrorCode.GroupIdNotFound : classic.ErrorCode,
             classic.ErrorMessage);
         return new GroupInfo(
-            group, GroupKind.Classic, Names.Parse<GroupState>(classic.GroupState), classic.ProtocolData,
+            group, GroupKind.Classic, StateNames.Parse<GroupState>(classic.GroupState), classic.ProtocolData,
             [.. classic.Members.Select(member => new GroupMemberInfo(
                 member.MemberId, member.GroupInstanceId, member.ClientId, member.ClientHost, Read(classic.ProtocolType, member.MemberAssignment)))]);
     }

@@ -15,7 +15,7 @@ public sealed class QuorumAdmin
     /// <exception cref="BarnabasException">The cluster does not use KRaft.</exception>
     public async Task<QuorumInfo> DescribeAsync(CancellationToken cancel = default)
     {
-        var quorum = QuorumRequests.Partition(await QuorumRequests.DescribeAsync(_calls, _calls.Begin(cancel)).ConfigureAwait(false));
+        var quorum = QuorumRequests.GetPartition(await QuorumRequests.DescribeAsync(_calls, _calls.Begin(cancel)).ConfigureAwait(false));
         return new QuorumInfo(
             quorum.LeaderId < 0 ? null : quorum.LeaderId, quorum.LeaderEpoch, quorum.HighWatermark,
             [.. quorum.CurrentVoters.Select(ToNode)], [.. quorum.Observers.Select(ToNode)]);
@@ -31,11 +31,11 @@ public sealed class QuorumAdmin
     {
         var request = new AddRaftVoterRequest
         {
-            TimeoutMs = _calls.BrokerLimitMs, VoterId = id, VoterDirectoryId = directoryId,
-            Listeners = [.. endpoints.Select(at => new AddRaftVoterRequest.Listener { Name = at.Listener, Host = at.Host, Port = (ushort)at.Port })],
+            TimeoutMs = _calls.BrokerTimeoutMs, VoterId = id, VoterDirectoryId = directoryId,
+            Listeners = [.. endpoints.Select(endpoint => new AddRaftVoterRequest.Listener { Name = endpoint.Listener, Host = endpoint.Host, Port = (ushort)endpoint.Port })],
         };
-        var answer = await _calls.AskAsync<AddRaftVoterResponse>(
-            Target.One, request, $"controller {id}", response => (response.ErrorCode, response.ErrorMessage), _calls.Begin(cancel))
+        var reply = await _calls.SendAsync<AddRaftVoterResponse>(
+            RequestTarget.AnyWithoutHedging, request, $"controller {id}", response => (response.ErrorCode, response.ErrorMessage), _calls.Begin(cancel))
             .ConfigureAwait(false);
     }
 
@@ -47,8 +47,8 @@ public sealed class QuorumAdmin
     public async Task RemoveVoterAsync(int id, Uuid directoryId, CancellationToken cancel = default)
     {
         var request = new RemoveRaftVoterRequest { VoterId = id, VoterDirectoryId = directoryId };
-        var answer = await _calls.AskAsync<RemoveRaftVoterResponse>(
-            Target.One, request, $"controller {id}", response => (response.ErrorCode, response.ErrorMessage), _calls.Begin(cancel))
+        var reply = await _calls.SendAsync<RemoveRaftVoterResponse>(
+            RequestTarget.AnyWithoutHedging, request, $"controller {id}", response => (response.ErrorCode, response.ErrorMessage), _calls.Begin(cancel))
             .ConfigureAwait(false);
     }
 
@@ -56,12 +56,12 @@ public sealed class QuorumAdmin
     /// <exception cref="AdminException">The cluster rejects the request.</exception>
     public async Task UnregisterControllerAsync(int id, CancellationToken cancel = default)
     {
-        var answer = await _calls.AskAsync<UnregisterControllerResponse>(
-            Target.One, new UnregisterControllerRequest { ControllerId = id }, $"controller {id}",
+        var reply = await _calls.SendAsync<UnregisterControllerResponse>(
+            RequestTarget.AnyWithoutHedging, new UnregisterControllerRequest { ControllerId = id }, $"controller {id}",
             response => (response.ErrorCode, response.ErrorMessage), _calls.Begin(cancel))
             .ConfigureAwait(false);
     }
 
     private static QuorumNode ToNode(DescribeQuorumResponse.ReplicaState node) => new(
-        node.ReplicaId, node.ReplicaDirectoryId, node.LogEndOffset, Times.FromMs(node.LastFetchTimestamp), Times.FromMs(node.LastCaughtUpTimestamp));
+        node.ReplicaId, node.ReplicaDirectoryId, node.LogEndOffset, ResponseTimestamps.FromMs(node.LastFetchTimestamp), ResponseTimestamps.FromMs(node.LastCaughtUpTimestamp));
 }

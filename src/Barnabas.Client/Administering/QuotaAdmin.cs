@@ -14,11 +14,11 @@ public sealed class QuotaAdmin
     /// <summary>Lists all configured quotas.</summary>
     public async Task<IReadOnlyList<ClientQuota>> ListAsync(CancellationToken cancel = default)
     {
-        var answer = await _calls.AskAsync<DescribeClientQuotasResponse>(
-            Target.Any, new DescribeClientQuotasRequest(), "quotas", response => (response.ErrorCode, response.ErrorMessage), _calls.Begin(cancel))
+        var reply = await _calls.SendAsync<DescribeClientQuotasResponse>(
+            RequestTarget.Any, new DescribeClientQuotasRequest(), "quotas", response => (response.ErrorCode, response.ErrorMessage), _calls.Begin(cancel))
             .ConfigureAwait(false);
-        return [.. (answer.Entries ?? []).Select(entry => new ClientQuota(
-            new QuotaEntity(NameOf(entry, User), NameOf(entry, ClientId), NameOf(entry, Ip)),
+        return [.. (reply.Entries ?? []).Select(entry => new ClientQuota(
+            new QuotaEntity(GetEntityName(entry, User), GetEntityName(entry, ClientId), GetEntityName(entry, Ip)),
             entry.Values.ToDictionary(value => value.Key, value => value.Value)))];
     }
 
@@ -43,12 +43,12 @@ public sealed class QuotaAdmin
                 },
             ],
         };
-        await _calls.AskAsync<AlterClientQuotasResponse>(
-            Target.One, request, $"{entity}",
-            response => (AdminCalls.One(response.Entries).ErrorCode, AdminCalls.One(response.Entries).ErrorMessage), _calls.Begin(cancel))
+        await _calls.SendAsync<AlterClientQuotasResponse>(
+            RequestTarget.AnyWithoutHedging, request, $"{entity}",
+            response => (AdminCalls.GetSingle(response.Entries).ErrorCode, AdminCalls.GetSingle(response.Entries).ErrorMessage), _calls.Begin(cancel))
             .ConfigureAwait(false);
     }
 
-    private static string? NameOf(DescribeClientQuotasResponse.EntryData entry, string type) =>
+    private static string? GetEntityName(DescribeClientQuotasResponse.EntryData entry, string type) =>
         entry.Entity.Find(part => part.EntityType == type) is { } part ? part.EntityName ?? "" : null;
 }

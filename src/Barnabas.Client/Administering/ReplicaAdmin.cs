@@ -15,11 +15,11 @@ public sealed class ReplicaAdmin
     /// <summary>Lists the reassignments in progress, sorted by partition.</summary>
     public async Task<IReadOnlyList<Reassignment>> ListReassignmentsAsync(CancellationToken cancel = default)
     {
-        var answer = await _calls.AskAsync<ListPartitionReassignmentsResponse>(
-            Target.Any, new ListPartitionReassignmentsRequest { TimeoutMs = _calls.BrokerLimitMs }, "reassignments",
+        var reply = await _calls.SendAsync<ListPartitionReassignmentsResponse>(
+            RequestTarget.Any, new ListPartitionReassignmentsRequest { TimeoutMs = _calls.BrokerTimeoutMs }, "reassignments",
             response => (response.ErrorCode, response.ErrorMessage), _calls.Begin(cancel))
             .ConfigureAwait(false);
-        return [.. answer.Topics.SelectMany(topic => topic.Partitions.Select(partition => new Reassignment(
+        return [.. reply.Topics.SelectMany(topic => topic.Partitions.Select(partition => new Reassignment(
             new TopicPartition(topic.Name, partition.PartitionIndex),
             [.. partition.Replicas], [.. partition.AddingReplicas], [.. partition.RemovingReplicas])))
             .OrderBy(found => found.Partition)];
@@ -29,19 +29,19 @@ public sealed class ReplicaAdmin
     /// <exception cref="BarnabasException">The topic does not exist, or the brokers are older than Kafka 4.0.</exception>
     public async Task<IReadOnlyDictionary<int, Successors>> GetEligibleLeadersAsync(string topic, CancellationToken cancellationToken = default)
     {
-        var end = _calls.Begin(cancellationToken);
+        var deadline = _calls.Begin(cancellationToken);
         var found = new Dictionary<int, Successors>();
         var request = new DescribeTopicPartitionsRequest { Topics = [new() { Name = topic }] };
         while (true)
         {
-            var answer = await _calls.AskAsync<DescribeTopicPartitionsResponse>(
-                Target.Any, request, topic, response => (AdminCalls.One(response.Topics).ErrorCode, null), end).ConfigureAwait(false);
-            foreach (var partition in AdminCalls.One(answer.Topics).Partitions)
+            var reply = await _calls.SendAsync<DescribeTopicPartitionsResponse>(
+                RequestTarget.Any, request, topic, response => (AdminCalls.GetSingle(response.Topics).ErrorCode, null), deadline).ConfigureAwait(false);
+            foreach (var partition in AdminCalls.GetSingle(reply.Topics).Partitions)
             {
                 found[partition.PartitionIndex] = new Successors([.. partition.EligibleLeaderReplicas ?? []], [.. partition.LastKnownElr ?? []]);
             }
 
-            if (answer.NextCursor is not { } next)
+            if (reply.NextCursor is not { } next)
             {
                 return found;
             }
@@ -59,7 +59,7 @@ public sealed class ReplicaAdmin
     {
         var request = new AlterPartitionReassignmentsRequest
         {
-            TimeoutMs = _calls.BrokerLimitMs,
+            TimeoutMs = _calls.BrokerTimeoutMs,
             Topics = [.. replicas.GroupBy(each => each.Key.Topic).Select(topic => new AlterPartitionReassignmentsRequest.ReassignableTopic
             {
                 Name = topic.Key,
@@ -69,13 +69,13 @@ public sealed class ReplicaAdmin
                 })],
             })],
         };
-        var answer = await _calls.AskAsync<AlterPartitionReassignmentsResponse>(
-            Target.One, request, "reassignments", response => (response.ErrorCode, response.ErrorMessage), _calls.Begin(cancel))
+        var reply = await _calls.SendAsync<AlterPartitionReassignmentsResponse>(
+            RequestTarget.AnyWithoutHedging, request, "reassignments", response => (response.ErrorCode, response.ErrorMessage), _calls.Begin(cancel))
             .ConfigureAwait(false);
-        var failures = new Failures();
-        foreach (var topic in answer.Responses)
+        var failures = new AdminFailureCollector();
+        foreach (var topic in reply.Responses)
         {
-            topic.Partitions.ForEach(each => failures.Look($"{new TopicPartition(topic.Name, each.PartitionIndex)}", each.ErrorCode, each.ErrorMessage));
+            topic.Partitions.ForEach(each => failures.Check($"{new TopicPartition(topic.Name, each.PartitionIndex)}", each.ErrorCode, each.ErrorMessage));
         }
 
         failures.ThrowIfAny();
@@ -99,14 +99,14 @@ public sealed class ReplicaAdmin
     /// <exception cref="AdminException">Some brokers did not return their directories.</exception>
     public async Task<IReadOnlyList<LogDirInfo>> ListLogDirsAsync(CancellationToken cancel = default)
     {
-        var end = _calls.Begin(cancel);
-        var brokers = await _calls.BrokersAsync(end).ConfigureAwait(false);
-        var dirs = await AdminCalls.EachAsync(brokers, async broker =>
+        var deadline = _calls.Begin(cancel);
+        var brokers = await _calls.GetBrokerIdsAsync(deadline).ConfigureAwait(false);
+        var dirs = await AdminCalls.ForEachAsync(brokers, async broker =>
         {
-            var answer = await _calls.AskAsync<DescribeLogDirsResponse>(
-                new Target.Node(broker), new DescribeLogDirsRequest { Topics = null }, $"broker {broker}", response => (response.ErrorCode, null), end)
+            var reply = await _calls.SendAsync<DescribeLogDirsResponse>(
+                new RequestTarget.Node(broker), new DescribeLogDirsRequest { Topics = null }, $"broker {broker}", response => (response.ErrorCode, null), deadline)
                 .ConfigureAwait(false);
-            return answer.Results.Select(dir => new LogDirInfo(
+            return reply.Results.Select(dir => new LogDirInfo(
                 broker, dir.LogDir, dir.TotalBytes < 0 ? null : dir.TotalBytes, dir.UsableBytes < 0 ? null : dir.UsableBytes,
                 dir.ErrorCode != ErrorCode.None,
                 [.. dir.Topics.SelectMany(topic => topic.Partitions.Select(partition => new ReplicaInfo(
@@ -127,19 +127,19 @@ public sealed class ReplicaAdmin
                 new()
                 {
                     Path = path,
-                    Topics = [.. partitions.GroupBy(at => at.Topic).Select(topic =>
-                        new AlterReplicaLogDirsRequest.AlterReplicaLogDirTopic { Name = topic.Key, Partitions = [.. topic.Select(at => at.Partition)] })],
+                    Topics = [.. partitions.GroupBy(partition => partition.Topic).Select(topic =>
+                        new AlterReplicaLogDirsRequest.AlterReplicaLogDirTopic { Name = topic.Key, Partitions = [.. topic.Select(partition => partition.Partition)] })],
                 },
             ],
         };
-        var answer = await _calls.AskAsync<AlterReplicaLogDirsResponse>(
-            new Target.Node(broker), request,
-            response => AdminCalls.Common(response.Results.SelectMany(topic => topic.Partitions).Select(each => each.ErrorCode)),
+        var reply = await _calls.SendAsync<AlterReplicaLogDirsResponse>(
+            new RequestTarget.Node(broker), request,
+            response => AdminCalls.GetSharedError(response.Results.SelectMany(topic => topic.Partitions).Select(each => each.ErrorCode)),
             _calls.Begin(cancel)).ConfigureAwait(false);
-        var failures = new Failures();
-        foreach (var topic in answer.Results)
+        var failures = new AdminFailureCollector();
+        foreach (var topic in reply.Results)
         {
-            topic.Partitions.ForEach(each => failures.Look($"{new TopicPartition(topic.TopicName, each.PartitionIndex)}", each.ErrorCode));
+            topic.Partitions.ForEach(each => failures.Check($"{new TopicPartition(topic.TopicName, each.PartitionIndex)}", each.ErrorCode));
         }
 
         failures.ThrowIfAny();
@@ -151,23 +151,23 @@ public sealed class ReplicaAdmin
             ? ErrorCode.NotController
             : response.ErrorCode;
 
-    private async Task ElectAsync(sbyte kind, IReadOnlyCollection<TopicPartition>? partitions, CancellationToken cancel)
+    private async Task ElectAsync(sbyte electionType, IReadOnlyCollection<TopicPartition>? partitions, CancellationToken cancel)
     {
         var request = new ElectLeadersRequest
         {
-            ElectionType = kind, TimeoutMs = _calls.BrokerLimitMs,
-            TopicPartitions = partitions is null ? null : [.. partitions.GroupBy(at => at.Topic).Select(topic =>
-                new ElectLeadersRequest.TopicPartitionsData { Topic = topic.Key, Partitions = [.. topic.Select(at => at.Partition)] })],
+            ElectionType = electionType, TimeoutMs = _calls.BrokerTimeoutMs,
+            TopicPartitions = partitions is null ? null : [.. partitions.GroupBy(partition => partition.Topic).Select(topic =>
+                new ElectLeadersRequest.TopicPartitionsData { Topic = topic.Key, Partitions = [.. topic.Select(partition => partition.Partition)] })],
         };
-        var answer = await _calls.AskAsync<ElectLeadersResponse>(
-            Target.One, request, "election", response => (GetError(response), null), _calls.Begin(cancel))
+        var reply = await _calls.SendAsync<ElectLeadersResponse>(
+            RequestTarget.AnyWithoutHedging, request, "election", response => (GetError(response), null), _calls.Begin(cancel))
             .ConfigureAwait(false);
-        var failures = new Failures();
-        foreach (var topic in answer.ReplicaElectionResults)
+        var failures = new AdminFailureCollector();
+        foreach (var topic in reply.ReplicaElectionResults)
         {
             foreach (var each in topic.PartitionResult.Where(each => each.ErrorCode != ErrorCode.ElectionNotNeeded))
             {
-                failures.Look($"{new TopicPartition(topic.Topic, each.PartitionId)}", each.ErrorCode, each.ErrorMessage);
+                failures.Check($"{new TopicPartition(topic.Topic, each.PartitionId)}", each.ErrorCode, each.ErrorMessage);
             }
         }
 

@@ -22,22 +22,22 @@ public sealed class TokenAdmin
     public async Task<TokenInfo> CreateAsync(
         string? owner = null, IReadOnlyCollection<string>? renewers = null, TimeSpan? lifetime = null, CancellationToken cancel = default)
     {
-        (string Type, string Name)? whose = owner is null ? null : Split(owner);
-        (string Type, string Name)[] others = [.. (renewers ?? []).Select(Split)];
+        (string Type, string Name)? ownerPrincipal = owner is null ? null : Split(owner);
+        (string Type, string Name)[] renewerPrincipals = [.. (renewers ?? []).Select(Split)];
         CreateDelegationTokenRequest CreateRequest(short version) => new()
         {
-            OwnerPrincipalType = whose?.Type ?? (version >= FirstVersionWithOwner ? null : ""),
-            OwnerPrincipalName = whose?.Name ?? (version >= FirstVersionWithOwner ? null : ""),
-            MaxLifetimeMs = MsOf(lifetime),
-            Renewers = [.. others.Select(other => new CreateDelegationTokenRequest.CreatableRenewers { PrincipalType = other.Type, PrincipalName = other.Name })],
+            OwnerPrincipalType = ownerPrincipal?.Type ?? (version >= FirstVersionWithOwner ? null : ""),
+            OwnerPrincipalName = ownerPrincipal?.Name ?? (version >= FirstVersionWithOwner ? null : ""),
+            MaxLifetimeMs = ToMilliseconds(lifetime),
+            Renewers = [.. renewerPrincipals.Select(renewer => new CreateDelegationTokenRequest.CreatableRenewers { PrincipalType = renewer.Type, PrincipalName = renewer.Name })],
         };
-        var made = await _calls.AskAsync<CreateDelegationTokenResponse>(
-            Target.One, CreateRequest, "the token", response => (response.ErrorCode, null), _calls.Begin(cancel)).ConfigureAwait(false);
+        var created = await _calls.SendAsync<CreateDelegationTokenResponse>(
+            RequestTarget.AnyWithoutHedging, CreateRequest, "the token", response => (response.ErrorCode, null), _calls.Begin(cancel)).ConfigureAwait(false);
         return new TokenInfo(
-            made.TokenId, made.Hmac, $"{made.PrincipalType}:{made.PrincipalName}",
-            GetRequester(made.TokenRequesterPrincipalType, made.TokenRequesterPrincipalName)
-                ?? $"{made.PrincipalType}:{made.PrincipalName}",
-            [.. others.Select(other => $"{other.Type}:{other.Name}")], TimeOf(made.IssueTimestampMs), TimeOf(made.ExpiryTimestampMs), TimeOf(made.MaxTimestampMs));
+            created.TokenId, created.Hmac, $"{created.PrincipalType}:{created.PrincipalName}",
+            GetRequester(created.TokenRequesterPrincipalType, created.TokenRequesterPrincipalName)
+                ?? $"{created.PrincipalType}:{created.PrincipalName}",
+            [.. renewerPrincipals.Select(renewer => $"{renewer.Type}:{renewer.Name}")], ToTimestamp(created.IssueTimestampMs), ToTimestamp(created.ExpiryTimestampMs), ToTimestamp(created.MaxTimestampMs));
     }
 
     /// <summary>Lists the tokens that the calling principal may describe.</summary>
@@ -52,14 +52,14 @@ public sealed class TokenAdmin
             Owners = owners?.Select(Split)
                 .Select(owner => new DescribeDelegationTokenRequest.DescribeDelegationTokenOwner { PrincipalType = owner.Type, PrincipalName = owner.Name }).ToList(),
         };
-        var answer = await _calls.AskAsync<DescribeDelegationTokenResponse>(
-            Target.Any, request, "tokens", response => (response.ErrorCode, null), _calls.Begin(cancel)).ConfigureAwait(false);
-        return [.. answer.Tokens.Select(token => new TokenInfo(
+        var reply = await _calls.SendAsync<DescribeDelegationTokenResponse>(
+            RequestTarget.Any, request, "tokens", response => (response.ErrorCode, null), _calls.Begin(cancel)).ConfigureAwait(false);
+        return [.. reply.Tokens.Select(token => new TokenInfo(
             token.TokenId, token.Hmac, $"{token.PrincipalType}:{token.PrincipalName}",
             GetRequester(token.TokenRequesterPrincipalType, token.TokenRequesterPrincipalName)
                 ?? $"{token.PrincipalType}:{token.PrincipalName}",
             [.. token.Renewers.Select(renewer => $"{renewer.PrincipalType}:{renewer.PrincipalName}")],
-            TimeOf(token.IssueTimestamp), TimeOf(token.ExpiryTimestamp), TimeOf(token.MaxTimestamp)))];
+            ToTimestamp(token.IssueTimestamp), ToTimestamp(token.ExpiryTimestamp), ToTimestamp(token.MaxTimestamp)))];
     }
 
     /// <summary>Renews a token, and returns its new expiry time.</summary>
@@ -68,8 +68,8 @@ public sealed class TokenAdmin
     /// <param name="cancel">Cancels the wait.</param>
     /// <exception cref="AdminException">The cluster rejects the request.</exception>
     public async Task<DateTimeOffset> RenewAsync(byte[] key, TimeSpan? period = null, CancellationToken cancel = default) =>
-        TimeOf((await _calls.AskAsync<RenewDelegationTokenResponse>(
-            Target.One, new RenewDelegationTokenRequest { Hmac = key, RenewPeriodMs = MsOf(period) }, "the token", response => (response.ErrorCode, null),
+        ToTimestamp((await _calls.SendAsync<RenewDelegationTokenResponse>(
+            RequestTarget.AnyWithoutHedging, new RenewDelegationTokenRequest { Hmac = key, RenewPeriodMs = ToMilliseconds(period) }, "the token", response => (response.ErrorCode, null),
             _calls.Begin(cancel)).ConfigureAwait(false)).ExpiryTimestampMs);
 
     /// <summary>Changes the expiry time of a token, and returns it.</summary>
@@ -78,19 +78,19 @@ public sealed class TokenAdmin
     /// <param name="cancel">Cancels the wait.</param>
     /// <exception cref="AdminException">The cluster rejects the request.</exception>
     public async Task<DateTimeOffset> ExpireAsync(byte[] key, TimeSpan? period = null, CancellationToken cancel = default) =>
-        TimeOf((await _calls.AskAsync<ExpireDelegationTokenResponse>(
-            Target.One, new ExpireDelegationTokenRequest { Hmac = key, ExpiryTimePeriodMs = MsOf(period) }, "the token", response => (response.ErrorCode, null),
+        ToTimestamp((await _calls.SendAsync<ExpireDelegationTokenResponse>(
+            RequestTarget.AnyWithoutHedging, new ExpireDelegationTokenRequest { Hmac = key, ExpiryTimePeriodMs = ToMilliseconds(period) }, "the token", response => (response.ErrorCode, null),
             _calls.Begin(cancel)).ConfigureAwait(false)).ExpiryTimestampMs);
 
     /// <summary>Splits a principal such as <c>User:alice</c> into its type and name.</summary>
-    internal static (string Type, string Name) Split(string principal) => principal.IndexOf(':') is > 0 and var at && at + 1 < principal.Length
-        ? (principal[..at], principal[(at + 1)..]) : throw new ArgumentException($"expected a string in format principalType:principalName but got {principal}");
+    internal static (string Type, string Name) Split(string principal) => principal.IndexOf(':') is > 0 and var colon && colon + 1 < principal.Length
+        ? (principal[..colon], principal[(colon + 1)..]) : throw new ArgumentException($"expected a string in format principalType:principalName but got {principal}");
 
     /// <summary>Returns null for brokers before Kafka 3.3, where only the owner can request a token.</summary>
     private static string? GetRequester(string type, string name) => type.Length == 0 ? null : $"{type}:{name}";
 
-    private static long MsOf(TimeSpan? period) => period is { } some ? (long)Math.Ceiling(some.TotalMilliseconds) : -1;
+    private static long ToMilliseconds(TimeSpan? period) => period is { } value ? (long)Math.Ceiling(value.TotalMilliseconds) : -1;
 
     // A broker can return an expiry time beyond the range of DateTimeOffset.
-    private static DateTimeOffset TimeOf(long ms) => DateTimeOffset.FromUnixTimeMilliseconds(Math.Min(ms, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()));
+    private static DateTimeOffset ToTimestamp(long ms) => DateTimeOffset.FromUnixTimeMilliseconds(Math.Min(ms, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()));
 }

@@ -14,12 +14,12 @@ public sealed class TopicAdmin
     internal TopicAdmin(AdminCalls calls) => _calls = calls;
 
     /// <summary>Describes all topics, sorted by name.</summary>
-    public Task<IReadOnlyList<TopicInfo>> ListAsync(CancellationToken cancel = default) => LookAsync(null, cancel);
+    public Task<IReadOnlyList<TopicInfo>> ListAsync(CancellationToken cancel = default) => DescribeTopicsAsync(null, cancel);
 
     /// <summary>Describes one topic.</summary>
     /// <exception cref="BarnabasException">The topic does not exist.</exception>
     public async Task<TopicInfo> DescribeAsync(string topic, CancellationToken cancel = default) =>
-        (await LookAsync([topic], cancel).ConfigureAwait(false))[0];
+        (await DescribeTopicsAsync([topic], cancel).ConfigureAwait(false))[0];
 
     /// <summary>Creates a topic, and waits until its leaders serve it.</summary>
     /// <inheritdoc cref="CreateAsync(IReadOnlyCollection{NewTopic}, CancellationToken)"/>
@@ -29,16 +29,16 @@ public sealed class TopicAdmin
     /// <exception cref="AdminException">The listed topics were not created; all others were.</exception>
     public async Task CreateAsync(IReadOnlyCollection<NewTopic> topics, CancellationToken cancel = default)
     {
-        var end = _calls.Begin(cancel);
-        var request = new CreateTopicsRequest { TimeoutMs = _calls.BrokerLimitMs, Topics = [.. topics.Select(ToRequest)] };
-        var (answer, isRepeated) = await _calls.ChangeAsync<CreateTopicsResponse>(
-            request, response => AdminCalls.Common((response.Topics ?? []).Select(topic => topic.ErrorCode)), end).ConfigureAwait(false);
-        var failures = new Failures();
-        var made = (answer.Topics ?? [])
-            .Where(topic => (isRepeated && topic.ErrorCode == ErrorCode.TopicAlreadyExists)
-                || failures.Look(topic.Name, topic.ErrorCode, topic.ErrorMessage))
+        var deadline = _calls.Begin(cancel);
+        var request = new CreateTopicsRequest { TimeoutMs = _calls.BrokerTimeoutMs, Topics = [.. topics.Select(ToRequest)] };
+        var (reply, wasRetried) = await _calls.SendChangeAsync<CreateTopicsResponse>(
+            request, response => AdminCalls.GetSharedError((response.Topics ?? []).Select(topic => topic.ErrorCode)), deadline).ConfigureAwait(false);
+        var failures = new AdminFailureCollector();
+        var created = (reply.Topics ?? [])
+            .Where(topic => (wasRetried && topic.ErrorCode == ErrorCode.TopicAlreadyExists)
+                || failures.Check(topic.Name, topic.ErrorCode, topic.ErrorMessage))
             .ToDictionary(topic => topic.Name, topic => Math.Max(topic.NumPartitions, 1));
-        await WaitForLeadersAsync(made, end).ConfigureAwait(false);
+        await WaitForLeadersAsync(created, deadline).ConfigureAwait(false);
         failures.ThrowIfAny();
     }
 
@@ -52,15 +52,15 @@ public sealed class TopicAdmin
     {
         var request = new DeleteTopicsRequest
         {
-            TimeoutMs = _calls.BrokerLimitMs, Topics = [.. topics.Select(topic => new DeleteTopicsRequest.DeleteTopicState { Name = topic })],
+            TimeoutMs = _calls.BrokerTimeoutMs, Topics = [.. topics.Select(topic => new DeleteTopicsRequest.DeleteTopicState { Name = topic })],
         };
-        var (answer, isRepeated) = await _calls.ChangeAsync<DeleteTopicsResponse>(
-            request, response => AdminCalls.Common((response.Responses ?? []).Select(topic => topic.ErrorCode)), _calls.Begin(cancel))
+        var (reply, wasRetried) = await _calls.SendChangeAsync<DeleteTopicsResponse>(
+            request, response => AdminCalls.GetSharedError((response.Responses ?? []).Select(topic => topic.ErrorCode)), _calls.Begin(cancel))
             .ConfigureAwait(false);
-        var failures = new Failures();
-        foreach (var topic in (answer.Responses ?? []).Where(topic => !isRepeated || topic.ErrorCode != ErrorCode.UnknownTopicOrPartition))
+        var failures = new AdminFailureCollector();
+        foreach (var topic in (reply.Responses ?? []).Where(topic => !wasRetried || topic.ErrorCode != ErrorCode.UnknownTopicOrPartition))
         {
-            failures.Look(topic.Name ?? $"{topic.TopicId}", topic.ErrorCode, topic.ErrorMessage);
+            failures.Check(topic.Name ?? $"{topic.TopicId}", topic.ErrorCode, topic.ErrorMessage);
         }
 
         failures.ThrowIfAny();
@@ -73,16 +73,16 @@ public sealed class TopicAdmin
     /// <exception cref="BarnabasException">The topic does not exist, or already has at least that many partitions.</exception>
     public async Task SetPartitionCountAsync(string topic, int count, CancellationToken cancel = default)
     {
-        var end = _calls.Begin(cancel);
+        var deadline = _calls.Begin(cancel);
         var request = new CreatePartitionsRequest
         {
-            TimeoutMs = _calls.BrokerLimitMs,
+            TimeoutMs = _calls.BrokerTimeoutMs,
             Topics = [new CreatePartitionsRequest.CreatePartitionsTopic { Name = topic, Count = count, Assignments = null }],
         };
-        await _calls.AskAsync<CreatePartitionsResponse>(
-            Target.One, request, topic, response => (AdminCalls.One(response.Results).ErrorCode, AdminCalls.One(response.Results).ErrorMessage), end)
+        await _calls.SendAsync<CreatePartitionsResponse>(
+            RequestTarget.AnyWithoutHedging, request, topic, response => (AdminCalls.GetSingle(response.Results).ErrorCode, AdminCalls.GetSingle(response.Results).ErrorMessage), deadline)
             .ConfigureAwait(false);
-        await WaitForLeadersAsync(new Dictionary<string, int> { [topic] = count }, end).ConfigureAwait(false);
+        await WaitForLeadersAsync(new Dictionary<string, int> { [topic] = count }, deadline).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -93,9 +93,9 @@ public sealed class TopicAdmin
     public async Task<IReadOnlyDictionary<TopicPartition, long>> DeleteRecordsAsync(
         IReadOnlyDictionary<TopicPartition, long> before, CancellationToken cancel = default)
     {
-        var end = _calls.Begin(cancel);
-        await _calls.FindLeadersAsync([.. before.Keys], end).ConfigureAwait(false);
-        var starts = await AdminCalls.EachAsync(before.Keys, at => DeleteRecordsAsync(at, before[at], end)).ConfigureAwait(false);
+        var deadline = _calls.Begin(cancel);
+        await _calls.FindLeadersAsync([.. before.Keys], deadline).ConfigureAwait(false);
+        var starts = await AdminCalls.ForEachAsync(before.Keys, partition => DeleteRecordsAsync(partition, before[partition], deadline)).ConfigureAwait(false);
         return before.Keys.Zip(starts).ToDictionary(pair => pair.First, pair => pair.Second);
     }
 
@@ -103,13 +103,13 @@ public sealed class TopicAdmin
     /// <exception cref="AdminException">Some partitions do not exist.</exception>
     public Task<IReadOnlyDictionary<TopicPartition, long>> GetBeginningOffsetsAsync(
         IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancellationToken = default) =>
-        FindAsync(partitions, OffsetLookup.Earliest, cancellationToken);
+        ListOffsetsAsync(partitions, OffsetLookup.Earliest, cancellationToken);
 
     /// <summary>Returns the high watermark of each partition: the offset after the last record that all in-sync replicas have.</summary>
     /// <inheritdoc cref="GetBeginningOffsetsAsync"/>
     public Task<IReadOnlyDictionary<TopicPartition, long>> GetEndOffsetsAsync(
         IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancellationToken = default) =>
-        FindAsync(partitions, OffsetLookup.Latest, cancellationToken);
+        ListOffsetsAsync(partitions, OffsetLookup.Latest, cancellationToken);
 
     /// <summary>
     /// Returns, for each partition, the first offset whose timestamp is at or after <paramref name="time"/>. Partitions without such a
@@ -118,7 +118,7 @@ public sealed class TopicAdmin
     /// <inheritdoc cref="GetBeginningOffsetsAsync"/>
     public async Task<IReadOnlyDictionary<TopicPartition, long>> GetOffsetsForTimeAsync(
         IReadOnlyCollection<TopicPartition> partitions, DateTimeOffset time, CancellationToken cancellationToken = default) =>
-        (await FindAsync(partitions, Math.Max(time.ToUnixTimeMilliseconds(), 0), cancellationToken).ConfigureAwait(false))
+        (await ListOffsetsAsync(partitions, Math.Max(time.ToUnixTimeMilliseconds(), 0), cancellationToken).ConfigureAwait(false))
             .Where(found => found.Value >= 0).ToDictionary();
 
     private static CreateTopicsRequest.CreatableTopic ToRequest(NewTopic topic) => new()
@@ -137,66 +137,66 @@ public sealed class TopicAdmin
             partition.PartitionIndex, partition.LeaderId < 0 ? null : partition.LeaderId, partition.LeaderEpoch,
             [.. partition.ReplicaNodes ?? []], [.. partition.IsrNodes ?? []], [.. partition.OfflineReplicas ?? []]))]);
 
-    private async Task<IReadOnlyList<TopicInfo>> LookAsync(string[]? topics, CancellationToken cancel)
+    private async Task<IReadOnlyList<TopicInfo>> DescribeTopicsAsync(string[]? topics, CancellationToken cancel)
     {
         var request = new MetadataRequest
         {
             Topics = topics is null ? null : [.. topics.Select(topic => new MetadataRequest.MetadataRequestTopic { Name = topic })],
             AllowAutoTopicCreation = false,
         };
-        var answer = await _calls.AskAsync<MetadataResponse>(
-            Target.Any, request, response => response.ErrorCode, _calls.Begin(cancel)).ConfigureAwait(false);
-        var failures = new Failures();
-        TopicInfo[] found = [.. (answer.Topics ?? []).Where(topic => failures.Look(topic.Name!, topic.ErrorCode)).Select(ToInfo)
+        var reply = await _calls.SendAsync<MetadataResponse>(
+            RequestTarget.Any, request, response => response.ErrorCode, _calls.Begin(cancel)).ConfigureAwait(false);
+        var failures = new AdminFailureCollector();
+        TopicInfo[] found = [.. (reply.Topics ?? []).Where(topic => failures.Check(topic.Name!, topic.ErrorCode)).Select(ToInfo)
             .OrderBy(topic => topic.Name, StringComparer.Ordinal)];
         failures.ThrowIfAny();
         return found;
     }
 
-    private async Task<long> DeleteRecordsAsync(TopicPartition at, long before, Deadline end)
+    private async Task<long> DeleteRecordsAsync(TopicPartition partition, long before, Deadline deadline)
     {
         var request = new DeleteRecordsRequest
         {
-            TimeoutMs = _calls.BrokerLimitMs,
-            Topics = [new() { Name = at.Topic, Partitions = [new() { PartitionIndex = at.Partition, Offset = before }] }],
+            TimeoutMs = _calls.BrokerTimeoutMs,
+            Topics = [new() { Name = partition.Topic, Partitions = [new() { PartitionIndex = partition.Partition, Offset = before }] }],
         };
-        var answer = await _calls.AskAsync<DeleteRecordsResponse>(
-            new Target.Leader(at.Topic, at.Partition), request, $"{at}", response => (Partition(response).ErrorCode, null), end)
+        var reply = await _calls.SendAsync<DeleteRecordsResponse>(
+            new RequestTarget.Leader(partition.Topic, partition.Partition), request, $"{partition}", response => (Partition(response).ErrorCode, null), deadline)
             .ConfigureAwait(false);
-        return Partition(answer).LowWatermark;
+        return Partition(reply).LowWatermark;
 
         static DeleteRecordsResponse.DeleteRecordsPartitionResult Partition(DeleteRecordsResponse response) =>
-            AdminCalls.One(AdminCalls.One(response.Topics).Partitions);
+            AdminCalls.GetSingle(AdminCalls.GetSingle(response.Topics).Partitions);
     }
 
-    private async Task<IReadOnlyDictionary<TopicPartition, long>> FindAsync(
+    private async Task<IReadOnlyDictionary<TopicPartition, long>> ListOffsetsAsync(
         IReadOnlyCollection<TopicPartition> partitions, long time, CancellationToken cancel)
     {
-        var end = _calls.Begin(cancel);
-        await _calls.FindLeadersAsync(partitions, end).ConfigureAwait(false);
-        var found = await _calls.FindOffsetsAsync(partitions.Distinct().ToDictionary(at => at, _ => time), end).ConfigureAwait(false);
+        var deadline = _calls.Begin(cancel);
+        await _calls.FindLeadersAsync(partitions, deadline).ConfigureAwait(false);
+        var found = await _calls.FindOffsetsAsync(partitions.Distinct().ToDictionary(partition => partition, _ => time), deadline).ConfigureAwait(false);
         return found.ToDictionary(pair => pair.Key, pair => pair.Value.Offset);
     }
 
     /// <summary>
     /// Waits until the leader of each new partition responds for it, since brokers learn of partitions after the controller does.
     /// </summary>
-    private async Task WaitForLeadersAsync(Dictionary<string, int> counts, Deadline end)
+    private async Task WaitForLeadersAsync(Dictionary<string, int> counts, Deadline deadline)
     {
-        const int firstRestMs = 5, restMsMax = 200;
+        const int initialBackoffMs = 5, maxBackoffMs = 200;
         for (var attempts = 1; counts.Count > 0; attempts++)
         {
-            var view = await _calls.LookAsync([.. counts.Keys], end).ConfigureAwait(false);
-            if (counts.All(topic => view.Topics[topic.Key].Partitions.Count(partition => partition.Leader >= 0) >= topic.Value) || end.LeftMs <= 1)
+            var view = await _calls.GetMetadataAsync([.. counts.Keys], deadline).ConfigureAwait(false);
+            if (counts.All(topic => view.Topics[topic.Key].Partitions.Count(partition => partition.Leader >= 0) >= topic.Value) || deadline.RemainingMs <= 1)
             {
                 break;
             }
 
-            await Task.Delay((int)Backoff.Ms(firstRestMs, restMsMax, attempts), end.Cancel).ConfigureAwait(false);
+            await Task.Delay((int)RetryBackoff.GetDelayMs(initialBackoffMs, maxBackoffMs, attempts), deadline.CancellationToken).ConfigureAwait(false);
         }
 
         var partitions = counts.SelectMany(topic => Enumerable.Range(0, topic.Value).Select(index => new TopicPartition(topic.Key, index)));
-        await _calls.FindOffsetsAsync(partitions.ToDictionary(at => at, _ => OffsetLookup.Latest), end).ConfigureAwait(false);
+        await _calls.FindOffsetsAsync(partitions.ToDictionary(partition => partition, _ => OffsetLookup.Latest), deadline).ConfigureAwait(false);
     }
 
     /// <summary>The former name of <see cref="GetBeginningOffsetsAsync"/>.</summary>

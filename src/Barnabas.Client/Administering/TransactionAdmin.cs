@@ -16,32 +16,32 @@ public sealed class TransactionAdmin
     /// <exception cref="AdminException">Some brokers did not return their transactions.</exception>
     public async Task<IReadOnlyList<TransactionSummary>> ListAsync(CancellationToken cancel = default)
     {
-        var end = _calls.Begin(cancel);
-        var brokers = await _calls.BrokersAsync(end).ConfigureAwait(false);
-        var lists = await AdminCalls.EachAsync(brokers, async broker =>
+        var deadline = _calls.Begin(cancel);
+        var brokers = await _calls.GetBrokerIdsAsync(deadline).ConfigureAwait(false);
+        var lists = await AdminCalls.ForEachAsync(brokers, async broker =>
         {
-            var answer = await _calls.AskAsync<ListTransactionsResponse>(
-                new Target.Node(broker), new ListTransactionsRequest(), $"broker {broker}", response => (response.ErrorCode, null), end)
+            var reply = await _calls.SendAsync<ListTransactionsResponse>(
+                new RequestTarget.Node(broker), new ListTransactionsRequest(), $"broker {broker}", response => (response.ErrorCode, null), deadline)
                 .ConfigureAwait(false);
-            return answer.TransactionStates;
+            return reply.TransactionStates;
         }).ConfigureAwait(false);
         return [.. lists.SelectMany(list => list).DistinctBy(found => found.TransactionalId)
             .OrderBy(found => found.TransactionalId, StringComparer.Ordinal)
-            .Select(found => new TransactionSummary(found.TransactionalId, found.ProducerId, Names.Parse<TransactionState>(found.TransactionState)))];
+            .Select(found => new TransactionSummary(found.TransactionalId, found.ProducerId, StateNames.Parse<TransactionState>(found.TransactionState)))];
     }
 
     /// <summary>Describes the latest transaction of a transactional ID. Requires Kafka 3.0 or later.</summary>
     /// <exception cref="BarnabasException">The transactional ID does not exist.</exception>
     public async Task<TransactionInfo> DescribeAsync(string transactionalId, CancellationToken cancel = default)
     {
-        var answer = await _calls.AskAsync<DescribeTransactionsResponse>(
-            Coordinator(transactionalId), new DescribeTransactionsRequest { TransactionalIds = [transactionalId] },
-            transactionalId, response => (AdminCalls.One(response.TransactionStates).ErrorCode, null), _calls.Begin(cancel)).ConfigureAwait(false);
-        var found = AdminCalls.One(answer.TransactionStates);
+        var reply = await _calls.SendAsync<DescribeTransactionsResponse>(
+            GetCoordinatorTarget(transactionalId), new DescribeTransactionsRequest { TransactionalIds = [transactionalId] },
+            transactionalId, response => (AdminCalls.GetSingle(response.TransactionStates).ErrorCode, null), _calls.Begin(cancel)).ConfigureAwait(false);
+        var found = AdminCalls.GetSingle(reply.TransactionStates);
         return new TransactionInfo(
-            transactionalId, Names.Parse<TransactionState>(found.TransactionState), found.ProducerId, found.ProducerEpoch,
+            transactionalId, StateNames.Parse<TransactionState>(found.TransactionState), found.ProducerId, found.ProducerEpoch,
             TimeSpan.FromMilliseconds(found.TransactionTimeoutMs),
-            Times.FromMs(found.TransactionStartTimeMs),
+            ResponseTimestamps.FromMs(found.TransactionStartTimeMs),
             [.. found.Topics.SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.Topic, partition))).Order()]);
     }
 
@@ -50,8 +50,8 @@ public sealed class TransactionAdmin
     public async Task FenceAsync(string transactionalId, CancellationToken cancel = default)
     {
         var request = new InitProducerIdRequest { TransactionalId = transactionalId, TransactionTimeoutMs = 1, ProducerId = -1, ProducerEpoch = -1 };
-        var answer = await _calls.AskAsync<InitProducerIdResponse>(
-            Coordinator(transactionalId), request, transactionalId, response => (response.ErrorCode, null), _calls.Begin(cancel))
+        var reply = await _calls.SendAsync<InitProducerIdResponse>(
+            GetCoordinatorTarget(transactionalId), request, transactionalId, response => (response.ErrorCode, null), _calls.Begin(cancel))
             .ConfigureAwait(false);
     }
 
@@ -59,18 +59,18 @@ public sealed class TransactionAdmin
     /// <exception cref="BarnabasException">The partition does not exist.</exception>
     public async Task<IReadOnlyList<ProducerInfo>> DescribeProducersAsync(TopicPartition partition, CancellationToken cancellationToken = default)
     {
-        var end = _calls.Begin(cancellationToken);
-        await _calls.FindLeadersAsync([partition], end).ConfigureAwait(false);
-        var answer = await _calls.AskAsync<DescribeProducersResponse>(
-            new Target.Leader(partition.Topic, partition.Partition),
+        var deadline = _calls.Begin(cancellationToken);
+        await _calls.FindLeadersAsync([partition], deadline).ConfigureAwait(false);
+        var reply = await _calls.SendAsync<DescribeProducersResponse>(
+            new RequestTarget.Leader(partition.Topic, partition.Partition),
             new DescribeProducersRequest { Topics = [new() { Name = partition.Topic, PartitionIndexes = [partition.Partition] }] },
-            $"{partition}", response => (Found(response).ErrorCode, Found(response).ErrorMessage), end).ConfigureAwait(false);
-        return [.. Found(answer).ActiveProducers.Select(producer => new ProducerInfo(
-            partition, producer.ProducerId, producer.ProducerEpoch, producer.LastSequence, Times.FromMs(producer.LastTimestamp), producer.CoordinatorEpoch,
+            $"{partition}", response => (GetPartitionResult(response).ErrorCode, GetPartitionResult(response).ErrorMessage), deadline).ConfigureAwait(false);
+        return [.. GetPartitionResult(reply).ActiveProducers.Select(producer => new ProducerInfo(
+            partition, producer.ProducerId, producer.ProducerEpoch, producer.LastSequence, ResponseTimestamps.FromMs(producer.LastTimestamp), producer.CoordinatorEpoch,
             producer.CurrentTxnStartOffset < 0 ? null : producer.CurrentTxnStartOffset))];
 
-        static DescribeProducersResponse.PartitionResponse Found(DescribeProducersResponse response) =>
-            AdminCalls.One(AdminCalls.One(response.Topics).Partitions);
+        static DescribeProducersResponse.PartitionResponse GetPartitionResult(DescribeProducersResponse response) =>
+            AdminCalls.GetSingle(AdminCalls.GetSingle(response.Topics).Partitions);
     }
 
     /// <summary>
@@ -82,9 +82,9 @@ public sealed class TransactionAdmin
     /// <exception cref="AdminException">The leader rejects the abort marker.</exception>
     public async Task AbortAsync(ProducerInfo producer, CancellationToken cancel = default)
     {
-        var end = _calls.Begin(cancel);
+        var deadline = _calls.Begin(cancel);
         var partition = producer.Partition;
-        await _calls.FindLeadersAsync([partition], end).ConfigureAwait(false);
+        await _calls.FindLeadersAsync([partition], deadline).ConfigureAwait(false);
         var request = new WriteTxnMarkersRequest
         {
             Markers =
@@ -97,12 +97,12 @@ public sealed class TransactionAdmin
                 },
             ],
         };
-        await _calls.AskAsync<WriteTxnMarkersResponse>(
-            new Target.Leader(partition.Topic, partition.Partition), request, $"{partition}", response =>
-                (AdminCalls.One(AdminCalls.One(AdminCalls.One(response.Markers).Topics).Partitions).ErrorCode, null), end).ConfigureAwait(false);
+        await _calls.SendAsync<WriteTxnMarkersResponse>(
+            new RequestTarget.Leader(partition.Topic, partition.Partition), request, $"{partition}", response =>
+                (AdminCalls.GetSingle(AdminCalls.GetSingle(AdminCalls.GetSingle(response.Markers).Topics).Partitions).ErrorCode, null), deadline).ConfigureAwait(false);
     }
 
-    private static Target.Coordinator Coordinator(string transactionalId) => new(CoordinatorKind.Transaction, transactionalId);
+    private static RequestTarget.Coordinator GetCoordinatorTarget(string transactionalId) => new(CoordinatorKind.Transaction, transactionalId);
 
     /// <summary>The former name of <see cref="DescribeProducersAsync"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]

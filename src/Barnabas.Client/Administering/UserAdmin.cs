@@ -10,14 +10,14 @@ namespace Barnabas.Client.Administering;
 /// <summary>Manages the SCRAM credentials of users. Immutable.</summary>
 public sealed class UserAdmin
 {
-    private const int IterationsDefault = ScramHash.IterationsMin;
+    private const int DefaultIterations = ScramHash.MinIterations;
     private readonly AdminCalls _calls;
 
     internal UserAdmin(AdminCalls calls) => _calls = calls;
 
     /// <summary>Lists the users that have SCRAM credentials, sorted by name.</summary>
     public async Task<IReadOnlyList<UserInfo>> ListAsync(CancellationToken cancel = default) => [.. (await DescribeAsync(cancel).ConfigureAwait(false))
-        .Select(user => new UserInfo(user.Name, [.. user.Hashes.Select(hash => MechanismOf(hash.Hash))]))];
+        .Select(user => new UserInfo(user.Name, [.. user.Hashes.Select(hash => ToMechanism(hash.Hash))]))];
 
     /// <summary>
     /// Creates or replaces a user's credentials for SCRAM-SHA-256 and SCRAM-SHA-512. The password is salted and hashed locally, and is
@@ -29,7 +29,7 @@ public sealed class UserAdmin
         // Kafka rejects a request that changes the same user twice.
         foreach (var hash in ScramHash.All)
         {
-            await ChangeAsync(name, [new ScramChange(hash, password, IterationsDefault)], cancel).ConfigureAwait(false);
+            await ChangeAsync(name, [new ScramChange(hash, password, DefaultIterations)], cancel).ConfigureAwait(false);
         }
     }
 
@@ -38,11 +38,11 @@ public sealed class UserAdmin
     public async Task RemoveAsync(string name, CancellationToken cancel = default)
     {
         var request = new DescribeUserScramCredentialsRequest { Users = [new() { Name = name }] };
-        var answer = await _calls.AskAsync<DescribeUserScramCredentialsResponse>(
-            Target.Any, request, name, response => response.ErrorCode != ErrorCode.None ? (response.ErrorCode, response.ErrorMessage)
-                : (AdminCalls.One(response.Results).ErrorCode, AdminCalls.One(response.Results).ErrorMessage),
+        var reply = await _calls.SendAsync<DescribeUserScramCredentialsResponse>(
+            RequestTarget.Any, request, name, response => response.ErrorCode != ErrorCode.None ? (response.ErrorCode, response.ErrorMessage)
+                : (AdminCalls.GetSingle(response.Results).ErrorCode, AdminCalls.GetSingle(response.Results).ErrorMessage),
             _calls.Begin(cancel)).ConfigureAwait(false);
-        foreach (var hash in HashesOf(AdminCalls.One(answer.Results)))
+        foreach (var hash in GetCredentials(AdminCalls.GetSingle(reply.Results)))
         {
             await ChangeAsync(name, [new ScramChange(hash.Hash, null, 0)], cancel).ConfigureAwait(false);
         }
@@ -51,10 +51,10 @@ public sealed class UserAdmin
     /// <summary>Lists the users with their mechanisms and iteration counts, sorted by name.</summary>
     internal async Task<IReadOnlyList<(string Name, IReadOnlyList<(ScramHash Hash, int Iterations)> Hashes)>> DescribeAsync(CancellationToken cancel)
     {
-        var answer = await _calls.AskAsync<DescribeUserScramCredentialsResponse>(
-            Target.Any, new DescribeUserScramCredentialsRequest { Users = null }, "users", response => (response.ErrorCode, response.ErrorMessage),
+        var reply = await _calls.SendAsync<DescribeUserScramCredentialsResponse>(
+            RequestTarget.Any, new DescribeUserScramCredentialsRequest { Users = null }, "users", response => (response.ErrorCode, response.ErrorMessage),
             _calls.Begin(cancel)).ConfigureAwait(false);
-        return [.. answer.Results.Select(user => (user.User, HashesOf(user))).OrderBy(user => user.User, StringComparer.Ordinal)];
+        return [.. reply.Results.Select(user => (user.User, GetCredentials(user))).OrderBy(user => user.User, StringComparer.Ordinal)];
     }
 
     /// <summary>Changes a user's credentials atomically. Clusters accept only one change per user and request.</summary>
@@ -65,29 +65,29 @@ public sealed class UserAdmin
         {
             Deletions = [.. changes.Where(change => change.Password is null)
                 .Select(change => new AlterUserScramCredentialsRequest.ScramCredentialDeletion { Name = name, Mechanism = change.Hash.Type })],
-            Upsertions = [.. changes.Where(change => change.Password is not null).Select(change => Hashed(name, change))],
+            Upsertions = [.. changes.Where(change => change.Password is not null).Select(change => CreateUpsertion(name, change))],
         };
-        return _calls.AskAsync<AlterUserScramCredentialsResponse>(
-            Target.One, request, name, response => (AdminCalls.One(response.Results).ErrorCode, AdminCalls.One(response.Results).ErrorMessage),
+        return _calls.SendAsync<AlterUserScramCredentialsResponse>(
+            RequestTarget.AnyWithoutHedging, request, name, response => (AdminCalls.GetSingle(response.Results).ErrorCode, AdminCalls.GetSingle(response.Results).ErrorMessage),
             _calls.Begin(cancel));
     }
 
-    private static AlterUserScramCredentialsRequest.ScramCredentialUpsertion Hashed(string name, ScramChange change)
+    private static AlterUserScramCredentialsRequest.ScramCredentialUpsertion CreateUpsertion(string name, ScramChange change)
     {
         CryptoLibrary.Check("hashing a SCRAM password needs");
         var salt = RandomNumberGenerator.GetItems(ScramHash.SaltDigits, ScramHash.SaltBytes);
         return new()
         {
             Name = name, Mechanism = change.Hash.Type, Iterations = change.Iterations, Salt = salt,
-            SaltedPassword = change.Hash.Salted(change.Password!, salt, change.Iterations),
+            SaltedPassword = change.Hash.SaltPassword(change.Password!, salt, change.Iterations),
         };
     }
 
     // Mechanisms that this version does not recognize are omitted.
-    private static IReadOnlyList<(ScramHash Hash, int Iterations)> HashesOf(DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult user) =>
+    private static IReadOnlyList<(ScramHash Hash, int Iterations)> GetCredentials(DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult user) =>
         [.. user.CredentialInfos.Where(info => ScramHash.Find(info.Mechanism) is not null).Select(info => (ScramHash.Find(info.Mechanism)!, info.Iterations))];
 
-    private static SaslMechanism MechanismOf(ScramHash hash) => hash == ScramHash.Sha256 ? SaslMechanism.ScramSha256 : SaslMechanism.ScramSha512;
+    private static SaslMechanism ToMechanism(ScramHash hash) => hash == ScramHash.Sha256 ? SaslMechanism.ScramSha256 : SaslMechanism.ScramSha512;
 }
 
 /// <summary>A change to one SCRAM credential. Immutable.</summary>

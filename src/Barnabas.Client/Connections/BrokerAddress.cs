@@ -6,7 +6,7 @@ namespace Barnabas.Client.Connections;
 /// <summary>The address of a broker. The host name is resolved for each connection, because DNS records change.</summary>
 internal readonly record struct BrokerAddress(string Host, int Port)
 {
-    private const int PortDefault = 9092;
+    private const int DefaultPort = 9092;
 
     /// <summary>
     /// Parses <c>host:port</c>, <c>[::1]:9092</c> or <c>host</c> (port 9092), with an optional prefix such as <c>SASL_SSL://</c>.
@@ -18,7 +18,7 @@ internal readonly record struct BrokerAddress(string Host, int Port)
         text = (scheme < 0 ? text : text[(scheme + 3)..]).Trim();
         var colon = text.LastIndexOf(':');
         var hasPort = colon >= 0 && !text.EndsWith(']') && (text.StartsWith('[') || text.IndexOf(':', StringComparison.Ordinal) == colon);
-        var port = PortDefault;
+        var port = DefaultPort;
         if (hasPort && (!int.TryParse(text[(colon + 1)..], NumberStyles.None, CultureInfo.InvariantCulture, out port) || port is < 1 or > 65535))
         {
             return false;
@@ -29,8 +29,8 @@ internal readonly record struct BrokerAddress(string Host, int Port)
         return host.Length > 0 && !host.Contains(' ', StringComparison.Ordinal);
     }
 
-    /// <summary>Parses a comma-separated list. On failure, <paramref name="wrong"/> is the invalid element.</summary>
-    public static bool TryParseList(string text, out BrokerAddress[] addresses, [NotNullWhen(false)] out string? wrong)
+    /// <summary>Parses a comma-separated list. On failure, <paramref name="invalid"/> is the invalid element.</summary>
+    public static bool TryParseList(string text, out BrokerAddress[] addresses, [NotNullWhen(false)] out string? invalid)
     {
         var parts = text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
         addresses = new BrokerAddress[parts.Length];
@@ -38,13 +38,13 @@ internal readonly record struct BrokerAddress(string Host, int Port)
         {
             if (!TryParse(parts[i], out addresses[i]))
             {
-                wrong = parts[i];
+                invalid = parts[i];
                 return false;
             }
         }
 
-        wrong = parts.Length == 0 ? text : null;
-        return wrong is null;
+        invalid = parts.Length == 0 ? text : null;
+        return invalid is null;
     }
 
     /// <inheritdoc/>

@@ -10,39 +10,39 @@ namespace Barnabas.Client.Connections;
 /// </summary>
 internal sealed class ClientCore : IAsyncDisposable
 {
-    private readonly HomeThread _home;
+    private readonly ClientLoopThread _thread;
 
     /// <summary>Starts the loop, without connecting.</summary>
-    public ClientCore(ConnectionSettings settings, bool makesTopics = false)
+    public ClientCore(ConnectionSettings settings, bool allowAutoCreateTopics = false)
     {
         Settings = settings;
-        _home = new HomeThread($"barnabas {settings.ClientId}");
-        Endpoints = new Endpoints(Loop, settings, new OverdueWatch(this));
-        Metadata = new Metadata(this) { MakesTopics = makesTopics };
-        Coordinators = new Coordinators(this);
+        _thread = new ClientLoopThread($"barnabas {settings.ClientId}");
+        Endpoints = new EndpointPool(Loop, settings, new OverdueWatch(this));
+        Metadata = new ClientMetadataCache(this) { AllowAutoCreateTopics = allowAutoCreateTopics };
+        Coordinators = new CoordinatorCache(this);
     }
 
     /// <summary>The client's loop. Safe on any thread.</summary>
-    public Loop Loop => _home.Loop;
+    public Loop Loop => _thread.Loop;
 
     /// <summary>The connection settings. Safe on any thread.</summary>
     public ConnectionSettings Settings { get; }
 
-    public Endpoints Endpoints { get; }
+    public EndpointPool Endpoints { get; }
 
-    public Metadata Metadata { get; }
+    public ClientMetadataCache Metadata { get; }
 
-    public Coordinators Coordinators { get; }
+    public CoordinatorCache Coordinators { get; }
 
     /// <summary>The incomplete requests, which are failed on disposal so that no caller waits forever.</summary>
-    public HashSet<IOpenAsk> OpenAsks { get; } = [];
+    public HashSet<IPendingRequest> PendingRequests { get; } = [];
 
     /// <summary>The failure for all requests after disposal; null before.</summary>
-    public CallFault? End { get; private set; }
+    public CallFailure? DisposedFailure { get; private set; }
 
     /// <summary>Returns the backoff, with jitter, after this many failed attempts.</summary>
-    public long RestMs(int attempts) =>
-        Backoff.Ms(Settings.RetryBackoffMs, Settings.MaxBackoffMs, attempts);
+    public long GetRetryBackoffMs(int attempts) =>
+        RetryBackoff.GetDelayMs(Settings.RetryBackoffMs, Settings.MaxBackoffMs, attempts);
 
     /// <summary>Runs an action on the loop, inline if the loop is idle. Call it from any thread outside the loop.</summary>
     public void Run(Action action) => Loop.PostOrRun(new ActionTask(action));
@@ -50,57 +50,57 @@ internal sealed class ClientCore : IAsyncDisposable
     /// <summary>Runs a function on the loop, and returns its result or its exception to an application thread.</summary>
     public Task<T> CallAsync<T>(Func<T> call)
     {
-        var called = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var completion = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
         Run(() =>
         {
             try
             {
-                called.SetResult(call());
+                completion.SetResult(call());
             }
             catch (Exception error) when (error is not CheckFailedException)
             {
-                called.SetException(error);
+                completion.SetException(error);
             }
         });
-        return called.Task;
+        return completion.Task;
     }
 
-    /// <summary>Runs an <see cref="Ask{TResponse}"/> from any thread, and returns its response.</summary>
-    /// <exception cref="BarnabasException">The request timed out, or <paramref name="judge"/> found an error in the response.</exception>
-    public async Task<TResponse> AskAsync<TResponse>(
-        Target target, Func<short, IMessage> request, Func<TResponse, ErrorCode> judge, long limitMs, CancellationToken cancel,
+    /// <summary>Runs an <see cref="RetryingRequest{TResponse}"/> from any thread, and returns its response.</summary>
+    /// <exception cref="BarnabasException">The request timed out, or <paramref name="getError"/> found an error in the response.</exception>
+    public async Task<TResponse> SendAsync<TResponse>(
+        RequestTarget target, Func<short, IMessage> request, Func<TResponse, ErrorCode> getError, long timeoutMs, CancellationToken cancellationToken,
         short highestVersion = short.MaxValue)
         where TResponse : class, IMessage<TResponse>
     {
-        cancel.ThrowIfCancellationRequested();
-        var answered = new TaskCompletionSource<TResponse>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var ask = new Ask<TResponse>
+        cancellationToken.ThrowIfCancellationRequested();
+        var completion = new TaskCompletionSource<TResponse>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var pending = new RetryingRequest<TResponse>
         {
             Target = target,
-            Request = request,
-            Judge = judge,
-            HighestVersion = highestVersion,
-            Done = (response, fault) =>
+            CreateRequest = request,
+            GetError = getError,
+            MaxVersion = highestVersion,
+            OnCompleted = (response, failure) =>
             {
-                if (fault is null)
+                if (failure is null)
                 {
-                    answered.TrySetResult(response!);
+                    completion.TrySetResult(response!);
                 }
                 else
                 {
-                    answered.TrySetException(new BarnabasException(fault));
+                    completion.TrySetException(new BarnabasException(failure));
                 }
             },
         };
-        Run(() => ask.Start(this, limitMs));
-        using var registration = cancel.UnsafeRegister(
+        Run(() => pending.Start(this, timeoutMs));
+        using var registration = cancellationToken.UnsafeRegister(
             _ =>
             {
-                answered.TrySetCanceled(cancel);
-                Run(() => ask.Stop(new CallFault(ErrorCode.NetworkException, "cancelled")));
+                completion.TrySetCanceled(cancellationToken);
+                Run(() => pending.Abort(new CallFailure(ErrorCode.NetworkException, "cancelled")));
             },
             null);
-        return await answered.Task.ConfigureAwait(false);
+        return await completion.Task.ConfigureAwait(false);
     }
 
     /// <summary>Fails pending requests, closes the connections and stops the thread.</summary>
@@ -109,16 +109,16 @@ internal sealed class ClientCore : IAsyncDisposable
         var closed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         Run(() =>
         {
-            End = new CallFault(ErrorCode.NetworkException, "the client is disposed");
-            foreach (var ask in OpenAsks.ToArray())
+            DisposedFailure = new CallFailure(ErrorCode.NetworkException, "the client is disposed");
+            foreach (var pending in PendingRequests.ToArray())
             {
-                ask.Stop(End);
+                pending.Abort(DisposedFailure);
             }
 
-            Endpoints.CloseAll(End);
+            Endpoints.CloseAll(DisposedFailure);
             closed.SetResult();
         });
         await closed.Task.ConfigureAwait(false);
-        _home.Stop();
+        _thread.Stop();
     }
 }

@@ -14,62 +14,62 @@ namespace Barnabas.Client.Connections;
 /// </summary>
 internal sealed class Connection
 {
-    private const int WriteBytes = 128 * 1024;
+    private const int MaxWriteBytes = 128 * 1024;
 
     private readonly object _lock = new();
     private readonly Queue<ConnectionCall> _waiting = new(), _sent = new();
     private readonly Loop _loop;
     private readonly ConnectionSettings _settings;
-    private readonly Transport _transport = new();
-    private readonly int _turn, _faults;
-    private readonly bool _isLoginMissed;
-    private readonly Action<Connection> _ended;
-    private readonly LoopTimer _connectLimit;
-    private readonly List<ConnectionCall> _unanswered = [];
-    private readonly ByteWriter _output = new(WriteBytes);
+    private readonly BrokerSocket _transport = new();
+    private readonly int _addressIndex, _priorFailures;
+    private readonly bool _probeSasl;
+    private readonly Action<Connection> _onClosed;
+    private readonly LoopTimer _connectTimer;
+    private readonly List<ConnectionCall> _noResponseCalls = [];
+    private readonly ByteWriter _output = new(MaxWriteBytes);
     private Connection? _predecessor;
     private Stream? _stream;
     private int _lastCorrelationId;
-    private long _throttledUntilUs, _waitsSinceUs, _parkMs;
-    private bool _isFinishing, _isWriting;
-    private volatile bool _hasAnswered;
+    private long _throttledUntilUs, _waitingSinceUs, _parkMs;
+    private bool _isDraining, _isWriting;
+    private volatile bool _hasResponded;
 
     /// <summary>Starts connecting. Call it on the loop.</summary>
     /// <param name="broker">The broker's address.</param>
     /// <param name="loop">The loop that completed calls return to.</param>
     /// <param name="settings">The client's settings.</param>
-    /// <param name="turn">Selects which of the host's addresses is tried first.</param>
-    /// <param name="faults">The number of consecutive failed connections before this one.</param>
-    /// <param name="isLoginMissed">Whether the previous connection was closed at its first request, which suggests missing SASL.</param>
+    /// <param name="addressIndex">Selects which of the host's addresses is tried first.</param>
+    /// <param name="priorFailures">The number of consecutive failed connections before this one.</param>
+    /// <param name="probeSasl">Whether the previous connection was closed at its first request, which suggests missing SASL.</param>
     /// <param name="predecessor">A connection to drain first, so that requests stay in order.</param>
-    /// <param name="ended">Called on the loop when the connection closes, before its calls return.</param>
+    /// <param name="onClosed">Called on the loop when the connection closes, before its calls return.</param>
     public Connection(
-        BrokerAddress broker, Loop loop, ConnectionSettings settings, int turn, int faults, bool isLoginMissed, Connection? predecessor,
-        Action<Connection> ended)
+        BrokerAddress broker, Loop loop, ConnectionSettings settings, int addressIndex, int priorFailures, bool probeSasl, Connection? predecessor,
+        Action<Connection> onClosed)
     {
         Broker = broker;
         _loop = loop;
         _settings = settings;
-        (_turn, _faults, _isLoginMissed) = (turn, faults, isLoginMissed);
+        (_addressIndex, _priorFailures, _probeSasl) = (addressIndex, priorFailures, probeSasl);
         _predecessor = predecessor;
-        _ended = ended;
+        _onClosed = onClosed;
         LastUsedUs = loop.NowUs;
-        var limitMs = settings.ConnectTimeoutMs + (predecessor is null ? 0L : settings.RequestTimeoutMs);
-        _connectLimit = new LoopTimer(loop, () => Expire(_connectLimit!, limitMs, DescribeSetup(settings.ConnectTimeoutMs)));
-        _connectLimit.Set(limitMs);
+        var timeoutMs = settings.ConnectTimeoutMs + (predecessor is null ? 0L : settings.RequestTimeoutMs);
+        _connectTimer = new LoopTimer(loop, () => Expire(_connectTimer!, timeoutMs, DescribeSetup(settings.ConnectTimeoutMs)));
+        _connectTimer.Set(timeoutMs);
         new Thread(RunWriter) { Name = $"barnabas to {broker}", IsBackground = true }.Start();
     }
 
     public BrokerAddress Broker { get; }
 
     /// <summary>The broker's API versions; null until the handshake completes. Safe on any thread.</summary>
-    public ServedApis? Served { get; private set; }
+    public BrokerApiVersions? ApiVersions { get; private set; }
 
     /// <summary>Whether any response has arrived after the handshake. Safe on any thread.</summary>
-    public bool HasAnswered => _hasAnswered;
+    public bool HasResponded => _hasResponded;
 
     /// <summary>The reason why the connection closed; null while it is open. Safe on any thread.</summary>
-    public CallFault? Fault { get; private set; }
+    public CallFailure? Failure { get; private set; }
 
     /// <summary>When to replace the connection because its SASL session expires, in monotonic microseconds. Safe on any thread.</summary>
     public long RenewAtUs { get; private set; } = long.MaxValue;
@@ -87,7 +87,7 @@ internal sealed class Connection
     /// Whether calls are outstanding and the broker has been silent for too long without throttling them. Owned by the loop.
     /// </summary>
     public bool IsOverdue =>
-        Outstanding > 0 && (_loop.NowUs - Math.Max(_waitsSinceUs, ThrottledUntilUs)) / 1000 >= _parkMs + _settings.OverdueMs;
+        Outstanding > 0 && (_loop.NowUs - Math.Max(_waitingSinceUs, ThrottledUntilUs)) / 1000 >= _parkMs + _settings.OverdueMs;
 
     /// <summary>Makes the next call open a new connection, which starts after this one has drained. Call it on the loop.</summary>
     public void Retire() => RenewAtUs = 0;
@@ -105,38 +105,38 @@ internal sealed class Connection
 
     /// <summary>Queues a call, even if the connection is not established yet. Call it on the loop.</summary>
     /// <param name="call">Returns to the loop when its response arrives or the connection closes.</param>
-    /// <param name="patienceMs">The time without a response after which the connection is closed.</param>
-    public void Send(ConnectionCall call, long patienceMs)
+    /// <param name="timeoutMs">The time without a response after which the connection is closed.</param>
+    public void Send(ConnectionCall call, long timeoutMs)
     {
         _loop.CheckOwned();
         call.Connection = this;
-        call.Fault = null;
+        call.Failure = null;
         call.WasSent = false;
         if (Outstanding++ == 0)
         {
-            (_waitsSinceUs, _parkMs) = (_loop.NowUs, 0);
+            (_waitingSinceUs, _parkMs) = (_loop.NowUs, 0);
         }
 
         // Any timeout beyond the request timeout is time for which the broker may park the request, as it does with a fetch.
-        _parkMs = Math.Max(_parkMs, patienceMs - _settings.RequestTimeoutMs);
+        _parkMs = Math.Max(_parkMs, timeoutMs - _settings.RequestTimeoutMs);
         LastUsedUs = _loop.NowUs;
-        call.PatienceMs = patienceMs;
-        call.Patience ??= new LoopTimer(_loop, () => call.Connection.Expire(call));
-        call.Patience.Set(patienceMs);
-        bool isLost, isAlone;
+        call.TimeoutMs = timeoutMs;
+        call.TimeoutTimer ??= new LoopTimer(_loop, () => call.Connection.Expire(call));
+        call.TimeoutTimer.Set(timeoutMs);
+        bool isClosed, writeInline;
         lock (_lock)
         {
-            isLost = Fault is not null;
-            if (!isLost)
+            isClosed = Failure is not null;
+            if (!isClosed)
             {
                 _waiting.Enqueue(call);
             }
 
             // With no response outstanding, the socket buffer has space for a small request. Writing it inline cannot block, and avoids
             // waking a thread.
-            isAlone = !isLost && call.IsSmall && _stream is not null && !_isWriting && _sent.Count == 0 && _waiting.Count == 1
-                && ThrottleLeftMs() == 0;
-            if (isAlone)
+            writeInline = !isClosed && call.IsSmall && _stream is not null && !_isWriting && _sent.Count == 0 && _waiting.Count == 1
+                && GetRemainingThrottleMs() == 0;
+            if (writeInline)
             {
                 _isWriting = true;
             }
@@ -146,59 +146,59 @@ internal sealed class Connection
             }
         }
 
-        if (isAlone)
+        if (writeInline)
         {
             WriteWaiting();
         }
-        else if (isLost)
+        else if (isClosed)
         {
-            Return(call, Fault);
+            Return(call, Failure);
         }
     }
 
     /// <summary>Closes the connection, and fails its incomplete calls. Safe on any thread; only the first call has an effect.</summary>
-    public void Close(CallFault fault)
+    public void Close(CallFailure failure)
     {
-        ConnectionCall[] left;
+        ConnectionCall[] incomplete;
         lock (_lock)
         {
-            if (Fault is not null)
+            if (Failure is not null)
             {
                 return;
             }
 
-            Fault = fault;
-            left = [.. _sent, .. _waiting];
+            Failure = failure;
+            incomplete = [.. _sent, .. _waiting];
             _sent.Clear();
             _waiting.Clear();
             Monitor.PulseAll(_lock);
         }
 
         _transport.Dispose();
-        _predecessor?.Close(fault);
+        _predecessor?.Close(failure);
         _loop.PostOrRun(new ActionTask(() =>
         {
-            _connectLimit.Cancel();
-            _ended(this);
+            _connectTimer.Cancel();
+            _onClosed(this);
         }));
-        foreach (var call in left)
+        foreach (var call in incomplete)
         {
-            Return(call, fault);
+            Return(call, failure);
         }
     }
 
     /// <summary>Updates the counters when a call has returned to the loop.</summary>
-    public void Took(ConnectionCall call)
+    public void OnCallReturned(ConnectionCall call)
     {
         _loop.CheckOwned();
         Check.That(ReferenceEquals(call.Connection, this) && Outstanding > 0);
         Outstanding--;
-        LastUsedUs = _waitsSinceUs = _loop.NowUs;
+        LastUsedUs = _waitingSinceUs = _loop.NowUs;
     }
 
     private void Expire(ConnectionCall call) => Expire(
-        call.Patience!, call.PatienceMs,
-        Served is null ? DescribeSetup(call.PatienceMs)
+        call.TimeoutTimer!, call.TimeoutMs,
+        ApiVersions is null ? DescribeSetup(call.TimeoutMs)
             : $"no response to {call.Api} in time: the broker is overloaded, or the network is dropping packets",
         ErrorCode.RequestTimedOut);
 
@@ -208,24 +208,24 @@ internal sealed class Connection
     /// </summary>
     private void Expire(LoopTimer timer, long timeoutMs, string text, ErrorCode error = ErrorCode.NetworkException)
     {
-        if (ThrottledUntilUs is > 0 and var untilUs && timeoutMs + ((untilUs - _loop.NowUs) / 1000) is > 0 and var leftMs)
+        if (ThrottledUntilUs is > 0 and var untilUs && timeoutMs + ((untilUs - _loop.NowUs) / 1000) is > 0 and var remainingMs)
         {
-            timer.Set(leftMs);
+            timer.Set(remainingMs);
         }
         else
         {
-            Close(new CallFault(error, text));
+            Close(new CallFailure(error, text));
         }
     }
 
-    private int ThrottleLeftMs() => Volatile.Read(ref _throttledUntilUs) is > 0 and var untilUs
+    private int GetRemainingThrottleMs() => Volatile.Read(ref _throttledUntilUs) is > 0 and var untilUs
         ? (int)Math.Clamp((untilUs - _loop.MeasureUs() + 999) / 1000, 0, int.MaxValue)
         : 0;
 
     /// <summary>Returns a call to the loop. An exception from the loop is a bug, and must not be handled as a connection failure.</summary>
-    private void Return(ConnectionCall call, CallFault? fault)
+    private void Return(ConnectionCall call, CallFailure? failure)
     {
-        call.Fault = fault;
+        call.Failure = failure;
         try
         {
             _loop.PostOrRun(call);
@@ -239,18 +239,18 @@ internal sealed class Connection
     /// <summary>
     /// Waits for all responses, then closes. Runs on the successor's thread, after the loop has stopped using this connection.
     /// </summary>
-    private void Finish()
+    private void Drain()
     {
         lock (_lock)
         {
-            _isFinishing = true;
-            while (Fault is null && _waiting.Count + _sent.Count > 0)
+            _isDraining = true;
+            while (Failure is null && _waiting.Count + _sent.Count > 0)
             {
                 Monitor.Wait(_lock);
             }
         }
 
-        Close(new CallFault(ErrorCode.NetworkException, "the connection was renewed") { IsPlanned = true });
+        Close(new CallFailure(ErrorCode.NetworkException, "the connection was renewed") { IsExpected = true });
     }
 
     private void RunWriter()
@@ -265,9 +265,9 @@ internal sealed class Connection
         }
         catch (Exception error) when (error is not CheckFailedException)
         {
-            var wasTurnedAway = Served is null && Fault is null && error is IOException or MalformedException;
-            Close(wasTurnedAway && new PortLook(_transport, Broker, _turn, _settings).Misfit() is { } misfit
-                ? new CallFault(ErrorCode.SaslAuthenticationFailed, misfit, error) : FaultOf(error));
+            var handshakeFailed = ApiVersions is null && Failure is null && error is IOException or MalformedException;
+            Close(handshakeFailed && new SecurityProtocolProbe(_transport, Broker, _addressIndex, _settings).FindMismatch() is { } mismatch
+                ? new CallFailure(ErrorCode.SaslAuthenticationFailed, mismatch, error) : ToFailure(error));
         }
 
         _stream?.Dispose();
@@ -276,22 +276,22 @@ internal sealed class Connection
 
     private void Connect()
     {
-        _predecessor?.Finish();
+        _predecessor?.Drain();
         _predecessor = null;
-        var stream = _transport.Open(Broker, _turn, _settings.Tls);
-        var frames = new FrameReader(stream, Handshake.AnswerBytesMax);
+        var stream = _transport.Open(Broker, _addressIndex, _settings.Tls);
+        var frames = new FrameReader(stream, Handshake.MaxResponseBytes);
         using (var handshake = new Handshake(stream, frames, _settings))
         {
-            Served = handshake.Run(_isLoginMissed);
+            ApiVersions = handshake.Run(_probeSasl);
 
             // Renew at 85% of the session lifetime, because the broker rejects requests after it expires.
             var lifetimeMs = handshake.SessionLifetimeMs;
             RenewAtUs = lifetimeMs > 0 ? _loop.MeasureUs() + (lifetimeMs * 850) : long.MaxValue;
         }
 
-        frames.Allow(_settings.AnswerBytesMax);
+        frames.SetMaxFrameBytes(_settings.MaxResponseBytes);
 
-        _loop.PostOrRun(new ActionTask(_connectLimit.Cancel));
+        _loop.PostOrRun(new ActionTask(_connectTimer.Cancel));
         new Thread(() => RunReader(frames)) { Name = $"barnabas from {Broker}", IsBackground = true }.Start();
         lock (_lock)
         {
@@ -304,12 +304,12 @@ internal sealed class Connection
     {
         lock (_lock)
         {
-            while (_isWriting || (Fault is null && (_waiting.Count == 0 || ThrottleLeftMs() > 0)))
+            while (_isWriting || (Failure is null && (_waiting.Count == 0 || GetRemainingThrottleMs() > 0)))
             {
-                Monitor.Wait(_lock, _isWriting || _waiting.Count == 0 ? Timeout.Infinite : ThrottleLeftMs());
+                Monitor.Wait(_lock, _isWriting || _waiting.Count == 0 ? Timeout.Infinite : GetRemainingThrottleMs());
             }
 
-            return _isWriting = Fault is null;
+            return _isWriting = Failure is null;
         }
     }
 
@@ -319,31 +319,31 @@ internal sealed class Connection
         try
         {
             _output.Reset();
-            while (_output.Length < WriteBytes && Next() is { } call)
+            while (_output.Length < MaxWriteBytes && DequeueWaiting() is { } call)
             {
                 Write(call, _output);
             }
 
             _stream!.Write(_output.Written);
-            ReturnUnanswered(null);
+            ReturnNoResponseCalls(null);
         }
         catch (Exception error) when (error is not CheckFailedException)
         {
-            Close(FaultOf(error));
-            ReturnUnanswered(Fault);
+            Close(ToFailure(error));
+            ReturnNoResponseCalls(Failure);
         }
 
         lock (_lock)
         {
             _isWriting = false;
-            if (_waiting.Count > 0 || Fault is not null)
+            if (_waiting.Count > 0 || Failure is not null)
             {
                 Monitor.PulseAll(_lock);
             }
         }
     }
 
-    private ConnectionCall? Next()
+    private ConnectionCall? DequeueWaiting()
     {
         lock (_lock)
         {
@@ -353,11 +353,11 @@ internal sealed class Connection
 
     private void Write(ConnectionCall call, ByteWriter output)
     {
-        call.Version = Served!.Pick(call.Api, call.LowestVersion, call.HighestVersion);
+        call.Version = ApiVersions!.Negotiate(call.Api, call.MinVersion, call.MaxVersion);
         if (call.Version < 0)
         {
-            Return(call, new CallFault(
-                ErrorCode.UnsupportedVersion, Served.DescribeMissing(call.Api, call.LowestVersion, call.HighestVersion)));
+            Return(call, new CallFailure(
+                ErrorCode.UnsupportedVersion, ApiVersions.DescribeMissing(call.Api, call.MinVersion, call.MaxVersion)));
             return;
         }
 
@@ -372,7 +372,7 @@ internal sealed class Connection
         catch (UnsupportedVersionException error)
         {
             output.Truncate(start);
-            Return(call, new CallFault(
+            Return(call, new CallFailure(
                 ErrorCode.UnsupportedVersion,
                 $"the broker supports {call.Api} only up to version {call.Version}, which cannot express this request; upgrade the broker "
                 + $"({error.Message})",
@@ -383,33 +383,33 @@ internal sealed class Connection
         BinaryPrimitives.WriteInt32BigEndian(output.At(start, sizeof(int)), output.Length - start - sizeof(int));
         lock (_lock)
         {
-            if (Fault is null)
+            if (Failure is null)
             {
                 call.WasSent = true;
-                if (call.HasAnswer)
+                if (call.ExpectsResponse)
                 {
                     _sent.Enqueue(call);
                 }
                 else
                 {
-                    _unanswered.Add(call);
+                    _noResponseCalls.Add(call);
                 }
 
                 return;
             }
         }
 
-        Return(call, Fault);
+        Return(call, Failure);
     }
 
-    private void ReturnUnanswered(CallFault? fault)
+    private void ReturnNoResponseCalls(CallFailure? failure)
     {
-        foreach (var call in _unanswered)
+        foreach (var call in _noResponseCalls)
         {
-            Return(call, fault);
+            Return(call, failure);
         }
 
-        _unanswered.Clear();
+        _noResponseCalls.Clear();
     }
 
     private void RunReader(FrameReader frames)
@@ -418,7 +418,7 @@ internal sealed class Connection
         {
             while (true)
             {
-                var frame = frames.Next();
+                var frame = frames.ReadFrame();
                 ConnectionCall? call;
                 lock (_lock)
                 {
@@ -427,7 +427,7 @@ internal sealed class Connection
                         throw new MalformedException("received a response without a request");
                     }
 
-                    if (_isFinishing)
+                    if (_isDraining)
                     {
                         Monitor.PulseAll(_lock);
                     }
@@ -438,7 +438,7 @@ internal sealed class Connection
         }
         catch (Exception error) when (error is not CheckFailedException)
         {
-            Close(FaultOf(error));
+            Close(ToFailure(error));
         }
 
         frames.Dispose();
@@ -455,13 +455,13 @@ internal sealed class Connection
                 throw new MalformedException($"received correlation ID {correlationId}, expected {call.CorrelationId}");
             }
 
-            if (!_hasAnswered && _faults > 0)
+            if (!_hasResponded && _priorFailures > 0)
             {
-                _settings.Information($"Reconnected to {Broker}");
+                _settings.OnInformation($"Reconnected to {Broker}");
             }
 
-            _hasAnswered = true;
-            call.Read(new Answer(frame, header.Position, block));
+            _hasResponded = true;
+            call.Read(new ResponseFrame(frame, header.Position, block));
             var throttleTimeMs = call.Version >= ApiTable.Get(call.Api).FirstThrottled ? header.ReadInt32() : call.TrailingThrottleTimeMs;
             if (throttleTimeMs > 0)
             {
@@ -470,30 +470,30 @@ internal sealed class Connection
         }
         catch (Exception error) when (error is not CheckFailedException)
         {
-            Return(call, FaultOf(error));
+            Return(call, ToFailure(error));
             throw;
         }
 
         Return(call, null);
     }
 
-    private CallFault FaultOf(Exception error) => error switch
+    private CallFailure ToFailure(Exception error) => error switch
     {
         UnsupportedVersionException => new(ErrorCode.UnsupportedVersion, error.Message, error),
         AuthenticationException => new(ErrorCode.SaslAuthenticationFailed, error.Message, error),
         MalformedException => new(ErrorCode.NetworkException, error.Message, error),
-        _ when Served is null && error is IOException => new(
-            HangUp, _settings.Tls is null ? "the broker closed the connection during the handshake: check whether the listener requires TLS or SASL (security.protocol)"
+        _ when ApiVersions is null && error is IOException => new(
+            HandshakeDisconnectError, _settings.Tls is null ? "the broker closed the connection during the handshake: check whether the listener requires TLS or SASL (security.protocol)"
                 : "the broker closed the connection after the TLS handshake: it may require a client certificate (ssl.certificate.location)", error),
-        _ when !_hasAnswered && _settings.Sasl is null && error is IOException && !IsQuiet => new(
-            HangUp, "the broker closed the connection at the first request: it may require SASL authentication (security.protocol, sasl.mechanism), or this is a controller's port", error),
-        _ => new(ErrorCode.NetworkException, error.Message, error) { IsPlanned = error is IOException && IsQuiet },
+        _ when !_hasResponded && _settings.Sasl is null && error is IOException && !IsIdle => new(
+            HandshakeDisconnectError, "the broker closed the connection at the first request: it may require SASL authentication (security.protocol, sasl.mechanism), or this is a controller's port", error),
+        _ => new(ErrorCode.NetworkException, error.Message, error) { IsExpected = error is IOException && IsIdle },
     };
 
-    private ErrorCode HangUp => _faults + 1 >= _settings.HangUpsMax ? ErrorCode.SaslAuthenticationFailed : ErrorCode.NetworkException;
+    private ErrorCode HandshakeDisconnectError => _priorFailures + 1 >= _settings.MaxHandshakeDisconnects ? ErrorCode.SaslAuthenticationFailed : ErrorCode.NetworkException;
 
     /// <summary>Whether no response is outstanding, so that closing the connection is harmless.</summary>
-    private bool IsQuiet
+    private bool IsIdle
     {
         get
         {

@@ -12,21 +12,21 @@ namespace Barnabas.Client.Connections;
 internal abstract class ConnectionCall : LoopTask
 {
     /// <summary>Sets the API and the range of versions that the caller supports.</summary>
-    protected ConnectionCall(ApiKey api, short lowestVersion, short highestVersion)
+    protected ConnectionCall(ApiKey api, short minVersion, short maxVersion)
     {
         Api = api;
-        LowestVersion = lowestVersion;
-        HighestVersion = highestVersion;
+        MinVersion = minVersion;
+        MaxVersion = maxVersion;
     }
 
     public ApiKey Api { get; }
 
-    public short LowestVersion { get; }
+    public short MinVersion { get; }
 
-    public short HighestVersion { get; }
+    public short MaxVersion { get; }
 
     /// <summary>False for a produce request with <c>acks=0</c>, which returns as soon as it is written.</summary>
-    public virtual bool HasAnswer => true;
+    public virtual bool ExpectsResponse => true;
 
     /// <summary>
     /// False if the request may exceed a few kilobytes or take long to encode, so that the loop must not write it inline.
@@ -37,10 +37,10 @@ internal abstract class ConnectionCall : LoopTask
     public short Version { get; internal set; }
 
     /// <summary>The failure, or null if a response arrived.</summary>
-    public CallFault? Fault { get; internal set; }
+    public CallFailure? Failure { get; internal set; }
 
     /// <summary>
-    /// Whether any bytes may have been sent. If so, the broker may have executed the request despite <see cref="Fault"/>.
+    /// Whether any bytes may have been sent. If so, the broker may have executed the request despite <see cref="Failure"/>.
     /// </summary>
     public bool WasSent { get; internal set; }
 
@@ -49,9 +49,9 @@ internal abstract class ConnectionCall : LoopTask
 
     internal int CorrelationId { get; set; }
 
-    internal LoopTimer? Patience { get; set; }
+    internal LoopTimer? TimeoutTimer { get; set; }
 
-    internal long PatienceMs { get; set; }
+    internal long TimeoutMs { get; set; }
 
     /// <summary>The throttle time of a response that does not begin with it, in milliseconds. Valid after <see cref="Read"/>.</summary>
     public virtual int TrailingThrottleTimeMs => 0;
@@ -61,16 +61,16 @@ internal abstract class ConnectionCall : LoopTask
 
     /// <summary>Decodes the response. Runs on the connection's reader thread.</summary>
     /// <exception cref="MalformedException">The response is malformed, which closes the connection.</exception>
-    public abstract void Read(in Answer answer);
+    public abstract void Read(in ResponseFrame response);
 
     /// <summary>Called on the loop when the call has completed or failed.</summary>
-    public abstract void Returned();
+    public abstract void OnAttemptCompleted();
 
     /// <inheritdoc/>
     public sealed override void Run()
     {
-        Patience?.Cancel();
-        Connection.Took(this);
-        Returned();
+        TimeoutTimer?.Cancel();
+        Connection.OnCallReturned(this);
+        OnAttemptCompleted();
     }
 }

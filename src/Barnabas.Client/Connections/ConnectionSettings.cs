@@ -16,7 +16,7 @@ internal sealed record ConnectionSettings
     public int RequestTimeoutMs { get; init; } = 30_000;
 
     /// <summary>The delay after which a request for any broker is also sent to a second broker.</summary>
-    public int SilenceMsMax { get; init; } = 2000;
+    public int HedgeDelayMs { get; init; } = 2000;
 
     /// <summary>The time without a response after which the client checks whether the broker is still the leader.</summary>
     public int OverdueMs { get; init; } = 1000;
@@ -25,10 +25,10 @@ internal sealed record ConnectionSettings
     public bool AllowsRebootstrap { get; init; } = true;
 
     /// <summary>The default is below the four minutes after which some cloud load balancers silently drop a connection.</summary>
-    public int IdleMsMax { get; init; } = 180_000;
+    public int MaxIdleMs { get; init; } = 180_000;
 
     /// <summary>The initial reconnect delay, which grows to <see cref="MaxBackoffMs"/>.</summary>
-    public int BackoffMs { get; init; } = 50;
+    public int ReconnectBackoffMs { get; init; } = 50;
 
     /// <summary>The initial retry delay, which grows to <see cref="MaxBackoffMs"/>.</summary>
     public int RetryBackoffMs { get; init; } = 100;
@@ -37,10 +37,10 @@ internal sealed record ConnectionSettings
 
     public int MaxMetadataAgeMs { get; init; } = 300_000;
 
-    /// <inheritdoc cref="ClientOptions.HangUpsMax"/>
-    public int HangUpsMax { get; init; } = int.MaxValue;
+    /// <inheritdoc cref="ClientOptions.MaxHandshakeDisconnects"/>
+    public int MaxHandshakeDisconnects { get; init; } = int.MaxValue;
 
-    public int AnswerBytesMax { get; init; } = 1 << 30;
+    public int MaxResponseBytes { get; init; } = 1 << 30;
 
     /// <summary>Creates the TLS options for a host name; null for plaintext.</summary>
     public Func<string, SslClientAuthenticationOptions>? Tls { get; init; }
@@ -52,7 +52,7 @@ internal sealed record ConnectionSettings
     public Action<string> OnWarning { get; init; } = _ => { };
 
     /// <summary>Receives informational events, on any thread.</summary>
-    public Action<string> Information { get; init; } = _ => { };
+    public Action<string> OnInformation { get; init; } = _ => { };
 
     /// <summary>Receives reports of lost records that no exception can carry, on any thread.</summary>
     public Action<string> OnDataLoss { get; init; } = _ => { };

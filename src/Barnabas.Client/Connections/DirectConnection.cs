@@ -26,7 +26,7 @@ internal sealed class DirectConnection
         BrokerAddress address, ConnectionSettings settings, Func<DirectConnection, T> exchange, CancellationToken cancellationToken)
     {
         // Disposing the transport unblocks the thread after a cancellation.
-        using var transport = new Transport();
+        using var transport = new BrokerSocket();
         try
         {
             var running = Task.Factory.StartNew(
@@ -46,15 +46,15 @@ internal sealed class DirectConnection
 
     /// <summary>Sends one request and blocks until its response arrives.</summary>
     public TResponse Send<TResponse>(IMessage request, short version)
-        where TResponse : IMessage<TResponse> => _handshake.Ask<TResponse>(request, version);
+        where TResponse : IMessage<TResponse> => _handshake.Send<TResponse>(request, version);
 
-    private static T Run<T>(Transport transport, BrokerAddress address, ConnectionSettings settings, Func<DirectConnection, T> exchange)
+    private static T Run<T>(BrokerSocket transport, BrokerAddress address, ConnectionSettings settings, Func<DirectConnection, T> exchange)
     {
         using var stream = transport.Open(address, 0, settings.Tls);
-        using var frames = new FrameReader(stream, Handshake.AnswerBytesMax);
+        using var frames = new FrameReader(stream, Handshake.MaxResponseBytes);
         using var handshake = new Handshake(stream, frames, settings);
         handshake.Run(false);
-        frames.Allow(MaxResponseBytes);
+        frames.SetMaxFrameBytes(MaxResponseBytes);
         return exchange(new DirectConnection(handshake));
     }
 }

@@ -18,8 +18,8 @@ internal enum ConnectionUse
 /// <summary>The connection to one broker for one purpose, and its reconnect backoff. Owned by the client's loop.</summary>
 internal sealed class Endpoint(BrokerAddress address, Loop loop, ConnectionSettings settings, OverdueWatch watch)
 {
-    private int _turn;
-    private bool _isShut, _isLoginMissed;
+    private int _addressIndex;
+    private bool _isClosed, _probeSasl;
 
     public BrokerAddress Address => address;
 
@@ -27,20 +27,20 @@ internal sealed class Endpoint(BrokerAddress address, Loop loop, ConnectionSetti
     public Connection? Connection { get; private set; }
 
     /// <summary>The number of consecutive connections that closed unexpectedly.</summary>
-    public int Faults { get; private set; }
+    public int ConsecutiveFailures { get; private set; }
 
     /// <summary>The earliest time for a new connection, in monotonic microseconds.</summary>
-    public long RestsUntilUs { get; private set; }
+    public long BackoffUntilUs { get; private set; }
 
-    public bool IsResting => Connection is null && RestsUntilUs > loop.NowUs;
+    public bool IsBackingOff => Connection is null && BackoffUntilUs > loop.NowUs;
 
     /// <summary>Returns the connection. Opens a new one if there is none, or if its SASL session is about to expire.</summary>
     public Connection Open()
     {
         if (Connection is null || Connection.RenewAtUs <= loop.NowUs)
         {
-            Faults = Connection is { HasAnswered: true } ? 0 : Faults;
-            Connection = new Connection(address, loop, settings, _turn, Faults, _isLoginMissed, Connection, Ended);
+            ConsecutiveFailures = Connection is { HasResponded: true } ? 0 : ConsecutiveFailures;
+            Connection = new Connection(address, loop, settings, _addressIndex, ConsecutiveFailures, _probeSasl, Connection, OnConnectionClosed);
         }
 
         watch.Watch(Connection);
@@ -50,43 +50,43 @@ internal sealed class Endpoint(BrokerAddress address, Loop loop, ConnectionSetti
     /// <summary>Closes the connection if it has exceeded the idle timeout.</summary>
     public void CloseIdle()
     {
-        if (Connection is { Outstanding: 0 } connection && loop.NowUs - connection.LastUsedUs >= settings.IdleMsMax * 1000L)
+        if (Connection is { Outstanding: 0 } connection && loop.NowUs - connection.LastUsedUs >= settings.MaxIdleMs * 1000L)
         {
             Connection = null;
-            connection.Close(new CallFault(ErrorCode.NetworkException, "the connection was idle") { IsPlanned = true });
+            connection.Close(new CallFailure(ErrorCode.NetworkException, "the connection was idle") { IsExpected = true });
         }
     }
 
     /// <summary>Closes the connection permanently.</summary>
-    public void Shut(CallFault fault)
+    public void Close(CallFailure failure)
     {
-        (_isShut, RestsUntilUs) = (true, long.MaxValue);
-        Connection?.Close(fault);
+        (_isClosed, BackoffUntilUs) = (true, long.MaxValue);
+        Connection?.Close(failure);
     }
 
-    private void Ended(Connection connection)
+    private void OnConnectionClosed(Connection connection)
     {
         if (ReferenceEquals(Connection, connection))
         {
             Connection = null;
         }
 
-        if (_isShut || connection.Fault is { IsPlanned: true })
+        if (_isClosed || connection.Failure is { IsExpected: true })
         {
-            Faults = connection.HasAnswered ? 0 : Faults;
+            ConsecutiveFailures = connection.HasResponded ? 0 : ConsecutiveFailures;
             return;
         }
 
         // A connection that worked resets the backoff, and the next one tries another address. A close at the first request suggests
         // missing SASL. The next connection probes for that and yields a better message, so this one does not warn.
-        var wasLoginMissed = _isLoginMissed;
-        _isLoginMissed = connection is { Served: not null, HasAnswered: false };
-        Faults = connection.HasAnswered ? 1 : Faults + 1;
-        _turn++;
-        RestsUntilUs = loop.DueIn(Backoff.Ms(settings.BackoffMs, settings.MaxBackoffMs, Faults));
-        if (Faults is 1 or 10 or 100 && connection.Fault!.Error.IsRetriable() && (wasLoginMissed || !_isLoginMissed))
+        var wasProbingSasl = _probeSasl;
+        _probeSasl = connection is { ApiVersions: not null, HasResponded: false };
+        ConsecutiveFailures = connection.HasResponded ? 1 : ConsecutiveFailures + 1;
+        _addressIndex++;
+        BackoffUntilUs = loop.DueIn(RetryBackoff.GetDelayMs(settings.ReconnectBackoffMs, settings.MaxBackoffMs, ConsecutiveFailures));
+        if (ConsecutiveFailures is 1 or 10 or 100 && connection.Failure!.Error.IsRetriable() && (wasProbingSasl || !_probeSasl))
         {
-            settings.OnWarning($"{address}: {connection.Fault!.Text}");
+            settings.OnWarning($"{address}: {connection.Failure!.Message}");
         }
     }
 }

@@ -10,7 +10,7 @@ internal static class FindCoordinatorMessages
 {
     private const short FirstBatchedVersion = 4;
 
-    public static FindCoordinatorRequest CreateRequest(Target.Coordinator target, short version) => version >= FirstBatchedVersion
+    public static FindCoordinatorRequest CreateRequest(RequestTarget.Coordinator target, short version) => version >= FirstBatchedVersion
         ? new() { KeyType = (sbyte)target.Kind, CoordinatorKeys = [target.Key] }
         : new() { KeyType = (sbyte)target.Kind, Key = target.Key };
 

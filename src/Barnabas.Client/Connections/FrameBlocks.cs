@@ -31,7 +31,7 @@ internal static class FrameBlocks
     }
 
     /// <summary>Returns the size of the block that <see cref="Rent"/> would return.</summary>
-    public static int SizeFor(int bytes)
+    public static int GetBlockSize(int bytes)
     {
         var size = SmallestBytes;
         while (size < bytes && size < LargestBytes)

@@ -5,7 +5,7 @@ using Barnabas.Base.Bytes;
 namespace Barnabas.Client.Connections;
 
 /// <summary>Splits the byte stream of a connection into frames. Owned by the reading thread.</summary>
-internal sealed class FrameReader(Stream stream, int frameBytesMax) : IDisposable
+internal sealed class FrameReader(Stream stream, int maxFrameBytes) : IDisposable
 {
     private readonly byte[] _buffer = new byte[16 * 1024];
     private BufferLease? _block;
@@ -15,19 +15,19 @@ internal sealed class FrameReader(Stream stream, int frameBytesMax) : IDisposabl
     public BufferLease? Block => _block;
 
     /// <summary>Changes the size limit for subsequent frames.</summary>
-    public void Allow(int bytesMax) => frameBytesMax = bytesMax;
+    public void SetMaxFrameBytes(int maxBytes) => maxFrameBytes = maxBytes;
 
     /// <summary>Blocks for the next frame, which is valid until the next call.</summary>
     /// <exception cref="EndOfStreamException">The broker closed the connection.</exception>
     /// <exception cref="MalformedException">The size prefix is out of range.</exception>
-    public ReadOnlySpan<byte> Next()
+    public ReadOnlySpan<byte> ReadFrame()
     {
         Dispose();
         Fill(sizeof(int));
         var length = BinaryPrimitives.ReadInt32BigEndian(_buffer.AsSpan(_start));
-        if (length < sizeof(int) || length > frameBytesMax)
+        if (length < sizeof(int) || length > maxFrameBytes)
         {
-            throw new MalformedException($"invalid frame size of {length} bytes (the maximum is {frameBytesMax}): check that this is a Kafka port");
+            throw new MalformedException($"invalid frame size of {length} bytes (the maximum is {maxFrameBytes}): check that this is a Kafka port");
         }
 
         _start += sizeof(int);
@@ -40,10 +40,10 @@ internal sealed class FrameReader(Stream stream, int frameBytesMax) : IDisposabl
 
         _block = FrameBlocks.Rent(length);
         var frame = _block.Span[..length];
-        var there = _end - _start;
-        _buffer.AsSpan(_start, there).CopyTo(frame);
+        var buffered = _end - _start;
+        _buffer.AsSpan(_start, buffered).CopyTo(frame);
         _start = _end = 0;
-        stream.ReadExactly(frame[there..]);
+        stream.ReadExactly(frame[buffered..]);
         return frame;
     }
 

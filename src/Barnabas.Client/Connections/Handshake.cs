@@ -15,49 +15,49 @@ internal sealed class Handshake(Stream stream, FrameReader frames, ConnectionSet
     /// Handshake responses are small. Without a low limit, a TLS alert on a plaintext connection would be read as the size of a large
     /// frame.
     /// </summary>
-    public const int AnswerBytesMax = 1 << 20;
+    public const int MaxResponseBytes = 1 << 20;
 
     private const short ApiVersionsVersion = 3, SaslHandshakeVersion = 1, SaslAuthenticateVersion = 2;
-    private static readonly string OwnVersion =
+    private static readonly string ClientVersion =
         typeof(Handshake).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion ?? "0";
 
     private readonly ByteWriter _output = new();
-    private int _asked;
+    private int _correlationId;
 
     /// <summary>The lifetime of the SASL session, or 0 if it does not expire.</summary>
     public long SessionLifetimeMs { get; private set; }
 
     /// <summary>Runs the handshake, and returns the broker's API versions.</summary>
-    /// <param name="isLoginMissed">Whether to probe if the broker requires SASL, which this client has not configured.</param>
+    /// <param name="probeSasl">Whether to probe if the broker requires SASL, which this client has not configured.</param>
     /// <exception cref="AuthenticationException">Authentication failed, or is required.</exception>
-    public ServedApis Run(bool isLoginMissed)
+    public BrokerApiVersions Run(bool probeSasl)
     {
-        var request = new ApiVersionsRequest { ClientSoftwareName = "barnabas", ClientSoftwareVersion = OwnVersion };
-        var served = Ask<ApiVersionsResponse>(request, ApiVersionsVersion);
-        if (served.ErrorCode != ErrorCode.None)
+        var request = new ApiVersionsRequest { ClientSoftwareName = "barnabas", ClientSoftwareVersion = ClientVersion };
+        var versions = Send<ApiVersionsResponse>(request, ApiVersionsVersion);
+        if (versions.ErrorCode != ErrorCode.None)
         {
-            throw new MalformedException($"ApiVersions failed with {served.ErrorCode.ProtocolName()}");
+            throw new MalformedException($"ApiVersions failed with {versions.ErrorCode.ProtocolName()}");
         }
 
         if (settings.Sasl is { } mechanism)
         {
             Authenticate(mechanism);
         }
-        else if (isLoginMissed)
+        else if (probeSasl)
         {
-            CheckNoLogin();
+            ThrowIfSaslRequired();
         }
 
-        return new ServedApis(served);
+        return new BrokerApiVersions(versions);
     }
 
     /// <inheritdoc/>
     public void Dispose() => _output.Dispose();
 
     /// <summary>Requests an invalid mechanism. A SASL listener responds with its list of mechanisms; any other listener does not.</summary>
-    private void CheckNoLogin()
+    private void ThrowIfSaslRequired()
     {
-        var offered = Ask<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = "NONE" }, SaslHandshakeVersion);
+        var offered = Send<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = "NONE" }, SaslHandshakeVersion);
         if (offered is { ErrorCode: ErrorCode.UnsupportedSaslMechanism, Mechanisms: { } mechanisms })
         {
             throw new AuthenticationException($"the listener requires SASL authentication with {string.Join(" or ", mechanisms)}: set "
@@ -67,7 +67,7 @@ internal sealed class Handshake(Stream stream, FrameReader frames, ConnectionSet
 
     private void Authenticate(ISaslMechanism mechanism)
     {
-        var offered = Ask<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = mechanism.Name }, SaslHandshakeVersion);
+        var offered = Send<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = mechanism.Name }, SaslHandshakeVersion);
         if (offered.ErrorCode == ErrorCode.IllegalSaslState)
         {
             throw new AuthenticationException($"the listener does not use SASL: set security.protocol={(settings.Tls is null ? "PLAINTEXT" : "SSL")} "
@@ -82,40 +82,40 @@ internal sealed class Handshake(Stream stream, FrameReader frames, ConnectionSet
 
         var conversation = mechanism.Begin();
         ReadOnlySpan<byte> challenge = default;
-        while (conversation.Next(challenge) is { } words)
+        while (conversation.Next(challenge) is { } authBytes)
         {
-            var answer = Ask<SaslAuthenticateResponse>(new SaslAuthenticateRequest { AuthBytes = words }, SaslAuthenticateVersion);
-            if (answer.ErrorCode != ErrorCode.None)
+            var response = Send<SaslAuthenticateResponse>(new SaslAuthenticateRequest { AuthBytes = authBytes }, SaslAuthenticateVersion);
+            if (response.ErrorCode != ErrorCode.None)
             {
-                throw new AuthenticationException($"{answer.ErrorMessage ?? answer.ErrorCode.ProtocolName()} (SASL {mechanism.Name})");
+                throw new AuthenticationException($"{response.ErrorMessage ?? response.ErrorCode.ProtocolName()} (SASL {mechanism.Name})");
             }
 
-            challenge = answer.AuthBytes;
-            SessionLifetimeMs = answer.SessionLifetimeMs;
+            challenge = response.AuthBytes;
+            SessionLifetimeMs = response.SessionLifetimeMs;
         }
     }
 
     /// <summary>Sends one request and blocks until its response arrives.</summary>
-    public TResponse Ask<TResponse>(IMessage request, short version)
+    public TResponse Send<TResponse>(IMessage request, short version)
         where TResponse : IMessage<TResponse>
     {
         _output.Reset();
         _output.WriteInt32(0);
-        FrameCodec.WriteRequest(_output, request, version, --_asked, settings.ClientId);
+        FrameCodec.WriteRequest(_output, request, version, --_correlationId, settings.ClientId);
         BinaryPrimitives.WriteInt32BigEndian(_output.At(0, sizeof(int)), _output.Length - sizeof(int));
         stream.Write(_output.Written);
-        var frame = frames.Next();
+        var frame = frames.ReadFrame();
 
         // A broker that lacks this version of ApiVersions responds in version 0, where only the error code has the same position.
         if (request is ApiVersionsRequest && frame.Length >= sizeof(int) + sizeof(short)
-            && BinaryPrimitives.ReadInt32BigEndian(frame) == _asked
+            && BinaryPrimitives.ReadInt32BigEndian(frame) == _correlationId
             && (ErrorCode)BinaryPrimitives.ReadInt16BigEndian(frame[sizeof(int)..]) == ErrorCode.UnsupportedVersion)
         {
             throw new UnsupportedVersionException(
                 $"the broker does not support ApiVersions version {version}; this client needs Kafka 2.8 or later");
         }
 
-        var answer = FrameCodec.DecodeResponse<TResponse>(frame, version, out var correlationId);
-        return correlationId == _asked ? answer : throw new MalformedException($"received correlation ID {correlationId}, expected {_asked}");
+        var response = FrameCodec.DecodeResponse<TResponse>(frame, version, out var correlationId);
+        return correlationId == _correlationId ? response : throw new MalformedException($"received correlation ID {correlationId}, expected {_correlationId}");
     }
 }

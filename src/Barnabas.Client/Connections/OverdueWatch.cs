@@ -39,8 +39,8 @@ internal sealed class OverdueWatch
 
     private void Check()
     {
-        _toListedBrokers.RemoveWhere(connection => connection.Fault is not null);
-        if (_core.End is not null || _toListedBrokers.All(connection => connection.Outstanding == 0))
+        _toListedBrokers.RemoveWhere(connection => connection.Failure is not null);
+        if (_core.DisposedFailure is not null || _toListedBrokers.All(connection => connection.Outstanding == 0))
         {
             return;
         }
@@ -54,7 +54,7 @@ internal sealed class OverdueWatch
             }
             else
             {
-                connection.Close(new CallFault(ErrorCode.RequestTimedOut, "the broker does not respond, and has left the cluster"));
+                connection.Close(new CallFailure(ErrorCode.RequestTimedOut, "the broker does not respond, and has left the cluster"));
             }
         }
     }

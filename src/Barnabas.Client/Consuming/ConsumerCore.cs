@@ -11,44 +11,44 @@ namespace Barnabas.Client.Consuming;
 /// The untyped state of a consumer: its assignment, positions and read loop. Owned by the client's loop, which is the only caller unless a
 /// member documents otherwise.
 /// </summary>
-internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
+internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
 {
     private readonly ClientCore _core;
     private readonly IRebalanceListener? _listener;
     private readonly Dictionary<TopicPartition, AssignedPartition> _assigned = [];
     private readonly Fetcher _fetcher;
     private readonly PositionFinder _positions;
-    private readonly List<Departure> _departures = [];
+    private readonly List<PendingRevocation> _revocations = [];
     private readonly RecordCursor _cursor;
     private readonly TopicWatch _topics;
     private readonly LoopTimer _batchDeadline, _fetchSoon;
     private volatile ReadMode _mode;
-    private (FetchedPart Part, long ReadTo, int ReadEpoch)? _last;
+    private (CompletedFetch Part, long ReadTo, int ReadEpoch)? _last;
 
     // The end offsets of a batch that the last read loop delivered but did not complete. A commit completes the batch; a new loop reads it
     // again.
-    private DoneOffset[] _lastBatch = [];
+    private ProcessedOffset[] _lastBatch = [];
     private bool _isClosed, _isReading, _hasWarnedOfNoTopics;
 
     public ConsumerCore(ClientCore core, ConsumerSettings settings, IRebalanceListener? listener)
     {
         (_core, Settings, _listener) = (core, settings, listener);
         _fetcher = new Fetcher(core, settings, _assigned, this);
-        Parts = new PartQueue(_fetcher);
-        Commits = new Commits(core, settings, () => Group?.Member, FailOnce);
-        Errors = new ReadErrors(Parts);
+        Buffer = new FetchBuffer(_fetcher);
+        Commits = new CommitManager(core, settings, () => Group?.Member, FailOnce);
+        Errors = new ReadErrors(Buffer);
         _topics = new TopicWatch(core, _assigned.Keys, FailOnce);
         _batchDeadline = new LoopTimer(core.Loop, FlushBatch);
         _positions = new PositionFinder(core, settings, Commits);
-        _fetchSoon = new LoopTimer(core.Loop, _fetcher.GoOn);
+        _fetchSoon = new LoopTimer(core.Loop, _fetcher.SendFetches);
         _cursor = new RecordCursor(settings);
-        Taker = new PartTaker(Serve);
+        Waiter = new FetchWaiter(OnReadRequest);
         core.Metadata.Changed = () =>
         {
-            _positions.Look(core.Metadata.View);
+            _positions.OnMetadata(core.Metadata.View);
             _topics.Check(core.Metadata.View);
-            Group?.TopicsChanged();
-            _fetcher.GoOn();
+            Group?.OnTopicsChanged();
+            _fetcher.SendFetches();
         };
     }
 
@@ -67,24 +67,24 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
     public Task<T> CallAsync<T>(Func<T> call) => _core.CallAsync(call);
 
     /// <summary>The object through which the read loop requests fetched data.</summary>
-    public PartTaker Taker { get; }
+    public FetchWaiter Waiter { get; }
 
-    public PartQueue Parts { get; }
+    public FetchBuffer Buffer { get; }
 
-    public Commits Commits { get; }
+    public CommitManager Commits { get; }
 
     public ReadErrors Errors { get; }
 
     public TransactionLedger Transactions { get; } = new();
 
     /// <summary>The current batch of a read loop in <see cref="ReadMode.Batches"/>. Safe on any thread.</summary>
-    public OpenBatch Batch { get; } = new();
+    public PendingBatch Batch { get; } = new();
 
     /// <summary>The mode of the current read loop. Safe on any thread.</summary>
     public ReadMode Mode => _mode;
 
     /// <summary>The group membership, or null with manually assigned partitions.</summary>
-    public GroupSeat? Group { get; private set; }
+    public MembershipManager? Group { get; private set; }
 
     public IReadOnlyDictionary<TopicPartition, AssignedPartition> Assigned => _assigned;
 
@@ -92,7 +92,7 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
     public long BufferedBytes => _fetcher.BufferedBytes;
 
     /// <summary>When the application last requested a record, by <see cref="Environment.TickCount64"/>. Written by the read loop.</summary>
-    public long AskedMs;
+    public long LastReadMs;
 
     /// <summary>Claims the cursor for a read loop, from any thread. Throws if another loop is reading.</summary>
     public RecordCursor BeginReading(ReadMode mode) => Interlocked.CompareExchange(ref _mode, mode, ReadMode.None) == ReadMode.None
@@ -111,7 +111,7 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
         switch (_mode)
         {
             case ReadMode.Records:
-                _cursor.Done();
+                _cursor.MarkProcessed();
                 break;
             case ReadMode.Batches:
                 Batch.Complete();
@@ -125,22 +125,22 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
     /// <summary>
     /// Commits the processed records. Fails if the application's current records belong to a partition that is no longer assigned.
     /// </summary>
-    public void CommitProcessed(Action<CallFault?> done)
+    public void CommitProcessed(Action<CallFailure?> done)
     {
         var held = Batch.Describe().Ends.Concat(_lastBatch).Select(end => end.Run).Append(_last?.Part.Run)
-            .Append(_mode == ReadMode.Records ? Parts.InHand?.Run : null);
-        var gone = held.FirstOrDefault(run => run is { IsUnassigned: true, HasUncommittedRecords: true });
-        (_last, _lastBatch) = (null, Array.FindAll(_lastBatch, end => !end.Run.IsVoid && end.Offset > end.Run.DoneTo));
+            .Append(_mode == ReadMode.Records ? Buffer.Current?.Run : null);
+        var unassigned = held.FirstOrDefault(run => run is { IsUnassigned: true, HasUncommittedRecords: true });
+        (_last, _lastBatch) = (null, Array.FindAll(_lastBatch, end => !end.Run.IsInvalid && end.Offset > end.Run.ProcessedTo));
         Commits.Commit(
-            Commits.Ledger.Open(), Settings.CallTimeoutMs,
-            fault => done(fault ?? (gone is null ? null : Commits.CreateUnassignedFault(gone.At))));
+            Commits.Ledger.GetUncommitted(), Settings.CallTimeoutMs,
+            failure => done(failure ?? (unassigned is null ? null : CommitManager.CreateUnassignedFailure(unassigned.TopicPartition))));
     }
 
     /// <summary>Commits offsets that the application chose.</summary>
-    public void Commit(Dictionary<TopicPartition, long> offsets, Action<CallFault?> done) => Commits.Commit(
+    public void Commit(Dictionary<TopicPartition, long> offsets, Action<CallFailure?> done) => Commits.Commit(
         [.. offsets.Select(each => _assigned.GetValueOrDefault(each.Key)?.Run is { } run
-            ? new DoneOffset(run, each.Value, each.Value == run.DoneTo ? run.DoneEpoch : -1)
-            : new DoneOffset(new PartitionRun(each.Key, each.Value, -1), each.Value, -1))],
+            ? new ProcessedOffset(run, each.Value, each.Value == run.ProcessedTo ? run.ProcessedEpoch : -1)
+            : new ProcessedOffset(new PartitionRun(each.Key, each.Value, -1), each.Value, -1))],
         Settings.CallTimeoutMs, done);
 
     /// <summary>Returns each partition to its last commit, after a transaction was aborted.</summary>
@@ -152,34 +152,34 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
             if (assigned.Run is { } run)
             {
                 hasDelivered |= run.HasUncommittedRecords;
-                Begin(assigned, run.SettledTo, -1, run.TopicId).HasInheritedRecords = false;
+                StartRun(assigned, run.SettledTo, -1, run.TopicId).HasInheritedRecords = false;
             }
         }
 
         Transactions.Clear();
-        Transactions.AwaitsReread |= hasDelivered && !Parts.IsWaitedFor;
-        _fetcher.GoOn();
+        Transactions.AwaitsReread |= hasDelivered && !Buffer.HasWaiter;
+        _fetcher.SendFetches();
     }
 
     /// <summary>Signals that a handler has finished a record of a partition that is being revoked. Safe on any thread.</summary>
-    public void EndedWork() => Loop.Post(new ActionTask(DepartIfFree));
+    public void OnHandlerFinished() => Loop.Post(new ActionTask(CompleteIdleRevocations));
 
     /// <summary>Restarts a run at its first unprocessed record.</summary>
     public void Rewind(PartitionRun run)
     {
-        if (_assigned.TryGetValue(run.At, out var assigned) && ReferenceEquals(assigned.Run, run) && !assigned.IsLeaving)
+        if (_assigned.TryGetValue(run.TopicPartition, out var assigned) && ReferenceEquals(assigned.Run, run) && !assigned.IsRevoking)
         {
-            Begin(assigned, run.DoneTo, run.DoneEpoch, run.TopicId).SettledTo = run.SettledTo;
-            _fetcher.GoOn();
+            StartRun(assigned, run.ProcessedTo, run.ProcessedEpoch, run.TopicId).SettledTo = run.SettledTo;
+            _fetcher.SendFetches();
         }
     }
 
     /// <summary>Sets the subscription. The consumer joins the group when the application first requests records.</summary>
     public void Subscribe(string[] topics, string? pattern)
     {
-        Group ??= new GroupSeat(
-            _core, Settings, this, LookAtReader,
-            then => Commits.CommitBeforeLeaving([.. _assigned.Keys], Settings.CloseTimeoutMs, then));
+        Group ??= new MembershipManager(
+            _core, Settings, this, GetReaderStatus,
+            next => Commits.CommitBeforeRevocation([.. _assigned.Keys], Settings.CloseTimeoutMs, next));
         Group.Subscribe(topics, pattern);
         _topics.Topics = topics;
         if (_isReading)
@@ -187,27 +187,27 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
             _topics.Request();
         }
 
-        if (Parts.IsWaitedFor)
+        if (Buffer.HasWaiter)
         {
-            Group.Enter();
+            Group.OnRead();
         }
     }
 
     /// <summary>Replaces the assignment manually, without a group.</summary>
-    public void AssignByHand(IReadOnlyCollection<TopicPartition> partitions)
+    public void AssignManually(IReadOnlyCollection<TopicPartition> partitions)
     {
         Lose([.. _assigned.Keys.Except(partitions)]);
         Assign([.. partitions.Except(_assigned.Keys)]);
     }
 
-    public void Seek(TopicPartition at, long offset)
+    public void Seek(TopicPartition partition, long offset)
     {
-        var assigned = Find(at);
+        var assigned = GetAssigned(partition);
         var before = assigned.Run;
 
         // While fetched records remain, the offset refers to their topic ID, even if that topic has since been deleted.
-        var isInFetched = before is not null && Parts.Has(before);
-        var run = Begin(assigned, offset, -1, isInFetched ? before!.TopicId : FindTopicId(at));
+        var isInFetched = before is not null && Buffer.Has(before);
+        var run = StartRun(assigned, offset, -1, isInFetched ? before!.TopicId : FindTopicId(partition));
         assigned.Source = isInFetched ? assigned.Source : PositionSource.Seek;
 
         // An abort must not lose the records that were delivered before a seek in the transaction, or before a skipped unreadable record.
@@ -217,25 +217,25 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
         }
 
         Transactions.AwaitsReread = false;
-        _fetcher.GoOn();
+        _fetcher.SendFetches();
     }
 
     /// <summary>Stops delivering after the current record, and drops fetched records so that a paused partition holds no memory.</summary>
-    public void Pause(TopicPartition at)
+    public void Pause(TopicPartition partition)
     {
-        var assigned = Find(at);
+        var assigned = GetAssigned(partition);
         assigned.IsPaused = true;
-        Hold(assigned, assigned.IsLeaving ? RunState.Leaving : RunState.Held);
+        Suspend(assigned, assigned.IsRevoking ? RunState.Revoking : RunState.Paused);
     }
 
-    public void Resume(TopicPartition at)
+    public void Resume(TopicPartition partition)
     {
-        var assigned = Find(at);
+        var assigned = GetAssigned(partition);
         assigned.IsPaused = false;
-        if (assigned is { Run: { } run, IsLeaving: false })
+        if (assigned is { Run: { } run, IsRevoking: false })
         {
-            run.State = RunState.Wanted;
-            _fetcher.GoOn();
+            run.State = RunState.Active;
+            _fetcher.SendFetches();
         }
 
         ThrowDueError();
@@ -245,7 +245,7 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
     public void Close(Action closed)
     {
         _isClosed = true;
-        Parts.End(null);
+        Buffer.End(null);
         Revoke([.. _assigned.Keys], () =>
         {
             _fetcher.Close();
@@ -264,31 +264,31 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
 
     public void Assign(IReadOnlyCollection<TopicPartition> partitions)
     {
-        foreach (var at in partitions)
+        foreach (var partition in partitions)
         {
-            _assigned[at] = new AssignedPartition(at);
-            _core.Metadata.Use(at.Topic);
+            _assigned[partition] = new AssignedPartition(partition);
+            _core.Metadata.AddTopic(partition.Topic);
         }
 
-        Tell(listener => listener.AssignedAsync(partitions), () => FindPositions(partitions));
+        NotifyListener(listener => listener.AssignedAsync(partitions), () => FindPositions(partitions));
     }
 
     public void Revoke(IReadOnlyCollection<TopicPartition> partitions, Action released)
     {
-        AssignedPartition[] leaving = [.. partitions.Select(at => _assigned.GetValueOrDefault(at)).OfType<AssignedPartition>()];
+        AssignedPartition[] leaving = [.. partitions.Select(partition => _assigned.GetValueOrDefault(partition)).OfType<AssignedPartition>()];
         foreach (var assigned in leaving)
         {
-            assigned.IsLeaving = true;
-            Hold(assigned, RunState.Leaving);
+            assigned.IsRevoking = true;
+            Suspend(assigned, RunState.Revoking);
         }
 
         // Give the application time to finish its current record.
-        var departure = new Departure(leaving, released);
-        departure.Limit = new LoopTimer(Loop, () => Depart(departure));
-        departure.Limit.Set(_isClosed ? Settings.CloseTimeoutMs / 2 : (Settings.Member?.RebalanceTimeoutMs ?? 0) / 2);
-        _departures.Add(departure);
-        DepartIfFree();
-        if (_departures.Count > 0)
+        var revocation = new PendingRevocation(leaving, released);
+        revocation.TimeoutTimer = new LoopTimer(Loop, () => CompleteRevocation(revocation));
+        revocation.TimeoutTimer.Set(_isClosed ? Settings.CloseTimeoutMs / 2 : (Settings.Member?.RebalanceTimeoutMs ?? 0) / 2);
+        _revocations.Add(revocation);
+        CompleteIdleRevocations();
+        if (_revocations.Count > 0)
         {
             FlushBatch();
         }
@@ -296,27 +296,27 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
 
     public void Lose(IReadOnlyCollection<TopicPartition> partitions)
     {
-        foreach (var at in partitions)
+        foreach (var partition in partitions)
         {
-            _assigned.GetValueOrDefault(at)?.Run?.IsLost = true;
-            Drop(at);
+            _assigned.GetValueOrDefault(partition)?.Run?.IsLost = true;
+            Drop(partition);
         }
 
         if (partitions.Count > 0 && Group is not null)
         {
-            Tell(listener => listener.LostAsync(partitions), () => { });
+            NotifyListener(listener => listener.LostAsync(partitions), () => { });
         }
     }
 
-    public void Fail(CallFault fault)
+    public void Fail(CallFailure failure)
     {
-        Errors.AddFatal(fault);
+        Errors.AddFatal(failure);
         ThrowDueError();
     }
 
-    void IFetchTarget.Take(FetchedPart part) => Parts.Add(part);
+    void IFetchListener.OnFetched(CompletedFetch fetched) => Buffer.Add(fetched);
 
-    void IFetchTarget.Missed(AssignedPartition assigned, long cutAt)
+    void IFetchListener.OnPositionInvalid(AssignedPartition assigned, long divergingOffset)
     {
         if (PostponeUntilProcessed(assigned))
         {
@@ -324,18 +324,18 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
         }
 
         var run = assigned.Run!;
-        assigned.RestsUntilUs = long.MaxValue;
-        _positions.FindAgain(assigned.At, assigned.FetchOffset, cutAt, (offset, fault) =>
+        assigned.BackoffUntilUs = long.MaxValue;
+        _positions.Revalidate(assigned.TopicPartition, assigned.FetchOffset, divergingOffset, (offset, failure) =>
         {
             if (!ReferenceEquals(assigned.Run, run))
             {
                 return;
             }
 
-            _fetcher.Rest(assigned);
-            if (fault is not null)
+            _fetcher.BackOff(assigned);
+            if (failure is not null)
             {
-                FailIfFinal(assigned, fault);
+                FailIfFinal(assigned, failure);
             }
             else if (offset == assigned.FetchOffset)
             {
@@ -343,14 +343,14 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
             }
             else
             {
-                Begin(assigned, offset, -1, run.TopicId);
+                StartRun(assigned, offset, -1, run.TopicId);
             }
 
-            _fetcher.GoOn();
+            _fetcher.SendFetches();
         });
     }
 
-    void IFetchTarget.Recreated(AssignedPartition assigned, Uuid topicId)
+    void IFetchListener.OnTopicRecreated(AssignedPartition assigned, Uuid topicId)
     {
         var run = assigned.Run!;
         if (assigned.Source == PositionSource.Seek)
@@ -360,9 +360,9 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
         }
         else if (assigned.Source == PositionSource.Lookup)
         {
-            Commits.Ledger.End(assigned.At);
-            assigned.End();
-            FindPositions([assigned.At]);
+            Commits.Ledger.End(assigned.TopicPartition);
+            assigned.EndRun();
+            FindPositions([assigned.TopicPartition]);
         }
         else if (PostponeUntilProcessed(assigned))
         {
@@ -370,64 +370,64 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
         }
         else if (Settings.Reset == OffsetReset.None)
         {
-            Fail(assigned, PositionFinder.CreateNoPolicyFault(assigned.At, "the topic was deleted and created again"));
+            Fail(assigned, PositionFinder.CreateNoPolicyFailure(assigned.TopicPartition, "the topic was deleted and created again"));
         }
         else
         {
-            var offset = assigned.Replaced is { } replaced && replaced.TopicId == topicId ? replaced.DoneTo : 0;
-            OnWarning($"{assigned.At}: the topic was deleted and created again. Reading continues at offset {offset}");
-            Begin(assigned, offset, -1, topicId);
+            var offset = assigned.Replaced is { } replaced && replaced.TopicId == topicId ? replaced.ProcessedTo : 0;
+            OnWarning($"{assigned.TopicPartition}: the topic was deleted and created again. Reading continues at offset {offset}");
+            StartRun(assigned, offset, -1, topicId);
             assigned.Replaced = run;
         }
 
-        _fetcher.GoOn();
+        _fetcher.SendFetches();
     }
 
-    void IFetchTarget.Failed(AssignedPartition assigned, CallFault fault) => Fail(assigned, fault);
+    void IFetchListener.OnFetchFailed(AssignedPartition assigned, CallFailure failure) => Fail(assigned, failure);
 
     /// <summary>Backs off and returns true while the partition has unprocessed records, which a new position would discard.</summary>
     private bool PostponeUntilProcessed(AssignedPartition assigned)
     {
-        var isBusy = Parts.Has(assigned.Run!) || assigned.Run!.DoneTo < assigned.FetchOffset;
+        var isBusy = Buffer.Has(assigned.Run!) || assigned.Run!.ProcessedTo < assigned.FetchOffset;
         if (isBusy)
         {
-            _fetcher.Rest(assigned);
+            _fetcher.BackOff(assigned);
         }
 
         return isBusy;
     }
 
     /// <summary>Handles the read loop's request for more data, or its end.</summary>
-    private void Serve(PartTaker taker)
+    private void OnReadRequest(FetchWaiter waiter)
     {
         _last = null;
-        if (taker.Returned is { } returned)
+        if (waiter.Returned is { } returned)
         {
-            _last = taker.IsLast ? (returned, _cursor.ReadTo, _cursor.ReadEpoch) : null;
-            Parts.Return(returned);
-            if (returned.Run.State == RunState.Held && returned.Position < returned.EndOffset
-                && _assigned.TryGetValue(returned.Run.At, out var assigned) && ReferenceEquals(assigned.Run, returned.Run))
+            _last = waiter.IsLast ? (returned, _cursor.ReadTo, _cursor.ReadEpoch) : null;
+            Buffer.Return(returned);
+            if (returned.Run.State == RunState.Paused && returned.Position < returned.EndOffset
+                && _assigned.TryGetValue(returned.Run.TopicPartition, out var assigned) && ReferenceEquals(assigned.Run, returned.Run))
             {
                 (assigned.FetchOffset, assigned.FetchEpoch) = (returned.Position, returned.PositionEpoch);
             }
         }
 
         _batchDeadline.Cancel();
-        if (taker.IsLast)
+        if (waiter.IsLast)
         {
             EndBatch();
         }
 
-        DepartIfFree();
-        if (taker.IsLast || _isClosed || (taker.BatchWaitMs is not null && (_departures.Count > 0 || Errors.HasDue)))
+        CompleteIdleRevocations();
+        if (waiter.IsLast || _isClosed || (waiter.BatchWaitMs is not null && (_revocations.Count > 0 || Errors.HasPending)))
         {
-            taker.Answer(null);
+            waiter.Complete(null);
             return;
         }
 
-        if (taker.Cancel.IsCancellationRequested)
+        if (waiter.CancellationToken.IsCancellationRequested)
         {
-            taker.Fail(new OperationCanceledException(taker.Cancel));
+            waiter.Fail(new OperationCanceledException(waiter.CancellationToken));
             return;
         }
 
@@ -437,21 +437,21 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
         }
 
         Transactions.AwaitsReread = false;
-        if (Errors.HasDue)
+        if (Errors.HasPending)
         {
-            taker.Fail(Errors.Take());
+            waiter.Fail(Errors.Take());
             return;
         }
 
-        Parts.Ask(taker);
-        if (Parts.IsWaitedFor && taker.BatchWaitMs is { } waitMs)
+        Buffer.Wait(waiter);
+        if (Buffer.HasWaiter && waiter.BatchWaitMs is { } waitMs)
         {
             _batchDeadline.Set(waitMs);
         }
 
-        Group?.Enter();
-        Commits.Begin();
-        _fetcher.GoOn();
+        Group?.OnRead();
+        Commits.StartAutoCommit();
+        _fetcher.SendFetches();
     }
 
     /// <summary>Handles the first request of a read loop.</summary>
@@ -489,9 +489,9 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
         }
     }
 
-    private void RewindBatch(DoneOffset[] ends)
+    private void RewindBatch(ProcessedOffset[] ends)
     {
-        foreach (var end in ends.Where(end => end.Offset > end.Run.DoneTo))
+        foreach (var end in ends.Where(end => end.Offset > end.Run.ProcessedTo))
         {
             Rewind(end.Run);
         }
@@ -500,204 +500,204 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
     /// <summary>Makes a read loop that is waiting to fill a batch deliver it now.</summary>
     private void FlushBatch()
     {
-        if (Parts.IsWaitedFor && Taker.BatchWaitMs is not null)
+        if (Buffer.HasWaiter && Waiter.BatchWaitMs is not null)
         {
-            Parts.End(null);
+            Buffer.End(null);
         }
     }
 
     /// <summary>Marks as processed the record or batch at which the last read loop ended.</summary>
     private void FinishLast()
     {
-        foreach (var end in _lastBatch.Where(end => end.Offset > end.Run.DoneTo))
+        foreach (var end in _lastBatch.Where(end => end.Offset > end.Run.ProcessedTo))
         {
-            end.Run.Done(end.Offset, end.LeaderEpoch);
+            end.Run.MarkProcessed(end.Offset, end.LeaderEpoch);
         }
 
-        if (_last is not var (part, readTo, epoch) || part.Run.IsVoid || readTo <= part.Position)
+        if (_last is not var (part, readTo, epoch) || part.Run.IsInvalid || readTo <= part.Position)
         {
             return;
         }
 
-        var assigned = _assigned[part.Run.At];
+        var assigned = _assigned[part.Run.TopicPartition];
         if (assigned.FetchOffset == part.Position)
         {
             (assigned.FetchOffset, assigned.FetchEpoch) = (readTo, epoch); // The partition is paused, so its fetched data was dropped.
         }
 
         (part.Position, part.PositionEpoch) = (readTo, epoch);
-        part.Run.Done(readTo, epoch);
+        part.Run.MarkProcessed(readTo, epoch);
     }
 
     private void FindPositions(IReadOnlyCollection<TopicPartition> partitions)
     {
         // Partitions for which the rebalance listener called Seek already have a position.
-        var unknown = partitions.Select(at => _assigned.GetValueOrDefault(at)).OfType<AssignedPartition>().Where(LacksPosition)
-            .ToDictionary(assigned => assigned.At);
+        var unknown = partitions.Select(partition => _assigned.GetValueOrDefault(partition)).OfType<AssignedPartition>().Where(LacksPosition)
+            .ToDictionary(assigned => assigned.TopicPartition);
         _positions.Find(
             [.. unknown.Keys],
-            (at, position) =>
+            (partition, position) =>
             {
-                if (unknown.TryGetValue(at, out var assigned) && LacksPosition(assigned))
+                if (unknown.TryGetValue(partition, out var assigned) && LacksPosition(assigned))
                 {
-                    Begin(assigned, position.Offset, position.LeaderEpoch, FindTopicId(at), position.IsCommitted ? position.Offset : -1);
+                    StartRun(assigned, position.Offset, position.LeaderEpoch, FindTopicId(partition), position.IsCommitted ? position.Offset : -1);
                     assigned.Source = PositionSource.Lookup;
 
                     // Positions arrive in bulk, so defer the fetch until one request can cover all of them.
                     _fetchSoon.Set(0);
                 }
             },
-            fault =>
+            failure =>
             {
-                AssignedPartition[] left = [.. unknown.Values.Where(LacksPosition)];
-                if (fault is not null && !fault.Error.IsRetriable())
+                AssignedPartition[] remaining = [.. unknown.Values.Where(LacksPosition)];
+                if (failure is not null && !failure.Error.IsRetriable())
                 {
-                    Array.ForEach(left, assigned => Errors.Add(assigned, fault));
+                    Array.ForEach(remaining, assigned => Errors.Add(assigned, failure));
                     ThrowDueError();
                 }
-                else if (left.Length > 0)
+                else if (remaining.Length > 0)
                 {
-                    new LoopTimer(Loop, () => FindPositions([.. left.Select(assigned => assigned.At)])).Set(_core.Settings.RetryBackoffMs);
+                    new LoopTimer(Loop, () => FindPositions([.. remaining.Select(assigned => assigned.TopicPartition)])).Set(_core.Settings.RetryBackoffMs);
                 }
 
-                _fetcher.GoOn();
+                _fetcher.SendFetches();
             });
     }
 
-    private bool LacksPosition(AssignedPartition assigned) => assigned is { Run: null, IsLeaving: false } && IsAssigned(assigned);
+    private bool LacksPosition(AssignedPartition assigned) => assigned is { Run: null, IsRevoking: false } && IsAssigned(assigned);
 
-    private Uuid FindTopicId(TopicPartition at) => _core.Metadata.View.Topics.GetValueOrDefault(at.Topic)?.Id ?? Uuid.Zero;
+    private Uuid FindTopicId(TopicPartition partition) => _core.Metadata.View.Topics.GetValueOrDefault(partition.Topic)?.Id ?? Uuid.Zero;
 
-    private PartitionRun Begin(AssignedPartition assigned, long offset, int epoch, Uuid topicId, long committed = -1)
+    private PartitionRun StartRun(AssignedPartition assigned, long offset, int epoch, Uuid topicId, long committed = -1)
     {
         var before = assigned.Run;
         if (before is not null)
         {
-            Parts.Drop(before);
+            Buffer.Drop(before);
         }
 
-        var run = assigned.Begin(offset, epoch, topicId);
+        var run = assigned.StartRun(offset, epoch, topicId);
         run.HasInheritedRecords = before is { HasUncommittedRecords: true };
         Commits.Ledger.Begin(run, committed);
         return run;
     }
 
     /// <summary>Stops delivering after the current record.</summary>
-    private void Hold(AssignedPartition assigned, RunState state)
+    private void Suspend(AssignedPartition assigned, RunState state)
     {
         if (assigned.Run is { } run)
         {
             run.State = state;
-            if (Parts.Drop(run) is { } first)
+            if (Buffer.Drop(run) is { } first)
             {
                 (assigned.FetchOffset, assigned.FetchEpoch) = (first.Position, first.PositionEpoch);
             }
         }
     }
 
-    private void Drop(TopicPartition at)
+    private void Drop(TopicPartition partition)
     {
-        if (_assigned.Remove(at, out var assigned))
+        if (_assigned.Remove(partition, out var assigned))
         {
-            Commits.Ledger.End(at);
+            Commits.Ledger.End(partition);
             if (assigned.Run is { } run)
             {
                 run.IsUnassigned = true;
-                Transactions.Add(run, Parts.InHand?.Run);
-                Parts.Drop(run);
+                Transactions.Add(run, Buffer.Current?.Run);
+                Buffer.Drop(run);
             }
 
-            assigned.End();
+            assigned.EndRun();
         }
     }
 
     /// <summary>Completes the revocations whose partitions have no record in progress.</summary>
-    private void DepartIfFree()
+    private void CompleteIdleRevocations()
     {
-        foreach (var departure in _departures.ToArray())
+        foreach (var revocation in _revocations.ToArray())
         {
-            if (!departure.Partitions.Any(each => Parts.InHand?.Run.At == each.At || each.Run is { IsAtWork: true }))
+            if (!revocation.Partitions.Any(each => Buffer.Current?.Run.TopicPartition == each.TopicPartition || each.Run is { HasActiveWork: true }))
             {
-                Depart(departure);
+                CompleteRevocation(revocation);
             }
         }
     }
 
     /// <summary>Commits the processed records, notifies the rebalance listener and releases the partitions.</summary>
-    private void Depart(Departure departure)
+    private void CompleteRevocation(PendingRevocation revocation)
     {
-        if (!_departures.Remove(departure))
+        if (!_revocations.Remove(revocation))
         {
             return;
         }
 
-        departure.Limit!.Cancel();
-        Commits.CommitBeforeLeaving(FindRemaining(departure), Settings.CloseTimeoutMs / 2, () =>
+        revocation.TimeoutTimer!.Cancel();
+        Commits.CommitBeforeRevocation(FindRemaining(revocation), Settings.CloseTimeoutMs / 2, () =>
         {
-            var mine = FindRemaining(departure);
-            foreach (var at in mine)
+            var owned = FindRemaining(revocation);
+            foreach (var partition in owned)
             {
-                Drop(at);
+                Drop(partition);
             }
 
-            if (mine.Length == 0 || Group is null)
+            if (owned.Length == 0 || Group is null)
             {
-                departure.Released();
+                revocation.Released();
             }
             else
             {
-                Tell(listener => listener.RevokedAsync(mine), departure.Released);
+                NotifyListener(listener => listener.RevokedAsync(owned), revocation.Released);
             }
         });
     }
 
     /// <summary>A partition may have been lost during its revocation, and even assigned again.</summary>
-    private TopicPartition[] FindRemaining(Departure departure) => [.. departure.Partitions.Where(IsAssigned).Select(each => each.At)];
+    private TopicPartition[] FindRemaining(PendingRevocation revocation) => [.. revocation.Partitions.Where(IsAssigned).Select(each => each.TopicPartition)];
 
-    private bool IsAssigned(AssignedPartition assigned) => ReferenceEquals(_assigned.GetValueOrDefault(assigned.At), assigned);
+    private bool IsAssigned(AssignedPartition assigned) => ReferenceEquals(_assigned.GetValueOrDefault(assigned.TopicPartition), assigned);
 
-    private (long SilentMs, string WorksOn) LookAtReader() => (
-        Parts.IsWaitedFor ? 0 : Environment.TickCount64 - Math.Max(Volatile.Read(ref AskedMs), Taker.WaitEndMs),
-        Parts.InHand is { Run: var run } ? $"{run.At} at offset {run.DoneTo}: a record has been in progress" : "no record was requested");
+    private (long IdleMs, string Activity) GetReaderStatus() => (
+        Buffer.HasWaiter ? 0 : Environment.TickCount64 - Math.Max(Volatile.Read(ref LastReadMs), Waiter.WaitEndMs),
+        Buffer.Current is { Run: var run } ? $"{run.TopicPartition} at offset {run.ProcessedTo}: a record has been in progress" : "no record was requested");
 
-    private void FailIfFinal(AssignedPartition assigned, CallFault fault)
+    private void FailIfFinal(AssignedPartition assigned, CallFailure failure)
     {
-        if (!fault.Error.IsRetriable())
+        if (!failure.Error.IsRetriable())
         {
-            Fail(assigned, fault);
+            Fail(assigned, failure);
         }
     }
 
-    private void Fail(AssignedPartition assigned, CallFault fault)
+    private void Fail(AssignedPartition assigned, CallFailure failure)
     {
-        Errors.Add(assigned, fault);
+        Errors.Add(assigned, failure);
         ThrowDueError();
     }
 
-    private void FailOnce(CallFault fault)
+    private void FailOnce(CallFailure failure)
     {
-        Errors.Add(fault);
+        Errors.Add(failure);
         ThrowDueError();
     }
 
     /// <summary>Ends a waiting read loop with the next error. An incomplete batch is delivered first.</summary>
     private void ThrowDueError()
     {
-        if (Parts.IsWaitedFor && Errors.HasDue)
+        if (Buffer.HasWaiter && Errors.HasPending)
         {
-            Parts.End(Taker.BatchWaitMs is null ? Errors.Take() : null);
+            Buffer.End(Waiter.BatchWaitMs is null ? Errors.Take() : null);
         }
     }
 
-    private AssignedPartition Find(TopicPartition at) => _assigned.GetValueOrDefault(at)
-        ?? throw new InvalidOperationException($"{at} is not currently assigned to this consumer.");
+    private AssignedPartition GetAssigned(TopicPartition partition) => _assigned.GetValueOrDefault(partition)
+        ?? throw new InvalidOperationException($"{partition} is not currently assigned to this consumer.");
 
     /// <summary>Calls the rebalance listener on the thread pool, where it may block, then continues on the loop.</summary>
-    private void Tell(Func<IRebalanceListener, ValueTask> call, Action then)
+    private void NotifyListener(Func<IRebalanceListener, ValueTask> call, Action next)
     {
         if (_listener is null)
         {
-            then();
+            next();
             return;
         }
 
@@ -712,17 +712,17 @@ internal sealed class ConsumerCore : IPartitionKeeper, IFetchTarget
                 _core.Settings.OnWarning($"the rebalance listener failed: {error}");
             }
 
-            Loop.Post(new ActionTask(then));
+            Loop.Post(new ActionTask(next));
         });
     }
 
     /// <summary>A revocation that is waiting for records in progress.</summary>
-    private sealed class Departure(AssignedPartition[] partitions, Action released)
+    private sealed class PendingRevocation(AssignedPartition[] partitions, Action released)
     {
         public AssignedPartition[] Partitions => partitions;
 
         public Action Released => released;
 
-        public LoopTimer? Limit { get; set; }
+        public LoopTimer? TimeoutTimer { get; set; }
     }
 }

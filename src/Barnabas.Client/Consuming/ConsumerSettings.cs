@@ -44,10 +44,10 @@ internal sealed record ConsumerSettings
     /// <summary>
     /// The prefetch limit for all partitions together. It can be exceeded by one batch, because brokers always return a whole first batch.
     /// </summary>
-    public int BufferedBytesMax { get; init; } = 64 << 20;
+    public int MaxBufferedBytes { get; init; } = 64 << 20;
 
     /// <summary>The maximum size of one decompressed batch.</summary>
-    public int UnpackedBytesMax { get; init; } = 256 << 20;
+    public int MaxDecompressedBytes { get; init; } = 256 << 20;
 
     public string? Rack { get; init; }
 

@@ -10,7 +10,7 @@ namespace Barnabas.Client.Consuming;
 /// <param name="core">The client.</param>
 /// <param name="assigned">The consumer's partitions.</param>
 /// <param name="fail">Receives the non-retriable error of a subscribed topic.</param>
-internal sealed class TopicWatch(ClientCore core, IEnumerable<TopicPartition> assigned, Action<CallFault> fail)
+internal sealed class TopicWatch(ClientCore core, IEnumerable<TopicPartition> assigned, Action<CallFailure> fail)
 {
     /// <summary>A topic that was just created can be missing from a broker's metadata for a moment.</summary>
     private const int GraceMs = 1000;
@@ -31,7 +31,7 @@ internal sealed class TopicWatch(ClientCore core, IEnumerable<TopicPartition> as
     {
         if (Topics.Length > 0)
         {
-            Array.ForEach(Topics, topic => core.Metadata.Use(topic));
+            Array.ForEach(Topics, topic => core.Metadata.AddTopic(topic));
             core.Metadata.Refresh();
         }
     }
@@ -57,7 +57,7 @@ internal sealed class TopicWatch(ClientCore core, IEnumerable<TopicPartition> as
             _dueUs[warning] = dueUs;
         }
 
-        if (Topics.Select(topic => FinalErrors.FindInMetadata(view, null, topic)).FirstOrDefault(fault => fault is not null) is { } final)
+        if (Topics.Select(topic => NonRetriableErrors.FindInMetadata(view, null, topic)).FirstOrDefault(failure => failure is not null) is { } final)
         {
             fail(final);
         }
@@ -67,16 +67,16 @@ internal sealed class TopicWatch(ClientCore core, IEnumerable<TopicPartition> as
 
     private IEnumerable<string> FindMissing(ClusterView view)
     {
-        foreach (var at in Topics.Select(topic => new TopicPartition(topic, 0)).Concat(assigned))
+        foreach (var partition in Topics.Select(topic => new TopicPartition(topic, 0)).Concat(assigned))
         {
-            var topic = view.Topics.GetValueOrDefault(at.Topic);
+            var topic = view.Topics.GetValueOrDefault(partition.Topic);
             if (topic is { Error: ErrorCode.UnknownTopicOrPartition })
             {
-                yield return $"Topic {at.Topic} does not exist, and the consumer waits for it. Check the name, or create the topic";
+                yield return $"Topic {partition.Topic} does not exist, and the consumer waits for it. Check the name, or create the topic";
             }
-            else if (topic is { Error: ErrorCode.None, Partitions.Length: var count } && at.Partition >= count)
+            else if (topic is { Error: ErrorCode.None, Partitions.Length: var count } && partition.Partition >= count)
             {
-                yield return $"Partition {at} does not exist, and the consumer waits for it. The topic has partitions 0 to {count - 1}";
+                yield return $"Partition {partition} does not exist, and the consumer waits for it. The topic has partitions 0 to {count - 1}";
             }
         }
     }

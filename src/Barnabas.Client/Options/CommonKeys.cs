@@ -7,18 +7,18 @@ internal static class CommonKeys
     private const int MinMetadataAgeMs = 100;
 
     /// <summary>Creates a table that contains the common keys.</summary>
-    public static KeyTable NewTable() => SaslKeys.AddTo(TlsKeys.AddTo(new KeyTable()))
+    public static ClientKeyTable CreateTable() => SaslKeys.AddTo(TlsKeys.AddTo(new ClientKeyTable()))
         .Add<ClientOptions>("bootstrap.servers metadata.broker.list", (options, value) => options.BootstrapServers = value.Text)
         .Add<ClientOptions>("client.id", (options, value) => options.ClientId = value.Text)
         .Add<ClientOptions>("request.timeout.ms socket.timeout.ms", (options, value) => options.RequestTimeoutMs = value.Int(1))
         .Add<ClientOptions>("socket.connection.setup.timeout.ms", (options, value) => options.ConnectTimeoutMs = value.Milliseconds(1))
-        .Add<ClientOptions>("connections.max.idle.ms", (options, value) => options.MaxConnectionIdleMs = IdleMs(value))
+        .Add<ClientOptions>("connections.max.idle.ms", (options, value) => options.MaxConnectionIdleMs = ParseIdleMs(value))
         .Add<ClientOptions>("reconnect.backoff.ms", (options, value) => options.ReconnectBackoffMs = value.Milliseconds(0))
         .Add<ClientOptions>(
             "reconnect.backoff.max.ms retry.backoff.max.ms", (options, value) => options.MaxBackoffMs = value.Milliseconds(0))
         .Add<ClientOptions>("retry.backoff.ms", (options, value) => options.RetryBackoffMs = value.Milliseconds(0))
         .Add<ClientOptions>(
-            "metadata.max.age.ms topic.metadata.refresh.interval.ms", (options, value) => options.MaxMetadataAgeMs = AgeMs(value))
+            "metadata.max.age.ms topic.metadata.refresh.interval.ms", (options, value) => options.MaxMetadataAgeMs = ParseAgeMs(value))
         .Add<ClientOptions>(
             "metadata.recovery.strategy", (options, value) =>
                 options.AllowsRebootstrap = value.OneOf(("rebootstrap", true), ("none", false)))
@@ -32,8 +32,8 @@ internal static class CommonKeys
         .Ignore("metrics.num.samples metrics.recording.level metrics.sample.window.ms log_level log.connection.close log.queue "
             + "log.thread.name api.version.request.timeout.ms api.version.fallback.ms broker.version.fallback");
 
-    private static int IdleMs(KeyText value) => value.Milliseconds(-1) is > 0 and var ms ? ms : int.MaxValue;
+    private static int ParseIdleMs(ClientSetting value) => value.Milliseconds(-1) is > 0 and var ms ? ms : int.MaxValue;
 
     /// <summary>librdkafka disables the refresh with -1, and the Java client refreshes as often as possible with 0.</summary>
-    private static int AgeMs(KeyText value) => value.Milliseconds(-1) switch { -1 => int.MaxValue, 0 => MinMetadataAgeMs, var ms => ms };
+    private static int ParseAgeMs(ClientSetting value) => value.Milliseconds(-1) switch { -1 => int.MaxValue, 0 => MinMetadataAgeMs, var ms => ms };
 }

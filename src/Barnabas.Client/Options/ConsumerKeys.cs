@@ -7,7 +7,7 @@ internal static class ConsumerKeys
 {
     private const string ByDuration = "by_duration:", JavaPackage = "org.apache.kafka.clients.consumer.";
 
-    public static KeyTable NewTable() => CommonKeys.NewTable()
+    public static ClientKeyTable CreateTable() => CommonKeys.CreateTable()
         .Add<ConsumerOptions>("group.id", (options, value) => options.GroupId = value.Text)
         .Add<ConsumerOptions>("group.instance.id", (options, value) => options.GroupInstanceId = value.Text)
         .Add<ConsumerOptions>(
@@ -19,13 +19,13 @@ internal static class ConsumerKeys
         .Add<ConsumerOptions>("heartbeat.interval.ms", (options, value) => options.HeartbeatIntervalMs = value.Int(1))
         .Add<ConsumerOptions>("max.poll.interval.ms", (options, value) => options.MaxPollIntervalMs = value.Int(1))
         .Add<ConsumerOptions>("auto.offset.reset", SetReset)
-        .Add<ConsumerOptions>("enable.auto.commit", (options, value) => options.EnableAutoCommit = value.Bool(), protects: true)
+        .Add<ConsumerOptions>("enable.auto.commit", (options, value) => options.EnableAutoCommit = value.Bool(), isCritical: true)
         .Add<ConsumerOptions>("auto.commit.interval.ms", SetCommitInterval)
         .Add<ConsumerOptions>(
             "isolation.level",
             (options, value) => options.IsolationLevel = value.OneOf(
                 ("read_committed", ConsumerIsolationLevel.ReadCommitted), ("read_uncommitted", ConsumerIsolationLevel.ReadUncommitted)),
-            protects: true)
+            isCritical: true)
         .Add<ConsumerOptions>("check.crcs", (options, value) => options.CheckCrcs = value.Bool())
         .Add<ConsumerOptions>("client.rack", (options, value) => options.Rack = value.Text)
         .Add<ConsumerOptions>("fetch.max.wait.ms fetch.wait.max.ms", (options, value) => options.MaxFetchWaitMs = value.Int(0))
@@ -38,7 +38,7 @@ internal static class ConsumerKeys
         .Add<ConsumerOptions>("allow.auto.create.topics", (options, value) => options.AllowAutoCreateTopics = value.Bool())
         .Add<ConsumerOptions>("exclude.internal.topics", (options, value) => options.ExcludeInternalTopics = value.Bool())
         .Add<ConsumerOptions>(
-            "enable.auto.offset.store", (options, value) => options.ExpectsManualOffsetStore = !value.Bool(), protects: true)
+            "enable.auto.offset.store", (options, value) => options.ExpectsManualOffsetStore = !value.Bool(), isCritical: true)
         .Add<ConsumerOptions>("offset.store.method", (_, value) => value.OneOf(("broker", 0)))
         .Add<ConsumerOptions>("group.protocol.type", (_, value) => value.OneOf(("consumer", 0)))
 
@@ -48,7 +48,7 @@ internal static class ConsumerKeys
             + "coordinator.query.interval.ms consume.callback.max.messages dotnet.cancellation.delay.max.ms");
 
     /// <summary>Parses a list of librdkafka assignor names or Java class names.</summary>
-    private static void SetAssignors(ConsumerOptions options, KeyText value) => options.Assignors =
+    private static void SetAssignors(ConsumerOptions options, ClientSetting value) => options.Assignors =
     [
         .. value.Text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Select(name => (value with { Text = name }).OneOf(
             ("range", GroupAssignor.Range), ("roundrobin", GroupAssignor.RoundRobin), ("sticky", GroupAssignor.Sticky),
@@ -57,7 +57,7 @@ internal static class ConsumerKeys
             (JavaPackage + "CooperativeStickyAssignor", GroupAssignor.CooperativeSticky))),
     ];
 
-    private static void SetReset(ConsumerOptions options, KeyText value)
+    private static void SetReset(ConsumerOptions options, ClientSetting value)
     {
         if (value.Text.StartsWith(ByDuration, StringComparison.Ordinal))
         {
@@ -80,7 +80,7 @@ internal static class ConsumerKeys
     }
 
     /// <summary>In librdkafka, an interval of 0 disables automatic commits.</summary>
-    private static void SetCommitInterval(ConsumerOptions options, KeyText value)
+    private static void SetCommitInterval(ConsumerOptions options, ClientSetting value)
     {
         options.AutoCommitIntervalMs = value.Int(0);
         options.EnableAutoCommit &= options.AutoCommitIntervalMs > 0;

@@ -10,10 +10,10 @@ internal static class ProducerKeys
     private static readonly string[] JavaSerializers =
         ["String", "ByteArray", "Bytes", "Short", "Integer", "Long", "Float", "Double", "UUID"];
 
-    public static KeyTable NewTable() => CommonKeys.NewTable()
-        .Add<ProducerOptions>("acks request.required.acks", SetAcks, protects: true)
-        .Add<ProducerOptions>("enable.idempotence", (options, value) => options.EnableIdempotence = value.Bool(), protects: true)
-        .Add<ProducerOptions>("transactional.id", (options, value) => options.TransactionalId = value.Text, protects: true)
+    public static ClientKeyTable CreateTable() => CommonKeys.CreateTable()
+        .Add<ProducerOptions>("acks request.required.acks", SetAcks, isCritical: true)
+        .Add<ProducerOptions>("enable.idempotence", (options, value) => options.EnableIdempotence = value.Bool(), isCritical: true)
+        .Add<ProducerOptions>("transactional.id", (options, value) => options.TransactionalId = value.Text, isCritical: true)
         .Add<ProducerOptions>("transaction.timeout.ms", (options, value) => options.TransactionTimeoutMs = value.Int(1))
         .Add<ProducerOptions>("linger.ms queue.buffering.max.ms", (options, value) => options.LingerMs = value.Number(0, 900_000))
         .Add<ProducerOptions>("batch.size", (options, value) => options.BatchBytes = value.Int(0))
@@ -47,10 +47,10 @@ internal static class ProducerKeys
         .Ignore("delivery.report.only.error dotnet.producer.enable.background.poll dotnet.producer.enable.delivery.reports "
             + "dotnet.producer.delivery.report.fields");
 
-    private static void SetAcks(ProducerOptions options, KeyText value) =>
+    private static void SetAcks(ProducerOptions options, ClientSetting value) =>
         options.Acks = value.OneOf(("all", Acks.All), ("-1", Acks.All), ("1", Acks.Leader), ("0", Acks.None));
 
-    private static void SetPartitioner(ProducerOptions options, KeyText value) => (options.KeyHash, options.KeylessSpread) = value.OneOf(
+    private static void SetPartitioner(ProducerOptions options, ClientSetting value) => (options.KeyHash, options.KeylessSpread) = value.OneOf(
         ("", (options.KeyHash, options.KeylessSpread)),
         ("org.apache.kafka.clients.producer.UniformStickyPartitioner", (KeyHash.None, KeylessSpread.Sticky)),
         ("consistent_random", (KeyHash.Crc32, KeylessSpread.Sticky)),

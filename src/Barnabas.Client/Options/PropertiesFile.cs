@@ -18,9 +18,9 @@ internal static class PropertiesFile
         {
             entries = Parse(path, ReadBytes(path));
         }
-        catch (FormatException fault)
+        catch (FormatException error)
         {
-            throw new ArgumentException($"{path}, {fault.Message}; write Windows paths with / or \\\\", fault);
+            throw new ArgumentException($"{path}, {error.Message}; write Windows paths with / or \\\\", error);
         }
 
         if (entries.Exists(entry => entry.Key.StartsWith("-----BEGIN", StringComparison.Ordinal)))
@@ -30,7 +30,7 @@ internal static class PropertiesFile
                 $"{path} is a key or a certificate; name a text file with lines like ssl.certificate.location={path}");
         }
 
-        return [.. entries.GroupBy(entry => entry.Key).Select(same => same.Last()).OrderBy(entry => entry.Line)
+        return [.. entries.GroupBy(entry => entry.Key).Select(group => group.Last()).OrderBy(entry => entry.Line)
             .Select(entry => entry with { Value = entry.Value.Trim() })];
     }
 
@@ -44,9 +44,9 @@ internal static class PropertiesFile
             {
                 options.Set(entry.Key, entry.Value);
             }
-            catch (ArgumentException fault)
+            catch (ArgumentException error)
             {
-                throw new ArgumentException($"{path}, line {entry.Line}: {fault.Message}", fault);
+                throw new ArgumentException($"{path}, line {entry.Line}: {error.Message}", error);
             }
         }
     }
@@ -60,13 +60,13 @@ internal static class PropertiesFile
                 var utf16 = new UnicodeEncoding(bigEndian: bytes[0] == 0xfe, byteOrderMark: false, throwOnInvalidBytes: true);
                 return JavaProperties.Read(utf16.GetString(bytes[2..]));
             }
-            catch (DecoderFallbackException fault)
+            catch (DecoderFallbackException error)
             {
-                throw new ArgumentException($"{path} starts as UTF-16 but is not valid UTF-16; save it as UTF-8", fault);
+                throw new ArgumentException($"{path} starts as UTF-16 but is not valid UTF-16; save it as UTF-8", error);
             }
         }
 
-        return JavaProperties.KindOfOther(bytes, "bootstrap.servers=localhost:9092") is { } kind
+        return JavaProperties.DescribeUnsupportedEncoding(bytes, "bootstrap.servers=localhost:9092") is { } kind
             ? throw new ArgumentException($"{path} is {kind}")
             : JavaProperties.Read(bytes.StartsWith(Encoding.UTF8.Preamble) ? bytes[Encoding.UTF8.Preamble.Length..] : bytes);
     }

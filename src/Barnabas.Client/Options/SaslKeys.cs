@@ -10,13 +10,13 @@ internal static class SaslKeys
 {
     private const string BearerPackage = "org.apache.kafka.common.security.oauthbearer.";
 
-    public static KeyTable AddTo(KeyTable table) => table
+    public static ClientKeyTable AddTo(ClientKeyTable table) => table
         .AddSecurity("security.protocol", SetProtocol)
         .AddSecurity("sasl.mechanism sasl.mechanisms", SetMechanism)
         .AddSecurity("sasl.username", (security, value) => security.Username = value.Text)
         .AddSecurity("sasl.password", (security, value) => security.Password = value.Text)
         .AddSecurity("sasl.jaas.config", SetJaas)
-        .AddSecurity("sasl.oauthbearer.token.endpoint.url", (security, value) => security.TokenProvider = TokenFile(value))
+        .AddSecurity("sasl.oauthbearer.token.endpoint.url", (security, value) => security.TokenProvider = CreateTokenFileReader(value))
         .AddSecurity(
             "sasl.login.class sasl.login.callback.handler.class sasl.client.callback.handler.class sasl.oauthbearer.jwt.retriever.class "
                 + "sasl.oauthbearer.jwt.validator.class",
@@ -35,19 +35,19 @@ internal static class SaslKeys
             + "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms "
             + "sasl.enabled.mechanisms sasl.mechanism.inter.broker.protocol sasl.mechanism.controller.protocol");
 
-    private static void SetProtocol(ClientSecurity security, KeyText value)
+    private static void SetProtocol(ClientSecurity security, ClientSetting value)
     {
         (security.UseTls, security.NeedsSasl) = value.OneOf(
             ("PLAINTEXT", (false, false)), ("SSL", (true, false)), ("SASL_PLAINTEXT", (false, true)), ("SASL_SSL", (true, true)));
         ApplyMechanism(security);
     }
 
-    private static void SetMechanism(ClientSecurity security, KeyText value)
+    private static void SetMechanism(ClientSecurity security, ClientSetting value)
     {
         security.ConfiguredMechanism = value.OneOf(
             ("PLAIN", SaslMechanism.Plain), ("SCRAM-SHA-256", SaslMechanism.ScramSha256), ("SCRAM-SHA-512", SaslMechanism.ScramSha512),
             ("OAUTHBEARER", SaslMechanism.OAuthBearer), ("GSSAPI", SaslMechanism.None));
-        security.SaslProblems["sasl.mechanism"] = security.ConfiguredMechanism == SaslMechanism.None
+        security.SaslErrors["sasl.mechanism"] = security.ConfiguredMechanism == SaslMechanism.None
             ? $"{value.Key}: GSSAPI (Kerberos) is not supported; use PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER"
             : null;
         ApplyMechanism(security);
@@ -62,14 +62,14 @@ internal static class SaslKeys
     }
 
     /// <summary>Kafka's own classes for OAUTHBEARER do what this client does with a token file.</summary>
-    private static void SetJavaClass(ClientSecurity security, KeyText value) =>
-        security.SaslProblems[value.Key] = value.Text.Length == 0 || value.Text.StartsWith(BearerPackage, StringComparison.Ordinal)
+    private static void SetJavaClass(ClientSecurity security, ClientSetting value) =>
+        security.SaslErrors[value.Key] = value.Text.Length == 0 || value.Text.StartsWith(BearerPackage, StringComparison.Ordinal)
             ? null
             : $"{value.Key}: this client cannot load the Java class {value.Text}; use PLAIN, SCRAM, or OAUTHBEARER with a token file";
 
-    private static void SetJaas(ClientSecurity security, KeyText value)
+    private static void SetJaas(ClientSecurity security, ClientSetting value)
     {
-        security.SaslProblems[value.Key] = null;
+        security.SaslErrors[value.Key] = null;
         if (value.Text.Length == 0)
         {
             return;
@@ -78,11 +78,11 @@ internal static class SaslKeys
         JaasEntry entry;
         try
         {
-            entry = JaasText.ReadLine(value.Text);
+            entry = JaasParser.ReadLine(value.Text);
         }
-        catch (FormatException fault)
+        catch (FormatException error)
         {
-            throw new ArgumentException($"{value.Key}: {fault.Message}", fault);
+            throw new ArgumentException($"{value.Key}: {error.Message}", error);
         }
 
         if (entry.Option("username") is { } username)
@@ -92,17 +92,17 @@ internal static class SaslKeys
         }
         else if (!entry.Module.StartsWith(BearerPackage, StringComparison.Ordinal))
         {
-            security.SaslProblems[value.Key] =
+            security.SaslErrors[value.Key] =
                 $"{value.Key}: no username is set; only the login modules for PLAIN, SCRAM and OAUTHBEARER are supported";
         }
         else if (entry.Options.Keys.FirstOrDefault(option => option.StartsWith("extension_", StringComparison.Ordinal)) is { } extension)
         {
-            security.SaslProblems[value.Key] = $"{value.Key}: SASL extensions such as {extension} are not supported";
+            security.SaslErrors[value.Key] = $"{value.Key}: SASL extensions such as {extension} are not supported";
         }
     }
 
     /// <summary>The file is read for each authentication, because another process renews the token.</summary>
-    private static Func<string> TokenFile(KeyText value) => Uri.TryCreate(value.Text, UriKind.Absolute, out var at) && at.IsFile
-        ? () => File.ReadAllText(at.LocalPath).Trim()
+    private static Func<string> CreateTokenFileReader(ClientSetting value) => Uri.TryCreate(value.Text, UriKind.Absolute, out var uri) && uri.IsFile
+        ? () => File.ReadAllText(uri.LocalPath).Trim()
         : throw new ArgumentException($"{value.Key}: this client cannot request tokens from a provider; specify a file that contains a token, as file:///…");
 }

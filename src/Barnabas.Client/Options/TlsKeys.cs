@@ -8,7 +8,7 @@ internal static class TlsKeys
 {
     private const string NoJavaClasses = "this client uses the TLS implementation of .NET; remove the key";
 
-    public static KeyTable AddTo(KeyTable table) => table
+    public static ClientKeyTable AddTo(ClientKeyTable table) => table
         .AddSecurity("ssl.ca.location ssl.truststore.location", (security, value) => security.CaFile = value.Text)
         .AddSecurity("ssl.ca.pem ssl.truststore.certificates", (security, value) => security.Tls.CaPem = value.Text)
         .AddSecurity("ssl.truststore.password", (security, value) => security.TruststorePassword = value.Text)
@@ -39,7 +39,7 @@ internal static class TlsKeys
             "ssl.client.auth ssl.principal.mapping.rules ssl.allow.dn.changes ssl.allow.san.changes security.inter.broker.protocol");
 
     /// <summary>Ignores versions before TLS 1.2, as a current Java runtime does.</summary>
-    private static SslProtocols ParseProtocols(KeyText value)
+    private static SslProtocols ParseProtocols(ClientSetting value)
     {
         var protocols = value.List().Aggregate(SslProtocols.None, (all, name) => all | (value with { Text = name }).OneOf(
             ("TLSv1.3", SslProtocols.Tls13), ("TLSv1.2", SslProtocols.Tls12), ("TLSv1.1", SslProtocols.None), ("TLSv1", SslProtocols.None),
@@ -49,7 +49,7 @@ internal static class TlsKeys
             : throw new ArgumentException($"{value.Key}: '{value.Text}' has only obsolete versions; add TLSv1.2 or TLSv1.3");
     }
 
-    private static TlsCipherSuite[] ParseCipherSuites(KeyText value) =>
+    private static TlsCipherSuite[] ParseCipherSuites(ClientSetting value) =>
     [
         .. value.List().Where(name => name != "TLS_EMPTY_RENEGOTIATION_INFO_SCSV").Select(name =>
             name.StartsWith("TLS_", StringComparison.Ordinal) && Enum.TryParse<TlsCipherSuite>(name, out var suite)

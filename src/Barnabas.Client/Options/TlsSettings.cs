@@ -15,7 +15,7 @@ internal static class TlsSettings
     public static Func<string, SslClientAuthenticationOptions> From(ClientSecurity security)
     {
         var anchors = LoadAnchors(security);
-        var own = LoadOwn(security);
+        var clientCertificate = LoadClientCertificate(security);
         var (protocols, ciphers, configure) =
             (security.Tls.Protocols, CreateCipherPolicy(security.Tls.CipherSuites), security.ConfigureTls);
         var tolerated = !security.VerifyCertificate ? ~SslPolicyErrors.None
@@ -25,7 +25,7 @@ internal static class TlsSettings
             var options = new SslClientAuthenticationOptions
             {
                 TargetHost = host, EnabledSslProtocols = protocols, CertificateChainPolicy = anchors?.CreatePolicy(),
-                ClientCertificateContext = own,
+                ClientCertificateContext = clientCertificate,
                 CipherSuitesPolicy = ciphers,
             };
             if (anchors is not null || tolerated != SslPolicyErrors.None)
@@ -46,10 +46,10 @@ internal static class TlsSettings
 
     private static TrustAnchors? LoadAnchors(ClientSecurity security) =>
         ReadSource(security.CaFile, security.Tls.CaPem, "ssl.truststore.certificates") is var (name, bytes)
-            ? new TrustAnchors(Load(name, bytes, security.TruststorePassword, keyPassword: null, wantsKey: false).Certificates)
+            ? new TrustAnchors(Load(name, bytes, security.TruststorePassword, keyPassword: null, requireKey: false).Certificates)
             : null;
 
-    private static SslStreamCertificateContext? LoadOwn(ClientSecurity security)
+    private static SslStreamCertificateContext? LoadClientCertificate(ClientSecurity security)
     {
         if (ReadSource(security.CertificateFile, security.Tls.CertificatePem, "ssl.keystore.certificate.chain") is not var (name, bytes))
         {
@@ -63,7 +63,7 @@ internal static class TlsSettings
             bytes = [.. bytes, (byte)'\n', .. keyBytes];
         }
 
-        var store = Load(name, bytes, security.KeystorePassword ?? security.KeyPassword, security.KeyPassword, wantsKey: true);
+        var store = Load(name, bytes, security.KeystorePassword ?? security.KeyPassword, security.KeyPassword, requireKey: true);
         return store.Key is { } key
             ? SslStreamCertificateContext.Create(WithKey(store.Certificates[0], key), [.. store.Chain.Skip(1)], offline: true)
             : throw new ArgumentException($"{name} has no private key, which a client certificate requires; also set ssl.key.location");
@@ -78,24 +78,24 @@ internal static class TlsSettings
         _ => null,
     };
 
-    private static CertificateStore Load(string name, byte[] bytes, string? password, string? keyPassword, bool wantsKey)
+    private static CertificateStore Load(string name, byte[] bytes, string? password, string? keyPassword, bool requireKey)
     {
         try
         {
-            return CertificateStore.Read(bytes, password, keyPassword, wantsKey);
+            return CertificateStore.Read(bytes, password, keyPassword, requireKey);
         }
-        catch (CertificateStoreException fault)
+        catch (CertificateStoreException error)
         {
-            throw new ArgumentException($"{name} {fault.Message}", fault);
+            throw new ArgumentException($"{name} {error.Message}", error);
         }
     }
 
     private static X509Certificate2 WithKey(X509Certificate2 certificate, byte[] key)
     {
-        var own = certificate.GetKeyAlgorithm() == Rsa ? WithRsaKey(certificate, key) : WithEcKey(certificate, key);
+        var clientCertificate = certificate.GetKeyAlgorithm() == Rsa ? WithRsaKey(certificate, key) : WithEcKey(certificate, key);
 
         // TLS on Windows cannot use ephemeral keys.
-        return OperatingSystem.IsWindows() ? X509CertificateLoader.LoadPkcs12(own.Export(X509ContentType.Pkcs12), null) : own;
+        return OperatingSystem.IsWindows() ? X509CertificateLoader.LoadPkcs12(clientCertificate.Export(X509ContentType.Pkcs12), null) : clientCertificate;
     }
 
     private static X509Certificate2 WithRsaKey(X509Certificate2 certificate, byte[] key)

@@ -8,9 +8,9 @@ namespace Barnabas.Client.Producing;
 /// The results of the records in one batch. Each record is awaited by its index, so that it needs no allocation. All records share one
 /// result unless the batch is split. Safe on any thread.
 /// </summary>
-internal sealed class BatchResults(UnseenFaults unseen) : IValueTaskSource<RecordPlace>
+internal sealed class BatchResults(UnobservedFailures unobserved) : IValueTaskSource<RecordPlace>
 {
-    private readonly List<Part> _parts = new(1);
+    private readonly List<ResultRange> _ranges = new(1);
     private Waiter[] _waiters = [];
     private List<(int Index, SendSpan Span)>? _spans;
     private bool _isAwaited;
@@ -19,21 +19,21 @@ internal sealed class BatchResults(UnseenFaults unseen) : IValueTaskSource<Recor
     public PartitionQueue? Partition { get; set; }
 
     /// <summary>Returns the task of one record. Its span ends with the record, whether or not the task is awaited.</summary>
-    public ValueTask<RecordPlace> Of(int index, SendSpan? span)
+    public ValueTask<RecordPlace> GetTask(int index, SendSpan? span)
     {
         if (span is not null)
         {
-            Part? part;
-            lock (_parts)
+            ResultRange? range;
+            lock (_ranges)
             {
-                part = Find(index);
-                if (part is null)
+                range = Find(index);
+                if (range is null)
                 {
                     (_spans ??= []).Add((index, span));
                 }
             }
 
-            part?.End(index, span, Partition);
+            range?.End(index, span, Partition);
         }
 
         return new ValueTask<RecordPlace>(this, (short)index);
@@ -45,7 +45,7 @@ internal sealed class BatchResults(UnseenFaults unseen) : IValueTaskSource<Recor
     /// </summary>
     public void Split(int count)
     {
-        lock (_parts)
+        lock (_ranges)
         {
             Array.Resize(ref _waiters, Math.Max(count, _waiters.Length));
         }
@@ -55,21 +55,21 @@ internal sealed class BatchResults(UnseenFaults unseen) : IValueTaskSource<Recor
     /// <param name="first">The index of the first record.</param>
     /// <param name="count">The number of records.</param>
     /// <param name="baseOffset">The offset of the first record, or -1 if it is unknown.</param>
-    /// <param name="fault">The failure, or null if the records were written.</param>
-    public void Complete(int first, int count, long baseOffset, CallFault? fault)
+    /// <param name="failure">The failure, or null if the records were written.</param>
+    public void Complete(int first, int count, long baseOffset, CallFailure? failure)
     {
         Waiter[] waiters;
-        var part = new Part(first, count, baseOffset, fault);
+        var range = new ResultRange(first, count, baseOffset, failure);
         List<(int Index, SendSpan Span)>? spans;
-        lock (_parts)
+        lock (_ranges)
         {
-            _parts.Add(part);
+            _ranges.Add(range);
             waiters = _waiters;
-            spans = _spans?.FindAll(span => part.Has(span.Index));
-            Monitor.PulseAll(_parts);
+            spans = _spans?.FindAll(span => range.Has(span.Index));
+            Monitor.PulseAll(_ranges);
         }
 
-        spans?.ForEach(span => part.End(span.Index, span.Span, Partition));
+        spans?.ForEach(span => range.End(span.Index, span.Span, Partition));
 
         // No lock is needed: a later awaiter finds the result instead of registering.
         var waiting = 0;
@@ -82,19 +82,19 @@ internal sealed class BatchResults(UnseenFaults unseen) : IValueTaskSource<Recor
             }
         }
 
-        if (fault is not null)
+        if (failure is not null)
         {
-            unseen.Add(count - waiting, fault);
+            unobserved.Add(count - waiting, failure);
         }
     }
 
     /// <inheritdoc/>
     public ValueTaskSourceStatus GetStatus(short token)
     {
-        lock (_parts)
+        lock (_ranges)
         {
-            return Find((ushort)token) is not { } part ? ValueTaskSourceStatus.Pending
-                : part.Fault is null ? ValueTaskSourceStatus.Succeeded : ValueTaskSourceStatus.Faulted;
+            return Find((ushort)token) is not { } range ? ValueTaskSourceStatus.Pending
+                : range.Failure is null ? ValueTaskSourceStatus.Succeeded : ValueTaskSourceStatus.Faulted;
         }
     }
 
@@ -103,16 +103,16 @@ internal sealed class BatchResults(UnseenFaults unseen) : IValueTaskSource<Recor
         Await(continuation, state, (ushort)token, flags, isInline: false);
 
     /// <summary>Forwards the result of a record to the placeholder that its sender received.</summary>
-    public void PassOn(int index, BatchResults to) => Await(
+    public void ForwardTo(int index, BatchResults to) => Await(
         _ =>
         {
-            Part part;
-            lock (_parts)
+            ResultRange range;
+            lock (_ranges)
             {
-                part = Find(index)!.Value;
+                range = Find(index)!.Value;
             }
 
-            to.Complete(0, 1, part.OffsetOf(index), part.Fault);
+            to.Complete(0, 1, range.GetOffset(index), range.Failure);
         },
         null, index, ValueTaskSourceOnCompletedFlags.None, isInline: true);
 
@@ -124,33 +124,33 @@ internal sealed class BatchResults(UnseenFaults unseen) : IValueTaskSource<Recor
         int index = (ushort)token;
         if (GetStatus(token) == ValueTaskSourceStatus.Pending)
         {
-            TellOfAwait();
+            NotifyAwaited();
         }
 
-        Part part;
-        lock (_parts)
+        ResultRange range;
+        lock (_ranges)
         {
-            Part? found;
+            ResultRange? found;
             while ((found = Find(index)) is null)
             {
-                Monitor.Wait(_parts);
+                Monitor.Wait(_ranges);
             }
 
-            part = found.Value;
-            if (part.Fault is not null && !(index < _waiters.Length && _waiters[index].IsWaiting))
+            range = found.Value;
+            if (range.Failure is not null && !(index < _waiters.Length && _waiters[index].IsWaiting))
             {
-                unseen.Add(-1, part.Fault);
+                unobserved.Add(-1, range.Failure);
             }
         }
 
-        return part.Fault is null
-            ? new RecordPlace(Partition!.Topic, Partition.Index, part.OffsetOf(index))
-            : throw new BarnabasException(part.Fault);
+        return range.Failure is null
+            ? new RecordPlace(Partition!.Topic, Partition.Index, range.GetOffset(index))
+            : throw new BarnabasException(range.Failure);
     }
 
-    private void Await(Action<object?> then, object? state, int index, ValueTaskSourceOnCompletedFlags flags, bool isInline)
+    private void Await(Action<object?> continuation, object? state, int index, ValueTaskSourceOnCompletedFlags flags, bool isInline)
     {
-        lock (_parts)
+        lock (_ranges)
         {
             if (Find(index) is null)
             {
@@ -162,52 +162,52 @@ internal sealed class BatchResults(UnseenFaults unseen) : IValueTaskSource<Recor
                 ref var waiter = ref _waiters[index];
                 waiter.IsWaiting = true;
                 waiter.Source.RunContinuationsAsynchronously = !isInline;
-                waiter.Source.OnCompleted(then, state, waiter.Source.Version, flags);
-                then = null!;
+                waiter.Source.OnCompleted(continuation, state, waiter.Source.Version, flags);
+                continuation = null!;
             }
         }
 
-        if (then is null)
+        if (continuation is null)
         {
-            TellOfAwait();
+            NotifyAwaited();
             return;
         }
 
         var done = new ManualResetValueTaskSourceCore<RecordPlace> { RunContinuationsAsynchronously = true };
         done.SetResult(default);
-        done.OnCompleted(then, state, done.Version, flags);
+        done.OnCompleted(continuation, state, done.Version, flags);
     }
 
     /// <summary>Notifies the queue of the first await, which shortens the linger time.</summary>
-    private void TellOfAwait()
+    private void NotifyAwaited()
     {
         if (!_isAwaited && Partition is { } partition)
         {
             _isAwaited = true;
-            partition.Awaited(this);
+            partition.OnAwaited(this);
         }
     }
 
-    private Part? Find(int index)
+    private ResultRange? Find(int index)
     {
-        foreach (var part in _parts)
+        foreach (var range in _ranges)
         {
-            if (part.Has(index))
+            if (range.Has(index))
             {
-                return part;
+                return range;
             }
         }
 
         return null;
     }
 
-    private readonly record struct Part(int First, int Count, long BaseOffset, CallFault? Fault)
+    private readonly record struct ResultRange(int First, int Count, long BaseOffset, CallFailure? Failure)
     {
         public bool Has(int index) => index >= First && index < First + Count;
 
-        public long OffsetOf(int index) => BaseOffset < 0 ? -1 : BaseOffset + index - First;
+        public long GetOffset(int index) => BaseOffset < 0 ? -1 : BaseOffset + index - First;
 
-        public void End(int index, SendSpan span, PartitionQueue? partition) => span.End(partition?.Index, OffsetOf(index), Fault);
+        public void End(int index, SendSpan span, PartitionQueue? partition) => span.End(partition?.Index, GetOffset(index), Failure);
     }
 
     private struct Waiter

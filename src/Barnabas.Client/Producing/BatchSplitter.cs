@@ -10,50 +10,50 @@ internal static class BatchSplitter
     /// <summary>
     /// Replaces a batch with parts of at most half its size, or of one record. The parts keep its sequence numbers and its results.
     /// </summary>
-    public static void Split(Sender sender, PartitionQueue queue, Batch whole)
+    public static void Split(BatchSender sender, PartitionQueue queue, OutgoingBatch original)
     {
-        whole.Results.Split(whole.FirstResult + whole.Count);
-        var reader = new RecordReader(whole.Block.Span[..whole.Length], whole.Count);
-        Batch? part = null;
+        original.Results.Split(original.FirstResult + original.Count);
+        var reader = new RecordReader(original.Block.Span[..original.Length], original.Count);
+        OutgoingBatch? part = null;
         var index = 0;
         for (; reader.TryRead(out var record); index++)
         {
-            var bytes = new OutgoingBytes
+            var bytes = new SerializedRecord
             {
                 Key = record.Key, Value = record.Value, Headers = record.HeaderBytes, HeaderCount = record.HeaderCount,
-                TimestampMs = whole.BaseTimestampMs + record.TimestampDelta,
+                TimestampMs = original.BaseTimestampMs + record.TimestampDelta,
             };
-            if (part is null || part.Length + bytes.SizeMax > whole.Length / 2 || !part.TryAppend(bytes))
+            if (part is null || part.Length + bytes.MaxSize > original.Length / 2 || !part.TryAppend(bytes))
             {
                 Add(queue, part);
-                part = Begin(sender, whole, index, bytes.SizeMax);
+                part = CreatePart(sender, original, index, bytes.MaxSize);
                 Check.That(part.TryAppend(bytes));
             }
         }
 
         Add(queue, part);
-        foreach (var flush in whole.Flushes ?? [])
+        foreach (var flush in original.Flushes ?? [])
         {
-            flush.End();
+            flush.Signal();
         }
 
-        whole.IsOver = true;
-        sender.Release(queue, whole);
+        original.IsCompleted = true;
+        sender.Release(queue, original);
     }
 
-    private static Batch Begin(Sender sender, Batch whole, int index, int recordBytes)
+    private static OutgoingBatch CreatePart(BatchSender sender, OutgoingBatch original, int index, int recordBytes)
     {
-        var bytes = FrameBlocks.SizeFor(Math.Max(recordBytes, (whole.Length / 2) + 1));
-        sender.Memory.TakeAnyway(bytes);
-        sender.Opened();
-        var part = new Batch(FrameBlocks.Rent(bytes), whole.Results, whole.Serial, whole.OpenedUs)
+        var bytes = FrameBlocks.GetBlockSize(Math.Max(recordBytes, (original.Length / 2) + 1));
+        sender.Memory.ForceReserve(bytes);
+        sender.OnBatchOpened();
+        var part = new OutgoingBatch(FrameBlocks.Rent(bytes), original.Results, original.Serial, original.OpenedUs)
         {
             // Each part counts as a retry and is sent alone. Otherwise, a later part could overtake one that is still too large.
-            Attempts = whole.Attempts, FirstResult = whole.FirstResult + index, ProducerId = whole.ProducerId, ProducerEpoch = whole.ProducerEpoch,
-            MayBeWritten = whole.MayBeWritten,
-            Sequence = whole.Sequence < 0 ? -1 : (int)(((long)whole.Sequence + index) & int.MaxValue),
+            Attempts = original.Attempts, FirstResult = original.FirstResult + index, ProducerId = original.ProducerId, ProducerEpoch = original.ProducerEpoch,
+            MayBeWritten = original.MayBeWritten,
+            Sequence = original.Sequence < 0 ? -1 : (int)(((long)original.Sequence + index) & int.MaxValue),
         };
-        foreach (var flush in whole.Flushes ?? [])
+        foreach (var flush in original.Flushes ?? [])
         {
             flush.Add(part);
         }
@@ -61,12 +61,12 @@ internal static class BatchSplitter
         return part;
     }
 
-    private static void Add(PartitionQueue queue, Batch? part)
+    private static void Add(PartitionQueue queue, OutgoingBatch? part)
     {
         if (part is not null)
         {
-            queue.Queued(part.Length);
-            queue.PutBack(part);
+            queue.AddQueuedBytes(part.Length);
+            queue.Requeue(part);
         }
     }
 }

@@ -15,10 +15,10 @@ internal sealed class LeaderQueue(Endpoint endpoint, LoopTimer wake)
     public HashSet<PartitionQueue> Awaited { get; } = [];
 
     /// <summary>The requests in flight, oldest first.</summary>
-    public List<ProduceCall> Out { get; } = [];
+    public List<ProduceCall> InFlight { get; } = [];
 
     /// <summary>Whether the queue is scheduled for sending at the end of the turn.</summary>
-    public bool IsMarked { get; set; }
+    public bool IsScheduled { get; set; }
 
     /// <summary>Schedules another attempt to send, after a backoff or throttle time.</summary>
     public void WakeIn(long ms) => wake.Set(ms);

@@ -11,21 +11,21 @@ namespace Barnabas.Client.Producing;
 internal sealed class PartitionQueue : LoopTask
 {
     private readonly Lock _lock = new();
-    private readonly Queue<Batch> _closed = new();
-    private readonly Sender _sender;
+    private readonly Queue<OutgoingBatch> _closed = new();
+    private readonly BatchSender _sender;
     private readonly TopicQueues _topic;
     private readonly LoopTimer _due;
-    private Batch? _open;
+    private OutgoingBatch? _open;
     private int _expectedBytes;
     private int _isPosted;
-    private bool _isHurried, _isAwaited;
+    private bool _isLingerEnded, _isAwaited;
 
-    public PartitionQueue(Sender sender, TopicQueues topic, int index)
+    public PartitionQueue(BatchSender sender, TopicQueues topic, int index)
     {
         _sender = sender;
         _topic = topic;
         Index = index;
-        _due = new LoopTimer(sender.Core.Loop, () => sender.Consider(this));
+        _due = new LoopTimer(sender.Core.Loop, () => sender.Schedule(this));
     }
 
     public string Topic => _topic.Name;
@@ -33,49 +33,49 @@ internal sealed class PartitionQueue : LoopTask
     public int Index { get; }
 
     /// <summary>The closed batches that are not in flight, in partition order.</summary>
-    public List<Batch> Waiting { get; } = [];
+    public List<OutgoingBatch> Waiting { get; } = [];
 
     /// <summary>The batches in flight, in partition order.</summary>
-    public List<Batch> Out { get; } = [];
+    public List<OutgoingBatch> InFlight { get; } = [];
 
-    /// <summary>The broker to which <see cref="Out"/> was sent. It may no longer be the leader.</summary>
+    /// <summary>The broker to which <see cref="InFlight"/> was sent. It may no longer be the leader.</summary>
     public LeaderQueue? SentTo { get; set; }
 
     /// <summary>The sequence state of this partition.</summary>
-    public PartitionOrder Order { get; } = new();
+    public PartitionSequence Sequence { get; } = new();
 
     /// <summary>Whether this partition is in its leader's ready queue.</summary>
     public bool IsQueued { get; set; }
 
     /// <summary>Appends a record. Returns false if there is no memory for a new batch. Safe on any thread.</summary>
     /// <param name="record">The record, which is copied.</param>
-    /// <param name="isLetIn">Whether the record was already accepted, and so may exceed the memory budget.</param>
+    /// <param name="isAdmitted">Whether the record was already accepted, and so may exceed the memory budget.</param>
     /// <param name="results">The results of the record's batch.</param>
     /// <param name="index">The record's index in the results.</param>
-    public bool TryAppend(in OutgoingBytes record, bool isLetIn, out BatchResults results, out int index)
+    public bool TryAppend(in SerializedRecord record, bool isAdmitted, out BatchResults results, out int index)
     {
-        var isNews = false;
+        var hasChanged = false;
         lock (_lock)
         {
             if (_open is null || !(_open.TryAppend(record, _sender.BatchBytes) || TryGrow(_open, record)))
             {
-                isNews = Close();
-                if (TryTakeMemory(FrameBlocks.SizeFor(record.SizeMax), isLetIn) is var bytes and > 0)
+                hasChanged = Close();
+                if (TryReserveBlock(FrameBlocks.GetBlockSize(record.MaxSize), isAdmitted) is var bytes and > 0)
                 {
                     Open(bytes);
                 }
 
                 Check.That(_open is null || _open.TryAppend(record));
-                isNews |= _open is not null;
+                hasChanged |= _open is not null;
             }
 
             results = _open?.Results!;
             index = _open is null ? -1 : _open.Count - 1;
         }
 
-        if (isNews)
+        if (hasChanged)
         {
-            Tell();
+            NotifySender();
         }
 
         return index >= 0;
@@ -85,7 +85,7 @@ internal sealed class PartitionQueue : LoopTask
     /// Notes that a record of a batch is awaited. The batch then lingers only while its leader has other requests in flight. Safe on any
     /// thread.
     /// </summary>
-    public void Awaited(BatchResults results)
+    public void OnAwaited(BatchResults results)
     {
         lock (_lock)
         {
@@ -97,36 +97,36 @@ internal sealed class PartitionQueue : LoopTask
             _isAwaited = true;
         }
 
-        Tell();
+        NotifySender();
     }
 
     /// <summary>Sends the open batch now, for a flush or because memory is exhausted.</summary>
-    public void Hurry()
+    public void SendNow()
     {
-        HurryOpen();
-        _sender.Consider(this);
+        EndLinger();
+        _sender.Schedule(this);
     }
 
     /// <summary>Ends the linger time of the open batch.</summary>
-    public void HurryOpen()
+    public void EndLinger()
     {
         lock (_lock)
         {
-            _isHurried = _open is not null;
+            _isLingerEnded = _open is not null;
         }
     }
 
     /// <summary>Returns all incomplete batches, including the open one.</summary>
-    public IEnumerable<Batch> Unfinished()
+    public IEnumerable<OutgoingBatch> GetIncomplete()
     {
         TakeClosed();
-        Batch? open;
+        OutgoingBatch? open;
         lock (_lock)
         {
             open = _open;
         }
 
-        return Out.Where(batch => !batch.IsOver).Concat(Waiting).Concat(open is null ? [] : [open]);
+        return InFlight.Where(batch => !batch.IsCompleted).Concat(Waiting).Concat(open is null ? [] : [open]);
     }
 
     /// <summary>Closes the open batch if it was opened at or before this time.</summary>
@@ -149,12 +149,12 @@ internal sealed class PartitionQueue : LoopTask
     /// <summary>
     /// Returns when the next batch may be sent, in monotonic microseconds, or never if batches in flight must return first.
     /// </summary>
-    public long DueUs()
+    public long GetDueUs()
     {
         TakeClosed();
-        if (Out.Count > 0 && (Order.HasGap || Out[0].Attempts > 1
-            || (Waiting is [var next, ..] && (next.Attempts > 0 || next.IsBefore(Out[^1])))
-            || (_sender.Settings.IsIdempotent && !(Order.IsConfirmed && Order.IsOf(_sender.Identity)))))
+        if (InFlight.Count > 0 && (Sequence.HasGap || InFlight[0].Attempts > 1
+            || (Waiting is [var next, ..] && (next.Attempts > 0 || next.IsBefore(InFlight[^1])))
+            || (_sender.Settings.IsIdempotent && !(Sequence.IsConfirmed && Sequence.Matches(_sender.Identity)))))
         {
             // A retried batch is sent alone, so that no later batch overtakes it.
             return long.MaxValue;
@@ -162,17 +162,17 @@ internal sealed class PartitionQueue : LoopTask
 
         if (Waiting.Count > 0)
         {
-            return Waiting[0].RestsUntilUs;
+            return Waiting[0].BackoffUntilUs;
         }
 
         lock (_lock)
         {
-            return _open is null ? long.MaxValue : _isHurried ? 0 : _open.OpenedUs + _sender.LingerUs;
+            return _open is null ? long.MaxValue : _isLingerEnded ? 0 : _open.OpenedUs + _sender.LingerUs;
         }
     }
 
     /// <summary>Moves the next batch to the in-flight list and returns it, or returns null if there is none.</summary>
-    public Batch? Take()
+    public OutgoingBatch? Take()
     {
         if (Waiting.Count == 0)
         {
@@ -191,35 +191,35 @@ internal sealed class PartitionQueue : LoopTask
 
         var next = Waiting[0];
         Waiting.RemoveAt(0);
-        Out.Add(next);
+        InFlight.Add(next);
         return next;
     }
 
     /// <summary>Requeues a retried or split batch at its original position.</summary>
-    public void PutBack(Batch batch)
+    public void Requeue(OutgoingBatch batch)
     {
-        var at = Waiting.FindIndex(batch.IsBefore);
-        Waiting.Insert(at < 0 ? Waiting.Count : at, batch);
+        var position = Waiting.FindIndex(batch.IsBefore);
+        Waiting.Insert(position < 0 ? Waiting.Count : position, batch);
     }
 
     /// <summary>Whether no earlier batch is pending.</summary>
-    public bool IsFirst(Batch batch) =>
-        !Out.Exists(other => other.IsBefore(batch)) && !Waiting.Exists(other => other.IsBefore(batch));
+    public bool IsFirst(OutgoingBatch batch) =>
+        !InFlight.Exists(other => other.IsBefore(batch)) && !Waiting.Exists(other => other.IsBefore(batch));
 
     /// <summary>Adjusts the partition's queued bytes, which the sticky partitioner uses.</summary>
-    public void Queued(int bytes) => _topic.Queued(Index, bytes);
+    public void AddQueuedBytes(int bytes) => _topic.AddQueuedBytes(Index, bytes);
 
     /// <summary>Schedules another check of this queue.</summary>
-    public void LookAgain(long dueUs) => _due.Set(Math.Max(0, (dueUs - _sender.Core.Loop.NowUs + 999) / 1000));
+    public void ScheduleCheck(long dueUs) => _due.Set(Math.Max(0, (dueUs - _sender.Core.Loop.NowUs + 999) / 1000));
 
     /// <summary>Handles the changes that application threads have posted.</summary>
     public override void Run()
     {
         Volatile.Write(ref _isPosted, 0);
-        _sender.Consider(this);
+        _sender.Schedule(this);
     }
 
-    private void Tell()
+    private void NotifySender()
     {
         if (Interlocked.Exchange(ref _isPosted, 1) == 0)
         {
@@ -230,28 +230,28 @@ internal sealed class PartitionQueue : LoopTask
     /// <summary>
     /// Reserves a block as large as the last batch if possible, and otherwise of the minimum size. Returns its size, or 0.
     /// </summary>
-    private int TryTakeMemory(int bytes, bool isLetIn)
+    private int TryReserveBlock(int bytes, bool isAdmitted)
     {
-        var expected = FrameBlocks.SizeFor(_expectedBytes);
-        if (expected > bytes && _sender.Memory.TryTake(expected))
+        var expected = FrameBlocks.GetBlockSize(_expectedBytes);
+        if (expected > bytes && _sender.Memory.TryReserve(expected))
         {
             return expected;
         }
 
-        if (isLetIn)
+        if (isAdmitted)
         {
-            _sender.Memory.TakeAnyway(bytes);
+            _sender.Memory.ForceReserve(bytes);
             return bytes;
         }
 
-        return _sender.Memory.TryTake(bytes) ? bytes : 0;
+        return _sender.Memory.TryReserve(bytes) ? bytes : 0;
     }
 
     private void Open(int bytes)
     {
-        var results = new BatchResults(_sender.Unseen) { Partition = this };
-        _open = new Batch(FrameBlocks.Rent(bytes), results, _sender.NextSerial(), _sender.Core.Loop.MeasureUs());
-        _sender.Opened();
+        var results = new BatchResults(_sender.Unobserved) { Partition = this };
+        _open = new OutgoingBatch(FrameBlocks.Rent(bytes), results, _sender.NextSerial(), _sender.Core.Loop.MeasureUs());
+        _sender.OnBatchOpened();
     }
 
     /// <summary>Closes the open batch, and returns whether there was one. The caller holds the lock.</summary>
@@ -264,21 +264,21 @@ internal sealed class PartitionQueue : LoopTask
 
         // The next batch starts at the size that this one grew to.
         _expectedBytes = Math.Min(_open.Length, _sender.BatchBytes);
-        _topic.Queued(Index, _open.Length);
+        _topic.AddQueuedBytes(Index, _open.Length);
         _closed.Enqueue(_open);
         _open = null;
-        _isHurried = _isAwaited = false;
+        _isLingerEnded = _isAwaited = false;
         return true;
     }
 
     /// <summary>
     /// Appends after moving to a larger block, if the batch size and the memory budget allow it. The caller holds the lock.
     /// </summary>
-    private bool TryGrow(Batch open, in OutgoingBytes record)
+    private bool TryGrow(OutgoingBatch open, in SerializedRecord record)
     {
-        var wanted = open.Length + record.SizeMax;
-        var bytes = FrameBlocks.SizeFor(wanted);
-        if (wanted > _sender.BatchBytes || bytes <= open.Block.CapacityBytes || !_sender.Memory.TryTake(bytes - open.Block.CapacityBytes))
+        var wanted = open.Length + record.MaxSize;
+        var bytes = FrameBlocks.GetBlockSize(wanted);
+        if (wanted > _sender.BatchBytes || bytes <= open.Block.CapacityBytes || !_sender.Memory.TryReserve(bytes - open.Block.CapacityBytes))
         {
             return false;
         }

@@ -9,30 +9,30 @@ namespace Barnabas.Client.Producing;
 /// One Produce request, with at most one batch per partition. Owned by the client's loop until it is sent. It retains the blocks of its
 /// batches until they are written, even if a batch fails in the meantime.
 /// </summary>
-internal sealed class ProduceCall(Sender sender, LeaderQueue leader, short highestVersion) : ConnectionCall(
-    ApiKey.Produce, LowestVersionSpoken, highestVersion)
+internal sealed class ProduceCall(BatchSender sender, LeaderQueue leader, short maxVersion) : ConnectionCall(
+    ApiKey.Produce, MinProduceVersion, maxVersion)
 {
-    private const short LowestVersionSpoken = 9;
+    private const short MinProduceVersion = 9;
     private const int SmallBytes = 8 * 1024;
 
-    private readonly List<(PartitionQueue Queue, Batch Batch)> _batches = [];
+    private readonly List<(PartitionQueue Queue, OutgoingBatch Batch)> _batches = [];
     private bool _isWritten;
     private int _bytes;
 
-    public IReadOnlyList<(PartitionQueue Queue, Batch Batch)> Batches => _batches;
+    public IReadOnlyList<(PartitionQueue Queue, OutgoingBatch Batch)> Batches => _batches;
 
     public LeaderQueue Leader => leader;
 
     /// <summary>The response, or null with <c>acks=0</c> or after a failure.</summary>
     public ProduceResponse? Response { get; private set; }
 
-    public override bool HasAnswer => sender.Settings.Acks != 0;
+    public override bool ExpectsResponse => sender.Settings.Acks != 0;
 
     public override bool IsSmall => _bytes <= SmallBytes;
 
     public override int TrailingThrottleTimeMs => Response?.ThrottleTimeMs ?? 0;
 
-    public void Add(PartitionQueue queue, Batch batch)
+    public void Add(PartitionQueue queue, OutgoingBatch batch)
     {
         _bytes += batch.Length;
         batch.Block.Retain();
@@ -40,7 +40,7 @@ internal sealed class ProduceCall(Sender sender, LeaderQueue leader, short highe
     }
 
     /// <summary>Groups the batches by topic, as the request format requires.</summary>
-    public void Sort() => _batches.Sort((one, other) => string.CompareOrdinal(one.Queue.Topic, other.Queue.Topic));
+    public void Sort() => _batches.Sort((left, right) => string.CompareOrdinal(left.Queue.Topic, right.Queue.Topic));
 
     public override void Write(ByteWriter output)
     {
@@ -76,12 +76,12 @@ internal sealed class ProduceCall(Sender sender, LeaderQueue leader, short highe
         ReleaseBlocks();
     }
 
-    public override void Read(in Answer answer) => Response = MessageCodec.Decode<ProduceResponse>(answer.Body, Version);
+    public override void Read(in ResponseFrame response) => Response = MessageCodec.Decode<ProduceResponse>(response.Body, Version);
 
-    public override void Returned()
+    public override void OnAttemptCompleted()
     {
         ReleaseBlocks();
-        sender.Returned(this);
+        sender.OnRequestCompleted(this);
     }
 
     private static void WriteCompactString(ByteWriter output, string? text)

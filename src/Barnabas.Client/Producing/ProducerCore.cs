@@ -13,21 +13,21 @@ internal sealed class ProducerCore : IAsyncDisposable
 {
     private readonly ProducerSettings _settings;
     private readonly ClientCore _core;
-    private readonly Sender _sender;
-    private readonly TopicTable _topics;
-    private readonly LateRecords _late;
-    private readonly DeliveryWatch _watch;
+    private readonly BatchSender _sender;
+    private readonly ProducerTopics _topics;
+    private readonly UnroutedRecords _unrouted;
+    private readonly DeliveryTimeoutMonitor _deliveryTimeouts;
     private int _isDisposed;
 
     public ProducerCore(ConnectionSettings connections, ProducerSettings settings)
     {
         _settings = settings;
-        _core = new ClientCore(connections, makesTopics: true);
-        _sender = new Sender(_core, settings);
-        _topics = new TopicTable(topic => new TopicQueues(topic, _sender, settings));
-        _late = new LateRecords(_sender, _topics);
-        _watch = new DeliveryWatch(_sender, () => _topics.Queues);
-        _sender.Began = _watch.Begin;
+        _core = new ClientCore(connections, allowAutoCreateTopics: true);
+        _sender = new BatchSender(_core, settings);
+        _topics = new ProducerTopics(topic => new TopicQueues(topic, _sender, settings));
+        _unrouted = new UnroutedRecords(_sender, _topics);
+        _deliveryTimeouts = new DeliveryTimeoutMonitor(_sender, () => _topics.Queues);
+        _sender.OnBatchPending = _deliveryTimeouts.Start;
         if (settings.TransactionalId is not null)
         {
             _sender.Transactions = new TransactionManager(_sender, Flush, Drop);
@@ -37,12 +37,12 @@ internal sealed class ProducerCore : IAsyncDisposable
             _core.Run(() => _sender.Identity.WhenKnown(_ => { }));
         }
 
-        _core.Metadata.Changed = Learn;
+        _core.Metadata.Changed = OnMetadataChanged;
     }
 
     public ClientCore Client => _core;
 
-    public Sender Sender => _sender;
+    public BatchSender Sender => _sender;
 
     /// <summary>
     /// Appends a record to a batch, and returns its result. Blocks for at most <c>max.block.ms</c> while memory is exhausted.
@@ -51,16 +51,16 @@ internal sealed class ProducerCore : IAsyncDisposable
     /// <param name="partition">The partition, or -1 to let the partitioner choose.</param>
     /// <param name="record">The record, which is copied.</param>
     /// <param name="span">The span that ends with the record, or null.</param>
-    /// <param name="cancel">Cancels the wait for memory.</param>
-    public ValueTask<RecordPlace> Send(string topic, int partition, in OutgoingBytes record, SendSpan? span, CancellationToken cancel)
+    /// <param name="cancellationToken">Cancels the wait for memory.</param>
+    public ValueTask<RecordPlace> Send(string topic, int partition, in SerializedRecord record, SendSpan? span, CancellationToken cancellationToken)
     {
         ObjectDisposedException.ThrowIf(Volatile.Read(ref _isDisposed) != 0, typeof(Producer<,>));
-        _sender.Transactions?.CheckOpen();
-        if (record.SizeMax > _settings.MaxRecordBytes)
+        _sender.Transactions?.ThrowIfNotOpen();
+        if (record.MaxSize > _settings.MaxRecordBytes)
         {
             throw new BarnabasException(
                 ErrorCode.MessageTooLarge,
-                $"a record of {record.SizeMax} bytes exceeds max.request.size, which is {_settings.MaxRecordBytes}");
+                $"a record of {record.MaxSize} bytes exceeds max.request.size, which is {_settings.MaxRecordBytes}");
         }
 
         while (true)
@@ -68,33 +68,33 @@ internal sealed class ProducerCore : IAsyncDisposable
             if (_topics.Find(topic) is { } queues && partition < queues.Partitions.Length)
             {
                 var queue = partition < 0 ? queues.Choose(record) : queues.Partitions[partition];
-                if (queue.TryAppend(record, isLetIn: false, out var results, out var index))
+                if (queue.TryAppend(record, isAdmitted: false, out var results, out var index))
                 {
-                    return results.Of(index, span);
+                    return results.GetTask(index, span);
                 }
             }
-            else if (_sender.Memory.TryTake(record.SizeMax))
+            else if (_sender.Memory.TryReserve(record.MaxSize))
             {
-                var late = new LateRecord(record, partition, _core.Loop.MeasureUs(), _sender.Unseen);
-                if (_late.TryAdd(topic, late))
+                var unrouted = new UnroutedRecord(record, partition, _core.Loop.MeasureUs(), _sender.Unobserved);
+                if (_unrouted.TryAdd(topic, unrouted))
                 {
-                    return late.Results.Of(0, span);
+                    return unrouted.Results.GetTask(0, span);
                 }
 
-                _sender.Memory.Give(record.SizeMax);
+                _sender.Memory.Release(record.MaxSize);
                 continue;
             }
 
-            WaitForMemory(record.SizeMax, cancel);
+            WaitForMemory(record.MaxSize, cancellationToken);
         }
     }
 
     /// <summary>Sends all buffered records without lingering, and waits for their results.</summary>
     /// <exception cref="BarnabasException">Records failed whose tasks were not awaited.</exception>
-    public async Task FlushAsync(CancellationToken cancel)
+    public async Task FlushAsync(CancellationToken cancellationToken)
     {
-        await FlushAll().WaitAsync(cancel).ConfigureAwait(false);
-        _sender.Unseen.Throw();
+        await FlushAll().WaitAsync(cancellationToken).ConfigureAwait(false);
+        _sender.Unobserved.ThrowIfAny();
     }
 
     /// <summary>
@@ -126,24 +126,24 @@ internal sealed class ProducerCore : IAsyncDisposable
             await transactions.DisposeAsync().ConfigureAwait(false);
         }
 
-        var left = 0;
+        var unwritten = 0;
         try
         {
             await FlushAll().WaitAsync(TimeSpan.FromMilliseconds(_settings.DisposeTimeoutMs)).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {
-            left = await GiveUp().ConfigureAwait(false);
+            unwritten = await FailRemaining().ConfigureAwait(false);
         }
 
         await _core.DisposeAsync().ConfigureAwait(false);
-        if (left > 0)
+        if (unwritten > 0)
         {
-            throw new BarnabasException(ErrorCode.RequestTimedOut, $"{left} records were not written when the producer was disposed, after waiting "
-                + $"{_settings.DisposeTimeoutMs} ms: {_core.Metadata.LastFault?.Text ?? "the brokers are too slow"}");
+            throw new BarnabasException(ErrorCode.RequestTimedOut, $"{unwritten} records were not written when the producer was disposed, after waiting "
+                + $"{_settings.DisposeTimeoutMs} ms: {_core.Metadata.LastFailure?.Message ?? "the brokers are too slow"}");
         }
 
-        _sender.Unseen.Throw();
+        _sender.Unobserved.ThrowIfAny();
     }
 
     private Task FlushAll()
@@ -154,39 +154,39 @@ internal sealed class ProducerCore : IAsyncDisposable
     }
 
     /// <summary>Sends all buffered records now, and calls back when they have completed. Call it on the loop.</summary>
-    private void Flush(Action then) => _late.WhenNone(() =>
+    private void Flush(Action onCompleted) => _unrouted.WhenEmpty(() =>
     {
-        var flush = new Flush(then);
+        var flush = new FlushTracker(onCompleted);
         foreach (var queue in _topics.Queues)
         {
-            foreach (var batch in queue.Unfinished())
+            foreach (var batch in queue.GetIncomplete())
             {
                 flush.Add(batch);
             }
 
-            queue.Hurry();
+            queue.SendNow();
         }
 
-        flush.End();
+        flush.Signal();
     });
 
-    private Task<int> GiveUp() => _core.CallAsync(() =>
+    private Task<int> FailRemaining() => _core.CallAsync(() =>
     {
-        var fault = new CallFault(ErrorCode.RequestTimedOut, "the producer was disposed before the record was written");
-        return _watch.GiveUp(long.MaxValue, _ => fault) + _late.GiveUpAll(fault);
+        var failure = new CallFailure(ErrorCode.RequestTimedOut, "the producer was disposed before the record was written");
+        return _deliveryTimeouts.Expire(long.MaxValue, _ => failure) + _unrouted.FailAll(failure);
     });
 
     /// <summary>Fails the unsent records of an aborted transaction, and optionally those in flight. Call it on the loop.</summary>
-    private void Drop(CallFault fault, bool alsoOut)
+    private void Drop(CallFailure failure, bool includeInFlight)
     {
-        _late.GiveUpAll(fault);
-        _watch.GiveUp(long.MaxValue, _ => fault, alsoOut);
+        _unrouted.FailAll(failure);
+        _deliveryTimeouts.Expire(long.MaxValue, _ => failure, includeInFlight);
     }
 
     /// <summary>Sends lingering batches to free memory, then waits for it.</summary>
-    private void WaitForMemory(int bytes, CancellationToken cancel)
+    private void WaitForMemory(int bytes, CancellationToken cancellationToken)
     {
-        var wanted = FrameBlocks.SizeFor(bytes);
+        var wanted = FrameBlocks.GetBlockSize(bytes);
         if (wanted > _settings.MemoryBytes)
         {
             throw new BarnabasException(
@@ -197,10 +197,10 @@ internal sealed class ProducerCore : IAsyncDisposable
         {
             foreach (var queue in _topics.Queues)
             {
-                queue.Hurry();
+                queue.SendNow();
             }
         });
-        if (!_sender.Memory.Wait(wanted, _settings.MaxBlockMs, cancel))
+        if (!_sender.Memory.Wait(wanted, _settings.MaxBlockMs, cancellationToken))
         {
             throw new BarnabasException(ErrorCode.RequestTimedOut, $"no buffer space for a record in {_settings.MaxBlockMs} ms (max.block.ms): "
                 + $"buffer.memory ({_settings.MemoryBytes} bytes) is full of records that the brokers have not acknowledged");
@@ -208,18 +208,18 @@ internal sealed class ProducerCore : IAsyncDisposable
     }
 
     /// <summary>Applies new metadata.</summary>
-    private void Learn()
+    private void OnMetadataChanged()
     {
         var view = _core.Metadata.View;
         foreach (var topic in _topics.Topics)
         {
             if (view.Topics.TryGetValue(topic.Name, out var found) && found.Partitions.Length > 0)
             {
-                topic.Learn(found);
+                topic.ApplyMetadata(found);
             }
         }
 
-        _late.Look();
-        _sender.MetadataChanged();
+        _unrouted.Look();
+        _sender.OnMetadataChanged();
     }
 }

@@ -7,9 +7,9 @@ namespace Barnabas.Client.Producing;
 /// <summary>The producer ID and epoch, which are requested on first use. Owned by the client's loop.</summary>
 internal sealed class ProducerIdentity(ClientCore core, ProducerSettings settings, Action changed)
 {
-    private readonly List<Action<CallFault?>> _waiting = [];
+    private readonly List<Action<CallFailure?>> _waiting = [];
     private (long Id, short Epoch) _last = (-1, -1);
-    private bool _isAsking;
+    private bool _isInFlight;
 
     /// <summary>The producer ID, or -1 while there is none.</summary>
     public long ProducerId { get; private set; } = -1;
@@ -17,16 +17,16 @@ internal sealed class ProducerIdentity(ClientCore core, ProducerSettings setting
     public short Epoch { get; private set; } = -1;
 
     /// <summary>The non-retriable failure of the last request, or null.</summary>
-    public CallFault? Fault { get; private set; }
+    public CallFailure? Failure { get; private set; }
 
     /// <summary>Whether the producer has an ID. If not, reading this property requests one.</summary>
     public bool IsKnown
     {
         get
         {
-            if (ProducerId < 0 && !_isAsking && Fault is null)
+            if (ProducerId < 0 && !_isInFlight && Failure is null)
             {
-                Ask();
+                SendRequest();
             }
 
             return ProducerId >= 0;
@@ -34,16 +34,16 @@ internal sealed class ProducerIdentity(ClientCore core, ProducerSettings setting
     }
 
     /// <summary>Calls back when an ID is available or its request has failed.</summary>
-    public void WhenKnown(Action<CallFault?> then)
+    public void WhenKnown(Action<CallFailure?> callback)
     {
-        Fault = null;
+        Failure = null;
         if (IsKnown)
         {
-            then(null);
+            callback(null);
         }
         else
         {
-            _waiting.Add(then);
+            _waiting.Add(callback);
         }
     }
 
@@ -51,14 +51,14 @@ internal sealed class ProducerIdentity(ClientCore core, ProducerSettings setting
     public void Set(long producerId, short epoch) => _last = (ProducerId, Epoch) = (producerId, epoch);
 
     /// <summary>Discards the ID after its epochs are exhausted or a sequence gap, so that it is requested again.</summary>
-    public void Forget() => ProducerId = -1;
+    public void Reset() => ProducerId = -1;
 
     /// <summary>Clears a failure that has been reported, so that the next record triggers a new request.</summary>
-    public void Forgive() => Fault = null;
+    public void ClearFailure() => Failure = null;
 
-    private void Ask()
+    private void SendRequest()
     {
-        _isAsking = true;
+        _isInFlight = true;
         var isTransactional = settings.TransactionalId is not null;
 
         // Sending the last ID and epoch ensures that a fenced producer stays fenced.
@@ -69,30 +69,30 @@ internal sealed class ProducerIdentity(ClientCore core, ProducerSettings setting
             ProducerId = isTransactional ? _last.Id : -1,
             ProducerEpoch = isTransactional ? _last.Epoch : (short)-1,
         };
-        new Ask<InitProducerIdResponse>
+        new RetryingRequest<InitProducerIdResponse>
         {
-            Target = isTransactional ? new Target.Coordinator(CoordinatorKind.Transaction, settings.TransactionalId!) : Target.Any,
-            Request = _ => request,
-            Judge = response => response.ErrorCode,
-            Done = Take,
+            Target = isTransactional ? new RequestTarget.Coordinator(CoordinatorKind.Transaction, settings.TransactionalId!) : RequestTarget.Any,
+            CreateRequest = _ => request,
+            GetError = response => response.ErrorCode,
+            OnCompleted = OnResponse,
         }.Start(core, settings.MaxBlockMs);
     }
 
-    private void Take(InitProducerIdResponse? response, CallFault? fault)
+    private void OnResponse(InitProducerIdResponse? response, CallFailure? failure)
     {
-        _isAsking = false;
-        if (fault is null)
+        _isInFlight = false;
+        if (failure is null)
         {
             Set(response!.ProducerId, response.ProducerEpoch);
         }
-        else if (!fault.Error.IsRetriable() && fault.Error != ErrorCode.RequestTimedOut)
+        else if (!failure.Error.IsRetriable() && failure.Error != ErrorCode.RequestTimedOut)
         {
-            Fault = fault;
+            Failure = failure;
         }
 
-        Action<CallFault?>[] waiting = [.. _waiting];
+        Action<CallFailure?>[] waiting = [.. _waiting];
         _waiting.Clear();
-        Array.ForEach(waiting, then => then(fault));
+        Array.ForEach(waiting, callback => callback(failure));
         changed();
     }
 }

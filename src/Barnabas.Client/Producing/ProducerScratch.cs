@@ -6,10 +6,10 @@ namespace Barnabas.Client.Producing;
 /// <summary>The buffers into which a thread serializes a record before appending it to a batch. Owned by that thread.</summary>
 internal sealed class ProducerScratch
 {
-    private const int BytesKeptMax = 1 << 20;
+    private const int MaxRetainedBytes = 1 << 20;
 
     [ThreadStatic]
-    private static ProducerScratch? _own;
+    private static ProducerScratch? _cached;
 
     public ByteWriter Key { get; } = new();
 
@@ -20,9 +20,9 @@ internal sealed class ProducerScratch
     /// <summary>Takes the thread's instance. It is detached while in use, because a serializer may itself send a record.</summary>
     public static ProducerScratch Take()
     {
-        var own = _own ?? new ProducerScratch();
-        _own = null;
-        return own;
+        var scratch = _cached ?? new ProducerScratch();
+        _cached = null;
+        return scratch;
     }
 
     /// <summary>Appends an encoded header.</summary>
@@ -37,9 +37,9 @@ internal sealed class ProducerScratch
     /// <summary>Clears the buffers, and gives the instance back to the thread.</summary>
     public void Return()
     {
-        Key.Release(BytesKeptMax);
-        Value.Release(BytesKeptMax);
-        Headers.Release(BytesKeptMax);
-        _own = this;
+        Key.Release(MaxRetainedBytes);
+        Value.Release(MaxRetainedBytes);
+        Headers.Release(MaxRetainedBytes);
+        _cached = this;
     }
 }

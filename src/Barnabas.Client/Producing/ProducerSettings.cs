@@ -41,7 +41,7 @@ internal sealed record ProducerSettings
     public long MaxBlockMs { get; init; } = 60_000;
 
     /// <summary>The time limit of an EndTxn request, including retries.</summary>
-    public long EndMsMax { get; init; } = 60_000;
+    public long EndTxnTimeoutMs { get; init; } = 60_000;
 
     public int DisposeTimeoutMs { get; init; } = 10_000;
 

@@ -9,17 +9,17 @@ namespace Barnabas.Client.Producing;
 internal sealed class TopicQueues
 {
     private readonly Lock _lock = new();
-    private readonly Sender _sender;
+    private readonly BatchSender _sender;
     private readonly KeyHash _keyHash;
-    private readonly KeylessPartition _keyless;
+    private readonly KeylessPartitioner _keyless;
     private long[] _queuedBytes = [], _choosableBytes = [];
 
-    public TopicQueues(string name, Sender sender, ProducerSettings settings)
+    public TopicQueues(string name, BatchSender sender, ProducerSettings settings)
     {
         Name = name;
         _sender = sender;
         _keyHash = settings.KeyHash;
-        _keyless = new KeylessPartition(settings.KeylessSpread, settings.BatchBytes, new Randomness((ulong)Random.Shared.NextInt64()));
+        _keyless = new KeylessPartitioner(settings.KeylessSpread, settings.BatchBytes, new Randomness((ulong)Random.Shared.NextInt64()));
     }
 
     public string Name { get; }
@@ -34,7 +34,7 @@ internal sealed class TopicQueues
     public List<PartitionQueue> All { get; } = [];
 
     /// <summary>Applies the partition count and leader availability from the metadata. Call it on the loop.</summary>
-    public void Learn(TopicView view)
+    public void ApplyMetadata(TopicView view)
     {
         while (All.Count < view.Partitions.Length)
         {
@@ -56,16 +56,16 @@ internal sealed class TopicQueues
     }
 
     /// <summary>Chooses a partition by the record's key, or by the strategy for records without one.</summary>
-    public PartitionQueue Choose(in OutgoingBytes record)
+    public PartitionQueue Choose(in SerializedRecord record)
     {
         var partitions = Partitions;
-        var chosen = KeyPartition.Of(record.Key, _keyHash, partitions.Length);
+        var chosen = KeyPartitioner.GetPartition(record.Key, _keyHash, partitions.Length);
         if (chosen < 0)
         {
             lock (_lock)
             {
                 chosen = _keyless.Next(_choosableBytes.AsSpan(0, partitions.Length));
-                _keyless.Wrote(record.SizeMax);
+                _keyless.OnAppended(record.MaxSize);
             }
         }
 
@@ -73,7 +73,7 @@ internal sealed class TopicQueues
     }
 
     /// <summary>Adjusts the queued bytes of a partition.</summary>
-    public void Queued(int partition, int bytes)
+    public void AddQueuedBytes(int partition, int bytes)
     {
         lock (_lock)
         {

@@ -18,7 +18,7 @@ internal sealed class NumberSerde<T> : ISerde<T>
     }
 
     public T Deserialize(ReadOnlySpan<byte> bytes, bool isNull) =>
-        T.ReadBigEndian(FixedSize.Checked<T>(bytes, isNull, Unsafe.SizeOf<T>()), isUnsigned: false);
+        T.ReadBigEndian(FixedSize.Validate<T>(bytes, isNull, Unsafe.SizeOf<T>()), isUnsigned: false);
 }
 
 /// <summary>Serializes a float in big-endian IEEE 754 form. Immutable.</summary>
@@ -32,7 +32,7 @@ internal sealed class FloatSerde : ISerde<float>
     }
 
     public float Deserialize(ReadOnlySpan<byte> bytes, bool isNull) =>
-        BinaryPrimitives.ReadSingleBigEndian(FixedSize.Checked<float>(bytes, isNull, sizeof(float)));
+        BinaryPrimitives.ReadSingleBigEndian(FixedSize.Validate<float>(bytes, isNull, sizeof(float)));
 }
 
 /// <summary>Serializes a double in big-endian IEEE 754 form. Immutable.</summary>
@@ -46,7 +46,7 @@ internal sealed class DoubleSerde : ISerde<double>
     }
 
     public double Deserialize(ReadOnlySpan<byte> bytes, bool isNull) =>
-        BinaryPrimitives.ReadDoubleBigEndian(FixedSize.Checked<double>(bytes, isNull, sizeof(double)));
+        BinaryPrimitives.ReadDoubleBigEndian(FixedSize.Validate<double>(bytes, isNull, sizeof(double)));
 }
 
 /// <summary>Serializes a GUID as 36 characters. Immutable.</summary>
@@ -62,14 +62,14 @@ internal sealed class GuidSerde : ISerde<Guid>
     }
 
     public Guid Deserialize(ReadOnlySpan<byte> bytes, bool isNull) =>
-        Guid.ParseExact(System.Text.Encoding.ASCII.GetString(FixedSize.Checked<Guid>(bytes, isNull, Characters)), "D");
+        Guid.ParseExact(System.Text.Encoding.ASCII.GetString(FixedSize.Validate<Guid>(bytes, isNull, Characters)), "D");
 }
 
 /// <summary>Adds null handling to the serde of a value type. Immutable.</summary>
 internal sealed class OptionalSerde<T>(ISerde<T> inner) : ISerde<T?>
     where T : struct
 {
-    public bool Serialize(T? value, IBufferWriter<byte> output) => value is { } some && inner.Serialize(some, output);
+    public bool Serialize(T? value, IBufferWriter<byte> output) => value is { } present && inner.Serialize(present, output);
 
     public T? Deserialize(ReadOnlySpan<byte> bytes, bool isNull) => isNull ? null : inner.Deserialize(bytes, isNull);
 }
@@ -77,7 +77,7 @@ internal sealed class OptionalSerde<T>(ISerde<T> inner) : ISerde<T?>
 /// <summary>Validates the length of fixed-size values. Stateless.</summary>
 internal static class FixedSize
 {
-    public static ReadOnlySpan<byte> Checked<T>(ReadOnlySpan<byte> bytes, bool isNull, int expected) =>
+    public static ReadOnlySpan<byte> Validate<T>(ReadOnlySpan<byte> bytes, bool isNull, int expected) =>
         isNull ? throw new FormatException($"Cannot read null as {typeof(T).Name}. Use {typeof(T).Name}? for keys or values that may be null.")
         : bytes.Length != expected ? throw new FormatException($"Cannot read {bytes.Length} bytes as {typeof(T).Name}, which has {expected}.")
         : bytes;

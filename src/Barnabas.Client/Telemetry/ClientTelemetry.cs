@@ -46,19 +46,19 @@ internal static class ClientTelemetry
     public static bool MeasuresProcessing => ProcessDuration.Enabled;
 
     /// <summary>Records a completed or failed batch.</summary>
-    public static void Sent(string topic, int count, long durationUs, CallFault? fault)
+    public static void RecordSent(string topic, int count, long durationUs, CallFailure? failure)
     {
         if (SentRecords.Enabled || OperationDuration.Enabled)
         {
             var tags = new TagList { { System, Kafka }, { Operation, Send }, { OperationType, Send }, { Topic, topic } };
-            AddError(ref tags, fault?.Error.ProtocolName());
+            AddError(ref tags, failure?.Error.ProtocolName());
             SentRecords.Add(count, tags);
             OperationDuration.Record(durationUs / 1e6, tags);
         }
     }
 
     /// <summary>Counts delivered records of one partition.</summary>
-    public static void Consumed(string topic, string? group, int count)
+    public static void RecordConsumed(string topic, string? group, int count)
     {
         if (ConsumedRecords.Enabled)
         {
@@ -67,7 +67,7 @@ internal static class ClientTelemetry
     }
 
     /// <summary>Records the duration of a handler call.</summary>
-    public static void Processed(string topic, string? group, TimeSpan duration, Exception? error)
+    public static void RecordProcessed(string topic, string? group, TimeSpan duration, Exception? error)
     {
         var tags = new TagList { { System, Kafka }, { Operation, Process }, { OperationType, Process }, { Topic, topic }, { Group, group } };
         AddError(ref tags, error?.GetType().FullName);

@@ -7,12 +7,12 @@ namespace Barnabas.Client.Telemetry;
 internal readonly struct ProcessSpan
 {
     private readonly Activity? _activity;
-    private readonly TopicPartition _at;
+    private readonly TopicPartition _partition;
     private readonly string? _group;
-    private readonly long _begun;
+    private readonly long _startTimestamp;
 
-    private ProcessSpan(Activity? activity, TopicPartition at, string? group, long begun) =>
-        (_activity, _at, _group, _begun) = (activity, at, group, begun);
+    private ProcessSpan(Activity? activity, TopicPartition partition, string? group, long startTimestamp) =>
+        (_activity, _partition, _group, _startTimestamp) = (activity, partition, group, startTimestamp);
 
     /// <summary>Starts the span. It allocates nothing without a listener.</summary>
     public static ProcessSpan Begin<TKey, TValue>(in ConsumeRecord<TKey, TValue> record, string? group, string clientId)
@@ -30,14 +30,14 @@ internal readonly struct ProcessSpan
         }
 
         _activity?.Stop();
-        if (_begun != 0)
+        if (_startTimestamp != 0)
         {
-            ClientTelemetry.Processed(_at.Topic, _group, Stopwatch.GetElapsedTime(_begun), error);
+            ClientTelemetry.RecordProcessed(_partition.Topic, _group, Stopwatch.GetElapsedTime(_startTimestamp), error);
         }
     }
 
     /// <summary>Discards the span of a postponed record.</summary>
-    public void Drop()
+    public void Discard()
     {
         if (_activity is not null)
         {

@@ -47,7 +47,7 @@ internal sealed class SendSpan
     }
 
     /// <summary>Ends the span with the record's offset or failure.</summary>
-    public void End(int? partition, long offset, CallFault? fault)
+    public void End(int? partition, long offset, CallFailure? failure)
     {
         if (_activity is null)
         {
@@ -55,14 +55,14 @@ internal sealed class SendSpan
         }
 
         _activity.SetTag(ClientTelemetry.Partition, partition?.ToString(CultureInfo.InvariantCulture));
-        if (fault is null)
+        if (failure is null)
         {
             _activity.SetTag(ClientTelemetry.Offset, offset);
             Stop();
         }
         else
         {
-            Fail(fault.Error.ProtocolName(), fault.Text);
+            Fail(failure.Error.ProtocolName(), failure.Message);
         }
     }
 

@@ -10,7 +10,7 @@ public static class Activation
     /// <summary>
     /// Aborts a metadata transaction that the previous leader left open, and writes the bootstrap records to an empty log.
     /// </summary>
-    public static object Decide(ControllerMachine machine, IReadOnlyList<MetadataRecord> bootstrap, Decision<MetadataRecord> decision)
+    public static object Decide(ControllerStateMachine machine, IReadOnlyList<MetadataRecord> bootstrap, Decision<MetadataRecord> decision)
     {
         if (machine.IsInTransaction)
         {
@@ -23,9 +23,9 @@ public static class Activation
         }
 
         var level = bootstrap.Select(record => record.Message).OfType<FeatureLevelRecord>()
-            .FirstOrDefault(record => record.Name == MetadataVersion.FeatureName)?.FeatureLevel ?? MetadataVersion.OfNewCluster.Level;
-        var isWhole = new MetadataVersion(level).HasTransactions;
-        if (isWhole)
+            .FirstOrDefault(record => record.Name == MetadataVersion.FeatureName)?.FeatureLevel ?? MetadataVersion.NewClusterDefault.Level;
+        var useTransaction = new MetadataVersion(level).HasTransactions;
+        if (useTransaction)
         {
             decision.Add(new MetadataRecord(
                 BeginTransactionRecord.RecordType, 0, new BeginTransactionRecord { Name = "Bootstrap records" }));
@@ -38,10 +38,10 @@ public static class Activation
 
         if (bootstrap.Any(record => record.Message is FeatureLevelRecord { Name: SupportedFeatures.EligibleLeaderReplicas, FeatureLevel: > 0 }))
         {
-            ClusterMinInsync.Settle(machine, decision);
+            ClusterMinIsr.AddEnableElrRecords(machine, decision);
         }
 
-        if (isWhole)
+        if (useTransaction)
         {
             decision.Add(new MetadataRecord(EndTransactionRecord.RecordType, 0, new EndTransactionRecord()));
         }
@@ -54,9 +54,9 @@ public static class Activation
     /// </summary>
     public static IReadOnlyList<MetadataRecord> NewCluster { get; } =
     [
-        ImageRecords.Level(MetadataVersion.FeatureName, MetadataVersion.OfNewCluster.Level),
-        ImageRecords.Level(SupportedFeatures.EligibleLeaderReplicas, 1),
-        ImageRecords.Level(SupportedFeatures.GroupVersion, 1),
-        ImageRecords.Level(SupportedFeatures.TransactionVersion, 2),
+        ImageRecords.CreateFeatureLevel(MetadataVersion.FeatureName, MetadataVersion.NewClusterDefault.Level),
+        ImageRecords.CreateFeatureLevel(SupportedFeatures.EligibleLeaderReplicas, 1),
+        ImageRecords.CreateFeatureLevel(SupportedFeatures.GroupVersion, 1),
+        ImageRecords.CreateFeatureLevel(SupportedFeatures.TransactionVersion, 2),
     ];
 }

@@ -10,15 +10,15 @@ namespace Barnabas.Cluster.Controller;
 /// </summary>
 public sealed class CommittedMetadata
 {
-    private readonly MetadataNodeSetup _setup;
+    private readonly MetadataNodeDependencies _dependencies;
     private readonly MetadataReplica _replica;
     private readonly RaftNode _raft;
     private readonly long _offsetAtStart;
 
-    internal CommittedMetadata(MetadataNodeSetup setup, MetadataReplica replica, RaftNode raft)
+    internal CommittedMetadata(MetadataNodeDependencies dependencies, MetadataReplica replica, RaftNode raft)
     {
-        (_setup, _replica, _raft) = (setup, replica, raft);
-        File = new CommittedOffsetFile(setup.Disk, setup.MetadataDirectory);
+        (_dependencies, _replica, _raft) = (dependencies, replica, raft);
+        File = new CommittedOffsetFile(dependencies.Disk, dependencies.MetadataDirectory);
         _offsetAtStart = File.Load(replica.Log);
 
         // Kafka and older versions do not write the file. A broker is unfenced, and stops cleanly, only after its registration is committed.
@@ -38,14 +38,14 @@ public sealed class CommittedMetadata
     public long Offset => Math.Max(_offsetAtStart, _raft.HighWatermark);
 
     /// <summary>
-    /// Returns why the leader's batch at the offset of <paramref name="own"/> shows another history, or null. In one history, an offset
+    /// Returns why the leader's batch at the offset of <paramref name="local"/> shows another history, or null. In one history, an offset
     /// and an epoch identify a batch. A newer epoch is an ordinary divergence, which the next fetch reports.
     /// </summary>
-    public static string? CompareBatches(in RecordBatchHeader own, in RecordBatchHeader leaders) =>
-        leaders.PartitionLeaderEpoch > own.PartitionLeaderEpoch
-        || (leaders.PartitionLeaderEpoch, leaders.BaseOffset, leaders.Crc) == (own.PartitionLeaderEpoch, own.BaseOffset, own.Crc)
+    public static string? CompareBatches(in RecordBatchHeader local, in RecordBatchHeader leaderBatch) =>
+        leaderBatch.PartitionLeaderEpoch > local.PartitionLeaderEpoch
+        || (leaderBatch.PartitionLeaderEpoch, leaderBatch.BaseOffset, leaderBatch.Crc) == (local.PartitionLeaderEpoch, local.BaseOffset, local.Crc)
             ? null
-            : $"the leader has other records at offset {own.LastOffset} of epoch {own.PartitionLeaderEpoch}";
+            : $"the leader has other records at offset {local.LastOffset} of epoch {local.PartitionLeaderEpoch}";
 
     /// <summary>Returns why the log must not be truncated to <paramref name="offset"/>, or null.</summary>
     public string? CheckTruncation(long offset)
@@ -57,12 +57,12 @@ public sealed class CommittedMetadata
 
         // A broker creates a partition only from a committed record, so its directory proves a commit that the file has missed.
         var (remaining, latest) = (_replica.GetImageBefore(offset), _replica.Images.Latest);
-        foreach (var held in _setup.DataDirectories.SelectMany(directory => directory.Partitions))
+        foreach (var stored in _dependencies.DataDirectories.SelectMany(directory => directory.Partitions))
         {
-            if (held.TopicId is { } id && latest.Topics.Find(id)?.Find(held.Partition.Partition) is not null
-                && remaining.Topics.Find(id)?.Find(held.Partition.Partition) is null)
+            if (stored.TopicId is { } id && latest.Topics.Find(id)?.Find(stored.Partition.Partition) is not null
+                && remaining.Topics.Find(id)?.Find(stored.Partition.Partition) is null)
             {
-                return $"the leader has other records from offset {offset} on, and lacks the creation of {held.Partition}";
+                return $"the leader has other records from offset {offset} on, and lacks the creation of {stored.Partition}";
             }
         }
 
@@ -76,13 +76,13 @@ public sealed class CommittedMetadata
     /// <summary>Creates the check for a downloaded snapshot, which any thread may run; null if this node has no metadata to lose.</summary>
     public Func<MetadataImage, string?>? CreateSnapshotValidator()
     {
-        var (committed, latest, nodeId) = (_replica.GetImageBefore(Offset), _replica.Images.Latest, _setup.Raft.Self.Key.Id);
+        var (committed, latest, nodeId) = (_replica.GetImageBefore(Offset), _replica.Images.Latest, _dependencies.Raft.Self.Key.Id);
         return latest.EndOffset == 0 ? null : snapshot => MetadataLineage.FindConflict(committed, latest, snapshot, nodeId);
     }
 
     private bool HasStoppedCleanly(BrokerImage broker)
     {
-        foreach (var directory in _setup.DataDirectories)
+        foreach (var directory in _dependencies.DataDirectories)
         {
             if (directory.Meta.NodeId == broker.Id && directory.PreviousBrokerEpoch == broker.Epoch)
             {

@@ -11,21 +11,21 @@ public static class ConfigChanges
 {
     /// <summary>Applies changes to individual keys.</summary>
     public static IncrementalAlterConfigsResponse Decide(
-        ControllerMachine machine, IncrementalAlterConfigsRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine machine, IncrementalAlterConfigsRequest request, Decision<MetadataRecord> decision)
     {
         var response = new IncrementalAlterConfigsResponse();
-        foreach (var asked in request.Resources)
+        foreach (var requested in request.Resources)
         {
-            var resource = new ConfigResource((ConfigKind)asked.ResourceType, asked.ResourceName);
-            var twice = request.Resources.Count(r => r.ResourceType == asked.ResourceType && r.ResourceName == asked.ResourceName) > 1;
-            var changes = asked.Configs.ConvertAll(c => new ConfigChange(c.Name, (ConfigChangeKind)c.ConfigOperation, c.Value));
-            var refusal = twice ? AppearsTwice : Change(machine, resource, changes, request.ValidateOnly, decision);
+            var resource = new ConfigResource((ConfigKind)requested.ResourceType, requested.ResourceName);
+            var isDuplicate = request.Resources.Count(r => r.ResourceType == requested.ResourceType && r.ResourceName == requested.ResourceName) > 1;
+            var changes = requested.Configs.ConvertAll(c => new ConfigChange(c.Name, (ConfigChangeKind)c.ConfigOperation, c.Value));
+            var error = isDuplicate ? DuplicateResource : Change(machine, resource, changes, request.ValidateOnly, decision);
             response.Responses.Add(new IncrementalAlterConfigsResponse.AlterConfigsResourceResponse
             {
-                ResourceType = asked.ResourceType,
-                ResourceName = asked.ResourceName,
-                ErrorCode = refusal.Error,
-                ErrorMessage = refusal.Message,
+                ResourceType = requested.ResourceType,
+                ResourceName = requested.ResourceName,
+                ErrorCode = error.Error,
+                ErrorMessage = error.Message,
             });
         }
 
@@ -34,29 +34,29 @@ public static class ConfigChanges
 
     /// <summary>Replaces the entire dynamic configuration of each resource.</summary>
     public static AlterConfigsResponse Decide(
-        ControllerMachine machine, AlterConfigsRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine machine, AlterConfigsRequest request, Decision<MetadataRecord> decision)
     {
         var response = new AlterConfigsResponse();
-        foreach (var asked in request.Resources)
+        foreach (var requested in request.Resources)
         {
-            var resource = new ConfigResource((ConfigKind)asked.ResourceType, asked.ResourceName);
-            var twice = request.Resources.Count(r => r.ResourceType == asked.ResourceType && r.ResourceName == asked.ResourceName) > 1;
-            var changes = asked.Configs.ConvertAll(c => new ConfigChange(c.Name, ConfigChangeKind.Set, c.Value));
+            var resource = new ConfigResource((ConfigKind)requested.ResourceType, requested.ResourceName);
+            var isDuplicate = request.Resources.Count(r => r.ResourceType == requested.ResourceType && r.ResourceName == requested.ResourceName) > 1;
+            var changes = requested.Configs.ConvertAll(c => new ConfigChange(c.Name, ConfigChangeKind.Set, c.Value));
             if (changes.TrueForAll(change => change.Value is not null))
             {
                 var kept = changes.Select(change => change.Key).ToHashSet(StringComparer.Ordinal);
-                changes.AddRange(machine.Image.Configs.Of(resource).Entries
+                changes.AddRange(machine.Image.Configs.GetValues(resource).Entries
                     .Where(entry => !kept.Contains(entry.Key))
                     .Select(entry => new ConfigChange(entry.Key, ConfigChangeKind.Delete, null)));
             }
 
-            var refusal = twice ? AppearsTwice : Change(machine, resource, changes, request.ValidateOnly, decision);
+            var error = isDuplicate ? DuplicateResource : Change(machine, resource, changes, request.ValidateOnly, decision);
             response.Responses.Add(new AlterConfigsResponse.AlterConfigsResourceResponse
             {
-                ResourceType = asked.ResourceType,
-                ResourceName = asked.ResourceName,
-                ErrorCode = refusal.Error,
-                ErrorMessage = refusal.Message,
+                ResourceType = requested.ResourceType,
+                ResourceName = requested.ResourceName,
+                ErrorCode = error.Error,
+                ErrorMessage = error.Message,
             });
         }
 
@@ -64,81 +64,81 @@ public static class ConfigChanges
     }
 
     /// <summary>Validates the changes to one resource and adds their records.</summary>
-    internal static Refusal Add(
-        ControllerMachine machine, ConfigResource resource, IReadOnlyList<ConfigChange> changes, Decision<MetadataRecord> decision)
+    internal static ApiError Add(
+        ControllerStateMachine machine, ConfigResource resource, IReadOnlyList<ConfigChange> changes, Decision<MetadataRecord> decision)
     {
-        var current = machine.Image.Configs.Of(resource);
-        var outcome = machine.Settings.JudgeConfig(resource, current, changes);
+        var current = machine.Image.Configs.GetValues(resource);
+        var outcome = machine.Settings.ValidateConfig(resource, current, changes);
         if (outcome.Error != ErrorCode.None)
         {
-            return new Refusal(outcome.Error, outcome.Message);
+            return new ApiError(outcome.Error, outcome.Message);
         }
 
-        if (ClusterMinInsync.Check(machine, resource, changes, outcome.Values!) is { IsNone: false } refusal)
+        if (ClusterMinIsr.Check(machine, resource, changes, outcome.Values!) is { IsNone: false } error)
         {
-            return refusal;
+            return error;
         }
 
         var before = decision.Count;
-        var changesMinInsync = false;
+        var changesMinIsr = false;
         foreach (var key in changes.Select(change => change.Key).Distinct(StringComparer.Ordinal))
         {
             var value = outcome.Values!.GetValueOrDefault(key);
             if (value != current.Find(key))
             {
-                decision.Add(Record(resource, key, value));
-                changesMinInsync |= key == "min.insync.replicas";
+                decision.Add(CreateRecord(resource, key, value));
+                changesMinIsr |= key == "min.insync.replicas";
             }
         }
 
         // The ELR was computed with the old min.insync.replicas and is no longer valid.
-        if (changesMinInsync && LeaderElection.KeepsEligible(machine.Image) && resource.Kind is ConfigKind.Topic or ConfigKind.Broker && decision.Count > before)
+        if (changesMinIsr && LeaderElection.IsElrEnabled(machine.Image) && resource.Kind is ConfigKind.Topic or ConfigKind.Broker && decision.Count > before)
         {
             var topic = resource.Kind == ConfigKind.Topic ? resource.Name : "";
             decision.Add(new MetadataRecord(ClearElrRecord.RecordType, 0, new ClearElrRecord { TopicName = topic }));
         }
 
-        return Refusal.None;
+        return ApiError.None;
     }
 
     /// <summary>Creates the record that sets a key, or deletes it if <paramref name="value"/> is null.</summary>
-    internal static MetadataRecord Record(ConfigResource resource, string key, string? value) =>
+    internal static MetadataRecord CreateRecord(ConfigResource resource, string key, string? value) =>
         new(ConfigRecord.RecordType, 0, new ConfigRecord
         {
             ResourceType = (sbyte)resource.Kind, ResourceName = resource.Name, Name = key, Value = value,
         });
 
-    private static readonly Refusal AppearsTwice = Invalid("Each resource must appear at most once.");
+    private static readonly ApiError DuplicateResource = Invalid("Each resource must appear at most once.");
 
-    private static Refusal Change(
-        ControllerMachine machine,
+    private static ApiError Change(
+        ControllerStateMachine machine,
         ConfigResource resource,
         IReadOnlyList<ConfigChange> changes,
         bool validateOnly,
         Decision<MetadataRecord> decision)
     {
-        var refusal = CheckResource(machine, resource);
-        if (refusal.IsNone)
+        var error = CheckResource(machine, resource);
+        if (error.IsNone)
         {
-            refusal = CheckKeys(changes);
+            error = CheckKeys(changes);
         }
 
-        if (!refusal.IsNone)
+        if (!error.IsNone)
         {
-            return refusal;
+            return error;
         }
 
         var before = decision.Count;
-        refusal = Add(machine, resource, changes, decision);
-        if (validateOnly || !refusal.IsNone)
+        error = Add(machine, resource, changes, decision);
+        if (validateOnly || !error.IsNone)
         {
-            decision.TakeBack(before);
+            decision.Truncate(before);
         }
 
-        return refusal;
+        return error;
     }
 
-    private static Refusal CheckResource(ControllerMachine machine, ConfigResource resource)
+    private static ApiError CheckResource(ControllerStateMachine machine, ConfigResource resource)
     {
         switch (resource.Kind)
         {
@@ -146,24 +146,24 @@ public static class ConfigChanges
                 return Invalid("Default topic resources are not allowed.");
             case ConfigKind.Topic:
                 return machine.Image.Topics.Find(resource.Name) is null
-                    ? new Refusal(ErrorCode.UnknownTopicOrPartition, $"The topic '{resource.Name}' does not exist.")
-                    : Refusal.None;
+                    ? new ApiError(ErrorCode.UnknownTopicOrPartition, $"The topic '{resource.Name}' does not exist.")
+                    : ApiError.None;
             case ConfigKind.Broker when resource.Name.Length > 0:
                 return CheckBroker(machine, resource.Name);
             case ConfigKind.Broker:
-                return Refusal.None;
+                return ApiError.None;
             case ConfigKind.Group when resource.Name.Length == 0:
                 return Invalid("Default group resources are not allowed.");
             case ConfigKind.ClientMetrics when resource.Name.Length == 0:
                 return Invalid("Subscription name can't be empty");
             case ConfigKind.Group or ConfigKind.ClientMetrics:
-                return Refusal.None;
+                return ApiError.None;
             default:
                 return Invalid($"Unknown resource type {(sbyte)resource.Kind}");
         }
     }
 
-    private static Refusal CheckBroker(ControllerMachine machine, string name)
+    private static ApiError CheckBroker(ControllerStateMachine machine, string name)
     {
         if (!int.TryParse(name, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var id))
         {
@@ -172,10 +172,10 @@ public static class ConfigChanges
 
         return id != machine.Settings.NodeId && machine.Image.Brokers.Find(id) is null
             ? Invalid($"Unexpected broker id, expected {machine.Settings.NodeId}, but received {id}")
-            : Refusal.None;
+            : ApiError.None;
     }
 
-    private static Refusal CheckKeys(IReadOnlyList<ConfigChange> changes)
+    private static ApiError CheckKeys(IReadOnlyList<ConfigChange> changes)
     {
         var keys = new HashSet<string>(StringComparer.Ordinal);
         foreach (var change in changes)
@@ -187,13 +187,13 @@ public static class ConfigChanges
 
             if (change.Kind is < ConfigChangeKind.Set or > ConfigChangeKind.Subtract)
             {
-                return new Refusal(ErrorCode.UnknownServerError, null);
+                return new ApiError(ErrorCode.UnknownServerError, null);
             }
         }
 
         var nulls = changes.Where(c => c.Kind != ConfigChangeKind.Delete && c.Value is null).Select(c => c.Key).ToList();
-        return nulls.Count > 0 ? Invalid($"Null value not supported for : {string.Join(", ", nulls)}") : Refusal.None;
+        return nulls.Count > 0 ? Invalid($"Null value not supported for : {string.Join(", ", nulls)}") : ApiError.None;
     }
 
-    private static Refusal Invalid(string message) => new(ErrorCode.InvalidRequest, message);
+    private static ApiError Invalid(string message) => new(ErrorCode.InvalidRequest, message);
 }

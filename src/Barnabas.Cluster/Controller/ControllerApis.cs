@@ -14,7 +14,7 @@ namespace Barnabas.Cluster.Controller;
 public static class ControllerApis
 {
     /// <summary>Whether clients call this API through a broker, which forwards it in an Envelope request.</summary>
-    public static bool AreForClients(ApiKey api) => api is ApiKey.CreateTopics or ApiKey.DeleteTopics or ApiKey.CreatePartitions
+    public static bool IsForwardable(ApiKey api) => api is ApiKey.CreateTopics or ApiKey.DeleteTopics or ApiKey.CreatePartitions
         or ApiKey.AlterConfigs or ApiKey.ElectLeaders or ApiKey.IncrementalAlterConfigs or ApiKey.AlterPartitionReassignments
         or ApiKey.ListPartitionReassignments or ApiKey.UpdateFeatures or ApiKey.UnregisterBroker or ApiKey.UnregisterController
         or ApiKey.AddRaftVoter or ApiKey.RemoveRaftVoter or ApiKey.DescribeQuorum
@@ -26,56 +26,56 @@ public static class ControllerApis
     /// from a cluster node.
     /// </summary>
     public static IMessage Decide(
-        ControllerMachine machine, IMessage request, short version, Caller? caller, Decision<MetadataRecord> decision)
+        ControllerStateMachine machine, IMessage request, short version, Caller? caller, Decision<MetadataRecord> decision)
     {
-        if (caller is null || !PartitionQuota.IsFor(request))
+        if (caller is null || !ControllerMutationQuota.AppliesTo(request))
         {
-            return DecideFreely(machine, request, version, caller, decision);
+            return Dispatch(machine, request, version, caller, decision);
         }
 
-        var account = machine.Settings.PartitionAccountOf(caller.Principal.Name, caller.ClientId, machine.NowUs);
-        machine.PartitionQuota = PartitionQuota.Of(account, request, version, machine.NowUs);
+        var account = machine.Settings.GetPartitionAccount(caller.Principal.Name, caller.ClientId, machine.NowUs);
+        machine.PartitionQuota = ControllerMutationQuota.Create(account, request, version, machine.NowUs);
         try
         {
-            var response = DecideFreely(machine, request, version, caller, decision);
-            machine.PartitionQuota.Tell(response);
+            var response = Dispatch(machine, request, version, caller, decision);
+            machine.PartitionQuota.SetThrottleTime(response);
             return response;
         }
         finally
         {
-            machine.PartitionQuota = PartitionQuota.None;
+            machine.PartitionQuota = ControllerMutationQuota.None;
         }
     }
 
-    private static IMessage DecideFreely(
-        ControllerMachine machine, IMessage request, short version, Caller? caller, Decision<MetadataRecord> decision) => request switch
+    private static IMessage Dispatch(
+        ControllerStateMachine machine, IMessage request, short version, Caller? caller, Decision<MetadataRecord> decision) => request switch
         {
-            CreateTopicsRequest asked => TopicCreation.Decide(machine, asked, decision),
-            DeleteTopicsRequest asked => TopicDeletion.Decide(machine, asked, version, decision),
-            CreatePartitionsRequest asked => PartitionCreation.Decide(machine, asked, decision),
-            AlterConfigsRequest asked => ConfigChanges.Decide(machine, asked, decision),
-            IncrementalAlterConfigsRequest asked => ConfigChanges.Decide(machine, asked, decision),
-            ElectLeadersRequest asked => ManualElections.Decide(machine, asked, decision),
-            AlterPartitionReassignmentsRequest asked => PartitionReassignments.Decide(machine, asked, decision),
-            ListPartitionReassignmentsRequest asked => PartitionReassignments.List(machine, asked),
-            CreateAclsRequest asked => AccessRuleChanges.Decide(machine, asked, decision),
-            DeleteAclsRequest asked => AccessRuleChanges.Decide(machine, asked, decision),
-            AlterClientQuotasRequest asked => QuotaChanges.Decide(machine, asked, decision),
-            AlterUserScramCredentialsRequest asked => ScramChanges.Decide(machine, asked, decision),
-            CreateDelegationTokenRequest asked => TokenChanges.Decide(machine, asked, WhoOf(caller), decision),
-            RenewDelegationTokenRequest asked => TokenChanges.Decide(machine, asked, WhoOf(caller), decision),
-            ExpireDelegationTokenRequest asked => TokenChanges.Decide(machine, asked, WhoOf(caller), decision),
-            UpdateFeaturesRequest asked => FeatureUpdates.Decide(machine, asked, version, decision),
-            BrokerRegistrationRequest asked => BrokerRegistrations.Register(machine, asked, decision),
-            BrokerHeartbeatRequest asked => BrokerHeartbeats.Decide(machine, asked, decision),
-            UnregisterBrokerRequest asked => BrokerRegistrations.Unregister(machine, asked, decision),
-            ControllerRegistrationRequest asked => ControllerRegistrations.Register(machine, asked, decision),
-            UnregisterControllerRequest asked => ControllerRegistrations.Unregister(machine, asked, decision),
-            AllocateProducerIdsRequest asked => ProducerIdBlocks.Decide(machine, asked, decision),
-            AlterPartitionRequest asked => InSyncChanges.Decide(machine, asked, decision),
-            AssignReplicasToDirsRequest asked => BrokerDirectories.Assign(machine, asked, decision),
+            CreateTopicsRequest typed => TopicCreation.Decide(machine, typed, decision),
+            DeleteTopicsRequest typed => TopicDeletion.Decide(machine, typed, version, decision),
+            CreatePartitionsRequest typed => PartitionCreation.Decide(machine, typed, decision),
+            AlterConfigsRequest typed => ConfigChanges.Decide(machine, typed, decision),
+            IncrementalAlterConfigsRequest typed => ConfigChanges.Decide(machine, typed, decision),
+            ElectLeadersRequest typed => ManualElections.Decide(machine, typed, decision),
+            AlterPartitionReassignmentsRequest typed => PartitionReassignments.Decide(machine, typed, decision),
+            ListPartitionReassignmentsRequest typed => PartitionReassignments.List(machine, typed),
+            CreateAclsRequest typed => AclChanges.Decide(machine, typed, decision),
+            DeleteAclsRequest typed => AclChanges.Decide(machine, typed, decision),
+            AlterClientQuotasRequest typed => QuotaChanges.Decide(machine, typed, decision),
+            AlterUserScramCredentialsRequest typed => ScramChanges.Decide(machine, typed, decision),
+            CreateDelegationTokenRequest typed => TokenChanges.Decide(machine, typed, GetPrincipal(caller), decision),
+            RenewDelegationTokenRequest typed => TokenChanges.Decide(machine, typed, GetPrincipal(caller), decision),
+            ExpireDelegationTokenRequest typed => TokenChanges.Decide(machine, typed, GetPrincipal(caller), decision),
+            UpdateFeaturesRequest typed => FeatureUpdates.Decide(machine, typed, version, decision),
+            BrokerRegistrationRequest typed => BrokerRegistrations.Register(machine, typed, decision),
+            BrokerHeartbeatRequest typed => BrokerHeartbeats.Decide(machine, typed, decision),
+            UnregisterBrokerRequest typed => BrokerRegistrations.Unregister(machine, typed, decision),
+            ControllerRegistrationRequest typed => ControllerRegistrations.Register(machine, typed, decision),
+            UnregisterControllerRequest typed => ControllerRegistrations.Unregister(machine, typed, decision),
+            AllocateProducerIdsRequest typed => ProducerIdBlocks.Decide(machine, typed, decision),
+            AlterPartitionRequest typed => IsrChanges.Decide(machine, typed, decision),
+            AssignReplicasToDirsRequest typed => BrokerDirectories.Assign(machine, typed, decision),
             _ => throw new UnreachableException($"the controller does not handle {request.Schema.Name}"),
         };
 
-    private static Principal WhoOf(Caller? caller) => caller?.Principal ?? Principal.Anonymous;
+    private static Principal GetPrincipal(Caller? caller) => caller?.Principal ?? Principal.Anonymous;
 }

@@ -9,19 +9,19 @@ namespace Barnabas.Cluster.Controller;
 /// after the commit, or an error and no reply. Owned by the metadata loop, which runs both callbacks.
 /// </summary>
 public sealed class ControllerOperation<TReply>(
-    Func<ControllerMachine, Decision<MetadataRecord>, TReply> decide, Action<ErrorCode, TReply?> done)
-    : Operation<ControllerMachine, MetadataRecord>
+    Func<ControllerStateMachine, Decision<MetadataRecord>, TReply> decide, Action<ErrorCode, TReply?> done)
+    : Operation<ControllerStateMachine, MetadataRecord>
     where TReply : class
 {
     private TReply? _reply;
 
     /// <inheritdoc/>
-    public override void Decide(ControllerMachine machine, Decision<MetadataRecord> decision, long nowMs)
+    public override void Decide(ControllerStateMachine machine, Decision<MetadataRecord> decision, long nowMs)
     {
         machine.NowWallMs = nowMs;
         _reply = decide(machine, decision);
     }
 
     /// <inheritdoc/>
-    protected override void Completed(ErrorCode error) => done(error, error == ErrorCode.None ? _reply : null);
+    protected override void OnCompleted(ErrorCode error) => done(error, error == ErrorCode.None ? _reply : null);
 }

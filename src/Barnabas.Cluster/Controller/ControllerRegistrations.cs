@@ -9,11 +9,11 @@ public static class ControllerRegistrations
 {
     /// <summary>Registers a controller incarnation, if the metadata version supports controller registrations.</summary>
     public static ControllerRegistrationResponse Register(
-        ControllerMachine machine, ControllerRegistrationRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine machine, ControllerRegistrationRequest request, Decision<MetadataRecord> decision)
     {
         if (machine.Image.Features.MetadataVersion.HasControllerRegistration)
         {
-            decision.Add(ControllerImage.Of(request).ToRecord());
+            decision.Add(ControllerImage.From(request).ToRecord());
         }
 
         return new ControllerRegistrationResponse();
@@ -21,21 +21,21 @@ public static class ControllerRegistrations
 
     /// <summary>Removes the registration of a decommissioned controller.</summary>
     public static UnregisterControllerResponse Unregister(
-        ControllerMachine machine, UnregisterControllerRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine machine, UnregisterControllerRequest request, Decision<MetadataRecord> decision)
     {
         if (request.ControllerId == machine.Settings.NodeId)
         {
-            return Refused(ErrorCode.InvalidRequest, "Controller cannot unregister itself while it is active.");
+            return CreateErrorResponse(ErrorCode.InvalidRequest, "Controller cannot unregister itself while it is active.");
         }
 
-        if (!machine.Image.Features.MetadataVersion.ForgetsControllers)
+        if (!machine.Image.Features.MetadataVersion.HasControllerUnregistration)
         {
-            return Refused(ErrorCode.UnsupportedVersion, "The current MetadataVersion is too old to support controller unregistration.");
+            return CreateErrorResponse(ErrorCode.UnsupportedVersion, "The current MetadataVersion is too old to support controller unregistration.");
         }
 
         if (machine.Image.Controllers.Find(request.ControllerId) is null)
         {
-            return Refused(ErrorCode.ControllerIdNotRegistered, $"Controller ID {request.ControllerId} is not currently registered.");
+            return CreateErrorResponse(ErrorCode.ControllerIdNotRegistered, $"Controller ID {request.ControllerId} is not currently registered.");
         }
 
         decision.Add(new MetadataRecord(
@@ -43,6 +43,6 @@ public static class ControllerRegistrations
         return new UnregisterControllerResponse();
     }
 
-    private static UnregisterControllerResponse Refused(ErrorCode error, string message) =>
+    private static UnregisterControllerResponse CreateErrorResponse(ErrorCode error, string message) =>
         new() { ErrorCode = error, ErrorMessage = message };
 }

@@ -25,7 +25,7 @@ public readonly record struct ConfigChange(string Key, ConfigChangeKind Kind, st
 public readonly record struct ConfigOutcome(ErrorCode Error, string? Message, IReadOnlyDictionary<string, string>? Values);
 
 /// <summary>Applies changes to a resource's configuration and validates the result. Must be pure; runs on the metadata loop.</summary>
-public delegate ConfigOutcome ConfigJudge(
+public delegate ConfigOutcome ConfigChangeValidator(
     ConfigResource resource, PersistentMap<string, string> current, IReadOnlyList<ConfigChange> changes);
 
 /// <summary>
@@ -42,25 +42,25 @@ public sealed record ControllerSettings
     public required string ClusterId { get; init; }
 
     /// <summary>num.partitions.</summary>
-    public int PartitionsDefault { get; init; } = 1;
+    public int DefaultPartitions { get; init; } = 1;
 
     /// <summary>default.replication.factor.</summary>
-    public short ReplicationFactorDefault { get; init; } = 1;
+    public short DefaultReplicationFactor { get; init; } = 1;
 
     /// <summary>The internal topics and their replication settings.</summary>
     public IReadOnlyList<InternalTopic> InternalTopics { get; init; } = [];
 
     /// <summary>min.insync.replicas of this node.</summary>
-    public int MinInsyncReplicasDefault { get; init; } = 1;
+    public int DefaultMinIsr { get; init; } = 1;
 
     /// <summary>unclean.leader.election.enable of this node.</summary>
-    public bool ElectsUnclean { get; init; }
+    public bool UncleanLeaderElectionEnabled { get; init; }
 
     /// <summary>auto.leader.rebalance.enable.</summary>
-    public bool BalancesLeaders { get; init; } = true;
+    public bool AutoLeaderRebalanceEnabled { get; init; } = true;
 
     /// <summary>leader.imbalance.check.interval.seconds, as milliseconds.</summary>
-    public long LeaderCheckMs { get; init; } = 300_000;
+    public long LeaderImbalanceCheckIntervalMs { get; init; } = 300_000;
 
     /// <summary>delete.topic.enable.</summary>
     public bool CanDeleteTopics { get; init; } = true;
@@ -71,15 +71,15 @@ public sealed record ControllerSettings
     /// <summary>The delegation token settings, or null if tokens are disabled.</summary>
     public TokenSettings? Tokens { get; init; }
 
-    public required ConfigJudge JudgeConfig { get; init; }
+    public required ConfigChangeValidator ValidateConfig { get; init; }
 
     /// <summary>
     /// Returns the partition mutation quota account for a user, client ID and time, or null if no quota applies. Runs on the metadata loop.
     /// </summary>
-    public Func<string, string, long, QuotaAccount?> PartitionAccountOf { get; init; } = static (_, _, _) => null;
+    public Func<string, string, long, QuotaAccount?> GetPartitionAccount { get; init; } = static (_, _, _) => null;
 
     /// <summary>Validates that this node has capacity for the given number of new partitions. Runs on the metadata loop.</summary>
-    public Func<int, Refusal> JudgeRoom { get; init; } = static _ => Refusal.None;
+    public Func<int, ApiError> ValidateCapacity { get; init; } = static _ => ApiError.None;
 
     /// <summary>The supported level range of every feature, including kraft.version.</summary>
     public required IReadOnlyList<FeatureRange> Features { get; init; }

@@ -13,19 +13,19 @@ public static class FeatureUpdates
 
     /// <summary>Validates and applies the feature level updates.</summary>
     public static UpdateFeaturesResponse Decide(
-        ControllerMachine machine, UpdateFeaturesRequest request, short version, Decision<MetadataRecord> decision)
+        ControllerStateMachine machine, UpdateFeaturesRequest request, short version, Decision<MetadataRecord> decision)
     {
         var (before, kraftVersion) = (decision.Count, machine.KRaftVersion());
         foreach (var update in request.FeatureUpdates)
         {
             var type = version == 0 ? (update.AllowDowngrade ? SafeDowngrade : Upgrade) : update.UpgradeType;
             var (feature, level) = (update.Feature, update.MaxVersionLevel);
-            var problem = Problem(machine, feature, level, type, kraftVersion) is { } invalid
+            var problem = ValidateUpdate(machine, feature, level, type, kraftVersion) is { } invalid
                 ? $"Invalid update version {level} for feature {feature}. {invalid}"
-                : MetadataDowngrade(machine, feature, level, type);
+                : ValidateMetadataDowngrade(machine, feature, level, type);
             if (problem is not null)
             {
-                decision.TakeBack(before);
+                decision.Truncate(before);
                 return new UpdateFeaturesResponse
                 {
                     ErrorCode = ErrorCode.InvalidUpdateVersion,
@@ -33,19 +33,19 @@ public static class FeatureUpdates
                 };
             }
 
-            if (feature != SupportedFeatures.KRaftVersion && machine.Image.Features.LevelOf(feature) != level)
+            if (feature != SupportedFeatures.KRaftVersion && machine.Image.Features.GetLevel(feature) != level)
             {
-                decision.Add(ImageRecords.Level(feature, level));
+                decision.Add(ImageRecords.CreateFeatureLevel(feature, level));
                 if (feature == SupportedFeatures.EligibleLeaderReplicas && level > 0)
                 {
-                    ClusterMinInsync.Settle(machine, decision);
+                    ClusterMinIsr.AddEnableElrRecords(machine, decision);
                 }
             }
         }
 
         if (request.ValidateOnly)
         {
-            decision.TakeBack(before);
+            decision.Truncate(before);
         }
 
         var response = new UpdateFeaturesResponse { ErrorMessage = null };
@@ -61,12 +61,12 @@ public static class FeatureUpdates
     }
 
     /// <summary>Whether the request upgrades kraft.version, which the Raft layer applies instead of a metadata record.</summary>
-    public static bool WantsVoterLog(UpdateFeaturesRequest request) =>
+    public static bool UpgradesKRaftVersion(UpdateFeaturesRequest request) =>
         !request.ValidateOnly && request.FeatureUpdates.Exists(update => update is { Feature: SupportedFeatures.KRaftVersion, MaxVersionLevel: > 0 });
 
-    private static string? Problem(ControllerMachine machine, string feature, short level, sbyte type, short kraftVersion)
+    private static string? ValidateUpdate(ControllerStateMachine machine, string feature, short level, sbyte type, short kraftVersion)
     {
-        var current = feature == SupportedFeatures.KRaftVersion ? kraftVersion : machine.Image.Features.LevelOf(feature);
+        var current = feature == SupportedFeatures.KRaftVersion ? kraftVersion : machine.Image.Features.GetLevel(feature);
         if (type is < Upgrade or > UnsafeDowngrade)
         {
             return "The controller does not support the given upgrade type.";
@@ -77,7 +77,7 @@ public static class FeatureUpdates
             return "A feature version cannot be less than 0.";
         }
 
-        if (OutOfRange(machine, feature, level, current) is { } problem)
+        if (ValidateRange(machine, feature, level, current) is { } problem)
         {
             return problem;
         }
@@ -85,7 +85,7 @@ public static class FeatureUpdates
         if (feature == SupportedFeatures.KRaftVersion)
         {
             return level < current ? "Can't downgrade the version of this feature."
-                : level > current ? machine.JudgeVoterLog().Message
+                : level > current ? machine.ValidateKRaftUpgrade().Message
                 : null;
         }
 
@@ -94,7 +94,7 @@ public static class FeatureUpdates
             : null;
     }
 
-    private static string? OutOfRange(ControllerMachine machine, string feature, short level, short current)
+    private static string? ValidateRange(ControllerStateMachine machine, string feature, short level, short current)
     {
         foreach (var range in machine.Settings.Features)
         {
@@ -102,7 +102,7 @@ public static class FeatureUpdates
             if (range.Name == feature)
             {
                 return level == current ? null
-                    : range.Contains(level) ? OtherNodes(machine, feature, level)
+                    : range.Contains(level) ? ValidateOtherNodes(machine, feature, level)
                     : $"Local controller {machine.Settings.NodeId} only supports versions {range.Lowest}-{range.Highest}";
             }
         }
@@ -111,28 +111,28 @@ public static class FeatureUpdates
     }
 
     // Every registered node must support the level, even if it is offline.
-    private static string? OtherNodes(ControllerMachine machine, string feature, short level)
+    private static string? ValidateOtherNodes(ControllerStateMachine machine, string feature, short level)
     {
         foreach (var broker in machine.Image.Brokers.Values)
         {
-            if (broker.Id != machine.Settings.NodeId && Lack(broker.Features, feature, level) is { } lack)
+            if (broker.Id != machine.Settings.NodeId && ValidateSupport(broker.Features, feature, level) is { } reason)
             {
-                return $"Broker {broker.Id} {lack}";
+                return $"Broker {broker.Id} {reason}";
             }
         }
 
         foreach (var controller in machine.Image.Controllers.Values)
         {
-            if (controller.Id != machine.Settings.NodeId && Lack(controller.Features, feature, level) is { } lack)
+            if (controller.Id != machine.Settings.NodeId && ValidateSupport(controller.Features, feature, level) is { } reason)
             {
-                return $"Controller {controller.Id} {lack}";
+                return $"Controller {controller.Id} {reason}";
             }
         }
 
         return null;
     }
 
-    private static string? Lack(ImmutableArray<FeatureRange> ranges, string feature, short level)
+    private static string? ValidateSupport(ImmutableArray<FeatureRange> ranges, string feature, short level)
     {
         var range = ranges.FirstOrDefault(range => range.Name == feature) ?? new FeatureRange(feature, 0, 0);
         return range.Contains(level) ? null
@@ -140,7 +140,7 @@ public static class FeatureUpdates
             : $"only supports versions {range.Lowest}-{range.Highest}";
     }
 
-    private static string? MetadataDowngrade(ControllerMachine machine, string feature, short to, sbyte type)
+    private static string? ValidateMetadataDowngrade(ControllerStateMachine machine, string feature, short to, sbyte type)
     {
         var from = machine.Image.Features.MetadataVersion.Level;
         if (feature != MetadataVersion.FeatureName || to >= from)
@@ -148,9 +148,9 @@ public static class FeatureUpdates
             return null;
         }
 
-        var what = $"Unsupported metadata.version downgrade from {from} to {to}.";
+        var prefix = $"Unsupported metadata.version downgrade from {from} to {to}.";
         return type == UnsafeDowngrade
-            ? $"{what} Unsafe metadata downgrade is not supported in this version."
-            : $"{what} Refusing to perform the requested downgrade because it might delete metadata information.";
+            ? $"{prefix} Unsafe metadata downgrade is not supported in this version."
+            : $"{prefix} Refusing to perform the requested downgrade because it might delete metadata information.";
     }
 }

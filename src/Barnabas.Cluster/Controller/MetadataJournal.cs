@@ -41,7 +41,7 @@ public sealed class MetadataJournal(RaftNode node, MetadataReplica replica) : IJ
             return new JournalAppend(ErrorCode.KafkaStorageError, -1);
         }
 
-        node.Appended(records.Length);
+        node.OnAppended(records.Length);
         return new JournalAppend(ErrorCode.None, node.EndOffset - 1);
     }
 

@@ -10,14 +10,14 @@ using Barnabas.Protocol.Records;
 namespace Barnabas.Cluster.Controller;
 
 /// <summary>The dependencies of a <see cref="MetadataNode"/>. Immutable.</summary>
-public sealed record MetadataNodeSetup
+public sealed record MetadataNodeDependencies
 {
     public required IDisk Disk { get; init; }
 
     /// <summary>The log directory that holds <c>__cluster_metadata-0</c> and <c>bootstrap.checkpoint</c>.</summary>
     public required string LogDirectory { get; init; }
 
-    public required RaftSetup Raft { get; init; }
+    public required RaftSettings Raft { get; init; }
 
     public required ControllerSettings Controller { get; init; }
 
@@ -42,21 +42,21 @@ public sealed record MetadataNodeSetup
 /// </summary>
 public sealed class MetadataNode
 {
-    private MetadataNode(MetadataNodeSetup setup, LoadedMetadata loaded)
+    private MetadataNode(MetadataNodeDependencies dependencies, LoadedMetadata loaded)
     {
         Replica = loaded.Replica;
-        StateFile = new QuorumStateFile(setup.Disk, setup.MetadataDirectory);
-        Raft = new RaftNode(setup.Raft, new RaftStart(
+        StateFile = new QuorumStateFile(dependencies.Disk, dependencies.MetadataDirectory);
+        Raft = new RaftNode(dependencies.Raft, new RaftStart(
             StateFile.Load(), Replica.Log.EndOffset, Replica.LastEpoch, loaded.Quorum, Replica.LastSnapshot.EndOffset));
         Journal = new MetadataJournal(Raft, Replica);
-        var refusals = new MachineRefusals(ErrorCode.NotController, ErrorCode.NotController, ErrorCode.ThrottlingQuotaExceeded);
-        var machine = new ControllerMachine(setup.Controller, Replica.Images)
+        var errors = new StateMachineErrors(ErrorCode.NotController, ErrorCode.NotController, ErrorCode.ThrottlingQuotaExceeded);
+        var machine = new ControllerStateMachine(dependencies.Controller, Replica.Images)
         {
-            KRaftVersion = () => Raft.KRaftVersion, JudgeVoterLog = () => Raft.VoterChanges!.JudgeLog(),
+            KRaftVersion = () => Raft.KRaftVersion, ValidateKRaftUpgrade = () => Raft.VoterChanges!.ValidateKRaftUpgrade(),
         };
-        Controller = new MachineHost<ControllerMachine, MetadataRecord>(machine, Journal, refusals);
-        Bootstrap = BootstrapOf(setup, loaded);
-        Committed = new CommittedMetadata(setup, Replica, Raft);
+        Controller = new StateMachineHost<ControllerStateMachine, MetadataRecord>(machine, Journal, errors);
+        Bootstrap = LoadBootstrapRecords(dependencies, loaded);
+        Committed = new CommittedMetadata(dependencies, Replica, Raft);
     }
 
     public RaftNode Raft { get; }
@@ -67,7 +67,7 @@ public sealed class MetadataNode
     public CommittedMetadata Committed { get; }
 
     /// <summary>Runs the controller on the Raft log.</summary>
-    public MachineHost<ControllerMachine, MetadataRecord> Controller { get; }
+    public StateMachineHost<ControllerStateMachine, MetadataRecord> Controller { get; }
 
     public MetadataJournal Journal { get; }
 
@@ -83,36 +83,36 @@ public sealed class MetadataNode
     /// <summary>Reads the latest snapshot, the log after it, and the quorum state. Blocks.</summary>
     /// <exception cref="IOException">The disk failed, or the log is corrupt.</exception>
     /// <exception cref="MalformedException">A file has unsupported contents.</exception>
-    public static MetadataNode Load(MetadataNodeSetup setup, MetadataPublisher publisher, long nowMs)
+    public static MetadataNode Load(MetadataNodeDependencies dependencies, MetadataPublisher publisher, long nowMs)
     {
-        var place = new MetadataPlace(setup.Disk, setup.LogDirectory, setup.Log, setup.Report) { IsOnlyCopy = !setup.HasPeers };
-        return new MetadataNode(setup, MetadataLoad.Run(place, publisher, nowMs));
+        var location = new MetadataLocation(dependencies.Disk, dependencies.LogDirectory, dependencies.Log, dependencies.Report) { IsOnlyCopy = !dependencies.HasPeers };
+        return new MetadataNode(dependencies, MetadataLoader.Load(location, publisher, nowMs));
     }
 
     /// <summary>Truncates the log to the offset at which it diverges from the leader's log. Blocks.</summary>
     public void TruncateTo(long offset)
     {
         Replica.TruncateTo(offset);
-        Raft.LogCut(Replica.Log.EndOffset, Replica.LastEpoch);
+        Raft.OnLogTruncated(Replica.Log.EndOffset, Replica.LastEpoch);
     }
 
     /// <summary>Replaces the entire log with a snapshot from the leader. Blocks.</summary>
-    public void StartOver(SnapshotId snapshot, long nowMs)
+    public void ResetToSnapshot(SnapshotId snapshot, long nowMs)
     {
-        Replica.StartOver(snapshot, Raft.Quorum, nowMs);
-        Raft.StartedOver(snapshot);
+        Replica.ResetToSnapshot(snapshot, Raft.Quorum, nowMs);
+        Raft.OnSnapshotLoaded(snapshot);
     }
 
     // Kafka 4.4 stores the bootstrap records in the first snapshot. Older versions and Barnabas use a separate file.
-    private static IReadOnlyList<MetadataRecord> BootstrapOf(MetadataNodeSetup setup, LoadedMetadata loaded)
+    private static IReadOnlyList<MetadataRecord> LoadBootstrapRecords(MetadataNodeDependencies dependencies, LoadedMetadata loaded)
     {
         const string Name = "bootstrap.checkpoint";
         var records = loaded.Bootstrap;
         if (records.Count == 0 && !loaded.Replica.Images.Latest.Features.HasMetadataVersion
-            && setup.Disk.FileExists(Path.Join(setup.LogDirectory, Name)))
+            && dependencies.Disk.FileExists(Path.Join(dependencies.LogDirectory, Name)))
         {
-            var reader = new Collecting();
-            new SnapshotFiles(setup.Disk, setup.LogDirectory).ReadFile(Name, reader);
+            var reader = new RecordCollector();
+            new SnapshotFiles(dependencies.Disk, dependencies.LogDirectory).ReadFile(Name, reader);
             records = reader.Records;
         }
 
@@ -120,7 +120,7 @@ public sealed class MetadataNode
     }
 
     /// <summary>Collects the records of <c>bootstrap.checkpoint</c>.</summary>
-    private sealed class Collecting : IMetadataReader
+    private sealed class RecordCollector : IMetadataReader
     {
         public List<MetadataRecord> Records { get; } = [];
 

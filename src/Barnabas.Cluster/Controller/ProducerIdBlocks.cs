@@ -12,7 +12,7 @@ public static class ProducerIdBlocks
 
     /// <summary>Allocates the next block to a broker.</summary>
     public static AllocateProducerIdsResponse Decide(
-        ControllerMachine machine, AllocateProducerIdsRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine machine, AllocateProducerIdsRequest request, Decision<MetadataRecord> decision)
     {
         if (machine.Image.Brokers.Find(request.BrokerId) is not { } broker || broker.Epoch != request.BrokerEpoch)
         {

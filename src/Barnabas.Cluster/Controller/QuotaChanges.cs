@@ -16,10 +16,10 @@ public static class QuotaChanges
     private const string User = "user", ClientId = "client-id", Ip = "ip";
 
     /// <summary>The tolerance within which a value counts as an integer, as in Kafka.</summary>
-    private const double Whole = 1e-6;
+    private const double IntegerTolerance = 1e-6;
 
     public static AlterClientQuotasResponse Decide(
-        ControllerMachine machine, AlterClientQuotasRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine machine, AlterClientQuotasRequest request, Decision<MetadataRecord> decision)
     {
         var before = decision.Count;
         var results = new Dictionary<string, AlterClientQuotasResponse.EntryData>(StringComparer.Ordinal);
@@ -29,11 +29,11 @@ public static class QuotaChanges
             var entity = entry.Entity.GroupBy(part => part.EntityType).Select(same => same.Last())
                 .OrderBy(part => part.EntityType, StringComparer.Ordinal).ToList();
             var name = $"ClientQuotaEntity(entries={{{string.Join(", ", entity.Select(part => $"{part.EntityType}={part.EntityName ?? "null"}"))}}})";
-            var isTwice = results.ContainsKey(name) || entry.Ops.DistinctBy(op => op.Key).Count() < entry.Ops.Count;
-            var problem = isTwice ? $"Ignoring duplicate entity {name}" : ProblemOf(entity) ?? ProblemOf(entity, entry.Ops);
+            var isDuplicate = results.ContainsKey(name) || entry.Ops.DistinctBy(op => op.Key).Count() < entry.Ops.Count;
+            var problem = isDuplicate ? $"Ignoring duplicate entity {name}" : Validate(entity) ?? Validate(entity, entry.Ops);
             if (problem is null)
             {
-                entry.Ops.ForEach(op => Add(machine.Image.Kept, entity, op, decision));
+                entry.Ops.ForEach(op => Add(machine.Image.Security, entity, op, decision));
             }
 
             // A duplicate entity gets a single result.
@@ -50,14 +50,14 @@ public static class QuotaChanges
 
         if (request.ValidateOnly)
         {
-            decision.TakeBack(before);
+            decision.Truncate(before);
         }
 
         return new AlterClientQuotasResponse { Entries = [.. results.Values] };
     }
 
     /// <summary>Creates the response for a request that fails as a whole.</summary>
-    public static AlterClientQuotasResponse Refused(AlterClientQuotasRequest request, ErrorCode error, string? message) => new()
+    public static AlterClientQuotasResponse CreateErrorResponse(AlterClientQuotasRequest request, ErrorCode error, string? message) => new()
     {
         Entries = request.Entries.ConvertAll(entry => new AlterClientQuotasResponse.EntryData
         {
@@ -67,7 +67,7 @@ public static class QuotaChanges
         }),
     };
 
-    private static void Add(KeptImage kept, Entity entity, Op op, Decision<MetadataRecord> decision)
+    private static void Add(SecurityImage security, Entity entity, Op op, Decision<MetadataRecord> decision)
     {
         var record = new ClientQuotaRecord
         {
@@ -76,13 +76,13 @@ public static class QuotaChanges
             Value = op.Remove ? 0 : op.Value,
             Remove = op.Remove,
         };
-        if (kept.FindQuota(record) is var now && (op.Remove ? now is not null : now?.Value != op.Value))
+        if (security.FindQuota(record) is var current && (op.Remove ? current is not null : current?.Value != op.Value))
         {
             decision.Add(new MetadataRecord(ClientQuotaRecord.RecordType, 0, record));
         }
     }
 
-    private static string? ProblemOf(Entity entity)
+    private static string? Validate(Entity entity)
     {
         foreach (var part in entity)
         {
@@ -105,7 +105,7 @@ public static class QuotaChanges
             : $"{address.EntityName} is not a valid IP or resolvable host.";
     }
 
-    private static string? ProblemOf(Entity entity, List<Op> ops)
+    private static string? Validate(Entity entity, List<Op> ops)
     {
         foreach (var op in ops.Where(op => !op.Remove))
         {
@@ -130,7 +130,7 @@ public static class QuotaChanges
                 return $"Proposed value for {op.Key} is too large for {type}.";
             }
 
-            if (type.Length > 0 && Math.Abs(op.Value - Math.Round(op.Value)) > Whole)
+            if (type.Length > 0 && Math.Abs(op.Value - Math.Round(op.Value)) > IntegerTolerance)
             {
                 return $"{op.Key} cannot be a fractional value.";
             }

@@ -35,7 +35,7 @@ public static class SupportedFeatures
     ];
 
     /// <summary>Whether Barnabas supports the feature level.</summary>
-    public static bool Has(string feature, short level)
+    public static bool IsSupported(string feature, short level)
     {
         foreach (var range in All)
         {
@@ -51,9 +51,9 @@ public static class SupportedFeatures
     /// <summary>
     /// Returns an operator warning for each capability that the cluster's metadata expects but this node does not provide.
     /// </summary>
-    public static IEnumerable<string> ShortcomingsOf(MetadataImage image, bool hasAuthorizer)
+    public static IEnumerable<string> GetWarnings(MetadataImage image, bool hasAuthorizer)
     {
-        if (!hasAuthorizer && image.Kept.AccessRights.Any())
+        if (!hasAuthorizer && image.Security.Acls.Any())
         {
             yield return "the cluster has ACLs, but this node has no authorizer and allows every operation; set "
                 + "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
@@ -61,7 +61,7 @@ public static class SupportedFeatures
 
         foreach (var feature in image.Features.All)
         {
-            if (!Has(feature.Name, feature.Level))
+            if (!IsSupported(feature.Name, feature.Level))
             {
                 yield return $"the cluster uses {feature.Name} {feature.Level}, which this version of Barnabas does not support: the features of "
                     + "that level are unavailable";

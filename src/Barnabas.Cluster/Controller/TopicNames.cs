@@ -7,7 +7,7 @@ namespace Barnabas.Cluster.Controller;
 public static class TopicNames
 {
     /// <summary>The maximum length of a topic name, in characters.</summary>
-    public const int LengthMax = 249;
+    public const int MaxLength = 249;
 
     /// <summary>The KRaft metadata log. Clients cannot create a topic with this name.</summary>
     public const string ClusterMetadata = "__cluster_metadata";
@@ -19,7 +19,7 @@ public static class TopicNames
     public static bool IsInternal(string name) => InternalTopics.Find(name) is not null;
 
     /// <summary>Returns Kafka's error message for an invalid name, or null if the name is valid.</summary>
-    public static string? Problem(string name)
+    public static string? Validate(string name)
     {
         if (name.Length == 0)
         {
@@ -31,9 +31,9 @@ public static class TopicNames
             return $"Topic name is invalid: '{name}' is not allowed";
         }
 
-        if (name.Length > LengthMax)
+        if (name.Length > MaxLength)
         {
-            return $"Topic name is invalid: the length of '{name}' is longer than the max allowed length {LengthMax}";
+            return $"Topic name is invalid: the length of '{name}' is longer than the max allowed length {MaxLength}";
         }
 
         foreach (var c in name)
@@ -50,7 +50,7 @@ public static class TopicNames
     /// <summary>
     /// Returns an existing topic whose name is the same after replacing dots with underscores, as metric names do, or null.
     /// </summary>
-    public static string? CollidesWith(string name, TopicsImage topics)
+    public static string? FindCollision(string name, TopicsImage topics)
     {
         if (!name.Contains('.') && !name.Contains('_'))
         {

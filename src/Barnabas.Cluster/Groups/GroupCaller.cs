@@ -7,5 +7,5 @@ namespace Barnabas.Cluster.Groups;
 public sealed record GroupCaller(string ClientId, string ClientHost, short Version)
 {
     /// <summary>Returns whether the client may describe a topic that a pattern matches. Null without an authorizer. Thread-safe.</summary>
-    public Func<string, bool>? MaySee { get; init; }
+    public Func<string, bool>? CanDescribe { get; init; }
 }

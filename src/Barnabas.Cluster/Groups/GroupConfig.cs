@@ -6,19 +6,19 @@ namespace Barnabas.Cluster.Groups;
 public sealed record GroupConfig
 {
     /// <summary><c>group.min.session.timeout.ms</c></summary>
-    public int SessionTimeoutMinMs { get; init; } = 6_000;
+    public int MinSessionTimeoutMs { get; init; } = 6_000;
 
     /// <summary><c>group.max.session.timeout.ms</c></summary>
-    public int SessionTimeoutMaxMs { get; init; } = 1_800_000;
+    public int MaxSessionTimeoutMs { get; init; } = 1_800_000;
 
     /// <summary><c>group.initial.rebalance.delay.ms</c>: how long a group that was empty waits for more members.</summary>
     public int InitialRebalanceDelayMs { get; init; } = 3_000;
 
     /// <summary><c>group.max.size</c>: the maximum number of members in a classic group.</summary>
-    public int GroupSizeMax { get; init; } = int.MaxValue;
+    public int MaxGroupSize { get; init; } = int.MaxValue;
 
     /// <summary><c>offset.metadata.max.bytes</c>. Despite the name, Kafka counts UTF-16 code units.</summary>
-    public int OffsetMetadataMax { get; init; } = 4_096;
+    public int MaxOffsetMetadataLength { get; init; } = 4_096;
 
     /// <summary><c>offsets.retention.minutes</c>, in milliseconds.</summary>
     public long OffsetsRetentionMs { get; init; } = 10_080L * 60 * 1000;
@@ -33,5 +33,5 @@ public sealed record GroupConfig
     public ConsumerGroupConfig Consumer { get; init; } = new();
 
     /// <summary>The maximum number of records in one expiration or deletion decision. The rest follow in the next decision.</summary>
-    public int RecordsPerDecisionMax { get; init; } = 1_000;
+    public int MaxRecordsPerDecision { get; init; } = 1_000;
 }

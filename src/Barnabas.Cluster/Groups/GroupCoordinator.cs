@@ -14,7 +14,7 @@ namespace Barnabas.Cluster.Groups;
 /// The groups and committed offsets of one <c>__consumer_offsets</c> partition, as a function of its records. This class holds the state;
 /// the operations and <see cref="Group"/> subclasses hold the logic. Owned by the loop of the partition's shard.
 /// </summary>
-public sealed class GroupCoordinator : IMachine<GroupRecord>
+public sealed class GroupCoordinator : IStateMachine<GroupRecord>
 {
     /// <summary>The length of the suffix that <see cref="NewMemberId"/> adds: a hyphen and a UUID.</summary>
     internal const int MemberIdSuffixBytes = 37;
@@ -41,7 +41,7 @@ public sealed class GroupCoordinator : IMachine<GroupRecord>
         Config = config;
         Loop = loop;
         _random = random;
-        _expiry = new LoopTimer(Loop, () => Submit(new ExpireOffsetsChore(this)));
+        _expiry = new LoopTimer(Loop, () => Submit(new ExpireOffsetsOperation(this)));
     }
 
     /// <summary>
@@ -57,7 +57,7 @@ public sealed class GroupCoordinator : IMachine<GroupRecord>
     internal Loop Loop { get; }
 
     /// <summary>The time used for offset expiration, in wall-clock milliseconds. Valid only while active.</summary>
-    internal long NowForAgesMs => _ages!.NowMs(Loop.NowWallMs, Loop.NowUs);
+    internal long AgeClockMs => _ages!.NowMs(Loop.NowWallMs, Loop.NowUs);
 
     /// <summary>The current metadata. Read it once per decision, because it can change between reads.</summary>
     internal MetadataImage Image => _image();
@@ -115,7 +115,7 @@ public sealed class GroupCoordinator : IMachine<GroupRecord>
     }
 
     /// <inheritdoc/>
-    public void Loaded(long nowMs)
+    public void OnLoaded(long nowMs)
     {
         IsActive = true;
         _ages = new AgeClock(nowMs, Loop.NowUs);
@@ -127,7 +127,7 @@ public sealed class GroupCoordinator : IMachine<GroupRecord>
     }
 
     /// <inheritdoc/>
-    public void Unloaded(ErrorCode error)
+    public void OnUnloaded(ErrorCode error)
     {
         IsActive = false;
         _expiry.Cancel();
@@ -140,7 +140,7 @@ public sealed class GroupCoordinator : IMachine<GroupRecord>
     }
 
     /// <summary>Whether the group exists, with members or only offsets. Call on the owning loop.</summary>
-    public bool Knows(string groupId) => _groups.ContainsKey(groupId);
+    public bool Contains(string groupId) => _groups.ContainsKey(groupId);
 
     internal Group? Find(string groupId) => _groups.GetValueOrDefault(groupId);
 
@@ -159,11 +159,11 @@ public sealed class GroupCoordinator : IMachine<GroupRecord>
     internal void SubmitLater(Operation<GroupCoordinator, GroupRecord> operation) => Loop.Post(new ActionTask(() => Submit(operation)));
 
     /// <summary>Deletes the offsets of a deleted topic. Call on the owning loop.</summary>
-    public void ForgetTopic(string topic, Uuid topicId)
+    public void OnTopicDeleted(string topic, Uuid topicId)
     {
         if (IsActive)
         {
-            Submit(new ForgetTopicChore(this, topic, topicId));
+            Submit(new DeleteTopicOffsetsOperation(this, topic, topicId));
         }
     }
 

@@ -4,7 +4,7 @@ using Barnabas.Cluster.StateMachines;
 namespace Barnabas.Cluster.Groups;
 
 /// <summary>An operation that a group coordinator starts itself.</summary>
-internal abstract class GroupChore : CoordinatorChore<GroupCoordinator, GroupRecord, GroupConfig>;
+internal abstract class InternalGroupOperation : InternalCoordinatorOperation<GroupCoordinator, GroupRecord, GroupConfig>;
 
 /// <summary>A client request to a group coordinator.</summary>
 /// <inheritdoc cref="CoordinatorRequest{TMachine,TRecord,TConfig,TResponse}"/>

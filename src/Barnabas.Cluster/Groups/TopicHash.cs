@@ -16,10 +16,10 @@ public static class TopicHash
     private const byte Magic = 0;
 
     // Every join of a group hashes the same topics. Images are immutable, so cached hashes are valid on any loop.
-    private static readonly ConditionalWeakTable<TopicImage, Remembered> Known = [];
+    private static readonly ConditionalWeakTable<TopicImage, CachedHash> Cache = [];
 
     /// <summary>Returns the hash of a group's topics, which must be in ordinal name order, or 0 for no topics.</summary>
-    public static long OfGroup(IReadOnlyCollection<TopicImage> topics, MetadataImage image)
+    public static long HashGroup(IReadOnlyCollection<TopicImage> topics, MetadataImage image)
     {
         if (topics.Count == 0)
         {
@@ -29,27 +29,27 @@ public static class TopicHash
         var bytes = new ArrayBufferWriter<byte>(8 * topics.Count);
         foreach (var topic in topics)
         {
-            Write(bytes, OfTopic(topic, image));
+            Write(bytes, HashTopic(topic, image));
         }
 
         return (long)XxHash3.HashToUInt64(bytes.WrittenSpan);
     }
 
     // Returns the cached hash of one topic in an image.
-    private static long OfTopic(TopicImage topic, MetadataImage image)
+    private static long HashTopic(TopicImage topic, MetadataImage image)
     {
-        if (Known.TryGetValue(topic, out var known) && ReferenceEquals(known.Brokers, image.Brokers))
+        if (Cache.TryGetValue(topic, out var known) && ReferenceEquals(known.Brokers, image.Brokers))
         {
             return known.Hash;
         }
 
-        var hash = OfTopic(topic, partition => RacksOf(topic.Partitions[partition], image));
-        Known.AddOrUpdate(topic, new Remembered(image.Brokers, hash));
+        var hash = HashTopic(topic, partition => GetRacks(topic.Partitions[partition], image));
+        Cache.AddOrUpdate(topic, new CachedHash(image.Brokers, hash));
         return hash;
     }
 
     /// <summary>Returns the hash of a topic's ID, name, partitions, and sorted replica racks.</summary>
-    public static long OfTopic(TopicImage topic, Func<int, IEnumerable<string>> racks)
+    public static long HashTopic(TopicImage topic, Func<int, IEnumerable<string>> racks)
     {
         var bytes = new ArrayBufferWriter<byte>(256);
         bytes.Write([Magic]);
@@ -71,7 +71,7 @@ public static class TopicHash
     }
 
     /// <summary>Returns the racks of a partition's replicas in ordinal order, one for each replica whose broker has a rack.</summary>
-    public static IEnumerable<string> RacksOf(PartitionImage partition, MetadataImage image)
+    public static IEnumerable<string> GetRacks(PartitionImage partition, MetadataImage image)
     {
         var racks = new List<string>(partition.Replicas.Length);
         foreach (var replica in partition.Replicas)
@@ -111,5 +111,5 @@ public static class TopicHash
     }
 
     /// <summary>A topic's hash for one set of brokers. Immutable.</summary>
-    private sealed record Remembered(PersistentMap<int, BrokerImage> Brokers, long Hash);
+    private sealed record CachedHash(PersistentMap<int, BrokerImage> Brokers, long Hash);
 }

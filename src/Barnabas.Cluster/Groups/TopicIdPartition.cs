@@ -11,6 +11,6 @@ public readonly record struct TopicIdPartition(Uuid TopicId, int Partition) : IC
 }
 
 /// <summary>A partition that a member owns. The member may not commit offsets for it with an older epoch.</summary>
-/// <param name="At">The partition.</param>
+/// <param name="Partition">The partition.</param>
 /// <param name="Epoch">The epoch of the target assignment that gave it to the member.</param>
-internal readonly record struct HeldPartition(TopicIdPartition At, int Epoch);
+internal readonly record struct HeldPartition(TopicIdPartition Partition, int Epoch);

@@ -12,8 +12,8 @@ internal sealed class TopicWatch
     private object? _brokers;
 
     /// <summary>Whether the topics and brokers are unchanged since the last check.</summary>
-    public bool HasSeen(MetadataImage image) => ReferenceEquals(_topics, image.Topics) && ReferenceEquals(_brokers, image.Brokers);
+    public bool IsUnchanged(MetadataImage image) => ReferenceEquals(_topics, image.Topics) && ReferenceEquals(_brokers, image.Brokers);
 
     /// <summary>Records that the image matches the group's topic hash.</summary>
-    public void See(MetadataImage image) => (_topics, _brokers) = (image.Topics, image.Brokers);
+    public void MarkChecked(MetadataImage image) => (_topics, _brokers) = (image.Topics, image.Brokers);
 }

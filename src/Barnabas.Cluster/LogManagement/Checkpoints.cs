@@ -7,7 +7,7 @@ namespace Barnabas.Cluster.LogManagement;
 /// Writes the offset checkpoint files of a log directory, on first use and whenever they change. Owned by the log maintenance loop, and
 /// during shutdown by the stopping thread.
 /// </summary>
-public sealed class Checkpoints(LogDirectory directory, Func<IReadOnlyList<Replica>> replicasHere)
+public sealed class Checkpoints(LogDirectory directory, Func<IReadOnlyList<Replica>> getReplicas)
 {
     private List<PartitionOffset>? _recoveryPoints;
     private List<PartitionOffset>? _logStarts;
@@ -18,34 +18,34 @@ public sealed class Checkpoints(LogDirectory directory, Func<IReadOnlyList<Repli
 
     public void WriteRecoveryPoints() => Write(
         ref _recoveryPoints,
-        [.. replicasHere().Select(r => new PartitionOffset(r.Partition, r.Log.RecoveryPoint))],
+        [.. getReplicas().Select(r => new PartitionOffset(r.Partition, r.Log.RecoveryPoint))],
         directory.WriteRecoveryPoints);
 
     /// <summary>Writes the log start offsets that are not at a segment boundary.</summary>
     public void WriteLogStarts() => Write(
         ref _logStarts,
-        [.. replicasHere().Where(r => r.View.LogStartOffset > r.View.FirstSegmentOffset)
+        [.. getReplicas().Where(r => r.View.LogStartOffset > r.View.FirstSegmentOffset)
             .Select(r => new PartitionOffset(r.Partition, r.View.LogStartOffset))],
         directory.WriteLogStarts);
 
     public void WriteHighWatermarks() => Write(
         ref _highWatermarks,
-        [.. replicasHere().Select(r => new PartitionOffset(r.Partition, r.View.HighWatermark))],
+        [.. getReplicas().Select(r => new PartitionOffset(r.Partition, r.View.HighWatermark))],
         directory.WriteHighWatermarks);
 
     /// <summary>Writes each log's first dirty offset.</summary>
     public void WriteCleanerOffsets() => Write(
         ref _cleanerOffsets,
-        [.. replicasHere().Select(r => new PartitionOffset(r.Partition, r.View.FirstDirtyOffset)).Where(o => o.Offset >= 0)],
+        [.. getReplicas().Select(r => new PartitionOffset(r.Partition, r.View.FirstDirtyOffset)).Where(o => o.Offset >= 0)],
         directory.WriteCleanerOffsets);
 
     private static void Write(
-        ref List<PartitionOffset>? before, List<PartitionOffset> now, Action<IReadOnlyCollection<PartitionOffset>> write)
+        ref List<PartitionOffset>? previous, List<PartitionOffset> current, Action<IReadOnlyCollection<PartitionOffset>> write)
     {
-        if (before is null || !before.SequenceEqual(now))
+        if (previous is null || !previous.SequenceEqual(current))
         {
-            write(now);
-            before = now;
+            write(current);
+            previous = current;
         }
     }
 }

@@ -5,13 +5,13 @@ using Barnabas.Log.Compaction;
 namespace Barnabas.Cluster.LogManagement;
 
 /// <summary>The result of a compaction run.</summary>
-internal enum CleaningEnd
+internal enum CleaningResult
 {
     /// <summary>The log was compacted as far as possible.</summary>
     Done,
 
     /// <summary>The log changed, the disk was full, or the disk failed. The remaining work is picked up later.</summary>
-    GivenUp,
+    Aborted,
 
     /// <summary>The log cannot be compacted.</summary>
     Impossible,
@@ -24,13 +24,13 @@ internal enum CleaningEnd
 internal sealed class CleanerThread
 {
     /// <summary>Small enough that a step does not noticeably delay a request.</summary>
-    private const int StepBytesMax = 64 << 10;
+    private const int MaxStepBytes = 64 << 10;
 
     /// <summary>
     /// The ratio of backoff to work when no I/O limit is configured. Requests then compete with the cleaner for a core so rarely that p99
     /// latency barely changes.
     /// </summary>
-    private const int RestsPerWork = 15;
+    private const int BackoffRatio = 15;
 
     /// <summary>
     /// Caps the backoff at the time that the I/O would take at this rate, because the measured step time can include waits for a slow disk
@@ -40,39 +40,39 @@ internal sealed class CleanerThread
 
     private readonly Loop _loop;
     private readonly Func<CleanerSettings> _settings;
-    private readonly Action<CleanerThread, CleaningEnd, string> _ended;
+    private readonly Action<CleanerThread, CleaningResult, string> _ended;
     private readonly ActionTimer _timer;
     private Replica? _replica; // the replica being compacted
     private CompactionJob? _job;
-    private bool _isStopping, _isHasty;
+    private bool _isStopping, _skipsBackoff;
     private long _bytesCounted, _beganUs, _readyUs;
 
     /// <summary>Creates an idle cleaner thread.</summary>
     /// <param name="loop">A dedicated loop that runs one task per turn, so that other loops run between steps.</param>
     /// <param name="settings">Returns this thread's share of the limits.</param>
     /// <param name="ended">Called on <paramref name="loop"/> with the result and reason of each run.</param>
-    public CleanerThread(Loop loop, Func<CleanerSettings> settings, Action<CleanerThread, CleaningEnd, string> ended)
+    public CleanerThread(Loop loop, Func<CleanerSettings> settings, Action<CleanerThread, CleaningResult, string> ended)
     {
         _loop = loop;
         _settings = settings;
         _ended = ended;
-        _timer = new ActionTimer(() => GoOn(Work));
+        _timer = new ActionTimer(() => Resume(Work));
     }
 
     /// <summary>The replica currently assigned to this thread. Accessed only by the <see cref="LogCleaner"/>.</summary>
-    public Replica? Given { get; set; }
+    public Replica? Assigned { get; set; }
 
     /// <summary>
-    /// Starts compacting a replica. <paramref name="isHasty"/> disables the backoff, for a log that is written faster than it is compacted.
+    /// Starts compacting a replica. <paramref name="skipsBackoff"/> disables the backoff, for a log that is written faster than it is compacted.
     /// Call from any thread, after the previous run has ended.
     /// </summary>
-    public void Begin(Replica replica, CompactionPlan plan, CompactionOrder order, bool isHasty) => OnShard(replica, () =>
+    public void Begin(Replica replica, CompactionPlan plan, CompactionOptions order, bool skipsBackoff) => OnShard(replica, () =>
     {
-        var job = IsLost(replica) ? null : replica.Log.Compaction.Begin(plan, order);
+        var job = IsOffline(replica) ? null : replica.Log.Compaction.Begin(plan, order);
         _loop.Post(new ActionTask(() =>
         {
-            (_replica, _job, _bytesCounted, _isHasty) = (replica, job, 0, isHasty);
-            GoOn(job is null ? GiveUp : Work);
+            (_replica, _job, _bytesCounted, _skipsBackoff) = (replica, job, 0, skipsBackoff);
+            Resume(job is null ? Abort : Work);
         }));
     });
 
@@ -83,27 +83,27 @@ internal sealed class CleanerThread
         if (_timer.IsSet)
         {
             _loop.Timers.Cancel(_timer);
-            GiveUp();
+            Abort();
         }
     }));
 
     /// <summary>Whether the replica is offline, or about to be because its disk failed. Thread-safe.</summary>
-    internal static bool IsLost(Replica replica) => replica.Failure is not null || replica.Shard.Health.Failure is not null;
+    internal static bool IsOffline(Replica replica) => replica.Failure is not null || replica.Shard.Health.Failure is not null;
 
     private void Work()
     {
         var (replica, settings, job) = (_replica!, _settings(), _job!);
-        if (IsLost(replica))
+        if (IsOffline(replica))
         {
-            GiveUp();
+            Abort();
             return;
         }
 
         _beganUs = _loop.NowUs;
         try
         {
-            var bytesMax = Math.Clamp(settings.Memory.IoBytes, 1024, StepBytesMax);
-            switch (job.Step((int)Math.Clamp(settings.IoBytesPerSecond, 1024, bytesMax)))
+            var maxBytes = Math.Clamp(settings.Memory.IoBytes, 1024, MaxStepBytes);
+            switch (job.Step((int)Math.Clamp(settings.IoBytesPerSecond, 1024, maxBytes)))
             {
                 case CompactionStep.Cleaned:
                     Exchange(job);
@@ -111,45 +111,45 @@ internal sealed class CleanerThread
                 case CompactionStep.Done:
                     Complete(job);
                     return;
-                case CompactionStep.Impossible:
-                    End(CleaningEnd.Impossible, job.Problem!);
+                case CompactionStep.Failed:
+                    End(CleaningResult.Impossible, job.Error!);
                     return;
                 default:
                     break;
             }
         }
-        catch (ShortageException e)
+        catch (ResourceExhaustedException e)
         {
             // The log is unchanged. Discard the partial output and retry after the next backoff.
-            replica.Shard.Health.Lacks(e);
-            GiveUp();
+            replica.Shard.Health.OnResourceExhausted(e);
+            Abort();
             return;
         }
         catch (IOException e)
         {
-            ReadOrWriteFailed(replica, e);
+            OnIoError(replica, e);
             return;
         }
 
         // The next turn's timestamp gives the duration of this step.
-        Post(Rest);
+        Post(BackOff);
     }
 
-    private void Rest()
+    private void BackOff()
     {
         var (job, settings) = (_job!, _settings());
-        var moved = job.BytesMoved - _bytesCounted;
+        var moved = job.BytesProcessed - _bytesCounted;
         _readyUs = Math.Max(_readyUs, _loop.NowUs);
         if (settings.IsLimited)
         {
             _readyUs += (long)(moved / Math.Max(1, settings.IoBytesPerSecond) * 1_000_000);
         }
-        else if (!_isHasty)
+        else if (!_skipsBackoff)
         {
-            _readyUs += Math.Min((_loop.NowUs - _beganUs) * RestsPerWork, (long)(moved / SlowestBytesPerSecond * 1_000_000));
+            _readyUs += Math.Min((_loop.NowUs - _beganUs) * BackoffRatio, (long)(moved / SlowestBytesPerSecond * 1_000_000));
         }
 
-        _bytesCounted = job.BytesMoved;
+        _bytesCounted = job.BytesProcessed;
         if (_readyUs - _loop.NowUs < 1000)
         {
             Post(Work);
@@ -167,20 +167,20 @@ internal sealed class CleanerThread
             SwapJob? swap = null;
             try
             {
-                swap = IsLost(replica) ? null : replica.Log.Compaction.Exchange(job);
+                swap = IsOffline(replica) ? null : replica.Log.Compaction.Swap(job);
             }
             catch (IOException e)
             {
-                replica.Shard.DiskFailed(replica, e);
+                replica.Shard.OnDiskFailure(replica, e);
             }
 
             if (swap is null)
             {
-                Post(GiveUp);
+                Post(Abort);
             }
             else
             {
-                replica.Shard.Upkeep.Swap(replica, swap, () => Post(Work));
+                replica.Shard.Maintenance.Swap(replica, swap, () => Post(Work));
             }
         });
     }
@@ -191,13 +191,13 @@ internal sealed class CleanerThread
         OnShard(replica, () =>
         {
             replica.Log.Compaction.Complete(job);
-            Post(() => End(CleaningEnd.Done));
+            Post(() => End(CleaningResult.Done));
         });
     }
 
-    private void GiveUp() => End(CleaningEnd.GivenUp);
+    private void Abort() => End(CleaningResult.Aborted);
 
-    private void ReadOrWriteFailed(Replica replica, IOException error)
+    private void OnIoError(Replica replica, IOException error)
     {
         EndJob(); // no file may be touched once the directory is offline
         OnShard(replica, () =>
@@ -205,18 +205,18 @@ internal sealed class CleanerThread
             // The error is expected if the partition was deleted along with its files.
             if (replica.Failure is null)
             {
-                replica.Shard.DiskFailed(replica, error);
+                replica.Shard.OnDiskFailure(replica, error);
             }
 
-            Post(GiveUp);
+            Post(Abort);
         });
     }
 
-    private void End(CleaningEnd end, string reason = "")
+    private void End(CleaningResult result, string reason = "")
     {
         EndJob();
         _replica = null;
-        _ended(this, end, reason);
+        _ended(this, result, reason);
     }
 
     private void EndJob()
@@ -234,11 +234,11 @@ internal sealed class CleanerThread
     }
 
     /// <summary>Every continuation passes through here, so that no work starts after a stop.</summary>
-    private void GoOn(Action next)
+    private void Resume(Action next)
     {
         if (_isStopping)
         {
-            GiveUp();
+            Abort();
         }
         else
         {
@@ -246,7 +246,7 @@ internal sealed class CleanerThread
         }
     }
 
-    private void Post(Action action) => _loop.Post(new ActionTask(() => GoOn(action)));
+    private void Post(Action action) => _loop.Post(new ActionTask(() => Resume(action)));
 
     private static void OnShard(Replica replica, Action action) => replica.Shard.Loop.Post(new ActionTask(action));
 }

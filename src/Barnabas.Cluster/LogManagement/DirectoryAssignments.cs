@@ -10,16 +10,16 @@ public readonly record struct ReplicaAssignment(Uuid TopicId, int Partition, Uui
 /// Collects replicas whose directory differs from the metadata, until they are reported to the controller. Owned by the loop of
 /// <see cref="LocalReplicas"/>.
 /// </summary>
-internal sealed class DirectoryAssignments(LocalReplicasSetup setup, Func<MetadataImage> image)
+internal sealed class DirectoryAssignments(LocalReplicasDependencies dependencies, Func<MetadataImage> image)
 {
-    private readonly List<ReplicaAssignment> _notes = [];
+    private readonly List<ReplicaAssignment> _pending = [];
 
     /// <summary>Queues the replica's directory if it differs from the directory in the metadata.</summary>
-    public void Note(Replica replica, ReplicaDirectory directory, Uuid assigned)
+    public void Add(Replica replica, ReplicaDirectory directory, Uuid assigned)
     {
         if (directory.Id != assigned && image().Features.MetadataVersion.HasDirectories)
         {
-            _notes.Add(new ReplicaAssignment(replica.TopicId, replica.Partition.Partition, directory.Id));
+            _pending.Add(new ReplicaAssignment(replica.TopicId, replica.Partition.Partition, directory.Id));
         }
     }
 
@@ -28,21 +28,21 @@ internal sealed class DirectoryAssignments(LocalReplicasSetup setup, Func<Metada
     /// <param name="partition">The partition index.</param>
     /// <param name="assigned">The directory in the metadata.</param>
     /// <param name="marker">The <see cref="DirectoryIds"/> value that gives the reason.</param>
-    public void NoteOffline(Uuid topicId, int partition, Uuid assigned, Uuid marker)
+    public void AddOffline(Uuid topicId, int partition, Uuid assigned, Uuid marker)
     {
         if (assigned != marker && image().Features.MetadataVersion.HasDirectories)
         {
-            _notes.Add(new ReplicaAssignment(topicId, partition, marker));
+            _pending.Add(new ReplicaAssignment(topicId, partition, marker));
         }
     }
 
     /// <summary>Sends all queued assignments in one batch.</summary>
-    public void Tell()
+    public void Flush()
     {
-        if (_notes.Count > 0)
+        if (_pending.Count > 0)
         {
-            setup.Assign([.. _notes]);
-            _notes.Clear();
+            dependencies.Assign([.. _pending]);
+            _pending.Clear();
         }
     }
 }

@@ -8,7 +8,7 @@ namespace Barnabas.Cluster.LogManagement;
 /// Renames unwanted partition directories immediately and removes them later. Directories in an offline log directory are left for the next
 /// startup. Owned by the loop of <see cref="LocalReplicas"/>.
 /// </summary>
-internal sealed class DirectoryDisposal(LocalReplicasSetup setup)
+internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies)
 {
     private readonly HashSet<ActionTimer> _removals = [];
     private bool _isStopped; // read by the removal loop
@@ -16,15 +16,15 @@ internal sealed class DirectoryDisposal(LocalReplicasSetup setup)
     /// <summary>Marks a deleted replica's directory for deletion, and removes it after a delay.</summary>
     public void Delete(Replica replica, long delayMs)
     {
-        var directory = setup.Directories.Of(replica);
+        var directory = dependencies.Directories.GetDirectory(replica);
         directory.PartitionCount--;
-        Touch(directory, $"deleting {replica.Partition}", () =>
+        RunDiskOperation(directory, $"deleting {replica.Partition}", () =>
         {
             try
             {
-                RemoveLater(directory, directory.Files.MarkDeleted(replica.Partition, setup.Randomness.NextUuid()), delayMs);
+                RemoveLater(directory, directory.Files.MarkDeleted(replica.Partition, dependencies.Randomness.NextUuid()), delayMs);
             }
-            catch (ShortageException)
+            catch (ResourceExhaustedException)
             {
                 // The disk has no space for the longer name. Remove the directory immediately, which frees space.
                 directory.Files.Remove(replica.Log.DirectoryPath);
@@ -33,34 +33,34 @@ internal sealed class DirectoryDisposal(LocalReplicasSetup setup)
     }
 
     /// <summary>Marks a log that is not assigned to this node as stray. No data is deleted.</summary>
-    public void SetAside(FoundLog found)
+    public void MarkStray(FoundLog found)
     {
         found.Log.Abandon();
-        SetAside(found.Place, new PartitionDirectory(found.Log.Partition, found.TopicId, found.Log.DirectoryPath));
+        MarkStray(found.Directory, new PartitionDirectory(found.Log.Partition, found.TopicId, found.Log.DirectoryPath));
     }
 
     /// <summary>Marks a replica whose log was abandoned as stray.</summary>
-    public void SetAside(Replica replica)
+    public void MarkStray(Replica replica)
     {
-        var directory = setup.Directories.Of(replica);
+        var directory = dependencies.Directories.GetDirectory(replica);
         directory.PartitionCount--;
-        SetAside(directory, new PartitionDirectory(replica.Partition, replica.TopicId, replica.Log.DirectoryPath));
+        MarkStray(directory, new PartitionDirectory(replica.Partition, replica.TopicId, replica.Log.DirectoryPath));
     }
 
     /// <summary>Marks an unopened partition directory as stray.</summary>
-    public void SetAside(ReplicaDirectory directory, PartitionDirectory stray) =>
-        Touch(directory, $"marking {stray.Partition} as stray", () =>
+    public void MarkStray(ReplicaDirectory directory, PartitionDirectory stray) =>
+        RunDiskOperation(directory, $"marking {stray.Partition} as stray", () =>
         {
-            var path = directory.Files.MarkStray(stray.Path, stray.Partition, setup.Randomness.NextUuid());
-            setup.Report($"{stray.Partition} is not assigned to this node: its directory was renamed to {path}");
+            var path = directory.Files.MarkStray(stray.Path, stray.Partition, dependencies.Randomness.NextUuid());
+            dependencies.Report($"{stray.Partition} is not assigned to this node: its directory was renamed to {path}");
         });
 
     /// <summary>Deletes an unneeded copy of a partition.</summary>
     public void Discard(ReplicaDirectory directory, PartitionDirectory copy) =>
-        Touch(directory, $"deleting a copy of {copy.Partition}", () => RemoveLater(
-            directory, directory.Files.MarkDeleted(copy.Path, copy.Partition, setup.Randomness.NextUuid()), delayMs: 0));
+        RunDiskOperation(directory, $"deleting a copy of {copy.Partition}", () => RemoveLater(
+            directory, directory.Files.MarkDeleted(copy.Path, copy.Partition, dependencies.Randomness.NextUuid()), delayMs: 0));
 
-    private void Touch(ReplicaDirectory directory, string what, Action action)
+    private void RunDiskOperation(ReplicaDirectory directory, string operation, Action action)
     {
         try
         {
@@ -72,11 +72,11 @@ internal sealed class DirectoryDisposal(LocalReplicasSetup setup)
         catch (DiskAccessException e)
         {
             // Only this partition is affected. The next startup retries.
-            setup.Report($"{what} failed: {e.Message}; give the broker's user write access to {directory.Files.Path} and its contents");
+            dependencies.Report($"{operation} failed: {e.Message}; give the broker's user write access to {directory.Files.Path} and its contents");
         }
         catch (IOException e)
         {
-            directory.Health.Fail(what, e);
+            directory.Health.Fail(operation, e);
         }
     }
 
@@ -87,10 +87,10 @@ internal sealed class DirectoryDisposal(LocalReplicasSetup setup)
         removal = new ActionTimer(() =>
         {
             _removals.Remove(removal);
-            setup.Removals.Post(new ActionTask(() => Remove(directory, path)));
+            dependencies.Removals.Post(new ActionTask(() => Remove(directory, path)));
         });
         _removals.Add(removal);
-        setup.Loop.Timers.Set(removal, setup.Loop.DueIn(delayMs));
+        dependencies.Loop.Timers.Set(removal, dependencies.Loop.DueIn(delayMs));
     }
 
     /// <summary>
@@ -100,11 +100,11 @@ internal sealed class DirectoryDisposal(LocalReplicasSetup setup)
     {
         foreach (var removal in _removals)
         {
-            setup.Loop.Timers.Cancel(removal);
+            dependencies.Loop.Timers.Cancel(removal);
         }
 
         Volatile.Write(ref _isStopped, true);
-        setup.Removals.Post(new ActionTask(() => setup.Loop.Post(new ActionTask(stopped))));
+        dependencies.Removals.Post(new ActionTask(() => dependencies.Loop.Post(new ActionTask(stopped))));
     }
 
     // Runs on the removal loop.
@@ -119,7 +119,7 @@ internal sealed class DirectoryDisposal(LocalReplicasSetup setup)
         }
         catch (IOException e)
         {
-            setup.Report($"cannot remove {path}: {e.Message}");
+            dependencies.Report($"cannot remove {path}: {e.Message}");
         }
     }
 }

@@ -20,16 +20,16 @@ public sealed class DirectoryHealth(string path, Action<string, IOException> fai
     public IOException? Failure => Volatile.Read(ref _failure);
 
     /// <summary>The space available for appends.</summary>
-    public DirectoryRoom Room { get; } = new();
+    public DirectoryFreeSpace FreeSpace { get; } = new();
 
     /// <summary>Detects slow writes.</summary>
-    public DirectoryPace Pace { get; } = new();
+    public SlowDiskDetector SlowDisk { get; } = new();
 
     /// <summary>
     /// Called on the shard when a replica's write fails for lack of space. Nothing from that turn was appended, and the log must be rewound
     /// before the next append. Set once, before the first replica is created.
     /// </summary>
-    internal Action<Replica>? RanOutOfRoom { get; set; }
+    internal Action<Replica>? OutOfSpace { get; set; }
 
     /// <summary>Writes a log's staged batches, and records their size and latency. Runs on the log's shard.</summary>
     /// <exception cref="IOException">The disk failed or is full.</exception>
@@ -38,27 +38,27 @@ public sealed class DirectoryHealth(string path, Action<string, IOException> fai
         if (log.HasStaged)
         {
             var startUs = loop.MeasureUs();
-            Room.Count(log.WriteStaged());
+            FreeSpace.RecordWrite(log.WriteStaged());
             var endUs = loop.MeasureUs();
-            Pace.Note(endUs - startUs, endUs, loop);
+            SlowDisk.RecordWrite(endUs - startUs, endUs, loop);
         }
     }
 
     /// <summary>Called on the reporting thread when a resource other than disk space is exhausted. Set once, before first use.</summary>
-    public Action<ShortageException>? RanShort { get; set; }
+    public Action<ResourceExhaustedException>? ResourceExhausted { get; set; }
 
     /// <summary>
     /// Reports an operation that failed for lack of a resource and will be retried. The directory stays online. Thread-safe.
     /// </summary>
-    public void Lacks(ShortageException shortage)
+    public void OnResourceExhausted(ResourceExhaustedException error)
     {
-        if (shortage is DiskFullException)
+        if (error is DiskFullException)
         {
-            Room.Exhaust();
+            FreeSpace.MarkFull();
         }
         else
         {
-            RanShort?.Invoke(shortage);
+            ResourceExhausted?.Invoke(error);
         }
     }
 
@@ -75,9 +75,9 @@ public sealed class DirectoryHealth(string path, Action<string, IOException> fai
                 disk();
             }
         }
-        catch (ShortageException e)
+        catch (ResourceExhaustedException e)
         {
-            Lacks(e);
+            OnResourceExhausted(e);
         }
         catch (IOException e)
         {
@@ -86,11 +86,11 @@ public sealed class DirectoryHealth(string path, Action<string, IOException> fai
     }
 
     /// <summary>Takes the directory offline, unless it already is.</summary>
-    public void Fail(string what, IOException error)
+    public void Fail(string operation, IOException error)
     {
         if (Interlocked.CompareExchange(ref _failure, error, null) is null)
         {
-            failed(what, error);
+            failed(operation, error);
         }
     }
 }

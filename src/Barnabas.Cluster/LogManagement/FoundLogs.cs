@@ -7,42 +7,42 @@ namespace Barnabas.Cluster.LogManagement;
 /// <summary>An open log that was found at startup.</summary>
 /// <param name="TopicId">The log's topic ID, or null if the log does not record one.</param>
 /// <param name="Log">The recovered log, not yet in use.</param>
-/// <param name="Place">The log directory.</param>
-public sealed record FoundLog(Uuid? TopicId, PartitionLog Log, ReplicaDirectory Place);
+/// <param name="Directory">The log directory.</param>
+public sealed record FoundLog(Uuid? TopicId, PartitionLog Log, ReplicaDirectory Directory);
 
 /// <summary>The logs found at startup that no replica has claimed yet. Owned by <see cref="LocalReplicas"/>.</summary>
 internal sealed class FoundLogs
 {
-    private readonly HashSet<TopicPartition> _asked = [];
-    private readonly List<(ReplicaDirectory Place, PartitionDirectory Partition)> _closed;
+    private readonly HashSet<TopicPartition> _requested = [];
+    private readonly List<(ReplicaDirectory Directory, PartitionDirectory Partition)> _closed;
 
     // Keyed by directory name, regardless of topic ID.
     private readonly Dictionary<TopicPartition, List<FoundLog>> _byName = [];
 
     /// <summary>Starts with the partition directories that cannot be opened or have no readable topic ID.</summary>
     public FoundLogs(ReplicaDirectories directories) =>
-        _closed = [.. directories.All.SelectMany(d => d.Files.Partitions.Where(p => p.Fault is not null).Select(p => (d, p)))];
+        _closed = [.. directories.All.SelectMany(d => d.Files.Partitions.Where(p => p.Error is not null).Select(p => (d, p)))];
 
     /// <summary>
     /// Whether an unopened directory may belong to the partition, in which case recreating the partition would lose data.
     /// </summary>
     public bool IsClosed(TopicPartition name)
     {
-        _asked.Add(name);
+        _requested.Add(name);
         return _closed.Exists(d => d.Partition.Partition == name);
     }
 
     /// <summary>Adds a directory that could not be opened.</summary>
-    public void AddClosed(ReplicaDirectory place, PartitionDirectory partition) => _closed.Add((place, partition));
+    public void AddClosed(ReplicaDirectory directory, PartitionDirectory partition) => _closed.Add((directory, partition));
 
     public void Add(FoundLog found)
     {
-        if (!_byName.TryGetValue(found.Log.Partition, out var same))
+        if (!_byName.TryGetValue(found.Log.Partition, out var logs))
         {
-            _byName[found.Log.Partition] = same = [];
+            _byName[found.Log.Partition] = logs = [];
         }
 
-        same.Add(found);
+        logs.Add(found);
     }
 
     /// <summary>
@@ -51,27 +51,27 @@ internal sealed class FoundLogs
     /// </summary>
     public FoundLog? Claim(TopicPartition name, Uuid topicId, Uuid directoryId, Action<FoundLog> others)
     {
-        if (!_byName.Remove(name, out var same))
+        if (!_byName.Remove(name, out var logs))
         {
             return null;
         }
 
-        var own = same.FindAll(f => f.TopicId == topicId);
-        var claimed = own.Find(f => f.Place.Id == directoryId) ?? (own.Count > 0 ? own[0] : null);
-        same.FindAll(f => f != claimed).ForEach(others);
+        var matching = logs.FindAll(f => f.TopicId == topicId);
+        var claimed = matching.Find(f => f.Directory.Id == directoryId) ?? (matching.Count > 0 ? matching[0] : null);
+        logs.FindAll(f => f != claimed).ForEach(others);
         return claimed;
     }
 
     /// <summary>Passes all unclaimed logs and directories to the callbacks.</summary>
     public void Drain(Action<FoundLog> stray, Action<ReplicaDirectory, PartitionDirectory> closed)
     {
-        foreach (var (place, partition) in _closed.Where(d => !_asked.Contains(d.Partition.Partition)).ToList())
+        foreach (var (directory, partition) in _closed.Where(d => !_requested.Contains(d.Partition.Partition)).ToList())
         {
-            closed(place, partition);
-            _closed.Remove((place, partition));
+            closed(directory, partition);
+            _closed.Remove((directory, partition));
         }
 
-        foreach (var found in _byName.Values.SelectMany(same => same))
+        foreach (var found in _byName.Values.SelectMany(logs => logs))
         {
             stray(found);
         }

@@ -21,7 +21,7 @@ public sealed record CleanerSettings(long BackoffMs, double IoBytesPerSecond, Cl
 /// <param name="NewLoop">Creates a loop on the background pool that runs one task per turn.</param>
 /// <param name="WriteCheckpoints">Writes changed cleaner checkpoints in each log directory, and handles any errors.</param>
 /// <param name="Report">Reports a message to the operator.</param>
-public sealed record CleanerWorld(Randomness Randomness, Func<Loop> NewLoop, Action WriteCheckpoints, Action<string> Report);
+public sealed record CleanerDependencies(Randomness Randomness, Func<Loop> NewLoop, Action WriteCheckpoints, Action<string> Report);
 
 /// <summary>
 /// Schedules log compaction, dirtiest log first, with at most one <see cref="CleanerThread"/> per log. Owned by a dedicated loop on the
@@ -32,27 +32,27 @@ public sealed class LogCleaner
     private readonly Loop _loop;
     private readonly ReplicaTable _table;
     private readonly Func<CleanerSettings> _settings;
-    private readonly CleanerWorld _world;
-    private readonly ActionTimer _rest;
+    private readonly CleanerDependencies _dependencies;
+    private readonly ActionTimer _backoffTimer;
     private readonly List<CleanerThread> _threads = [];
     private readonly HashSet<Replica> _uncleanable = [];
-    private readonly HashSet<Replica> _passedOver = []; // skipped until the next backoff ends
+    private readonly HashSet<Replica> _skipped = []; // skipped until the next backoff ends
     private readonly HashSet<Replica> _cleaned = []; // since the last backoff; if dirty again, writes outpace compaction
     private AgeClock? _ages;
     private Action? _stopped;
     private int _busy;
 
-    public LogCleaner(ReplicaTable table, Func<CleanerSettings> settings, CleanerWorld world)
+    public LogCleaner(ReplicaTable table, Func<CleanerSettings> settings, CleanerDependencies dependencies)
     {
-        _loop = world.NewLoop();
+        _loop = dependencies.NewLoop();
         _table = table;
         _settings = settings;
-        _world = world;
-        _rest = new ActionTimer(() =>
+        _dependencies = dependencies;
+        _backoffTimer = new ActionTimer(() =>
         {
-            _passedOver.Clear();
+            _skipped.Clear();
             _cleaned.Clear();
-            Look();
+            ScheduleCleaning();
         });
     }
 
@@ -60,14 +60,14 @@ public sealed class LogCleaner
     public int Busy => Volatile.Read(ref _busy);
 
     /// <summary>Starts checking for dirty logs. Call once, from any thread.</summary>
-    public void Start() => _loop.Post(new ActionTask(Look));
+    public void Start() => _loop.Post(new ActionTask(ScheduleCleaning));
 
     /// <summary>
     /// Stops after the current steps, then runs <paramref name="done"/> on the cleaner's loop. Call once, from any thread.
     /// </summary>
     public void Stop(Action done) => _loop.Post(new ActionTask(() =>
     {
-        _loop.Timers.Cancel(_rest);
+        _loop.Timers.Cancel(_backoffTimer);
         _stopped = done;
         _threads.ForEach(thread => thread.Stop());
         if (_busy == 0)
@@ -76,58 +76,58 @@ public sealed class LogCleaner
         }
     }));
 
-    private void Look()
+    private void ScheduleCleaning()
     {
         if (_stopped is not null)
         {
             return;
         }
 
-        _world.WriteCheckpoints();
-        while (_busy < _settings().Threads && Dirtiest(NowForAges()) is var (replica, plan))
+        _dependencies.WriteCheckpoints();
+        while (_busy < _settings().Threads && FindDirtiest(GetAgeClockMs()) is var (replica, plan))
         {
-            Give(replica, plan);
+            Assign(replica, plan);
         }
 
-        if (!_rest.IsSet)
+        if (!_backoffTimer.IsSet)
         {
-            _loop.Timers.Set(_rest, _loop.DueIn(Math.Max(1, _settings().BackoffMs)));
+            _loop.Timers.Set(_backoffTimer, _loop.DueIn(Math.Max(1, _settings().BackoffMs)));
         }
     }
 
-    private void Give(Replica replica, CompactionPlan plan)
+    private void Assign(Replica replica, CompactionPlan plan)
     {
-        var thread = _threads.Find(t => t.Given is null);
+        var thread = _threads.Find(t => t.Assigned is null);
         if (thread is null)
         {
-            thread = new CleanerThread(_world.NewLoop(), Share, (t, end, reason) =>
-                _loop.Post(new ActionTask(() => Ended(t, end, reason))));
+            thread = new CleanerThread(_dependencies.NewLoop(), GetThreadSettings, (t, result, reason) =>
+                _loop.Post(new ActionTask(() => OnEnded(t, result, reason))));
             _threads.Add(thread);
         }
 
-        thread.Given = replica;
+        thread.Assigned = replica;
         Volatile.Write(ref _busy, _busy + 1);
-        var hash = new KeyHash(_world.Randomness.NextUInt64(), _world.Randomness.NextUInt64());
-        var order = new CompactionOrder(replica.State.Config, NowForAges(), _settings().Memory, hash);
-        thread.Begin(replica, plan, order, isHasty: _cleaned.Contains(replica));
+        var hash = new KeyHash(_dependencies.Randomness.NextUInt64(), _dependencies.Randomness.NextUInt64());
+        var order = new CompactionOptions(replica.State.Config, GetAgeClockMs(), _settings().Memory, hash);
+        thread.Begin(replica, plan, order, skipsBackoff: _cleaned.Contains(replica));
     }
 
-    private void Ended(CleanerThread thread, CleaningEnd end, string reason)
+    private void OnEnded(CleanerThread thread, CleaningResult result, string reason)
     {
-        var replica = thread.Given!;
-        thread.Given = null;
+        var replica = thread.Assigned!;
+        thread.Assigned = null;
         Volatile.Write(ref _busy, _busy - 1);
-        if (end == CleaningEnd.Impossible)
+        if (result == CleaningResult.Impossible)
         {
             _uncleanable.Add(replica);
-            _world.Report($"compaction of {replica.Partition} is disabled until the broker restarts: {reason}");
+            _dependencies.Report($"compaction of {replica.Partition} is disabled until the broker restarts: {reason}");
         }
         else
         {
-            _ = end == CleaningEnd.GivenUp ? _passedOver.Add(replica) : _cleaned.Add(replica);
+            _ = result == CleaningResult.Aborted ? _skipped.Add(replica) : _cleaned.Add(replica);
         }
 
-        Look();
+        ScheduleCleaning();
         if (_busy == 0)
         {
             _stopped?.Invoke();
@@ -135,22 +135,22 @@ public sealed class LogCleaner
     }
 
     /// <summary>Returns one active thread's share of the limits. Thread-safe.</summary>
-    private CleanerSettings Share()
+    private CleanerSettings GetThreadSettings()
     {
         var settings = _settings();
         return settings with { IoBytesPerSecond = settings.IoBytesPerSecond / Math.Max(1, Busy) };
     }
 
     /// <summary>Returns the unassigned log with the highest dirty ratio, among those that are dirty enough or overdue.</summary>
-    private (Replica Replica, CompactionPlan Plan)? Dirtiest(long nowMs)
+    private (Replica Replica, CompactionPlan Plan)? FindDirtiest(long nowMs)
     {
         (Replica Replica, CompactionPlan Plan)? best = null;
         foreach (var replica in _table.Snapshot())
         {
             var config = replica.State.Config;
-            if (config.Cleanup.HasFlag(CleanupPolicy.Compact) && !CleanerThread.IsLost(replica)
-                && !_uncleanable.Contains(replica) && !_passedOver.Contains(replica)
-                && !_threads.Exists(thread => thread.Given == replica)
+            if (config.Cleanup.HasFlag(CleanupPolicy.Compact) && !CleanerThread.IsOffline(replica)
+                && !_uncleanable.Contains(replica) && !_skipped.Contains(replica)
+                && !_threads.Exists(thread => thread.Assigned == replica)
                 && Plan(replica, config, nowMs) is { } plan
                 && (plan.IsOverdue || plan.DirtyRatio > config.MinCleanableDirtyRatio)
                 && (best is null || plan.DirtyRatio > best.Value.Plan.DirtyRatio))
@@ -166,7 +166,7 @@ public sealed class LogCleaner
     {
         try
         {
-            return CompactionPlan.Make(replica.View, config, nowMs);
+            return CompactionPlan.Create(replica.View, config, nowMs);
         }
         catch (IOException e)
         {
@@ -175,7 +175,7 @@ public sealed class LogCleaner
         }
     }
 
-    private long NowForAges()
+    private long GetAgeClockMs()
     {
         _ages ??= new AgeClock(_loop.NowWallMs, _loop.NowUs);
         return _ages.NowMs(_loop.NowWallMs, _loop.NowUs);

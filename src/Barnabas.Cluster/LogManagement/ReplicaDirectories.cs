@@ -27,22 +27,22 @@ public sealed class ReplicaDirectories(
     public ReplicaDirectory? Find(Uuid id) => all.FirstOrDefault(d => d.Id == id);
 
     /// <summary>Returns the directory with this path after normalization, or null.</summary>
-    public ReplicaDirectory? Find(string path) => all.FirstOrDefault(d => d.Files.Path == DirectoryPath.Of(path));
+    public ReplicaDirectory? Find(string path) => all.FirstOrDefault(d => d.Files.Path == DirectoryPath.Normalize(path));
 
     /// <summary>Whether the path is a configured directory that could not be opened.</summary>
-    public bool IsOffline(string path) => offlinePaths.Contains(DirectoryPath.Of(path));
+    public bool IsOffline(string path) => offlinePaths.Contains(DirectoryPath.Normalize(path));
 
     /// <summary>Returns the directory that stores the replica.</summary>
-    public ReplicaDirectory Of(Replica replica) => all.First(d => d.Health == replica.Shard.Health);
+    public ReplicaDirectory GetDirectory(Replica replica) => all.First(d => d.Health == replica.Shard.Health);
 
     /// <summary>
     /// Chooses the directory in which to create a replica. Returns null if the assigned directory is offline or missing and creating the
     /// replica elsewhere would lose data.
     /// </summary>
     /// <param name="assigned">The directory ID in the metadata.</param>
-    /// <param name="canBeCopied">Whether other brokers have all of the replica's data, so that it may be recreated after a disk
+    /// <param name="canReplicate">Whether other brokers have all of the replica's data, so that it may be recreated after a disk
     /// replacement.</param>
-    internal ReplicaDirectory? PlaceFor(Uuid assigned, bool canBeCopied)
+    internal ReplicaDirectory? ChooseDirectory(Uuid assigned, bool canReplicate)
     {
         if (Find(assigned) is { } named)
         {
@@ -50,15 +50,15 @@ public sealed class ReplicaDirectories(
         }
 
         // A lost replica that is in no directory was removed by the operator, unless an unreadable directory holds it.
-        var isNowhere = (canBeCopied || assigned == DirectoryIds.Lost) && AreAllOnline;
-        return isNowhere || assigned == DirectoryIds.Unassigned || assigned == DirectoryIds.Migrating ? Emptiest() : null;
+        var isAbsent = (canReplicate || assigned == DirectoryIds.Lost) && AreAllOnline;
+        return isAbsent || assigned == DirectoryIds.Unassigned || assigned == DirectoryIds.Migrating ? FindLeastLoaded() : null;
     }
 
-    private ReplicaDirectory? Emptiest()
+    private ReplicaDirectory? FindLeastLoaded()
     {
         var online = all.Where(d => d.IsOnline).ToList();
         var open = online.FindAll(d => !IsCordoned(d));
         var candidates = open.Count > 0 ? open : online;
-        return candidates.Where(d => d.Health.Room.IsThere).MinBy(d => d.PartitionCount) ?? candidates.MinBy(d => d.PartitionCount);
+        return candidates.Where(d => d.Health.FreeSpace.IsAvailable).MinBy(d => d.PartitionCount) ?? candidates.MinBy(d => d.PartitionCount);
     }
 }

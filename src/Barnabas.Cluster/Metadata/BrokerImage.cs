@@ -50,7 +50,7 @@ public sealed record BrokerImage
     public ImmutableArray<Uuid> CordonedDirectories { get; init; } = [];
 
     /// <summary>Whether all log directories are cordoned, so that only manual assignments place replicas here.</summary>
-    public bool TakesNoReplicas
+    public bool IsFullyCordoned
     {
         get
         {
@@ -69,11 +69,11 @@ public sealed record BrokerImage
     /// <summary>
     /// Whether a replica in the directory is usable: the directory is online, or the replica has no directory assignment yet.
     /// </summary>
-    public bool HasOnline(Uuid directory) =>
+    public bool IsDirectoryOnline(Uuid directory) =>
         directory == DirectoryIds.Unassigned || directory == DirectoryIds.Migrating || Directories.Contains(directory);
 
     /// <summary>The advertised endpoint of a listener, or null when the broker has none of that name.</summary>
-    public NodeEndpoint? Endpoint(string listener)
+    public NodeEndpoint? FindEndpoint(string listener)
     {
         foreach (var endpoint in Endpoints)
         {
@@ -86,7 +86,7 @@ public sealed record BrokerImage
         return null;
     }
 
-    internal static BrokerImage Of(RegisterBrokerRecord record) => new()
+    internal static BrokerImage From(RegisterBrokerRecord record) => new()
     {
         Id = record.BrokerId,
         Epoch = record.BrokerEpoch,
@@ -100,7 +100,7 @@ public sealed record BrokerImage
         CordonedDirectories = record.CordonedLogDirs is { } cordoned ? [.. cordoned] : [],
     };
 
-    internal BrokerImage After(BrokerRegistrationChangeRecord change) => this with
+    internal BrokerImage Apply(BrokerRegistrationChangeRecord change) => this with
     {
         IsFenced = change.Fenced == 0 ? IsFenced : change.Fenced > 0,
         IsInControlledShutdown = IsInControlledShutdown || change.InControlledShutdown > 0,
@@ -145,7 +145,7 @@ public sealed record ControllerImage
 
     public required ImmutableArray<FeatureRange> Features { get; init; }
 
-    internal static ControllerImage Of(RegisterControllerRecord record) => new()
+    internal static ControllerImage From(RegisterControllerRecord record) => new()
     {
         Id = record.ControllerId,
         IncarnationId = record.IncarnationId,
@@ -153,7 +153,7 @@ public sealed record ControllerImage
         Features = [.. record.Features.ConvertAll(f => new FeatureRange(f.Name, f.MinSupportedVersion, f.MaxSupportedVersion))],
     };
 
-    internal static ControllerImage Of(ControllerRegistrationRequest request) => new()
+    internal static ControllerImage From(ControllerRegistrationRequest request) => new()
     {
         Id = request.ControllerId,
         IncarnationId = request.IncarnationId,

@@ -40,10 +40,10 @@ public sealed class ConfigsImage
     public IEnumerable<ConfigImage> All => _byResource.Values;
 
     /// <summary>Returns the resource's dynamic configuration, which may be empty.</summary>
-    public PersistentMap<string, string> Of(ConfigResource resource) => _byResource.Find(resource.Key)?.Values ?? NoValues;
+    public PersistentMap<string, string> GetValues(ConfigResource resource) => _byResource.Find(resource.Key)?.Values ?? NoValues;
 
     /// <summary>Returns the dynamic value of a key, or null.</summary>
-    public string? Find(ConfigResource resource, string key) => Of(resource).Find(key);
+    public string? Find(ConfigResource resource, string key) => GetValues(resource).Find(key);
 
     /// <summary>Returns the resources whose configuration differs in <paramref name="after"/>.</summary>
     internal IReadOnlyCollection<ConfigResource> ChangesTo(ConfigsImage after) =>
@@ -51,7 +51,7 @@ public sealed class ConfigsImage
 
     internal ConfigsImage With(ConfigResource resource, string key, string? value)
     {
-        var before = Of(resource);
+        var before = GetValues(resource);
         var after = value is null ? before.Remove(key) : before.Set(key, value);
         return new ConfigsImage(after.Count == 0
             ? _byResource.Remove(resource.Key)

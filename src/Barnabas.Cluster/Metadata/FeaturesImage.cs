@@ -27,7 +27,7 @@ public sealed class FeaturesImage
     public IEnumerable<FeatureLevel> All => _levels.Values;
 
     /// <summary>Returns the level of a feature, or 0 if it is not enabled.</summary>
-    public short LevelOf(string name) => _levels.Find(name)?.Level ?? 0;
+    public short GetLevel(string name) => _levels.Find(name)?.Level ?? 0;
 
     internal FeaturesImage With(string name, short level) =>
         new(level == 0 ? _levels.Remove(name) : _levels.Set(name, new FeatureLevel(name, level)));

@@ -14,7 +14,7 @@ internal sealed class ImageBuilder
     public bool IsInTransaction => _beforeTransaction is not null;
 
     /// <summary>Resets the builder to an earlier or empty image.</summary>
-    public void GoBack(MetadataImage image)
+    public void ResetTo(MetadataImage image)
     {
         _open.Clear();
         _image = image;
@@ -49,9 +49,9 @@ internal sealed class ImageBuilder
             case NoOpRecord.RecordType or ZkMigrationStateRecord.RecordType:
                 break;
             default:
-                if (!ApplyTopic(record.Message) && !ApplyNode(record.Message) && !ApplyKept(record.Message))
+                if (!ApplyTopic(record.Message) && !ApplyNode(record.Message) && !ApplySecurity(record.Message))
                 {
-                    ApplyRest(record);
+                    ApplyOther(record);
                 }
 
                 break;
@@ -66,17 +66,17 @@ internal sealed class ImageBuilder
                 _open[topic.TopicId] = new TopicBuilder(topic.Name, topic.TopicId, []);
                 return true;
             case PartitionRecord partition:
-                Open(partition.TopicId).Set(partition.PartitionId, PartitionImage.Of(partition));
+                Open(partition.TopicId).Set(partition.PartitionId, PartitionImage.From(partition));
                 return true;
             case PartitionChangeRecord change:
                 var changed = Open(change.TopicId);
-                changed.Set(change.PartitionId, changed.Get(change.PartitionId).After(change));
+                changed.Set(change.PartitionId, changed.Get(change.PartitionId).Apply(change));
                 return true;
             case RemoveTopicRecord removed:
                 CloseTopics();
-                var gone = _image.Topics.Find(removed.TopicId) ?? throw Missing("topic", removed.TopicId);
-                var resource = new ConfigResource(ConfigKind.Topic, gone.Name);
-                _image = _image with { Topics = _image.Topics.Without(gone), Configs = _image.Configs.Without(resource) };
+                var topicImage = _image.Topics.Find(removed.TopicId) ?? throw Missing("topic", removed.TopicId);
+                var resource = new ConfigResource(ConfigKind.Topic, topicImage.Name);
+                _image = _image with { Topics = _image.Topics.Without(topicImage), Configs = _image.Configs.Without(resource) };
                 return true;
             case ClearElrRecord clear:
                 ClearElr(clear.TopicName);
@@ -91,13 +91,13 @@ internal sealed class ImageBuilder
         switch (message)
         {
             case RegisterBrokerRecord broker:
-                SetBroker(BrokerImage.Of(broker));
+                SetBroker(BrokerImage.From(broker));
                 return true;
             case UnregisterBrokerRecord broker:
                 _image = _image with { Brokers = _image.Brokers.Remove(FindBroker(broker.BrokerId, broker.BrokerEpoch).Id) };
                 return true;
             case BrokerRegistrationChangeRecord change:
-                SetBroker(FindBroker(change.BrokerId, change.BrokerEpoch).After(change));
+                SetBroker(FindBroker(change.BrokerId, change.BrokerEpoch).Apply(change));
                 return true;
             case FenceBrokerRecord fence:
                 SetBroker(FindBroker(fence.Id, fence.Epoch) with { IsFenced = true });
@@ -106,7 +106,7 @@ internal sealed class ImageBuilder
                 SetBroker(FindBroker(unfence.Id, unfence.Epoch) with { IsFenced = false });
                 return true;
             case RegisterControllerRecord controller:
-                _image = _image with { Controllers = _image.Controllers.Set(controller.ControllerId, ControllerImage.Of(controller)) };
+                _image = _image with { Controllers = _image.Controllers.Set(controller.ControllerId, ControllerImage.From(controller)) };
                 return true;
             case UnregisterControllerRecord controller:
                 _image = _image with { Controllers = _image.Controllers.Remove(controller.ControllerId) };
@@ -116,28 +116,28 @@ internal sealed class ImageBuilder
         }
     }
 
-    private bool ApplyKept(IMessage message)
+    private bool ApplySecurity(IMessage message)
     {
-        var kept = message switch
+        var security = message switch
         {
-            ClientQuotaRecord quota => _image.Kept.With(quota),
-            UserScramCredentialRecord credential => _image.Kept.With(credential),
-            RemoveUserScramCredentialRecord credential => _image.Kept.Without(credential),
-            AccessControlEntryRecord right => _image.Kept.With(right),
-            RemoveAccessControlEntryRecord right => _image.Kept.Without(right),
-            DelegationTokenRecord token => _image.Kept.With(token),
-            RemoveDelegationTokenRecord token => _image.Kept.Without(token),
+            ClientQuotaRecord quota => _image.Security.With(quota),
+            UserScramCredentialRecord credential => _image.Security.With(credential),
+            RemoveUserScramCredentialRecord credential => _image.Security.Without(credential),
+            AccessControlEntryRecord acl => _image.Security.With(acl),
+            RemoveAccessControlEntryRecord acl => _image.Security.Without(acl),
+            DelegationTokenRecord token => _image.Security.With(token),
+            RemoveDelegationTokenRecord token => _image.Security.Without(token),
             _ => null,
         };
-        if (kept is not null)
+        if (security is not null)
         {
-            _image = _image with { Kept = kept };
+            _image = _image with { Security = security };
         }
 
-        return kept is not null;
+        return security is not null;
     }
 
-    private void ApplyRest(MetadataRecord record)
+    private void ApplyOther(MetadataRecord record)
     {
         switch (record.Message)
         {
@@ -217,8 +217,8 @@ internal sealed class ImageBuilder
         _image = _image with { Topics = topics };
     }
 
-    private static MalformedException Missing(string what, object which) =>
-        new($"the metadata log changes {what} {which}, which does not exist");
+    private static MalformedException Missing(string kind, object name) =>
+        new($"the metadata log changes {kind} {name}, which does not exist");
 
     /// <summary>A topic whose partitions are being changed.</summary>
     private sealed class TopicBuilder(string name, Uuid id, ImmutableArray<PartitionImage> partitions)

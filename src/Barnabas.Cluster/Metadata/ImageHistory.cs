@@ -13,7 +13,7 @@ public sealed class ImageHistory(MetadataPublisher publisher)
     /// <summary>Oldest first. Only the first image is committed.</summary>
     private readonly List<MetadataImage> _images = [MetadataImage.Empty];
 
-    private bool _hasStartedOver;
+    private bool _isFromSnapshot;
 
     /// <summary>Whether a metadata transaction is open.</summary>
     public bool IsInTransaction => _builder.IsInTransaction;
@@ -21,7 +21,7 @@ public sealed class ImageHistory(MetadataPublisher publisher)
     /// <summary>The latest image, committed or not. Excludes an open metadata transaction.</summary>
     public MetadataImage Latest => _images[^1];
 
-    /// <summary>Applies a record, which appears in an image after <see cref="Keep"/>.</summary>
+    /// <summary>Applies a record, which appears in an image after <see cref="StoreImage"/>.</summary>
     /// <exception cref="MalformedException">The record is inconsistent with earlier records.</exception>
     public void Apply(MetadataRecord record) => _builder.Apply(record);
 
@@ -29,7 +29,7 @@ public sealed class ImageHistory(MetadataPublisher publisher)
     /// <param name="endOffset">The offset after the last record.</param>
     /// <param name="epoch">The last record's epoch.</param>
     /// <param name="timestampMs">The timestamp of the last batch.</param>
-    public void Keep(long endOffset, int epoch, long timestampMs)
+    public void StoreImage(long endOffset, int epoch, long timestampMs)
     {
         if (!_builder.IsInTransaction)
         {
@@ -40,12 +40,12 @@ public sealed class ImageHistory(MetadataPublisher publisher)
     /// <summary>Publishes the latest image below the high watermark, unless it is already published.</summary>
     public void Commit(long highWatermark)
     {
-        var newest = NewestBelow(highWatermark);
+        var newest = FindLatestBelow(highWatermark);
         if (newest > 0)
         {
             _images.RemoveRange(0, newest);
-            var delta = new MetadataDelta(publisher.Image, _images[0]) { IsFromSnapshot = _hasStartedOver };
-            _hasStartedOver = false;
+            var delta = new MetadataDelta(publisher.Image, _images[0]) { IsFromSnapshot = _isFromSnapshot };
+            _isFromSnapshot = false;
             publisher.Publish(delta);
         }
     }
@@ -54,29 +54,29 @@ public sealed class ImageHistory(MetadataPublisher publisher)
     /// Discards the records from <paramref name="offset"/> on, and returns the end offset of the latest remaining image. The caller must
     /// reapply the records between the two offsets.
     /// </summary>
-    public long GoBack(long offset)
+    public long RollBack(long offset)
     {
-        var newest = NewestBelow(offset);
+        var newest = FindLatestBelow(offset);
         _images.RemoveRange(newest + 1, _images.Count - newest - 1);
-        _builder.GoBack(Latest);
+        _builder.ResetTo(Latest);
         return Latest.EndOffset;
     }
 
     /// <summary>
     /// Discards all images before a snapshot is loaded. Once the snapshot is committed, subscribers see anything it lacks as removed.
     /// </summary>
-    public void StartOver()
+    public void ResetForSnapshot()
     {
-        _hasStartedOver = true;
+        _isFromSnapshot = true;
         _images.Clear();
         _images.Add(MetadataImage.Empty);
-        _builder.GoBack(MetadataImage.Empty);
+        _builder.ResetTo(MetadataImage.Empty);
     }
 
     /// <summary>Returns the latest image with no record at or after <paramref name="offset"/>.</summary>
-    internal MetadataImage Before(long offset) => _images[NewestBelow(offset)];
+    internal MetadataImage GetImageBefore(long offset) => _images[FindLatestBelow(offset)];
 
-    private int NewestBelow(long offset)
+    private int FindLatestBelow(long offset)
     {
         var newest = _images.FindLastIndex(image => image.EndOffset <= offset);
         Check.That(newest >= 0);

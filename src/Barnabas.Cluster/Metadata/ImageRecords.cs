@@ -6,40 +6,40 @@ namespace Barnabas.Cluster.Metadata;
 public static class ImageRecords
 {
     /// <summary>Returns all records, ordered so that each follows the records that it refers to.</summary>
-    public static IEnumerable<MetadataRecord> Of(MetadataImage image)
+    public static IEnumerable<MetadataRecord> FromImage(MetadataImage image)
     {
         var version = image.Features.MetadataVersion;
-        return Features(image.Features)
+        return GetFeatureRecords(image.Features)
             .Concat(image.Brokers.Values.Select(broker => broker.ToRecord(version)))
             .Concat(version.HasControllerRegistration ? image.Controllers.Values.Select(controller => controller.ToRecord()) : [])
-            .Concat(image.Topics.All.SelectMany(topic => Topic(topic, version)))
-            .Concat(image.Configs.All.SelectMany(Configs))
-            .Concat(image.Kept.Quotas.Select(quota => new MetadataRecord(ClientQuotaRecord.RecordType, 0, quota)))
-            .Concat(Last(image));
+            .Concat(image.Topics.All.SelectMany(topic => GetTopicRecords(topic, version)))
+            .Concat(image.Configs.All.SelectMany(GetConfigRecords))
+            .Concat(image.Security.Quotas.Select(quota => new MetadataRecord(ClientQuotaRecord.RecordType, 0, quota)))
+            .Concat(GetRemainingRecords(image));
     }
 
-    private static IEnumerable<MetadataRecord> Features(FeaturesImage features)
+    private static IEnumerable<MetadataRecord> GetFeatureRecords(FeaturesImage features)
     {
         // The metadata version comes first, because it determines how later records are read.
         if (features.HasMetadataVersion)
         {
-            yield return Level(MetadataVersion.FeatureName, features.MetadataVersion.Level);
+            yield return CreateFeatureLevel(MetadataVersion.FeatureName, features.MetadataVersion.Level);
         }
 
         foreach (var feature in features.All)
         {
             if (feature.Name != MetadataVersion.FeatureName)
             {
-                yield return Level(feature.Name, feature.Level);
+                yield return CreateFeatureLevel(feature.Name, feature.Level);
             }
         }
     }
 
     /// <summary>Creates the record that sets a feature level.</summary>
-    public static MetadataRecord Level(string name, short level) =>
+    public static MetadataRecord CreateFeatureLevel(string name, short level) =>
         new(FeatureLevelRecord.RecordType, 0, new FeatureLevelRecord { Name = name, FeatureLevel = level });
 
-    private static IEnumerable<MetadataRecord> Topic(TopicImage topic, MetadataVersion version)
+    private static IEnumerable<MetadataRecord> GetTopicRecords(TopicImage topic, MetadataVersion version)
     {
         yield return new MetadataRecord(TopicRecord.RecordType, 0, new TopicRecord { Name = topic.Name, TopicId = topic.Id });
         for (var i = 0; i < topic.Partitions.Length; i++)
@@ -48,7 +48,7 @@ public static class ImageRecords
         }
     }
 
-    private static IEnumerable<MetadataRecord> Configs(ConfigImage config)
+    private static IEnumerable<MetadataRecord> GetConfigRecords(ConfigImage config)
     {
         foreach (var (key, value) in config.Values.Entries)
         {
@@ -59,7 +59,7 @@ public static class ImageRecords
         }
     }
 
-    private static IEnumerable<MetadataRecord> Last(MetadataImage image)
+    private static IEnumerable<MetadataRecord> GetRemainingRecords(MetadataImage image)
     {
         if (image.NextProducerId > 0)
         {
@@ -69,17 +69,17 @@ public static class ImageRecords
             });
         }
 
-        foreach (var credential in image.Kept.ScramCredentials)
+        foreach (var credential in image.Security.ScramCredentials)
         {
             yield return new MetadataRecord(UserScramCredentialRecord.RecordType, 0, credential);
         }
 
-        foreach (var right in image.Kept.AccessRights)
+        foreach (var acl in image.Security.Acls)
         {
-            yield return new MetadataRecord(AccessControlEntryRecord.RecordType, 0, right);
+            yield return new MetadataRecord(AccessControlEntryRecord.RecordType, 0, acl);
         }
 
-        foreach (var token in image.Kept.DelegationTokens)
+        foreach (var token in image.Security.DelegationTokens)
         {
             yield return new MetadataRecord(DelegationTokenRecord.RecordType, 0, token);
         }

@@ -32,7 +32,7 @@ public sealed record MetadataImage
 
     public ConfigsImage Configs { get; init; } = ConfigsImage.Empty;
 
-    public KeptImage Kept { get; init; } = KeptImage.Empty;
+    public SecurityImage Security { get; init; } = SecurityImage.Empty;
 
     /// <summary>The first producer ID that has not been allocated to a broker.</summary>
     public long NextProducerId { get; init; }

@@ -42,44 +42,44 @@ public sealed record MetadataRecord(short Type, short Version, IMessage Message)
 
     private static IMessage ReadBody(short type, ref ByteReader reader, short version) => type switch
     {
-        RegisterBrokerRecord.RecordType => Of<RegisterBrokerRecord>(ref reader, version, RegisterBrokerRecord.HighestVersion),
-        UnregisterBrokerRecord.RecordType => Of<UnregisterBrokerRecord>(ref reader, version, UnregisterBrokerRecord.HighestVersion),
-        TopicRecord.RecordType => Of<TopicRecord>(ref reader, version, TopicRecord.HighestVersion),
-        PartitionRecord.RecordType => Of<PartitionRecord>(ref reader, version, PartitionRecord.HighestVersion),
-        ConfigRecord.RecordType => Of<ConfigRecord>(ref reader, version, ConfigRecord.HighestVersion),
-        PartitionChangeRecord.RecordType => Of<PartitionChangeRecord>(ref reader, version, PartitionChangeRecord.HighestVersion),
-        FenceBrokerRecord.RecordType => Of<FenceBrokerRecord>(ref reader, version, FenceBrokerRecord.HighestVersion),
-        UnfenceBrokerRecord.RecordType => Of<UnfenceBrokerRecord>(ref reader, version, UnfenceBrokerRecord.HighestVersion),
-        RemoveTopicRecord.RecordType => Of<RemoveTopicRecord>(ref reader, version, RemoveTopicRecord.HighestVersion),
-        DelegationTokenRecord.RecordType => Of<DelegationTokenRecord>(ref reader, version, DelegationTokenRecord.HighestVersion),
+        RegisterBrokerRecord.RecordType => ReadMessage<RegisterBrokerRecord>(ref reader, version, RegisterBrokerRecord.HighestVersion),
+        UnregisterBrokerRecord.RecordType => ReadMessage<UnregisterBrokerRecord>(ref reader, version, UnregisterBrokerRecord.HighestVersion),
+        TopicRecord.RecordType => ReadMessage<TopicRecord>(ref reader, version, TopicRecord.HighestVersion),
+        PartitionRecord.RecordType => ReadMessage<PartitionRecord>(ref reader, version, PartitionRecord.HighestVersion),
+        ConfigRecord.RecordType => ReadMessage<ConfigRecord>(ref reader, version, ConfigRecord.HighestVersion),
+        PartitionChangeRecord.RecordType => ReadMessage<PartitionChangeRecord>(ref reader, version, PartitionChangeRecord.HighestVersion),
+        FenceBrokerRecord.RecordType => ReadMessage<FenceBrokerRecord>(ref reader, version, FenceBrokerRecord.HighestVersion),
+        UnfenceBrokerRecord.RecordType => ReadMessage<UnfenceBrokerRecord>(ref reader, version, UnfenceBrokerRecord.HighestVersion),
+        RemoveTopicRecord.RecordType => ReadMessage<RemoveTopicRecord>(ref reader, version, RemoveTopicRecord.HighestVersion),
+        DelegationTokenRecord.RecordType => ReadMessage<DelegationTokenRecord>(ref reader, version, DelegationTokenRecord.HighestVersion),
         UserScramCredentialRecord.RecordType =>
-            Of<UserScramCredentialRecord>(ref reader, version, UserScramCredentialRecord.HighestVersion),
-        FeatureLevelRecord.RecordType => Of<FeatureLevelRecord>(ref reader, version, FeatureLevelRecord.HighestVersion),
-        ClientQuotaRecord.RecordType => Of<ClientQuotaRecord>(ref reader, version, ClientQuotaRecord.HighestVersion),
-        ProducerIdsRecord.RecordType => Of<ProducerIdsRecord>(ref reader, version, ProducerIdsRecord.HighestVersion),
+            ReadMessage<UserScramCredentialRecord>(ref reader, version, UserScramCredentialRecord.HighestVersion),
+        FeatureLevelRecord.RecordType => ReadMessage<FeatureLevelRecord>(ref reader, version, FeatureLevelRecord.HighestVersion),
+        ClientQuotaRecord.RecordType => ReadMessage<ClientQuotaRecord>(ref reader, version, ClientQuotaRecord.HighestVersion),
+        ProducerIdsRecord.RecordType => ReadMessage<ProducerIdsRecord>(ref reader, version, ProducerIdsRecord.HighestVersion),
         BrokerRegistrationChangeRecord.RecordType =>
-            Of<BrokerRegistrationChangeRecord>(ref reader, version, BrokerRegistrationChangeRecord.HighestVersion),
-        AccessControlEntryRecord.RecordType => Of<AccessControlEntryRecord>(ref reader, version, AccessControlEntryRecord.HighestVersion),
+            ReadMessage<BrokerRegistrationChangeRecord>(ref reader, version, BrokerRegistrationChangeRecord.HighestVersion),
+        AccessControlEntryRecord.RecordType => ReadMessage<AccessControlEntryRecord>(ref reader, version, AccessControlEntryRecord.HighestVersion),
         RemoveAccessControlEntryRecord.RecordType =>
-            Of<RemoveAccessControlEntryRecord>(ref reader, version, RemoveAccessControlEntryRecord.HighestVersion),
-        NoOpRecord.RecordType => Of<NoOpRecord>(ref reader, version, NoOpRecord.HighestVersion),
-        ZkMigrationStateRecord.RecordType => Of<ZkMigrationStateRecord>(ref reader, version, ZkMigrationStateRecord.HighestVersion),
+            ReadMessage<RemoveAccessControlEntryRecord>(ref reader, version, RemoveAccessControlEntryRecord.HighestVersion),
+        NoOpRecord.RecordType => ReadMessage<NoOpRecord>(ref reader, version, NoOpRecord.HighestVersion),
+        ZkMigrationStateRecord.RecordType => ReadMessage<ZkMigrationStateRecord>(ref reader, version, ZkMigrationStateRecord.HighestVersion),
         RemoveUserScramCredentialRecord.RecordType =>
-            Of<RemoveUserScramCredentialRecord>(ref reader, version, RemoveUserScramCredentialRecord.HighestVersion),
-        BeginTransactionRecord.RecordType => Of<BeginTransactionRecord>(ref reader, version, BeginTransactionRecord.HighestVersion),
-        EndTransactionRecord.RecordType => Of<EndTransactionRecord>(ref reader, version, EndTransactionRecord.HighestVersion),
-        AbortTransactionRecord.RecordType => Of<AbortTransactionRecord>(ref reader, version, AbortTransactionRecord.HighestVersion),
+            ReadMessage<RemoveUserScramCredentialRecord>(ref reader, version, RemoveUserScramCredentialRecord.HighestVersion),
+        BeginTransactionRecord.RecordType => ReadMessage<BeginTransactionRecord>(ref reader, version, BeginTransactionRecord.HighestVersion),
+        EndTransactionRecord.RecordType => ReadMessage<EndTransactionRecord>(ref reader, version, EndTransactionRecord.HighestVersion),
+        AbortTransactionRecord.RecordType => ReadMessage<AbortTransactionRecord>(ref reader, version, AbortTransactionRecord.HighestVersion),
         RemoveDelegationTokenRecord.RecordType =>
-            Of<RemoveDelegationTokenRecord>(ref reader, version, RemoveDelegationTokenRecord.HighestVersion),
-        RegisterControllerRecord.RecordType => Of<RegisterControllerRecord>(ref reader, version, RegisterControllerRecord.HighestVersion),
+            ReadMessage<RemoveDelegationTokenRecord>(ref reader, version, RemoveDelegationTokenRecord.HighestVersion),
+        RegisterControllerRecord.RecordType => ReadMessage<RegisterControllerRecord>(ref reader, version, RegisterControllerRecord.HighestVersion),
         UnregisterControllerRecord.RecordType =>
-            Of<UnregisterControllerRecord>(ref reader, version, UnregisterControllerRecord.HighestVersion),
-        ClearElrRecord.RecordType => Of<ClearElrRecord>(ref reader, version, ClearElrRecord.HighestVersion),
+            ReadMessage<UnregisterControllerRecord>(ref reader, version, UnregisterControllerRecord.HighestVersion),
+        ClearElrRecord.RecordType => ReadMessage<ClearElrRecord>(ref reader, version, ClearElrRecord.HighestVersion),
         _ => throw new MalformedException(
             $"the metadata log contains a record of type {type}, which this version of Barnabas does not support; use a newer version"),
     };
 
-    private static T Of<T>(ref ByteReader reader, short version, short highest)
+    private static T ReadMessage<T>(ref ByteReader reader, short version, short highest)
         where T : class, IMessage<T>
     {
         if (version > highest)

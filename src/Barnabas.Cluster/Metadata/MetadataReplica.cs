@@ -6,19 +6,19 @@ namespace Barnabas.Cluster.Metadata;
 
 /// <summary>
 /// A node's copy of the metadata: the log, its snapshots, and their images. Images follow the log to its end, but only committed images are
-/// published. Loaded by <see cref="MetadataLoad"/>, then owned by the metadata loop.
+/// published. Loaded by <see cref="MetadataLoader"/>, then owned by the metadata loop.
 /// </summary>
 public sealed class MetadataReplica
 {
     /// <summary>Batches below this offset were loaded together and share one image.</summary>
-    private long _togetherBelow;
+    private long _sharedImageEnd;
 
     internal MetadataReplica(MetadataLog log, SnapshotFiles snapshots, ImageHistory images)
     {
         Log = log;
         Snapshots = snapshots;
         Images = images;
-        _togetherBelow = log.EndOffset;
+        _sharedImageEnd = log.EndOffset;
     }
 
     public MetadataLog Log { get; }
@@ -34,7 +34,7 @@ public sealed class MetadataReplica
     public int LastEpoch => Math.Max(Log.LastEpoch, LastSnapshot.Epoch);
 
     /// <summary>Appends one batch that this node produced as leader, and applies its records without decoding them again.</summary>
-    /// <exception cref="ShortageException">The disk is full. Nothing has changed.</exception>
+    /// <exception cref="ResourceExhaustedException">The disk is full. Nothing has changed.</exception>
     public void Append(ReadOnlySpan<byte> batch, ReadOnlySpan<MetadataRecord> records, int epoch, long nowMs)
     {
         Log.Append(batch, nowMs);
@@ -43,7 +43,7 @@ public sealed class MetadataReplica
             Images.Apply(record);
         }
 
-        Images.Keep(Log.EndOffset, epoch, nowMs);
+        Images.StoreImage(Log.EndOffset, epoch, nowMs);
     }
 
     /// <summary>Appends encoded batches: local control records, or batches fetched from the leader.</summary>
@@ -52,20 +52,20 @@ public sealed class MetadataReplica
     /// recorded.</param>
     /// <param name="nowMs">The current time.</param>
     /// <exception cref="MalformedException">The batches do not continue the log, or have unsupported contents.</exception>
-    /// <exception cref="ShortageException">The disk is full. Nothing has changed.</exception>
+    /// <exception cref="ResourceExhaustedException">The disk is full. Nothing has changed.</exception>
     public void Append(ReadOnlySpan<byte> batches, VoterHistory? quorum, long nowMs)
     {
         Log.Append(batches, nowMs);
-        new MetadataReading(Images, quorum).Read(batches);
+        new MetadataImageReader(Images, quorum).Read(batches);
     }
 
     /// <summary>Commits and publishes all records below the high watermark.</summary>
     public void Commit(long highWatermark)
     {
         Log.Commit(highWatermark);
-        if (highWatermark < _togetherBelow)
+        if (highWatermark < _sharedImageEnd)
         {
-            GoBack(highWatermark);
+            RollBack(highWatermark);
         }
 
         Images.Commit(highWatermark);
@@ -76,19 +76,19 @@ public sealed class MetadataReplica
     {
         Check.That(offset >= Log.HighWatermark);
         Log.TruncateTo(offset);
-        GoBack(Log.EndOffset);
+        RollBack(Log.EndOffset);
     }
 
     /// <summary>Replaces the log and images with a snapshot from the leader. Blocks.</summary>
     /// <exception cref="MalformedException">The snapshot has unsupported contents.</exception>
-    public void StartOver(SnapshotId snapshot, VoterHistory quorum, long nowMs)
+    public void ResetToSnapshot(SnapshotId snapshot, VoterHistory quorum, long nowMs)
     {
-        Log.StartOver(snapshot.EndOffset, nowMs);
+        Log.ResetTo(snapshot.EndOffset, nowMs);
         LastSnapshot = snapshot;
-        Images.StartOver();
-        quorum.CutTo(0);
-        new MetadataReading(Images, quorum).Read(Snapshots, snapshot);
-        _togetherBelow = snapshot.EndOffset;
+        Images.ResetForSnapshot();
+        quorum.TruncateTo(0);
+        new MetadataImageReader(Images, quorum).Read(Snapshots, snapshot);
+        _sharedImageEnd = snapshot.EndOffset;
     }
 
     /// <summary>
@@ -96,18 +96,18 @@ public sealed class MetadataReplica
     /// </summary>
     public MetadataImage GetImageBefore(long offset)
     {
-        if (offset < _togetherBelow)
+        if (offset < _sharedImageEnd)
         {
-            GoBack(offset);
+            RollBack(offset);
         }
 
-        return Images.Before(offset);
+        return Images.GetImageBefore(offset);
     }
 
     // Usually an image ends exactly at the offset. Records without a separate image are read from the log again.
-    private void GoBack(long offset)
+    private void RollBack(long offset)
     {
-        _togetherBelow = Math.Min(_togetherBelow, offset);
-        new MetadataReading(Images).Read(Log, Images.GoBack(offset), _togetherBelow);
+        _sharedImageEnd = Math.Min(_sharedImageEnd, offset);
+        new MetadataImageReader(Images).Read(Log, Images.RollBack(offset), _sharedImageEnd);
     }
 }

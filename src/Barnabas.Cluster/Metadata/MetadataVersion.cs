@@ -12,7 +12,7 @@ public readonly record struct MetadataVersion(short Level)
     public static readonly MetadataVersion Highest = new(33);
 
     /// <summary>4.3-IV0, the version of new clusters, so that Kafka 4.3 can open their directories.</summary>
-    public static readonly MetadataVersion OfNewCluster = new(30);
+    public static readonly MetadataVersion NewClusterDefault = new(30);
 
     /// <summary>Whether metadata transactions are supported (3.6-IV1).</summary>
     public bool HasTransactions => Level >= 13;
@@ -33,10 +33,10 @@ public readonly record struct MetadataVersion(short Level)
     public bool HasDelegationTokens => Level >= 14;
 
     /// <summary>Whether an ACL host may be a CIDR range (4.4-IV1).</summary>
-    public bool HasNetworkRules => Level >= 32;
+    public bool HasCidrAcls => Level >= 32;
 
     /// <summary>Whether controllers can be unregistered (4.4-IV2).</summary>
-    public bool ForgetsControllers => Level >= 33;
+    public bool HasControllerUnregistration => Level >= 33;
 
     /// <summary>Whether eligible leader replicas are supported (4.0-IV1).</summary>
     public bool HasElr => Level >= 23;

@@ -46,7 +46,7 @@ public sealed record PartitionImage
     /// <summary>
     /// Returns the log directory of a broker's replica, or <see cref="DirectoryIds.Unassigned"/> if the broker has no replica.
     /// </summary>
-    public Uuid DirectoryOf(int brokerId) =>
+    public Uuid GetDirectory(int brokerId) =>
         Replicas.IndexOf(brokerId) is >= 0 and var index ? Directories[index] : DirectoryIds.Unassigned;
 
     /// <summary>
@@ -54,10 +54,10 @@ public sealed record PartitionImage
     /// </summary>
     public bool CanBeReplicatedTo(int brokerId) => !Isr.IsEmpty && !Isr.Contains(brokerId);
 
-    internal static PartitionImage Of(PartitionRecord record) => new()
+    internal static PartitionImage From(PartitionRecord record) => new()
     {
         Replicas = [.. record.Replicas],
-        Directories = DirectoriesOf(record.Directories, record.Replicas.Count),
+        Directories = GetDirectories(record.Directories, record.Replicas.Count),
         Isr = [.. record.Isr],
         RemovingReplicas = [.. record.RemovingReplicas],
         AddingReplicas = [.. record.AddingReplicas],
@@ -70,11 +70,11 @@ public sealed record PartitionImage
     };
 
     /// <summary>Returns the partition after a change. Absent fields are unchanged, and setting the leader bumps the leader epoch.</summary>
-    internal PartitionImage After(PartitionChangeRecord change)
+    internal PartitionImage Apply(PartitionChangeRecord change)
     {
         var replicas = change.Replicas is null ? Replicas : [.. change.Replicas];
         var directories = change.Directories is { Count: > 0 } given ? [.. given]
-            : change.Replicas is null ? Directories : DirectoriesOf(null, replicas.Length);
+            : change.Replicas is null ? Directories : GetDirectories(null, replicas.Length);
         var elects = change.Leader != LeaderUnchanged;
         return this with
         {
@@ -125,7 +125,7 @@ public sealed record PartitionImage
 
     private static ImmutableArray<int> OrEmpty(List<int>? ids) => ids is null ? [] : [.. ids];
 
-    private static ImmutableArray<Uuid> DirectoriesOf(List<Uuid>? given, int replicas)
+    private static ImmutableArray<Uuid> GetDirectories(List<Uuid>? given, int replicas)
     {
         if (given is { Count: > 0 })
         {

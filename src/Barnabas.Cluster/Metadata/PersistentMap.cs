@@ -25,7 +25,7 @@ public sealed class PersistentMap<TKey, TValue>
     {
         get
         {
-            foreach (var node in From(null))
+            foreach (var node in Enumerate(null))
             {
                 yield return node.Value;
             }
@@ -37,7 +37,7 @@ public sealed class PersistentMap<TKey, TValue>
     {
         get
         {
-            foreach (var node in From(null))
+            foreach (var node in Enumerate(null))
             {
                 yield return KeyValuePair.Create(node.Key, node.Value);
             }
@@ -69,7 +69,7 @@ public sealed class PersistentMap<TKey, TValue>
     /// <summary>Returns the values from key <paramref name="first"/> on, in key order.</summary>
     public IEnumerable<TValue> ValuesFrom(TKey first)
     {
-        foreach (var node in From(new Start(first)))
+        foreach (var node in Enumerate(new Start(first)))
         {
             yield return node.Value;
         }
@@ -100,27 +100,27 @@ public sealed class PersistentMap<TKey, TValue>
 
     private static Node Balance(TKey key, TValue value, Node? left, Node? right)
     {
-        var lean = Height(left) - Height(right);
-        if (lean > 1)
+        var balance = Height(left) - Height(right);
+        if (balance > 1)
         {
             return Height(left!.Left) >= Height(left.Right)
-                ? Make(left, left.Left, Make(key, value, left.Right, right))
-                : Make(left.Right!, Make(left, left.Left, left.Right!.Left), Make(key, value, left.Right.Right, right));
+                ? CreateNode(left, left.Left, CreateNode(key, value, left.Right, right))
+                : CreateNode(left.Right!, CreateNode(left, left.Left, left.Right!.Left), CreateNode(key, value, left.Right.Right, right));
         }
 
-        if (lean < -1)
+        if (balance < -1)
         {
             return Height(right!.Right) >= Height(right.Left)
-                ? Make(right, Make(key, value, left, right.Left), right.Right)
-                : Make(right.Left!, Make(key, value, left, right.Left!.Left), Make(right, right.Left.Right, right.Right));
+                ? CreateNode(right, CreateNode(key, value, left, right.Left), right.Right)
+                : CreateNode(right.Left!, CreateNode(key, value, left, right.Left!.Left), CreateNode(right, right.Left.Right, right.Right));
         }
 
-        return Make(key, value, left, right);
+        return CreateNode(key, value, left, right);
     }
 
-    private static Node Make(Node of, Node? left, Node? right) => Make(of.Key, of.Value, left, right);
+    private static Node CreateNode(Node source, Node? left, Node? right) => CreateNode(source.Key, source.Value, left, right);
 
-    private static Node Make(TKey key, TValue value, Node? left, Node? right) =>
+    private static Node CreateNode(TKey key, TValue value, Node? left, Node? right) =>
         new(key, value, left, right, Math.Max(Height(left), Height(right)) + 1);
 
     private static int Height(Node? node) => node?.Height ?? 0;
@@ -213,19 +213,19 @@ public sealed class PersistentMap<TKey, TValue>
         return side < 0 ? (less, value, node with { Left = more }) : (node with { Right = less }, value, more);
     }
 
-    private IEnumerable<Node> From(Start? start)
+    private IEnumerable<Node> Enumerate(Start? start)
     {
-        var way = new Stack<Node>();
-        Descend(way, _root, start);
-        while (way.Count > 0)
+        var path = new Stack<Node>();
+        Descend(path, _root, start);
+        while (path.Count > 0)
         {
-            var node = way.Pop();
+            var node = path.Pop();
             yield return node;
-            Descend(way, node.Right, null);
+            Descend(path, node.Right, null);
         }
     }
 
-    private void Descend(Stack<Node> way, Node? node, Start? start)
+    private void Descend(Stack<Node> path, Node? node, Start? start)
     {
         while (node is not null)
         {
@@ -235,7 +235,7 @@ public sealed class PersistentMap<TKey, TValue>
                 continue;
             }
 
-            way.Push(node);
+            path.Push(node);
             node = node.Left;
         }
     }

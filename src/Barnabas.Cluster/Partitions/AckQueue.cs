@@ -52,12 +52,12 @@ internal sealed class AckQueue
     }
 
     /// <summary>Removes an append. Returns false if it is not queued.</summary>
-    public bool Remove(PartitionAppend wanted)
+    public bool Remove(PartitionAppend target)
     {
         PartitionAppend? before = null;
         for (var part = _first; part is not null; before = part, part = part.NextInQueue)
         {
-            if (!ReferenceEquals(part, wanted))
+            if (!ReferenceEquals(part, target))
             {
                 continue;
             }

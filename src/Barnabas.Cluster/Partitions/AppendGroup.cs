@@ -4,7 +4,7 @@ namespace Barnabas.Cluster.Partitions;
 
 /// <summary>
 /// Counts down the shards of one append. Each shard reports, from its own thread, once when its parts are appended and once when they are
-/// acknowledged; the last report invokes the callback. Owned by its creator before <see cref="Arm"/> and after <see cref="Acknowledged"/>.
+/// acknowledged; the last report invokes the callback. Owned by its creator before <see cref="Arm"/> and after <see cref="OnAcknowledged"/>.
 /// </summary>
 public abstract class AppendGroup
 {
@@ -12,26 +12,26 @@ public abstract class AppendGroup
 
     // High half: shards that have not appended. Low half: shards that have not acknowledged, plus one for the last shard to append, so that
     // Acknowledged never runs before Appended.
-    private int _left;
+    private int _remaining;
 
     /// <summary>Sets the number of shards that will report.</summary>
     protected void Arm(int shards)
     {
         Check.That(shards is > 0 and < short.MaxValue);
-        Volatile.Write(ref _left, (shards * OneAppend) + shards + 1);
+        Volatile.Write(ref _remaining, (shards * OneAppend) + shards + 1);
     }
 
     internal void ReportAppended(bool acknowledged)
     {
-        var left = Interlocked.Add(ref _left, -OneAppend - (acknowledged ? 1 : 0));
-        if (left >= OneAppend)
+        var remaining = Interlocked.Add(ref _remaining, -OneAppend - (acknowledged ? 1 : 0));
+        if (remaining >= OneAppend)
         {
             return;
         }
 
-        if (left > 1)
+        if (remaining > 1)
         {
-            Appended();
+            OnAppended();
         }
 
         ReportAcknowledged();
@@ -39,11 +39,11 @@ public abstract class AppendGroup
 
     internal void ReportAcknowledged()
     {
-        var left = Interlocked.Decrement(ref _left);
-        Check.That(left >= 0);
-        if (left == 0)
+        var remaining = Interlocked.Decrement(ref _remaining);
+        Check.That(remaining >= 0);
+        if (remaining == 0)
         {
-            Acknowledged();
+            OnAcknowledged();
         }
     }
 
@@ -51,8 +51,8 @@ public abstract class AppendGroup
     /// Called when all parts are appended but not yet acknowledged, so that the connection's next request may start. Runs on any thread, at
     /// most once.
     /// </summary>
-    protected abstract void Appended();
+    protected abstract void OnAppended();
 
-    /// <summary>Called when every part has its result. Runs on any thread, exactly once, after <see cref="Appended"/>.</summary>
-    protected abstract void Acknowledged();
+    /// <summary>Called when every part has its result. Runs on any thread, exactly once, after <see cref="OnAppended"/>.</summary>
+    protected abstract void OnAcknowledged();
 }

@@ -66,7 +66,7 @@ public sealed class AppendTask : LoopTask
             part.Replica!.Append(part);
         }
 
-        _shard!.EndsThisTurn(this);
+        _shard!.CompleteAtTurnEnd(this);
     }
 
     /// <summary>
@@ -98,7 +98,7 @@ public sealed class AppendTask : LoopTask
         {
             if (part.Replica == replica && part.Error == ErrorCode.None)
             {
-                part.Refuse(error);
+                part.Reject(error);
             }
         }
     }
@@ -116,14 +116,14 @@ public sealed class AppendTask : LoopTask
     private void TimeOut()
     {
         // The last Acknowledge can return the task to its creator, so stop after the count that is read here.
-        var left = _unacknowledged;
-        for (var part = _first; left > 0; )
+        var remaining = _unacknowledged;
+        for (var part = _first; remaining > 0; )
         {
             var next = part!.NextInTask;
             if (part.Replica!.Unpark(part))
             {
                 part.Error = ErrorCode.RequestTimedOut;
-                left--;
+                remaining--;
                 Acknowledge();
             }
 

@@ -10,7 +10,7 @@ internal sealed class ChangeRounds(Loop loop)
 {
     private readonly Queue<ChangeRound> _rounds = new();
     private readonly List<(long Offset, Action Done)> _waiting = [];
-    private Action? _whenNone;
+    private Action? _whenIdle;
     private long _appliedOffset = -1;
 
     /// <summary>Starts a round for the metadata image that ends at <paramref name="offset"/>.</summary>
@@ -34,17 +34,17 @@ internal sealed class ChangeRounds(Loop loop)
     }
 
     /// <summary>Runs the action once no round is in progress, or immediately if none is.</summary>
-    internal void WhenNone(Action done)
+    internal void WhenIdle(Action done)
     {
-        _whenNone = done;
-        TellNone();
+        _whenIdle = done;
+        NotifyIfIdle();
     }
 
     /// <summary>Called on any thread when a round's last shard finishes.</summary>
-    internal void Ended() => loop.Post(new ActionTask(Take));
+    internal void OnRoundEnded() => loop.Post(new ActionTask(Advance));
 
     // Rounds can finish out of order. An offset is applied once all earlier rounds have finished.
-    private void Take()
+    private void Advance()
     {
         while (_rounds.TryPeek(out var round) && round.HasEnded)
         {
@@ -59,15 +59,15 @@ internal sealed class ChangeRounds(Loop loop)
             done();
         }
 
-        TellNone();
+        NotifyIfIdle();
     }
 
-    private void TellNone()
+    private void NotifyIfIdle()
     {
         if (_rounds.Count == 0)
         {
-            _whenNone?.Invoke();
-            _whenNone = null;
+            _whenIdle?.Invoke();
+            _whenIdle = null;
         }
     }
 }
@@ -75,19 +75,19 @@ internal sealed class ChangeRounds(Loop loop)
 /// <summary>Counts down the shards that one metadata change affects. Owned by no loop; the last shard to finish reports.</summary>
 internal sealed class ChangeRound(ChangeRounds rounds, long offset)
 {
-    private int _left = 1;
+    private int _remaining = 1;
 
     internal long Offset => offset;
 
-    internal bool HasEnded => Volatile.Read(ref _left) == 0;
+    internal bool HasEnded => Volatile.Read(ref _remaining) == 0;
 
-    internal void Begin() => Interlocked.Increment(ref _left);
+    internal void Begin() => Interlocked.Increment(ref _remaining);
 
     internal void Done()
     {
-        if (Interlocked.Decrement(ref _left) == 0)
+        if (Interlocked.Decrement(ref _remaining) == 0)
         {
-            rounds.Ended();
+            rounds.OnRoundEnded();
         }
     }
 }

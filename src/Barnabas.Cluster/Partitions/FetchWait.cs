@@ -56,7 +56,7 @@ public abstract class FetchWait
             _interests.Add(new FetchInterest(this));
         }
 
-        replica.Waiters.On(loop, isFollower).Add(_interests[_watched++]);
+        replica.Waiters.GetForLoop(loop, isFollower).Add(_interests[_watched++]);
     }
 
     /// <summary>Starts waiting. Data that arrived earlier may not have caused a wake-up, so the caller must read the views again.</summary>
@@ -77,7 +77,7 @@ public abstract class FetchWait
         _loop!.Timers.Cancel(_timeout);
         for (; _watched > 0; _watched--)
         {
-            _interests[_watched - 1].Among!.Remove(_interests[_watched - 1]);
+            _interests[_watched - 1].List!.Remove(_interests[_watched - 1]);
         }
     }
 

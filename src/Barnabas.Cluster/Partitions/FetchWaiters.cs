@@ -6,14 +6,14 @@ namespace Barnabas.Cluster.Partitions;
 internal sealed class FetchWaiters
 {
     // Copy-on-write, with up to two entries per I/O loop.
-    private LoopWaiters[] _ofLoops = [];
+    private LoopWaiters[] _byLoop = [];
 
     /// <summary>Returns the consumers or followers that wait on a loop. Call on that loop.</summary>
-    public LoopWaiters On(Loop loop, bool areFollowers)
+    public LoopWaiters GetForLoop(Loop loop, bool areFollowers)
     {
         while (true)
         {
-            var known = Volatile.Read(ref _ofLoops);
+            var known = Volatile.Read(ref _byLoop);
             foreach (var waiters in known)
             {
                 if (waiters.Loop == loop && waiters.AreFollowers == areFollowers)
@@ -22,7 +22,7 @@ internal sealed class FetchWaiters
                 }
             }
 
-            Interlocked.CompareExchange(ref _ofLoops, [.. known, new LoopWaiters(loop, areFollowers)], known);
+            Interlocked.CompareExchange(ref _byLoop, [.. known, new LoopWaiters(loop, areFollowers)], known);
         }
     }
 
@@ -36,7 +36,7 @@ internal sealed class FetchWaiters
     {
         // Pairs with the barrier in FetchWait.Park.
         Interlocked.MemoryBarrier();
-        foreach (var waiters in Volatile.Read(ref _ofLoops))
+        foreach (var waiters in Volatile.Read(ref _byLoop))
         {
             if (waiters.AreFollowers || !followersOnly)
             {
@@ -61,7 +61,7 @@ internal sealed class LoopWaiters(Loop loop, bool areFollowers) : LoopTask
     public void Add(FetchInterest interest)
     {
         loop.CheckOwned();
-        (interest.Among, interest.Next) = (this, _first);
+        (interest.List, interest.Next) = (this, _first);
         _first?.Previous = interest;
         Volatile.Write(ref _first, interest);
     }
@@ -79,7 +79,7 @@ internal sealed class LoopWaiters(Loop loop, bool areFollowers) : LoopTask
         }
 
         interest.Next?.Previous = interest.Previous;
-        (interest.Among, interest.Previous, interest.Next) = (null, null, null);
+        (interest.List, interest.Previous, interest.Next) = (null, null, null);
     }
 
     /// <summary>Posts a wake-up to the loop if any fetch is waiting. Thread-safe.</summary>
@@ -107,7 +107,7 @@ internal sealed class FetchInterest(FetchWait wait)
 {
     public FetchWait Wait => wait;
 
-    public LoopWaiters? Among { get; set; }
+    public LoopWaiters? List { get; set; }
 
     public FetchInterest? Previous { get; set; }
 

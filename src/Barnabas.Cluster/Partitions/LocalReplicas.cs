@@ -9,7 +9,7 @@ using Barnabas.Log.Directories;
 namespace Barnabas.Cluster.Partitions;
 
 /// <summary>The dependencies of <see cref="LocalReplicas"/>.</summary>
-public sealed record LocalReplicasSetup
+public sealed record LocalReplicasDependencies
 {
     public required int NodeId { get; init; }
 
@@ -31,7 +31,7 @@ public sealed record LocalReplicasSetup
     public Action<IReadOnlyList<ReplicaAssignment>> Assign { get; init; } = _ => { };
 
     /// <summary>Returns the effective configuration of a topic.</summary>
-    public required Func<MetadataImage, string, LogConfig> ConfigOf { get; init; }
+    public required Func<MetadataImage, string, LogConfig> GetConfig { get; init; }
 
     /// <summary>Returns the effective <c>unclean.leader.election.enable</c> of a topic.</summary>
     public Func<MetadataImage, string, bool> AllowsUncleanElection { get; init; } = (_, _) => false;
@@ -51,34 +51,34 @@ public sealed class LocalReplicas
 {
     private const long RetryUs = 1_000_000;
     private static readonly ReplicaFailure Deleted = new(ErrorCode.UnknownTopicOrPartition, "the topic was deleted");
-    private static readonly ReplicaFailure IsElsewhere = new(ErrorCode.NotLeaderOrFollower, "the partition was reassigned to other brokers");
-    private readonly LocalReplicasSetup _setup;
+    private static readonly ReplicaFailure Reassigned = new(ErrorCode.NotLeaderOrFollower, "the partition was reassigned to other brokers");
+    private readonly LocalReplicasDependencies _dependencies;
     private readonly FoundLogs _found;
 
     // Partitions whose directory is about to be renamed, with the actions that wait to reuse the name.
-    private readonly Dictionary<TopicPartition, Action?> _leaving = [];
+    private readonly Dictionary<TopicPartition, Action?> _removing = [];
     private readonly HashSet<(Uuid TopicId, int Partition)> _delayed = []; // reported, but not yet created
     private readonly ChangeRounds _rounds;
-    private readonly DiskChores _chores;
+    private readonly DiskTaskQueue _diskTasks;
     private readonly DirectoryDisposal _disposal;
     private MetadataImage _image = MetadataImage.Empty;
     private bool _isStopping;
 
     // Changes that arrived while the logs were being opened. Null after startup.
-    private List<MetadataDelta>? _early = [];
+    private List<MetadataDelta>? _startupDeltas = [];
 
-    public LocalReplicas(LocalReplicasSetup setup)
+    public LocalReplicas(LocalReplicasDependencies dependencies)
     {
-        _setup = setup;
-        _rounds = new ChangeRounds(setup.Loop);
-        _disposal = new DirectoryDisposal(setup);
-        _found = new FoundLogs(setup.Directories);
-        Assignments = new DirectoryAssignments(setup, () => _image);
-        _chores = new DiskChores(setup.Loop, Assignments.Tell);
-        Moves = new LocalMoves(this, _disposal, setup);
-        foreach (var directory in setup.Directories.All)
+        _dependencies = dependencies;
+        _rounds = new ChangeRounds(dependencies.Loop);
+        _disposal = new DirectoryDisposal(dependencies);
+        _found = new FoundLogs(dependencies.Directories);
+        Assignments = new DirectoryAssignments(dependencies, () => _image);
+        _diskTasks = new DiskTaskQueue(dependencies.Loop, Assignments.Flush);
+        Moves = new LocalMoves(this, _disposal, dependencies);
+        foreach (var directory in dependencies.Directories.All)
         {
-            directory.Health.RanOutOfRoom = replica => Post(() => Rewind(replica, directory));
+            directory.Health.OutOfSpace = replica => Post(() => Rewind(replica, directory));
         }
     }
 
@@ -104,9 +104,9 @@ public sealed class LocalReplicas
             _found.Add(log);
         }
 
-        foreach (var directory in _setup.Directories.All)
+        foreach (var directory in _dependencies.Directories.All)
         {
-            foreach (var leftover in directory.Files.Leftovers)
+            foreach (var leftover in directory.Files.PendingDeletions)
             {
                 _disposal.RemoveLater(directory, leftover, delayMs: 0);
             }
@@ -119,19 +119,19 @@ public sealed class LocalReplicas
         {
             for (var i = 0; i < topic.Partitions.Length; i++)
             {
-                if (topic.Partitions[i].Replicas.Contains(_setup.NodeId))
+                if (topic.Partitions[i].Replicas.Contains(_dependencies.NodeId))
                 {
                     Add(topic, i);
                 }
             }
         }
 
-        _found.Drain(_disposal.SetAside, _disposal.SetAside);
-        Assignments.Tell();
+        _found.Drain(_disposal.MarkStray, _disposal.MarkStray);
+        Assignments.Flush();
         Moves.Resume();
-        var early = _early!;
-        _early = null;
-        early.ForEach(Apply);
+        var startupDeltas = _startupDeltas!;
+        _startupDeltas = null;
+        startupDeltas.ForEach(Apply);
         round.Done();
         done();
     });
@@ -140,7 +140,7 @@ public sealed class LocalReplicas
     /// Marks a partition directory that cannot be opened. The partition is not recreated, and this replica stays offline. Call from any
     /// thread, before <see cref="Start"/>.
     /// </summary>
-    public void LeaveClosed(ReplicaDirectory directory, PartitionDirectory partition) =>
+    public void AddUnopened(ReplicaDirectory directory, PartitionDirectory partition) =>
         Post(() => _found.AddClosed(directory, partition));
 
     /// <summary>Applies a metadata change. Call from any thread, in order.</summary>
@@ -156,20 +156,20 @@ public sealed class LocalReplicas
     public void Stop(Action stopped) => Post(() =>
     {
         _isStopping = true;
-        _rounds.WhenNone(() => _disposal.Stop(stopped));
+        _rounds.WhenIdle(() => _disposal.Stop(stopped));
     });
 
     /// <summary>
-    /// Moves a replica to another directory, or cancels its move. <paramref name="answer"/> runs on the owning loop when the request is
+    /// Moves a replica to another directory, or cancels its move. <paramref name="respond"/> runs on the owning loop when the request is
     /// accepted or rejected. Thread-safe.
     /// </summary>
-    public void Move(TopicPartition partition, string path, Action<ErrorCode> answer) => Post(() => answer(Moves.Ask(partition, path)));
+    public void Move(TopicPartition partition, string path, Action<ErrorCode> respond) => Post(() => respond(Moves.RequestMove(partition, path)));
 
     /// <summary>Starts a round that <see cref="Stop"/> waits for. Call on the owning loop.</summary>
     internal ChangeRound BeginRound() => _rounds.Begin(_image.EndOffset);
 
     /// <summary>Queues an action on the owning loop. Thread-safe.</summary>
-    public void Post(Action action) => _setup.Loop.Post(new ActionTask(action));
+    public void Post(Action action) => _dependencies.Loop.Post(new ActionTask(action));
 
     /// <summary>Takes every replica in a failed directory offline.</summary>
     public void FailAll(DirectoryHealth directory, ReplicaFailure failure) => Post(() =>
@@ -183,25 +183,25 @@ public sealed class LocalReplicas
     // A topic may have been recreated with the same name while this node was down.
     private void KeepCheckpoints()
     {
-        foreach (var directory in _setup.Directories.All.Where(d => d.IsOnline))
+        foreach (var directory in _dependencies.Directories.All.Where(d => d.IsOnline))
         {
-            directory.Health.Guard(() => directory.Files.KeepCheckpoints(directory.Files.Partitions
-                .Where(found => found.Fault is not null || found.TopicId is null || found.TopicId == _image.Topics.Find(found.Partition.Topic)?.Id)
+            directory.Health.Guard(() => directory.Files.PruneCheckpoints(directory.Files.Partitions
+                .Where(found => found.Error is not null || found.TopicId is null || found.TopicId == _image.Topics.Find(found.Partition.Topic)?.Id)
                 .Select(found => found.Partition).ToHashSet()));
         }
     }
 
     private void Apply(MetadataDelta delta)
     {
-        _setup.Loop.CheckOwned();
+        _dependencies.Loop.CheckOwned();
         if (_isStopping)
         {
             return;
         }
 
-        if (_early is not null)
+        if (_startupDeltas is not null)
         {
-            _early.Add(delta);
+            _startupDeltas.Add(delta);
             return;
         }
 
@@ -221,7 +221,7 @@ public sealed class LocalReplicas
         }
 
         ApplyConfigs(delta, round);
-        Assignments.Tell();
+        Assignments.Flush();
         round.Done();
     }
 
@@ -235,24 +235,24 @@ public sealed class LocalReplicas
                 continue;
             }
 
-            var held = Table.Find(topic.Id, i);
-            if (!partition.Replicas.Contains(_setup.NodeId))
+            var replica = Table.Find(topic.Id, i);
+            if (!partition.Replicas.Contains(_dependencies.NodeId))
             {
-                if (held is not null)
+                if (replica is not null)
                 {
-                    Remove(held, IsElsewhere, keepsFiles, round);
+                    Remove(replica, Reassigned, keepsFiles, round);
                 }
             }
-            else if (held is null)
+            else if (replica is null)
             {
-                AddSoon(topic, i, round);
+                QueueAdd(topic, i, round);
             }
             else
             {
-                Become(held, ReplicaState.Of(partition, held.State.Config, _setup.NodeId), round);
-                if (before?.Find(i)?.DirectoryOf(_setup.NodeId) == DirectoryIds.Outdated)
+                UpdateState(replica, ReplicaState.From(partition, replica.State.Config, _dependencies.NodeId), round);
+                if (before?.Find(i)?.GetDirectory(_dependencies.NodeId) == DirectoryIds.Outdated)
                 {
-                    ReportDirectory(held, partition);
+                    ReportDirectory(replica, partition);
                 }
             }
         }
@@ -264,50 +264,50 @@ public sealed class LocalReplicas
         {
             var topics = resource.Kind switch
             {
-                ConfigKind.Topic when delta.After.Topics.Find(resource.Name) is { } one => [one],
+                ConfigKind.Topic when delta.After.Topics.Find(resource.Name) is { } single => [single],
                 ConfigKind.Broker => delta.After.Topics.All,
                 _ => [],
             };
             foreach (var topic in topics)
             {
-                var config = _setup.ConfigOf(delta.After, topic.Name);
+                var config = _dependencies.GetConfig(delta.After, topic.Name);
                 for (var i = 0; i < topic.Partitions.Length; i++)
                 {
                     if (Table.Find(topic.Id, i) is { } replica)
                     {
-                        Become(replica, ReplicaState.Of(topic.Partitions[i], config, _setup.NodeId), round);
-                        if (topic.Partitions[i].DirectoryOf(_setup.NodeId) == DirectoryIds.Outdated)
+                        UpdateState(replica, ReplicaState.From(topic.Partitions[i], config, _dependencies.NodeId), round);
+                        if (topic.Partitions[i].GetDirectory(_dependencies.NodeId) == DirectoryIds.Outdated)
                         {
                             ReportDirectory(replica, topic.Partitions[i]);
                         }
                     }
-                    else if (topic.Partitions[i].DirectoryOf(_setup.NodeId) == DirectoryIds.Missing && MayLackRecords(topic.Name, topic.Partitions[i]))
+                    else if (topic.Partitions[i].GetDirectory(_dependencies.NodeId) == DirectoryIds.Missing && MayLackRecords(topic.Name, topic.Partitions[i]))
                     {
-                        AddSoon(topic, i, round);
+                        QueueAdd(topic, i, round);
                     }
                 }
             }
         }
     }
 
-    private void AddSoon(TopicImage topic, int partition, ChangeRound round)
+    private void QueueAdd(TopicImage topic, int partition, ChangeRound round)
     {
         var name = new TopicPartition(topic.Name, partition);
         round.Begin();
-        _chores.Add(AddOrWait);
+        _diskTasks.Add(AddOrWait);
 
         // A topic that was recreated with the same name waits until the old directory has been renamed.
         void AddOrWait()
         {
-            if (_leaving.TryGetValue(name, out var waiting))
+            if (_removing.TryGetValue(name, out var waiting))
             {
-                _leaving[name] = waiting + (() => _chores.Add(AddOrWait));
+                _removing[name] = waiting + (() => _diskTasks.Add(AddOrWait));
                 return;
             }
 
-            if (!_isStopping && Lacks(topic.Id, partition) is { } now)
+            if (!_isStopping && FindIfMissing(topic.Id, partition) is { } current)
             {
-                Add(now, partition);
+                Add(current, partition);
             }
 
             round.Done();
@@ -315,39 +315,39 @@ public sealed class LocalReplicas
     }
 
     // A queued partition may since have been deleted or reassigned.
-    private TopicImage? Lacks(Uuid topicId, int partition) => Table.Find(topicId, partition) is null
-        && _image.Topics.Find(topicId) is { } topic && topic.Partitions[partition].Replicas.Contains(_setup.NodeId) ? topic : null;
+    private TopicImage? FindIfMissing(Uuid topicId, int partition) => Table.Find(topicId, partition) is null
+        && _image.Topics.Find(topicId) is { } topic && topic.Partitions[partition].Replicas.Contains(_dependencies.NodeId) ? topic : null;
 
-    private void Left(TopicPartition partition) => (_leaving.Remove(partition, out var waiting) ? waiting : null)?.Invoke();
+    private void OnRemoved(TopicPartition partition) => (_removing.Remove(partition, out var waiting) ? waiting : null)?.Invoke();
 
     private void Add(TopicImage topic, int partition)
     {
         var name = new TopicPartition(topic.Name, partition);
-        var assigned = topic.Partitions[partition].DirectoryOf(_setup.NodeId);
+        var assigned = topic.Partitions[partition].GetDirectory(_dependencies.NodeId);
 
         // Other logs with this name belong to another topic ID, or were abandoned before their topic ID was written.
-        var found = _found.Claim(name, topic.Id, assigned, _disposal.SetAside);
+        var found = _found.Claim(name, topic.Id, assigned, _disposal.MarkStray);
         var isClosed = _found.IsClosed(name);
         if (found is null && isClosed)
         {
-            Assignments.NoteOffline(topic.Id, partition, assigned, DirectoryIds.Lost);
+            Assignments.AddOffline(topic.Id, partition, assigned, DirectoryIds.Lost);
             return;
         }
 
         var mayLackRecords = found is null && MayLackRecords(topic.Name, topic.Partitions[partition]);
-        if ((found?.Place ?? Moves.TakeWish(name) ?? _setup.Directories.PlaceFor(assigned, mayLackRecords)) is not { } directory)
+        if ((found?.Directory ?? Moves.TakePreferredDirectory(name) ?? _dependencies.Directories.ChooseDirectory(assigned, mayLackRecords)) is not { } directory)
         {
             ReportMissing(name, topic.Id, assigned);
             return;
         }
 
-        var state = ReplicaState.Of(topic.Partitions[partition], _setup.ConfigOf(_image, topic.Name), _setup.NodeId);
+        var state = ReplicaState.From(topic.Partitions[partition], _dependencies.GetConfig(_image, topic.Name), _dependencies.NodeId);
         try
         {
             var log = found?.Log ?? (directory.Id == assigned ? RestoreStray(directory, name, topic.Id, state.Config) : null)
-                ?? directory.Files.CreateLog(name, topic.Id, state.Config, _setup.Loop.NowWallMs).Log;
-            var highWatermark = found is null ? 0 : directory.Files.HighWatermarkOf(name);
-            var replica = new Replica(directory.Shards.Of(topic.Id, partition), topic.Id, log, highWatermark, _setup.NodeId, state);
+                ?? directory.Files.CreateLog(name, topic.Id, state.Config, _dependencies.Loop.NowWallMs).Log;
+            var highWatermark = found is null ? 0 : directory.Files.GetHighWatermark(name);
+            var replica = new Replica(directory.Shards.GetShard(topic.Id, partition), topic.Id, log, highWatermark, _dependencies.NodeId, state);
             directory.PartitionCount++;
             Table.Add(replica);
             replica.Shard.Loop.Post(new ActionTask(replica.Begin));
@@ -355,15 +355,15 @@ public sealed class LocalReplicas
             ReportDirectory(replica, topic.Partitions[partition]);
             _delayed.Remove((topic.Id, partition));
         }
-        catch (ShortageException e)
+        catch (ResourceExhaustedException e)
         {
-            directory.Health.Lacks(e);
+            directory.Health.OnResourceExhausted(e);
             if (_delayed.Add((topic.Id, partition)))
             {
-                _setup.Report($"cannot create {name} yet, and will retry: {e.Message}");
+                _dependencies.Report($"cannot create {name} yet, and will retry: {e.Message}");
             }
 
-            _setup.Loop.Timers.Set(new ActionTimer(() => AddAgain(topic.Id, partition)), _setup.Loop.NowUs + RetryUs);
+            _dependencies.Loop.Timers.Set(new ActionTimer(() => RetryAdd(topic.Id, partition)), _dependencies.Loop.NowUs + RetryUs);
         }
         catch (IOException e)
         {
@@ -374,51 +374,51 @@ public sealed class LocalReplicas
     // An earlier startup may have marked the partition as stray because it received older metadata.
     private PartitionLog? RestoreStray(ReplicaDirectory directory, TopicPartition name, Uuid topicId, LogConfig config)
     {
-        if (_early is null || directory.Files.RestoreStray(name, topicId, config, _setup.Loop.NowWallMs) is not { } restored)
+        if (_startupDeltas is null || directory.Files.RestoreStray(name, topicId, config, _dependencies.Loop.NowWallMs) is not { } restored)
         {
             return null;
         }
 
-        _setup.Report($"{name} is assigned to this node again: its stray directory in {directory.Files.Path} is restored");
+        _dependencies.Report($"{name} is assigned to this node again: its stray directory in {directory.Files.Path} is restored");
         return restored.Log;
     }
 
     // An empty or outdated replica that the controller knows about can be elected, and the other replicas then truncate to match it.
     private bool MayLackRecords(string topic, PartitionImage partition) =>
-        partition.CanBeReplicatedTo(_setup.NodeId) || _setup.AllowsUncleanElection(_image, topic);
+        partition.CanBeReplicatedTo(_dependencies.NodeId) || _dependencies.AllowsUncleanElection(_image, topic);
 
     private void ReportDirectory(Replica replica, PartitionImage partition)
     {
-        var assigned = partition.DirectoryOf(_setup.NodeId);
+        var assigned = partition.GetDirectory(_dependencies.NodeId);
         if (assigned != DirectoryIds.Outdated || MayLackRecords(replica.Partition.Topic, partition))
         {
-            Assignments.Note(replica, _setup.Directories.Of(replica), assigned);
+            Assignments.Add(replica, _dependencies.Directories.GetDirectory(replica), assigned);
         }
     }
 
     private void ReportMissing(TopicPartition name, Uuid topicId, Uuid assigned)
     {
-        if (!_setup.Directories.AreAllOnline)
+        if (!_dependencies.Directories.AreAllOnline)
         {
-            _setup.Report($"{name} is not in any usable log directory (assigned: {assigned}): it is offline until its directory is restored");
+            _dependencies.Report($"{name} is not in any usable log directory (assigned: {assigned}): it is offline until its directory is restored");
             return;
         }
 
-        Assignments.NoteOffline(topicId, name.Partition, assigned, DirectoryIds.Missing);
-        if (assigned != DirectoryIds.Missing || _early is not null)
+        Assignments.AddOffline(topicId, name.Partition, assigned, DirectoryIds.Missing);
+        if (assigned != DirectoryIds.Missing || _startupDeltas is not null)
         {
-            _setup.Report($"{name} is not in any usable log directory: it is offline until its directory is restored or another replica is elected. "
+            _dependencies.Report($"{name} is not in any usable log directory: it is offline until its directory is restored or another replica is elected. "
                 + "If its records are lost, run 'kafka-leader-election.sh --bootstrap-server HOST:PORT --election-type unclean "
                 + $"--topic {name.Topic} --partition {name.Partition}'");
         }
     }
 
-    private void AddAgain(Uuid topicId, int partition)
+    private void RetryAdd(Uuid topicId, int partition)
     {
-        if (!_isStopping && Lacks(topicId, partition) is { } topic)
+        if (!_isStopping && FindIfMissing(topicId, partition) is { } topic)
         {
             var round = _rounds.Begin(_image.EndOffset);
-            AddSoon(topic, partition, round);
+            QueueAdd(topic, partition, round);
             round.Done();
         }
         else
@@ -438,10 +438,10 @@ public sealed class LocalReplicas
                 Replace(replica, replica.Log, directory);
             }
         }
-        catch (ShortageException e)
+        catch (ResourceExhaustedException e)
         {
-            directory.Health.Lacks(e);
-            _setup.Loop.Timers.Set(new ActionTimer(() => Rewind(replica, directory)), _setup.Loop.NowUs + RetryUs);
+            directory.Health.OnResourceExhausted(e);
+            _dependencies.Loop.Timers.Set(new ActionTimer(() => Rewind(replica, directory)), _dependencies.Loop.NowUs + RetryUs);
         }
         catch (IOException e)
         {
@@ -449,13 +449,13 @@ public sealed class LocalReplicas
         }
     }
 
-    private void Become(Replica replica, ReplicaState state, ChangeRound round)
+    private void UpdateState(Replica replica, ReplicaState state, ChangeRound round)
     {
-        _setup.Loop.CheckOwned();
+        _dependencies.Loop.CheckOwned();
         round.Begin();
         replica.Shard.Loop.Post(new ActionTask(() =>
         {
-            replica.Become(state);
+            replica.UpdateState(state);
             round.Done();
         }));
         Changed?.Invoke(replica, true);
@@ -476,10 +476,10 @@ public sealed class LocalReplicas
     // backup.
     private void Remove(Replica replica, ReplicaFailure reason, bool keepsFiles, ChangeRound round)
     {
-        _setup.Loop.CheckOwned();
+        _dependencies.Loop.CheckOwned();
         Table.Remove(replica);
         Changed?.Invoke(replica, false);
-        _leaving.Add(replica.Partition, null);
+        _removing.Add(replica.Partition, null);
         round.Begin();
         replica.Shard.Loop.Post(new ActionTask(() =>
         {
@@ -489,11 +489,11 @@ public sealed class LocalReplicas
             replica.Log.Abandon();
 
             // Jobs refer to files by path, so none may still run when another partition reuses the directory name.
-            replica.Shard.Upkeep.Behind(replica.Log, () => Post(() => _chores.Add(() =>
+            replica.Shard.Maintenance.AfterLogRemoved(replica.Log, () => Post(() => _diskTasks.Add(() =>
             {
                 if (keepsFiles)
                 {
-                    _disposal.SetAside(replica);
+                    _disposal.MarkStray(replica);
                 }
                 else
                 {
@@ -503,7 +503,7 @@ public sealed class LocalReplicas
                 // A future log has a similar name. A move aborts once its replica is offline.
                 Moves.WhenEnded(replica.Partition, () =>
                 {
-                    Left(replica.Partition);
+                    OnRemoved(replica.Partition);
                     round.Done();
                 });
             })));
@@ -515,14 +515,14 @@ public sealed class LocalReplicas
     {
         var index = old.Partition.Partition;
         var partition = _image.Topics.Find(old.TopicId)!.Partitions[index];
-        var state = ReplicaState.Of(partition, _setup.ConfigOf(_image, old.Partition.Topic), _setup.NodeId);
+        var state = ReplicaState.From(partition, _dependencies.GetConfig(_image, old.Partition.Topic), _dependencies.NodeId);
         var replica = new Replica(
-            directory.Shards.Of(old.TopicId, index), old.TopicId, log, old.View.HighWatermark, _setup.NodeId, state);
+            directory.Shards.GetShard(old.TopicId, index), old.TopicId, log, old.View.HighWatermark, _dependencies.NodeId, state);
         Table.Add(replica);
         replica.Shard.Loop.Post(new ActionTask(replica.Begin));
         Changed?.Invoke(old, false);
         Changed?.Invoke(replica, true);
         ReportDirectory(replica, partition);
-        Assignments.Tell();
+        Assignments.Flush();
     }
 }

@@ -24,7 +24,7 @@ internal sealed class ParkedAppends
             return false;
         }
 
-        if (part.Committed && !state.HasEnoughInSync)
+        if (part.Committed && !state.HasMinIsr)
         {
             part.Error = ErrorCode.NotEnoughReplicasAfterAppend;
             return false;
@@ -36,12 +36,12 @@ internal sealed class ParkedAppends
             return false;
         }
 
-        QueueOf(part).Add(part);
+        GetQueue(part).Add(part);
         return true;
     }
 
     /// <summary>Removes an append. Returns false if it is not parked.</summary>
-    public bool Remove(PartitionAppend part) => QueueOf(part).Remove(part);
+    public bool Remove(PartitionAppend part) => GetQueue(part).Remove(part);
 
     /// <summary>Completes the acks=all appends below the high watermark.</summary>
     public void Commit(long highWatermark) => _forCommit.Release(highWatermark, ErrorCode.None);
@@ -49,10 +49,10 @@ internal sealed class ParkedAppends
     /// <summary>
     /// Fails the acks=all appends immediately when the ISR falls below min.insync.replicas, because nothing can be committed.
     /// </summary>
-    public void GiveUpCommit() => _forCommit.Fail(ErrorCode.NotEnoughReplicasAfterAppend);
+    public void FailUncommitted() => _forCommit.Fail(ErrorCode.NotEnoughReplicasAfterAppend);
 
     /// <summary>Completes the acks=1 appends below an offset.</summary>
-    public void Flush(long keptEnd) => _forFlush.Release(keptEnd, ErrorCode.None);
+    public void Flush(long storedEnd) => _forFlush.Release(storedEnd, ErrorCode.None);
 
     /// <summary>Fails all parked appends, because the partition has moved, failed or been deleted.</summary>
     public void Fail(ErrorCode error)
@@ -61,5 +61,5 @@ internal sealed class ParkedAppends
         _forFlush.Fail(error);
     }
 
-    private AckQueue QueueOf(PartitionAppend part) => part.Committed ? _forCommit : _forFlush;
+    private AckQueue GetQueue(PartitionAppend part) => part.Committed ? _forCommit : _forFlush;
 }

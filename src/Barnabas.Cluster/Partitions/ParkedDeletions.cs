@@ -15,9 +15,9 @@ internal sealed class ParkedDeletions(Replica replica)
     public void Add(ParkedDeletion deletion, int timeoutMs)
     {
         replica.Shard.Loop.CheckOwned();
-        if (LeastStart(deletion) is var start && start >= deletion.Offset)
+        if (GetLowWatermark(deletion) is var start && start >= deletion.Offset)
         {
-            deletion.Answer(ErrorCode.None, start);
+            deletion.Respond(ErrorCode.None, start);
             return;
         }
 
@@ -25,19 +25,19 @@ internal sealed class ParkedDeletions(Replica replica)
         deletion.Timeout = new ActionTimer(() =>
         {
             _parked.Remove(deletion);
-            deletion.Answer(ErrorCode.RequestTimedOut, LeastStart(deletion));
+            deletion.Respond(ErrorCode.RequestTimedOut, GetLowWatermark(deletion));
         });
         replica.Shard.Loop.Timers.Set(deletion.Timeout, replica.Shard.Loop.DueIn(timeoutMs));
     }
 
     /// <summary>Completes any deletions that are done, after a follower has advanced or gone offline.</summary>
-    public void Look()
+    public void CompleteReady()
     {
         for (var i = _parked.Count - 1; i >= 0; i--)
         {
-            if (LeastStart(_parked[i]) is var start && start >= _parked[i].Offset)
+            if (GetLowWatermark(_parked[i]) is var start && start >= _parked[i].Offset)
             {
-                End(i, ErrorCode.None, start);
+                Complete(i, ErrorCode.None, start);
             }
         }
     }
@@ -47,24 +47,24 @@ internal sealed class ParkedDeletions(Replica replica)
     {
         for (var i = _parked.Count - 1; i >= 0; i--)
         {
-            End(i, error, -1);
+            Complete(i, error, -1);
         }
     }
 
-    private void End(int index, ErrorCode error, long start)
+    private void Complete(int index, ErrorCode error, long start)
     {
         var deletion = _parked[index];
         _parked.RemoveAt(index);
         replica.Shard.Loop.Timers.Cancel(deletion.Timeout!);
-        deletion.Answer(error, start);
+        deletion.Respond(error, start);
     }
 
-    private long LeastStart(ParkedDeletion deletion)
+    private long GetLowWatermark(ParkedDeletion deletion)
     {
         var start = replica.View.LogStartOffset;
-        foreach (var id in deletion.Others())
+        foreach (var id in deletion.GetLiveFollowers())
         {
-            start = Math.Min(start, replica.Followers.StartOf(id));
+            start = Math.Min(start, replica.Followers.GetStartOffset(id));
         }
 
         return start;
@@ -73,15 +73,15 @@ internal sealed class ParkedDeletions(Replica replica)
 
 /// <summary>A DeleteRecords request for one partition. Owned by the partition's shard until it completes.</summary>
 /// <param name="offset">The new log start offset.</param>
-/// <param name="others">Returns the other live brokers that have a replica.</param>
-/// <param name="answer">Receives the result and the low watermark, on the shard.</param>
-internal sealed class ParkedDeletion(long offset, Func<IEnumerable<int>> others, Action<ErrorCode, long> answer)
+/// <param name="getLiveFollowers">Returns the other live brokers that have a replica.</param>
+/// <param name="respond">Receives the result and the low watermark, on the shard.</param>
+internal sealed class ParkedDeletion(long offset, Func<IEnumerable<int>> getLiveFollowers, Action<ErrorCode, long> respond)
 {
     public long Offset => offset;
 
-    public Func<IEnumerable<int>> Others => others;
+    public Func<IEnumerable<int>> GetLiveFollowers => getLiveFollowers;
 
-    public Action<ErrorCode, long> Answer => answer;
+    public Action<ErrorCode, long> Respond => respond;
 
     /// <summary>The timeout timer, while the request is parked.</summary>
     public ActionTimer? Timeout { get; set; }

@@ -15,7 +15,7 @@ public sealed class PartitionAppend
     internal PartitionAppend? NextInTask;
     internal PartitionAppend? NextInQueue;
     internal AppendTask? Task;
-    private BufferLease? _ownBatch;
+    private BufferLease? _batchCopy;
 
     /// <summary>The target replica, or null if the partition was not found.</summary>
     public Replica? Replica { get; set; }
@@ -77,7 +77,7 @@ public sealed class PartitionAppend
     internal bool Committed { get; set; }
 
     /// <summary>Copies the log's append result.</summary>
-    internal void Take(in AppendResult result)
+    internal void SetResult(in AppendResult result)
     {
         Error = result.ErrorCode;
         BaseOffset = result.BaseOffset;
@@ -87,7 +87,7 @@ public sealed class PartitionAppend
     }
 
     /// <summary>Rejects the batch and clears its offsets.</summary>
-    public void Refuse(ErrorCode error, string? message = null)
+    public void Reject(ErrorCode error, string? message = null)
     {
         Error = error;
         ErrorMessage = message;
@@ -98,19 +98,19 @@ public sealed class PartitionAppend
     }
 
     /// <summary>Replaces the batch with a copy that the part owns until it is reset.</summary>
-    public void OwnBatch(ReadOnlySpan<byte> batch)
+    public void ReplaceBatch(ReadOnlySpan<byte> batch)
     {
-        _ownBatch?.Release();
-        _ownBatch = BufferPool.RentUnpooled(batch.Length);
-        batch.CopyTo(_ownBatch.Span);
-        Batch = _ownBatch.Piece(0, batch.Length);
+        _batchCopy?.Release();
+        _batchCopy = BufferPool.RentUnpooled(batch.Length);
+        batch.CopyTo(_batchCopy.Span);
+        Batch = _batchCopy.Piece(0, batch.Length);
     }
 
     /// <summary>Clears the part for reuse.</summary>
     public void Reset()
     {
-        _ownBatch?.Release();
-        _ownBatch = null;
+        _batchCopy?.Release();
+        _batchCopy = null;
         RecordErrors = null;
         Work = BatchWork.None;
         NextInTask = null;
@@ -124,6 +124,6 @@ public sealed class PartitionAppend
         Check = TransactionCheck.None;
         IsHeld = false;
         Committed = false;
-        Refuse(ErrorCode.None);
+        Reject(ErrorCode.None);
     }
 }

@@ -32,21 +32,21 @@ public sealed class PartitionShard
     public DirectoryHealth Health { get; }
 
     /// <summary>Runs the slow work for this shard's logs. Set once, before the first replica is created.</summary>
-    internal LogUpkeep Upkeep { get; set; } = null!;
+    internal LogMaintenance Maintenance { get; set; } = null!;
 
     /// <summary><c>replica.lag.time.max.ms</c>. Set once, before the first replica is created.</summary>
-    public long LagMsMax { get; set; } = 30_000;
+    public long MaxLagMs { get; set; } = 30_000;
 
     public Loop Loop { get; }
 
-    internal void Touched(Replica replica)
+    internal void OnTouched(Replica replica)
     {
         Loop.CheckOwned();
         _touched.Add(replica);
     }
 
     /// <summary>Registers a task whose parts are staged, to be completed after the turn has written them.</summary>
-    internal void EndsThisTurn(AppendTask task)
+    internal void CompleteAtTurnEnd(AppendTask task)
     {
         task.NextInTurn = null;
         if (_lastEnding is null)
@@ -62,12 +62,12 @@ public sealed class PartitionShard
     }
 
     /// <summary>Fails the replica's appends and takes its directory offline after an I/O error.</summary>
-    internal void DiskFailed(Replica replica, IOException error)
+    internal void OnDiskFailure(Replica replica, IOException error)
     {
         // A replica that is already offline may have been closed while a reader was using it.
         if (replica.Failure is null)
         {
-            TakeOut(replica, error);
+            TakeOffline(replica, error);
             Health.Fail($"{replica.Partition}", error);
         }
     }
@@ -75,16 +75,16 @@ public sealed class PartitionShard
     /// <summary>
     /// Handles a failed write of staged batches. If the disk is only full, just this replica goes offline until its log is rewound.
     /// </summary>
-    internal void WriteFailed(Replica replica, IOException error)
+    internal void OnWriteFailure(Replica replica, IOException error)
     {
-        if (error is not ShortageException shortage || Health.RanOutOfRoom is not { } rewind)
+        if (error is not ResourceExhaustedException exhausted || Health.OutOfSpace is not { } rewind)
         {
-            DiskFailed(replica, error);
+            OnDiskFailure(replica, error);
             return;
         }
 
-        Health.Lacks(shortage);
-        TakeOut(replica, error);
+        Health.OnResourceExhausted(exhausted);
+        TakeOffline(replica, error);
         rewind(replica);
     }
 
@@ -97,7 +97,7 @@ public sealed class PartitionShard
         }
     }
 
-    private void TakeOut(Replica replica, IOException error)
+    private void TakeOffline(Replica replica, IOException error)
     {
         FailAppends(replica, ErrorCode.KafkaStorageError);
         replica.Fail(new ReplicaFailure(ErrorCode.KafkaStorageError, error.Message));

@@ -23,11 +23,11 @@ public sealed class Replica
     private readonly int _nodeId;
     private ReplicaState _state;
     private ReplicaFailure? _failure;
-    private LogView _shown;
+    private LogView _publishedView;
     private long _highWatermark;
     private bool _touched;
-    private bool _handsOver;
-    private (long End, Action Tell)? _uncopied;
+    private bool _isHandingOver;
+    private (long End, Action Notify)? _pendingHandOver;
 
     /// <summary>
     /// Takes ownership of an open, recovered log, starting from its checkpointed high watermark. Runs before the replica is visible to
@@ -38,7 +38,7 @@ public sealed class Replica
         Shard = shard;
         TopicId = topicId;
         Followers = new FollowerProgress(this);
-        Following = new Following(this);
+        Following = new FollowerAppender(this);
         Flushes = new ReplicaFlushes(this);
         OnReadFailed = ReadFailed;
         _deletions = new ParkedDeletions(this);
@@ -49,7 +49,7 @@ public sealed class Replica
         StartEpoch(state);
         _highWatermark = Math.Clamp(highWatermark, log.View.LogStartOffset, log.LogEndOffset);
         _highWatermark = NextHighWatermark();
-        _shown = _log.Publish(_highWatermark);
+        _publishedView = _log.Publish(_highWatermark);
     }
 
     /// <summary>The shard that owns this replica.</summary>
@@ -77,21 +77,21 @@ public sealed class Replica
     internal FollowerProgress Followers { get; }
 
     /// <summary>Applies the leader's fetch responses, while this node follows. Use only on the shard.</summary>
-    internal Following Following { get; }
+    internal FollowerAppender Following { get; }
 
     /// <summary>Schedules flushes and tracks jobs that use the log's files. Use only on the shard.</summary>
     internal ReplicaFlushes Flushes { get; }
 
     /// <summary>The coordinator hosted on this partition, or null. Use only on the shard.</summary>
-    public ReplicaMachine? Machine { get; private set; }
+    public ReplicaStateMachine? StateMachine { get; private set; }
 
     /// <summary>Whether acks=1 must wait for a flush or for the followers. Use only on the shard.</summary>
-    internal bool DelaysAcks => _handsOver || _state.Config.UnflushedMax != long.MaxValue;
+    internal bool DelaysAcks => _isHandingOver || _state.Config.MaxUnflushedRecords != long.MaxValue;
 
     // The high watermark alone is not enough, because it does not advance below min.insync.replicas.
-    private long AckedEnd => _handsOver
-        ? Math.Max(_highWatermark, Followers.CommittedEnd(_nodeId, Flushes.KeptEnd, _state.InSyncReplicas))
-        : Flushes.KeptEnd;
+    private long AckedEnd => _isHandingOver
+        ? Math.Max(_highWatermark, Followers.GetCommittedEnd(_nodeId, Flushes.StoredEndOffset, _state.Isr))
+        : Flushes.StoredEndOffset;
 
     /// <summary>
     /// Returns None if this replica is the leader; otherwise NotLeaderOrFollower, KafkaStorageError, FencedLeaderEpoch or
@@ -119,7 +119,7 @@ public sealed class Replica
     /// Applies a new partition state and completes the waits that it ends. If the state has an older partition epoch, only its
     /// configuration is applied.
     /// </summary>
-    internal void Become(ReplicaState state)
+    internal void UpdateState(ReplicaState state)
     {
         Shard.Loop.CheckOwned();
         var before = _state;
@@ -151,7 +151,7 @@ public sealed class Replica
             Followers.EndJoining();
         }
 
-        Machine?.Changed(state);
+        StateMachine?.OnStateChanged(state);
         Touch();
     }
 
@@ -169,11 +169,11 @@ public sealed class Replica
     }
 
     /// <summary>Attaches a coordinator and passes it the current replica state. Call on the shard.</summary>
-    public void Attach(ReplicaMachine machine)
+    public void Attach(ReplicaStateMachine stateMachine)
     {
         Shard.Loop.CheckOwned();
-        Machine = machine;
-        machine.Changed(_state);
+        StateMachine = stateMachine;
+        stateMachine.OnStateChanged(_state);
     }
 
     /// <summary>Appends one batch, or stores the error in the part. The bytes are written at the end of the turn.</summary>
@@ -181,19 +181,19 @@ public sealed class Replica
     {
         Shard.Loop.CheckOwned();
         part.LeaderEpoch = _state.LeaderEpoch;
-        if (!MayAppend(part) || !MayJoinTransaction(part))
+        if (!CanAppend(part) || !CanJoinTransaction(part))
         {
             return;
         }
 
         var result = _log.AppendAsLeader(part.Batch, _state.LeaderEpoch, Shard.Loop.NowWallMs, part.Origin);
-        part.Take(result);
+        part.SetResult(result);
         if (part.Error == ErrorCode.None)
         {
             Touch();
             if (part.Origin is AppendOrigin.TransactionEnd or AppendOrigin.TransactionEndV2)
             {
-                Machine?.TransactionEnded(result.ProducerId, part.IsCommit, result.BaseOffset);
+                StateMachine?.OnTransactionEnded(result.ProducerId, part.IsCommit, result.BaseOffset);
             }
         }
     }
@@ -232,7 +232,7 @@ public sealed class Replica
         {
             error = ErrorCode.PolicyViolation;
         }
-        else if (error == ErrorCode.None && !View.KnowsWhatWasCommittedBefore(_state.LeaderEpoch))
+        else if (error == ErrorCode.None && !View.HasHighWatermarkInEpoch(_state.LeaderEpoch))
         {
             // This leader's high watermark may still be below the committed offset. Clients retry on this error.
             error = ErrorCode.NotLeaderOrFollower;
@@ -258,24 +258,24 @@ public sealed class Replica
     /// shard.
     /// </summary>
     /// <param name="offset">The new log start offset.</param>
-    /// <param name="others">Returns the other live brokers that have a replica.</param>
+    /// <param name="getLiveFollowers">Returns the other live brokers that have a replica.</param>
     /// <param name="timeoutMs">The maximum wait for the followers.</param>
-    /// <param name="answer">Receives the result and the low watermark, in this turn or a later turn.</param>
-    public void DeleteRecords(long offset, Func<IEnumerable<int>> others, int timeoutMs, Action<ErrorCode, long> answer)
+    /// <param name="respond">Receives the result and the low watermark, in this turn or a later turn.</param>
+    public void DeleteRecords(long offset, Func<IEnumerable<int>> getLiveFollowers, int timeoutMs, Action<ErrorCode, long> respond)
     {
         var (error, start) = DeleteRecords(offset);
         if (error != ErrorCode.None)
         {
-            answer(error, start);
+            respond(error, start);
             return;
         }
 
-        _deletions.Add(new ParkedDeletion(offset == -1 ? _highWatermark : offset, others, answer), timeoutMs);
+        _deletions.Add(new ParkedDeletion(offset == -1 ? _highWatermark : offset, getLiveFollowers, respond), timeoutMs);
     }
 
     /// <summary>Returns the ISR change to propose, or null if none is needed or this node does not lead. Call on the shard.</summary>
     /// <param name="mayJoin">Returns false for a broker ID and broker epoch that the controller would reject.</param>
-    public InSyncProposal? ProposeInSync(Func<int, long, bool> mayJoin)
+    public IsrProposal? ProposeIsr(Func<int, long, bool> mayJoin)
     {
         Shard.Loop.CheckOwned();
         return Followers.Propose(_nodeId, mayJoin);
@@ -290,17 +290,17 @@ public sealed class Replica
     }
 
     /// <summary>Prepares for shutdown: acks=1 now waits for the ISR, from which the next leader is elected. Call on the shard.</summary>
-    /// <param name="copied">Runs when the ISR has all acknowledged records, or this replica has failed or lost leadership.</param>
-    public void HandOver(Action copied)
+    /// <param name="replicated">Runs when the ISR has all acknowledged records, or this replica has failed or lost leadership.</param>
+    public void HandOver(Action replicated)
     {
         Shard.Loop.CheckOwned();
         if (_failure is not null)
         {
-            copied();
+            replicated();
             return;
         }
 
-        (_handsOver, _uncopied) = (true, (_log.LogEndOffset, copied));
+        (_isHandingOver, _pendingHandOver) = (true, (_log.LogEndOffset, replicated));
         Touch();
     }
 
@@ -320,13 +320,13 @@ public sealed class Replica
     /// </summary>
     public void ReadFailed(IOException error)
     {
-        if (error is ShortageException shortage)
+        if (error is ResourceExhaustedException shortage)
         {
-            Shard.Health.Lacks(shortage);
+            Shard.Health.OnResourceExhausted(shortage);
             return;
         }
 
-        Shard.Loop.Post(new ActionTask(() => Shard.DiskFailed(this, error)));
+        Shard.Loop.Post(new ActionTask(() => Shard.OnDiskFailure(this, error)));
     }
 
     /// <summary>
@@ -341,7 +341,7 @@ public sealed class Replica
             return;
         }
 
-        var before = _shown;
+        var before = _publishedView;
         try
         {
             Shard.Health.Write(_log, Shard.Loop);
@@ -349,29 +349,29 @@ public sealed class Replica
             Check.That(highWatermark >= _highWatermark || !_state.IsLeader);
             Check.That(highWatermark <= Math.Max(_highWatermark, _log.LogEndOffset));
             _highWatermark = highWatermark;
-            _shown = _log.Publish(highWatermark, Following.LogStartOffset);
+            _publishedView = _log.Publish(highWatermark, Following.LogStartOffset);
         }
         catch (IOException e)
         {
-            Shard.WriteFailed(this, e);
+            Shard.OnWriteFailure(this, e);
             return;
         }
 
-        var view = _shown;
+        var view = _publishedView;
         if (view.HighWatermark != before.HighWatermark)
         {
             _parked.Commit(_highWatermark);
-            Machine?.HighWatermarkAdvanced();
+            StateMachine?.OnHighWatermarkAdvanced();
         }
 
-        if (!_state.HasEnoughInSync)
+        if (!_state.HasMinIsr)
         {
-            _parked.GiveUpCommit();
+            _parked.FailUncommitted();
         }
 
         _parked.Flush(AckedEnd);
-        TellIfCopied();
-        _deletions.Look();
+        CompleteHandOverIfReplicated();
+        _deletions.CompleteReady();
         if (view.HighWatermark != before.HighWatermark || view.LastStableOffset != before.LastStableOffset
             || view.LogStartOffset != before.LogStartOffset)
         {
@@ -386,10 +386,10 @@ public sealed class Replica
     }
 
     /// <summary>Completes a flush, which releases the acknowledgements that waited for it.</summary>
-    internal void Flushed(FlushJob job)
+    internal void OnFlushed(FlushJob job)
     {
         Shard.Loop.CheckOwned();
-        Flushes.Ended();
+        Flushes.OnFlushEnded();
         if (_failure is null)
         {
             _log.CompleteFlush(job);
@@ -409,11 +409,11 @@ public sealed class Replica
 
         try
         {
-            return Flushes.DeleteBegins(_log.Delete(plan, Shard.Loop.NowWallMs));
+            return Flushes.OnDeleteStarted(_log.Delete(plan, Shard.Loop.NowWallMs));
         }
         catch (IOException e)
         {
-            Shard.WriteFailed(this, e);
+            Shard.OnWriteFailure(this, e);
             return null;
         }
         finally
@@ -466,15 +466,15 @@ public sealed class Replica
         _parked.Fail(failure.Error);
         _deletions.Fail(failure.Error);
         Flushes.Stop();
-        TellIfCopied();
-        Machine?.Failed(failure.Error);
+        CompleteHandOverIfReplicated();
+        StateMachine?.OnFailed(failure.Error);
         Waiters.WakeAll();
     }
 
     /// <summary>
     /// Called on the shard after the log was truncated to match the leader. Committed records are lost only after an unclean election.
     /// </summary>
-    internal void LogWasCut()
+    internal void OnLogTruncated()
     {
         Shard.Loop.CheckOwned();
         _highWatermark = Math.Clamp(_highWatermark, _log.View.LogStartOffset, _log.LogEndOffset);
@@ -483,7 +483,7 @@ public sealed class Replica
             // The checkpointed recovery point may be beyond the new log end, so after a power failure recovery would trust unflushed
             // records. Recovery trusts a segment only if it has index files, and the flush that writes them is queued after this
             // checkpoint.
-            Shard.Upkeep.WriteRecoveryPoints();
+            Shard.Maintenance.WriteRecoveryPoints();
         }
 
         Touch();
@@ -505,7 +505,7 @@ public sealed class Replica
         if (!_touched)
         {
             _touched = true;
-            Shard.Touched(this);
+            Shard.OnTouched(this);
         }
     }
 
@@ -519,14 +519,14 @@ public sealed class Replica
     }
 
     /// <summary>Returns whether the append is allowed, and otherwise stores the error in the part.</summary>
-    private bool MayAppend(PartitionAppend part)
+    private bool CanAppend(PartitionAppend part)
     {
         part.Error = CheckLeader(-1);
-        if (part.Error == ErrorCode.None && part.Committed && !_state.HasEnoughInSync)
+        if (part.Error == ErrorCode.None && part.Committed && !_state.HasMinIsr)
         {
             part.Error = ErrorCode.NotEnoughReplicas;
         }
-        else if (part.Error == ErrorCode.None && part.Origin == AppendOrigin.Client && !Shard.Health.Room.IsThere)
+        else if (part.Error == ErrorCode.None && part.Origin == AppendOrigin.Client && !Shard.Health.FreeSpace.IsAvailable)
         {
             // Coordinator writes are small and remain allowed, so that consumer groups keep working.
             (part.Error, part.ErrorMessage) = (ErrorCode.KafkaStorageError, DiskIsFull);
@@ -540,23 +540,23 @@ public sealed class Replica
     /// NOT_ENOUGH_REPLICAS because a marker arrived during verification. That marker may belong to the previous transaction, and the
     /// client's retry triggers a new verification.
     /// </summary>
-    private bool MayJoinTransaction(PartitionAppend part)
+    private bool CanJoinTransaction(PartitionAppend part)
     {
         part.IsHeld = false;
         if (part.Check == TransactionCheck.None
-            || TransactionGuard.Of(this, part.Header.ProducerId, part.Header.ProducerEpoch) is not { } guard)
+            || TransactionGuard.Create(this, part.Header.ProducerId, part.Header.ProducerEpoch) is not { } guard)
         {
             return true;
         }
 
         if (part.Check == TransactionCheck.Passed)
         {
-            if (part.Guard.Holds(this, part.Header.ProducerId))
+            if (part.Guard.IsValid(this, part.Header.ProducerId))
             {
                 return true;
             }
 
-            part.Refuse(ErrorCode.NotEnoughReplicas);
+            part.Reject(ErrorCode.NotEnoughReplicas);
             return false;
         }
 
@@ -565,12 +565,12 @@ public sealed class Replica
         return false;
     }
 
-    private void TellIfCopied()
+    private void CompleteHandOverIfReplicated()
     {
-        if (_uncopied is var (end, tell) && (_failure is not null || !_state.IsLeader || AckedEnd >= end))
+        if (_pendingHandOver is var (end, notify) && (_failure is not null || !_state.IsLeader || AckedEnd >= end))
         {
-            _uncopied = null;
-            tell();
+            _pendingHandOver = null;
+            notify();
         }
     }
 
@@ -591,12 +591,12 @@ public sealed class Replica
             return Math.Max(_highWatermark, Math.Min(Following.HighWatermark, _log.LogEndOffset));
         }
 
-        if (!_state.HasEnoughInSync)
+        if (!_state.HasMinIsr)
         {
             // Records on fewer than min.insync.replicas replicas can be lost, so consumers must not see them.
             return _highWatermark;
         }
 
-        return Math.Max(_highWatermark, Followers.CommittedEnd(_nodeId, Flushes.KeptEnd, _state.InSyncReplicas));
+        return Math.Max(_highWatermark, Followers.GetCommittedEnd(_nodeId, Flushes.StoredEndOffset, _state.Isr));
     }
 }

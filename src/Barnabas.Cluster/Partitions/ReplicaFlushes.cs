@@ -18,7 +18,7 @@ internal sealed class ReplicaFlushes(Replica replica)
     /// <summary>
     /// The offset that this replica counts as stored: the log end offset, or the recovery point if too many records are unflushed.
     /// </summary>
-    public long KeptEnd => UnflushedCount > Config.UnflushedMax ? Math.Min(Log.RecoveryPoint, Log.LogEndOffset) : Log.LogEndOffset;
+    public long StoredEndOffset => UnflushedCount > Config.MaxUnflushedRecords ? Math.Min(Log.RecoveryPoint, Log.LogEndOffset) : Log.LogEndOffset;
 
     private PartitionLog Log => replica.Log;
 
@@ -33,12 +33,12 @@ internal sealed class ReplicaFlushes(Replica replica)
     /// </summary>
     public void FlushIfNeeded()
     {
-        var includesActive = UnflushedCount > (_isDue ? 0 : Config.UnflushedMax);
+        var includesActive = UnflushedCount > (_isDue ? 0 : Config.MaxUnflushedRecords);
         if (!_isRunning && (includesActive || Log.HasFlushWork))
         {
             _isRunning = true;
             _isDue &= !includesActive;
-            replica.Shard.Upkeep.Flush(replica, includesActive);
+            replica.Shard.Maintenance.Flush(replica, includesActive);
         }
         else if (UnflushedCount > 0 && Config.FlushMs != long.MaxValue && _timer is not { IsSet: true })
         {
@@ -54,17 +54,17 @@ internal sealed class ReplicaFlushes(Replica replica)
     public bool HasJobs => _isRunning || _deletes > 0;
 
     /// <summary>Called when a flush completes.</summary>
-    public void Ended() => _isRunning = false;
+    public void OnFlushEnded() => _isRunning = false;
 
     /// <summary>Counts a segment deletion job, if there is one, and returns it.</summary>
-    public DeleteJob? DeleteBegins(DeleteJob? job)
+    public DeleteJob? OnDeleteStarted(DeleteJob? job)
     {
         _deletes += job is null ? 0 : 1;
         return job;
     }
 
     /// <summary>Called when a deletion job has renamed its files.</summary>
-    public void DeleteEnded() => _deletes--;
+    public void OnDeleteEnded() => _deletes--;
 
     /// <summary>Cancels the flush timer when the log goes offline.</summary>
     public void Stop()

@@ -9,20 +9,20 @@ namespace Barnabas.Cluster.Partitions;
 /// <param name="LeaderId">The leader's node ID, or -1.</param>
 /// <param name="LeaderEpoch">Increases with every leader change.</param>
 /// <param name="PartitionEpoch">Increases with every change to the partition.</param>
-/// <param name="InSyncReplicas">The node IDs of the ISR.</param>
+/// <param name="Isr">The node IDs of the ISR.</param>
 /// <param name="ReplicaCount">The number of replicas, in sync or not.</param>
 /// <param name="IsLeader">Whether this node is the leader.</param>
 /// <param name="Config">The topic's effective configuration.</param>
 public sealed record ReplicaState(
-    int LeaderId, int LeaderEpoch, int PartitionEpoch, int[] InSyncReplicas, int ReplicaCount, bool IsLeader, LogConfig Config)
+    int LeaderId, int LeaderEpoch, int PartitionEpoch, int[] Isr, int ReplicaCount, bool IsLeader, LogConfig Config)
 {
     /// <summary>
     /// Whether the ISR satisfies min.insync.replicas. The minimum is capped at the replica count; otherwise the partition could never be
     /// written.
     /// </summary>
-    public bool HasEnoughInSync => InSyncReplicas.Length >= Math.Min(Config.MinInsyncReplicas, ReplicaCount);
+    public bool HasMinIsr => Isr.Length >= Math.Min(Config.MinInsyncReplicas, ReplicaCount);
 
-    internal static ReplicaState Of(PartitionImage partition, LogConfig config, int nodeId) => new(
+    internal static ReplicaState From(PartitionImage partition, LogConfig config, int nodeId) => new(
         partition.Leader,
         partition.LeaderEpoch,
         partition.PartitionEpoch,

@@ -54,7 +54,7 @@ public sealed class ReplicaTable
     /// <summary>Finds a topic by its UTF-8 name, as it appears in a request.</summary>
     public bool TryFind(ReadOnlySpan<byte> nameUtf8, [MaybeNullWhen(false)] out TopicReplicas topic)
     {
-        foreach (var candidate in Volatile.Read(ref _byName[BucketOf(nameUtf8)]) ?? [])
+        foreach (var candidate in Volatile.Read(ref _byName[GetBucket(nameUtf8)]) ?? [])
         {
             if (nameUtf8.SequenceEqual(candidate.NameUtf8))
             {
@@ -69,7 +69,7 @@ public sealed class ReplicaTable
 
     public bool TryFind(Uuid id, [MaybeNullWhen(false)] out TopicReplicas topic)
     {
-        foreach (var candidate in Volatile.Read(ref _byId[BucketOf(id)]) ?? [])
+        foreach (var candidate in Volatile.Read(ref _byId[GetBucket(id)]) ?? [])
         {
             if (candidate.Id == id)
             {
@@ -112,8 +112,8 @@ public sealed class ReplicaTable
         {
             topic = new TopicReplicas(partition.Topic, replica.TopicId);
             topic.Set(partition.Partition, replica);
-            Put(_byId, BucketOf(topic.Id), topic);
-            Put(_byName, BucketOf(topic.NameUtf8), topic);
+            AddToBucket(_byId, GetBucket(topic.Id), topic);
+            AddToBucket(_byName, GetBucket(topic.NameUtf8), topic);
             return;
         }
 
@@ -130,22 +130,22 @@ public sealed class ReplicaTable
         topic.Set(replica.Partition.Partition, null);
         if (topic.IsEmpty)
         {
-            Take(_byId, BucketOf(topic.Id), topic);
-            Take(_byName, BucketOf(topic.NameUtf8), topic);
+            RemoveFromBucket(_byId, GetBucket(topic.Id), topic);
+            RemoveFromBucket(_byName, GetBucket(topic.NameUtf8), topic);
         }
     }
 
     // Newest first, so that a recreated topic is found before the remains of the deleted topic.
-    private static void Put(TopicReplicas[]?[] buckets, int bucket, TopicReplicas topic) =>
+    private static void AddToBucket(TopicReplicas[]?[] buckets, int bucket, TopicReplicas topic) =>
         Volatile.Write(ref buckets[bucket], [topic, .. buckets[bucket] ?? []]);
 
-    private static void Take(TopicReplicas[]?[] buckets, int bucket, TopicReplicas topic) =>
+    private static void RemoveFromBucket(TopicReplicas[]?[] buckets, int bucket, TopicReplicas topic) =>
         Volatile.Write(ref buckets[bucket], Array.FindAll(buckets[bucket] ?? [], t => !ReferenceEquals(t, topic)));
 
-    private static int BucketOf(Uuid id) => (int)((id.High ^ id.Low ^ (id.Low >> 32)) % Buckets);
+    private static int GetBucket(Uuid id) => (int)((id.High ^ id.Low ^ (id.Low >> 32)) % Buckets);
 
     // FNV-1a.
-    private static int BucketOf(ReadOnlySpan<byte> name)
+    private static int GetBucket(ReadOnlySpan<byte> name)
     {
         var hash = 2166136261u;
         foreach (var b in name)

@@ -16,32 +16,32 @@ public sealed class ShardSet
     private readonly PartitionShard[] _shards = new PartitionShard[Count];
 
     /// <summary>Creates the shards and distributes them round-robin over the hosts.</summary>
-    /// <param name="homes">The hosts that run the loops.</param>
+    /// <param name="hosts">The hosts that run the loops.</param>
     /// <param name="clock">The broker's clock.</param>
     /// <param name="health">The log directory.</param>
     /// <param name="ordinal">The directory's zero-based index, which makes shard indexes unique.</param>
-    public ShardSet(IReadOnlyList<ILoopHost> homes, IClock clock, DirectoryHealth health, int ordinal = 0)
+    public ShardSet(IReadOnlyList<ILoopHost> hosts, IClock clock, DirectoryHealth health, int ordinal = 0)
     {
         for (var i = 0; i < Count; i++)
         {
             var index = (ordinal * Count) + i;
-            _shards[i] = new PartitionShard(index, new Loop($"shard-{index}", homes[i % homes.Count], clock), health);
+            _shards[i] = new PartitionShard(index, new Loop($"shard-{index}", hosts[i % hosts.Count], clock), health);
         }
     }
 
     public PartitionShard this[int index] => _shards[index];
 
     /// <summary>Sets the log maintenance of all shards. Call before the first replica is created.</summary>
-    public void UseUpkeep(LogUpkeep upkeep)
+    public void SetMaintenance(LogMaintenance maintenance)
     {
         foreach (var shard in _shards)
         {
-            shard.Upkeep = upkeep;
+            shard.Maintenance = maintenance;
         }
     }
 
     /// <summary>Returns a partition's shard, a deterministic function of the topic ID and partition index.</summary>
-    public PartitionShard Of(Uuid topicId, int partition)
+    public PartitionShard GetShard(Uuid topicId, int partition)
     {
         // Consecutive partitions of a topic go to different shards, starting at a position derived from the topic ID.
         var start = (topicId.High ^ topicId.Low) * 0x9E3779B97F4A7C15UL;

@@ -12,10 +12,10 @@ public readonly record struct TransactionGuard(int LeaderEpoch, long EndOffset)
     /// Creates the guard for verifying a producer. Returns null if its transaction is already open on the partition and needs no
     /// verification.
     /// </summary>
-    public static TransactionGuard? Of(Replica replica, long producerId, short epoch)
+    public static TransactionGuard? Create(Replica replica, long producerId, short epoch)
     {
         replica.Shard.Loop.CheckOwned();
-        return replica.Log.TransactionOf(producerId, epoch).IsOpen
+        return replica.Log.GetTransactionState(producerId, epoch).IsOpen
             ? null
             : new TransactionGuard(replica.State.LeaderEpoch, replica.Log.LogEndOffset);
     }
@@ -23,10 +23,10 @@ public readonly record struct TransactionGuard(int LeaderEpoch, long EndOffset)
     /// <summary>
     /// Whether the leader epoch is unchanged and none of the producer's transactions has ended since the guard was created.
     /// </summary>
-    public bool Holds(Replica replica, long producerId)
+    public bool IsValid(Replica replica, long producerId)
     {
         replica.Shard.Loop.CheckOwned();
-        return LeaderEpoch == replica.State.LeaderEpoch && replica.Log.TransactionOf(producerId, -1).MarkerOffset < EndOffset;
+        return LeaderEpoch == replica.State.LeaderEpoch && replica.Log.GetTransactionState(producerId, -1).MarkerOffset < EndOffset;
     }
 }
 
@@ -37,7 +37,7 @@ public enum TransactionCheck : byte
     None,
 
     /// <summary>The coordinator must verify the batch, unless the transaction is already open on the partition.</summary>
-    Wanted,
+    Required,
 
     /// <summary>The coordinator has verified the batch.</summary>
     Passed,

@@ -1,15 +1,15 @@
 namespace Barnabas.Cluster.Quotas;
 
 /// <summary>The usage of all clients that share one quota. Any thread may use it, through interlocked operations.</summary>
-/// <param name="kind">The quota type, which determines the unit of <see cref="Take"/>: bytes, thread microseconds, partitions or
+/// <param name="kind">The quota type, which determines the unit of <see cref="Charge"/>: bytes, thread microseconds, partitions or
 /// connections.</param>
 /// <param name="rule">The quota and the clients that share it.</param>
-/// <param name="pace">The rate limiter, in the same unit.</param>
-public sealed class QuotaAccount(QuotaKind kind, QuotaRule rule, Pace pace)
+/// <param name="limiter">The rate limiter, in the same unit.</param>
+public sealed class QuotaAccount(QuotaKind kind, QuotaRule rule, RateLimiter limiter)
 {
-    private long _paidUntilUs = Pace.Fresh;
-    private long _taken, _waits, _waitedUs;
-    private bool _isForgotten;
+    private long _paidUntilUs = RateLimiter.InitialState;
+    private long _total, _waits, _waitedUs;
+    private bool _isExpired;
 
     public QuotaKind Kind => kind;
 
@@ -17,31 +17,31 @@ public sealed class QuotaAccount(QuotaKind kind, QuotaRule rule, Pace pace)
     public QuotaRule Rule => rule;
 
     /// <summary>The maximum burst after a long idle period.</summary>
-    public int AtOnceMax => (int)Math.Min(int.MaxValue, pace.PerSecond * pace.AheadUsMax / 1_000_000);
+    public int MaxBurst => (int)Math.Min(int.MaxValue, limiter.PerSecond * limiter.MaxBurstUs / 1_000_000);
 
     /// <summary>The total usage.</summary>
-    public long Taken => Volatile.Read(ref _taken);
+    public long Total => Volatile.Read(ref _total);
 
     /// <summary>The number of times that a client was throttled, and the total throttle time.</summary>
     public (long Count, long SumUs) Waits => (Volatile.Read(ref _waits), Volatile.Read(ref _waitedUs));
 
     /// <summary>Whether the account has expired. A caller that cached it must look up a new account.</summary>
-    public bool IsForgotten => Volatile.Read(ref _isForgotten);
+    public bool IsExpired => Volatile.Read(ref _isExpired);
 
     /// <summary>Returns the current throttle time in microseconds.</summary>
-    public long WaitUs(long nowUs) => Pace.WaitUs(Volatile.Read(ref _paidUntilUs), nowUs);
+    public long GetWaitUs(long nowUs) => RateLimiter.GetWaitUs(Volatile.Read(ref _paidUntilUs), nowUs);
 
     /// <summary>Charges the amount, even if over quota, and returns the resulting throttle time in microseconds.</summary>
-    public long Take(long amount, long nowUs)
+    public long Charge(long amount, long nowUs)
     {
-        Interlocked.Add(ref _taken, amount);
+        Interlocked.Add(ref _total, amount);
         for (var before = Volatile.Read(ref _paidUntilUs); ;)
         {
-            var after = pace.Take(before, amount, nowUs);
+            var after = limiter.Charge(before, amount, nowUs);
             var seen = Interlocked.CompareExchange(ref _paidUntilUs, after, before);
             if (seen == before)
             {
-                return Pace.WaitUs(after, nowUs);
+                return RateLimiter.GetWaitUs(after, nowUs);
             }
 
             before = seen;
@@ -49,20 +49,20 @@ public sealed class QuotaAccount(QuotaKind kind, QuotaRule rule, Pace pace)
     }
 
     /// <summary>Records a throttle for the metrics.</summary>
-    public void CountWait(long waitUs)
+    public void RecordWait(long waitUs)
     {
         Interlocked.Increment(ref _waits);
         Interlocked.Add(ref _waitedUs, waitUs);
     }
 
     /// <summary>Expires the account if it is equivalent to a new account.</summary>
-    public bool TryForget(long nowUs)
+    public bool TryExpire(long nowUs)
     {
-        if (pace.IsForgotten(Volatile.Read(ref _paidUntilUs), nowUs))
+        if (limiter.IsExpired(Volatile.Read(ref _paidUntilUs), nowUs))
         {
-            Volatile.Write(ref _isForgotten, true);
+            Volatile.Write(ref _isExpired, true);
         }
 
-        return IsForgotten;
+        return IsExpired;
     }
 }

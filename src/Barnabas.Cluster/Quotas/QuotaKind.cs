@@ -28,7 +28,7 @@ public static class QuotaKeys
     /// <summary>All keys, in the order of <see cref="QuotaKind"/>.</summary>
     public static IReadOnlyList<string> All => Names;
 
-    public static string NameOf(QuotaKind kind) => Names[(int)kind];
+    public static string GetName(QuotaKind kind) => Names[(int)kind];
 
     /// <summary>Returns the quota type of a key, or null if the key is unknown.</summary>
     public static QuotaKind? Find(string key) => Array.IndexOf(Names, key) is >= 0 and var found ? (QuotaKind)found : null;

@@ -19,9 +19,9 @@ public sealed class QuotaRules
 
     // A client that uses this name gets the default quota, so the collision is harmless.
     private const string Default = "\0";
-    private readonly Dictionary<(QuotaKind Kind, string? User, string? ClientId), double> _ofClients = [];
-    private readonly Dictionary<IPAddress, double> _ofAddresses = [];
-    private readonly double _ofOtherAddresses = double.PositiveInfinity;
+    private readonly Dictionary<(QuotaKind Kind, string? User, string? ClientId), double> _clientQuotas = [];
+    private readonly Dictionary<IPAddress, double> _addressQuotas = [];
+    private readonly double _defaultAddressQuota = double.PositiveInfinity;
 
     /// <summary>Indexes the records, ignoring unknown keys and entity types.</summary>
     public QuotaRules(IEnumerable<ClientQuotaRecord> records)
@@ -48,24 +48,24 @@ public sealed class QuotaRules
 
             if (kind != QuotaKind.Connections)
             {
-                _ofClients[(kind, user, clientId)] = record.Value;
+                _clientQuotas[(kind, user, clientId)] = record.Value;
             }
             else if (address == Default)
             {
-                _ofOtherAddresses = record.Value;
+                _defaultAddressQuota = record.Value;
             }
             else if (IPAddress.TryParse(address, out var named))
             {
-                _ofAddresses[named] = record.Value;
+                _addressQuotas[named] = record.Value;
             }
         }
     }
 
     /// <summary>Whether any user or client ID quota exists.</summary>
-    public bool HoldClients => _ofClients.Count > 0;
+    public bool HasClientQuotas => _clientQuotas.Count > 0;
 
     /// <summary>Whether any IP address quota exists.</summary>
-    public bool HoldAddresses => _ofAddresses.Count > 0 || !double.IsInfinity(_ofOtherAddresses);
+    public bool HasAddressQuotas => _addressQuotas.Count > 0 || !double.IsInfinity(_defaultAddressQuota);
 
     /// <summary>
     /// Returns the quota that applies to a client, or null. A named user takes precedence over the default user, and then a named client ID
@@ -73,13 +73,13 @@ public sealed class QuotaRules
     /// </summary>
     public QuotaRule? Find(QuotaKind kind, string user, string clientId)
     {
-        foreach (var ofUser in (ReadOnlySpan<string?>)[user, Default, null])
+        foreach (var userKey in (ReadOnlySpan<string?>)[user, Default, null])
         {
-            foreach (var ofClient in (ReadOnlySpan<string?>)[clientId, Default, null])
+            foreach (var clientKey in (ReadOnlySpan<string?>)[clientId, Default, null])
             {
-                if (_ofClients.TryGetValue((kind, ofUser, ofClient), out var perSecond))
+                if (_clientQuotas.TryGetValue((kind, userKey, clientKey), out var perSecond))
                 {
-                    return new QuotaRule(perSecond, ofUser is null ? null : user, ofClient is null ? null : clientId);
+                    return new QuotaRule(perSecond, userKey is null ? null : user, clientKey is null ? null : clientId);
                 }
             }
         }
@@ -88,5 +88,5 @@ public sealed class QuotaRules
     }
 
     /// <summary>Returns the connection rate limit of an address, or infinity if it is unlimited.</summary>
-    public double ConnectionsPerSecond(IPAddress address) => _ofAddresses.GetValueOrDefault(address, _ofOtherAddresses);
+    public double GetConnectionRate(IPAddress address) => _addressQuotas.GetValueOrDefault(address, _defaultAddressQuota);
 }

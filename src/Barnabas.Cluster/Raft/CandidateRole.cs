@@ -20,21 +20,21 @@ internal sealed class CandidateRole(RaftNode node) : ElectionRole(node)
             return;
         }
 
-        Node.Store(new QuorumState(epoch, -1, Node.Setup.Self.Key));
-        Ask(nowMs);
+        Node.Store(new QuorumState(epoch, -1, Node.Settings.Self.Key));
+        RequestVotes(nowMs);
     }
 
-    public override void Due(long nowMs) => Node.Become(new ProspectiveRole(Node), nowMs);
+    public override void OnTimeout(long nowMs) => Node.TransitionTo(new ProspectiveRole(Node), nowMs);
 
-    public override void StateStored(long nowMs)
+    public override void OnStateStored(long nowMs)
     {
         if (Node.State.LeaderId == Node.SelfId)
         {
-            Node.Become(new LeaderRole(Node, Granted), nowMs);
+            Node.TransitionTo(new LeaderRole(Node, Granted), nowMs);
         }
         else
         {
-            GrantOwn(nowMs);
+            VoteForSelf(nowMs);
         }
     }
 

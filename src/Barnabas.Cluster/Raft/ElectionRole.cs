@@ -3,7 +3,7 @@ namespace Barnabas.Cluster.Raft;
 /// <summary>Requests votes or pre-votes from a majority of the voters. Owned by its node.</summary>
 internal abstract class ElectionRole(RaftNode node) : RaftRole(node)
 {
-    private readonly HashSet<int> _refused = [];
+    private readonly HashSet<int> _rejected = [];
 
     /// <summary>The voters that granted their vote, including this node.</summary>
     protected HashSet<int> Granted { get; } = [];
@@ -11,9 +11,9 @@ internal abstract class ElectionRole(RaftNode node) : RaftRole(node)
     /// <summary>Whether this is a pre-vote, which is not binding.</summary>
     protected abstract bool IsPreVote { get; }
 
-    public override void Answered(VoteWish wish, ReplicaKey from, bool isGranted, long nowMs)
+    public override void OnVoteResponse(VoteMessage vote, ReplicaKey from, bool isGranted, long nowMs)
     {
-        if (wish.IsPreVote != IsPreVote || Node.Voters.Find(from) is null)
+        if (vote.IsPreVote != IsPreVote || Node.Voters.Find(from) is null)
         {
             return;
         }
@@ -22,22 +22,22 @@ internal abstract class ElectionRole(RaftNode node) : RaftRole(node)
         {
             Grant(from.Id, nowMs);
         }
-        else if (_refused.Add(from.Id) && _refused.Count == Node.Voters.Voters.Length - Node.Voters.Majority + 1)
+        else if (_rejected.Add(from.Id) && _rejected.Count == Node.Voters.Voters.Length - Node.Voters.Majority + 1)
         {
             // The election is lost. Back off for a random time, so that the same candidates do not collide again.
-            DueMs = Math.Min(DueMs, nowMs + Node.Draw(Node.Setup.Times.BackoffMsMax));
+            DueMs = Math.Min(DueMs, nowMs + Node.NextRandom(Node.Settings.Timeouts.MaxBackoffMs));
         }
     }
 
-    protected void Ask(long nowMs)
+    protected void RequestVotes(long nowMs)
     {
         Granted.Clear();
-        _refused.Clear();
-        DueMs = nowMs + Node.DrawElectionMs();
-        Node.Tell(new VoteWish(Node.State.Epoch, Node.Setup.Self.Key, Node.LastEpoch, Node.EndOffset, IsPreVote));
+        _rejected.Clear();
+        DueMs = nowMs + Node.NextElectionTimeoutMs();
+        Node.Broadcast(new VoteMessage(Node.State.Epoch, Node.Settings.Self.Key, Node.LastEpoch, Node.EndOffset, IsPreVote));
     }
 
-    protected void GrantOwn(long nowMs)
+    protected void VoteForSelf(long nowMs)
     {
         if (Node.IsVoter)
         {

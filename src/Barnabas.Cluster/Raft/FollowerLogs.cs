@@ -12,18 +12,18 @@ public sealed record FollowerLog(ReplicaKey Key, long EndOffset, long LeaderEndO
 public sealed class FollowerLogs
 {
     // The expiry is Kafka's. The count limit bounds the memory that a client can consume by fetching with ever new IDs.
-    private const long ForgottenAfterMs = 300_000;
-    private const int CountMax = 1000;
+    private const long ExpiryMs = 300_000;
+    private const int MaxCount = 1000;
     private readonly Dictionary<ReplicaKey, FollowerLog> _logs = [];
 
     /// <summary>Records a fetch whose log is a prefix of the leader's log. Voters are exempt from the count limit.</summary>
-    public void Fetched(ReplicaKey key, long offset, long leaderEndOffset, long nowMs, bool isVoter = false)
+    public void OnFetch(ReplicaKey key, long offset, long leaderEndOffset, long nowMs, bool isVoter = false)
     {
         var before = _logs.GetValueOrDefault(key);
-        if (before is null && !isVoter && _logs.Count >= CountMax)
+        if (before is null && !isVoter && _logs.Count >= MaxCount)
         {
-            Forget(nowMs);
-            if (_logs.Count >= CountMax)
+            RemoveExpired(nowMs);
+            if (_logs.Count >= MaxCount)
             {
                 return;
             }
@@ -42,15 +42,15 @@ public sealed class FollowerLogs
     /// <summary>Returns the replicas that have fetched recently, ordered by ID.</summary>
     public IReadOnlyList<FollowerLog> List(long nowMs)
     {
-        Forget(nowMs);
+        RemoveExpired(nowMs);
         return [.. _logs.Values.OrderBy(log => log.Key.Id)];
     }
 
-    private void Forget(long nowMs)
+    private void RemoveExpired(long nowMs)
     {
         foreach (var log in _logs.Values)
         {
-            if (nowMs - log.FetchedMs > ForgottenAfterMs)
+            if (nowMs - log.FetchedMs > ExpiryMs)
             {
                 _logs.Remove(log.Key);
             }

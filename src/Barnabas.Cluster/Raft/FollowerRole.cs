@@ -8,11 +8,11 @@ namespace Barnabas.Cluster.Raft;
 /// </summary>
 internal sealed class FollowerRole(RaftNode node, QuorumState state) : RaftRole(node)
 {
-    private bool _hearsLeader;
+    private bool _hasLiveLeader;
 
     public override string Name => Node.IsVoter ? "follower" : "observer";
 
-    public override bool HearsLeader => _hearsLeader;
+    public override bool HasLiveLeader => _hasLiveLeader;
 
     public override void Enter(long nowMs)
     {
@@ -22,47 +22,47 @@ internal sealed class FollowerRole(RaftNode node, QuorumState state) : RaftRole(
             Node.Store(state);
         }
 
-        Wait(nowMs);
+        ResetFetchTimeout(nowMs);
     }
 
-    public override void Due(long nowMs)
+    public override void OnTimeout(long nowMs)
     {
         if (Node.MayLead)
         {
-            Node.Become(new ProspectiveRole(Node), nowMs);
+            Node.TransitionTo(new ProspectiveRole(Node), nowMs);
             return;
         }
 
         // A candidate may need the vote of an observer that does not yet know that it has become a voter.
-        _hearsLeader = false;
+        _hasLiveLeader = false;
         DueMs = long.MaxValue;
     }
 
     /// <summary>Called when the leader responds to a fetch.</summary>
-    public void LeaderAnswered(long nowMs)
+    public void OnLeaderResponse(long nowMs)
     {
-        _hearsLeader = true;
-        Wait(nowMs);
+        _hasLiveLeader = true;
+        ResetFetchTimeout(nowMs);
     }
 
     /// <summary>Restarts the fetch timeout. The leader is alive, but may not be reachable for fetches.</summary>
-    public void Wait(long nowMs) => DueMs = nowMs + Node.Setup.Times.FetchMs;
+    public void ResetFetchTimeout(long nowMs) => DueMs = nowMs + Node.Settings.Timeouts.FetchMs;
 
     /// <summary>Called when the leader's address refuses connections.</summary>
-    public void LeaderRefused(long nowMs)
+    public void OnConnectionRefused(long nowMs)
     {
-        if (_hearsLeader)
+        if (_hasLiveLeader)
         {
-            LeaderLeft(isSuccessor: false, nowMs);
+            OnLeaderResigned(isSuccessor: false, nowMs);
         }
     }
 
     /// <summary>
     /// Called when the leader resigns. The preferred successor starts an election immediately, and the other voters after a random backoff.
     /// </summary>
-    public void LeaderLeft(bool isSuccessor, long nowMs)
+    public void OnLeaderResigned(bool isSuccessor, long nowMs)
     {
-        _hearsLeader = false;
-        DueMs = isSuccessor ? nowMs : nowMs + Node.Draw(Node.Setup.Times.BackoffMsMax);
+        _hasLiveLeader = false;
+        DueMs = isSuccessor ? nowMs : nowMs + Node.NextRandom(Node.Settings.Timeouts.MaxBackoffMs);
     }
 }

@@ -12,8 +12,8 @@ namespace Barnabas.Cluster.Raft;
 internal sealed class LeaderRole : RaftRole
 {
     private readonly IReadOnlySet<int> _electedBy;
-    private long _epochStart, _sinceMs, _tellMs;
-    private bool _mendsVoters;
+    private long _epochStart, _sinceMs, _nextAnnouncementMs;
+    private bool _needsVoterUpdate;
 
     public LeaderRole(RaftNode node, IReadOnlySet<int> electedBy)
         : base(node)
@@ -24,9 +24,9 @@ internal sealed class LeaderRole : RaftRole
 
     public override string Name => "leader";
 
-    public override bool HearsLeader => true;
+    public override bool HasLiveLeader => true;
 
-    public override long DueMs => Math.Min(_tellMs, LostMs());
+    public override long DueMs => Math.Min(_nextAnnouncementMs, GetCheckQuorumDeadlineMs());
 
     /// <summary>The progress of each follower and observer.</summary>
     public FollowerLogs Followers { get; } = new();
@@ -45,13 +45,13 @@ internal sealed class LeaderRole : RaftRole
         {
             // Copy the voter set from the bootstrap snapshot into the log, with this node's current address. It is the third record of this
             // batch.
-            Node.Quorum.Add(Node.EndOffset + 2, Node.Voters.With(Node.Setup.Self));
+            Node.Quorum.Add(Node.EndOffset + 2, Node.Voters.With(Node.Settings.Self));
         }
 
-        _mendsVoters = Node.KRaftVersion > 0 && Node.Voters.Find(Node.Setup.Self.Key)?.SaysTheSame(Node.Setup.Self) == false;
+        _needsVoterUpdate = Node.KRaftVersion > 0 && Node.Voters.Find(Node.Settings.Self.Key)?.IsEquivalentTo(Node.Settings.Self) == false;
         WriteControl(nowMs, batch =>
         {
-            ControlRecords.Append(batch, nowMs, ControlRecordType.LeaderChange, LeaderChange(), 0);
+            ControlRecords.Append(batch, nowMs, ControlRecordType.LeaderChange, CreateLeaderChange(), 0);
             if (writesVoters)
             {
                 var version = new KRaftVersionRecord { KRaftVersion = Node.KRaftVersion };
@@ -59,29 +59,29 @@ internal sealed class LeaderRole : RaftRole
                 ControlRecords.Append(batch, nowMs, ControlRecordType.KRaftVoters, Node.Voters.ToRecord(), 0);
             }
         });
-        Node.Say(RaftEffectKind.Lead);
-        Tell(nowMs);
+        Node.Emit(RaftEffectKind.Lead);
+        AnnounceLeadership(nowMs);
     }
 
-    public override void Leave() => Node.Say(RaftEffectKind.StopLeading);
+    public override void Leave() => Node.Emit(RaftEffectKind.StopLeading);
 
-    public override void Due(long nowMs)
+    public override void OnTimeout(long nowMs)
     {
-        if (nowMs >= LostMs())
+        if (nowMs >= GetCheckQuorumDeadlineMs())
         {
             StepDown(nowMs);
             return;
         }
 
-        Tell(nowMs);
+        AnnounceLeadership(nowMs);
     }
 
     /// <summary>Sends EndQuorumEpoch to the other voters, with the most up-to-date successors first.</summary>
     public void Resign()
     {
         var others = Node.Voters.Voters.Select(voter => voter.Key).Where(key => key.Id != Node.SelfId);
-        Node.Tell(new LeaderEnds(
-            Node.State.Epoch, Node.Setup.Self.Key, [.. others.OrderByDescending(key => Followers.Find(key)?.EndOffset ?? -1)]));
+        Node.Broadcast(new EndEpochMessage(
+            Node.State.Epoch, Node.Settings.Self.Key, [.. others.OrderByDescending(key => Followers.Find(key)?.EndOffset ?? -1)]));
     }
 
     /// <summary>Appends a new voter set, which takes effect immediately, and sends BeginQuorumEpoch to any new voter.</summary>
@@ -104,36 +104,36 @@ internal sealed class LeaderRole : RaftRole
 
             ControlRecords.Append(batch, nowMs, ControlRecordType.KRaftVoters, voters.ToRecord(), 0);
         });
-        Tell(nowMs);
+        AnnounceLeadership(nowMs);
     }
 
     /// <summary>Records a fetch, which confirms that the replica has persisted everything below <paramref name="offset"/>.</summary>
-    public void Fetched(ReplicaKey key, long offset, long nowMs)
+    public void OnFetch(ReplicaKey key, long offset, long nowMs)
     {
         var isVoter = Node.Voters.Find(key) is not null;
-        Followers.Fetched(key, offset, Node.EndOffset, nowMs, isVoter);
+        Followers.OnFetch(key, offset, Node.EndOffset, nowMs, isVoter);
         if (isVoter)
         {
-            LogStored(nowMs);
+            OnLogStored(nowMs);
         }
     }
 
-    public override void LogStored(long nowMs)
+    public override void OnLogStored(long nowMs)
     {
-        var committed = CommittedOffset();
+        var committed = GetCommittedOffset();
         if (committed <= _epochStart)
         {
             return;
         }
 
         Node.Commit(committed);
-        if (_mendsVoters)
+        if (_needsVoterUpdate)
         {
             // The voter set may change only once the leader has committed in its epoch.
-            _mendsVoters = false;
-            ChangeVoters(Node.Voters.With(Node.Setup.Self), nowMs);
+            _needsVoterUpdate = false;
+            ChangeVoters(Node.Voters.With(Node.Settings.Self), nowMs);
         }
-        else if (!Node.IsVoter && !Node.ChangesVoters)
+        else if (!Node.IsVoter && !Node.HasUncommittedVoterChange)
         {
             // This leader's removal from the voter set is now committed.
             StepDown(nowMs);
@@ -143,26 +143,26 @@ internal sealed class LeaderRole : RaftRole
     private void StepDown(long nowMs)
     {
         Resign();
-        Node.Become(new UnattachedRole(Node, Node.State), nowMs);
+        Node.TransitionTo(new UnattachedRole(Node, Node.State), nowMs);
     }
 
     /// <summary>Returns the highest offset that a majority of the voters has persisted.</summary>
-    private long CommittedOffset() => OfMajority(Node.StoredOffset, log => log?.EndOffset ?? 0);
+    private long GetCommittedOffset() => GetMajorityValue(Node.StoredOffset, log => log?.EndOffset ?? 0);
 
     /// <summary>Returns the check-quorum deadline, at which a majority has been silent for too long. A single voter has none.</summary>
-    private long LostMs()
+    private long GetCheckQuorumDeadlineMs()
     {
-        var heardMs = OfMajority(long.MaxValue, log => Math.Max(_sinceMs, log?.FetchedMs ?? 0));
-        return heardMs == long.MaxValue ? heardMs : heardMs + Node.Setup.Times.QuorumMs;
+        var lastFetchMs = GetMajorityValue(long.MaxValue, log => Math.Max(_sinceMs, log?.FetchedMs ?? 0));
+        return lastFetchMs == long.MaxValue ? lastFetchMs : lastFetchMs + Node.Settings.Timeouts.CheckQuorumMs;
     }
 
     /// <summary>Returns the highest value that a majority of the voters has reached.</summary>
-    private long OfMajority(long own, Func<FollowerLog?, long> other)
+    private long GetMajorityValue(long localValue, Func<FollowerLog?, long> getFollowerValue)
     {
         var reached = new List<long>();
         foreach (var voter in Node.Voters.Voters)
         {
-            reached.Add(voter.Key.Matches(Node.Setup.Self.Key) ? own : other(Followers.Find(voter.Key)));
+            reached.Add(voter.Key.Matches(Node.Settings.Self.Key) ? localValue : getFollowerValue(Followers.Find(voter.Key)));
         }
 
         reached.Sort();
@@ -170,16 +170,16 @@ internal sealed class LeaderRole : RaftRole
     }
 
     // Sends BeginQuorumEpoch, except to voters that fetched recently and so know the leader.
-    private void Tell(long nowMs)
+    private void AnnounceLeadership(long nowMs)
     {
-        var lateMs = Node.Setup.Times.TellMs;
-        Node.Tell(
-            new LeaderBegins(Node.State.Epoch, Node.Setup.Self.Key),
+        var lateMs = Node.Settings.Timeouts.AnnouncementIntervalMs;
+        Node.Broadcast(
+            new BeginEpochMessage(Node.State.Epoch, Node.Settings.Self.Key),
             voter => nowMs - (Followers.Find(voter.Key)?.FetchedMs ?? nowMs - lateMs) >= lateMs);
-        _tellMs = Node.Voters.Voters.Length > 1 ? nowMs + lateMs : long.MaxValue;
+        _nextAnnouncementMs = Node.Voters.Voters.Length > 1 ? nowMs + lateMs : long.MaxValue;
     }
 
-    private LeaderChangeMessage LeaderChange()
+    private LeaderChangeMessage CreateLeaderChange()
     {
         var message = new LeaderChangeMessage { LeaderId = Node.SelfId };
         foreach (var voter in Node.Voters.Voters)

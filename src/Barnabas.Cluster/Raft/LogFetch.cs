@@ -11,13 +11,13 @@ namespace Barnabas.Cluster.Raft;
 public readonly record struct LogFetch(int Epoch, long Offset, int LastEpoch)
 {
     /// <summary>Whether the fields are consistent.</summary>
-    public bool IsPossible => Offset >= 0 && LastEpoch >= 0 && LastEpoch <= Epoch;
+    public bool IsValid => Offset >= 0 && LastEpoch >= 0 && LastEpoch <= Epoch;
 }
 
 /// <summary>The leader's validation of a fetch. If both fields are null, the leader returns records from the fetch offset.</summary>
 /// <param name="Diverging">The last epoch that both logs may share, and its end offset.</param>
 /// <param name="Snapshot">The snapshot that the fetcher must download.</param>
-public readonly record struct LogFetchVerdict(EpochEntry? Diverging, SnapshotId? Snapshot)
+public readonly record struct LogFetchValidation(EpochEntry? Diverging, SnapshotId? Snapshot)
 {
     /// <summary>Whether the fetcher's log is a prefix of the leader's log.</summary>
     public bool Continues => Diverging is null && Snapshot is null;
@@ -26,7 +26,7 @@ public readonly record struct LogFetchVerdict(EpochEntry? Diverging, SnapshotId?
     /// <param name="fetch">The fetch, in the leader's epoch.</param>
     /// <param name="log">The leader's log, which ends with the leader's epoch.</param>
     /// <param name="newest">The leader's latest snapshot.</param>
-    public static LogFetchVerdict Of(in LogFetch fetch, LogView log, SnapshotId newest)
+    public static LogFetchValidation Validate(in LogFetch fetch, LogView log, SnapshotId newest)
     {
         // The fetcher has loaded the snapshot, or is empty and there is no snapshot.
         if (fetch.Offset == newest.EndOffset && fetch.LastEpoch == newest.Epoch && fetch.Offset >= log.LogStartOffset)
@@ -37,11 +37,11 @@ public readonly record struct LogFetchVerdict(EpochEntry? Diverging, SnapshotId?
         // Records before the log start offset are gone. An empty fetcher is faster with a snapshot even if the log is complete.
         if (newest.EndOffset > 0 && fetch.Offset <= log.LogStartOffset)
         {
-            return new LogFetchVerdict(null, newest);
+            return new LogFetchValidation(null, newest);
         }
 
         Check.That(fetch.LastEpoch <= log.Epochs.Latest);
-        var end = log.Epochs.EndOffsetFor(fetch.LastEpoch, log.LogEndOffset);
-        return end.Epoch == fetch.LastEpoch && fetch.Offset <= end.StartOffset ? default : new LogFetchVerdict(end, null);
+        var end = log.Epochs.GetEndOffset(fetch.LastEpoch, log.LogEndOffset);
+        return end.Epoch == fetch.LastEpoch && fetch.Offset <= end.StartOffset ? default : new LogFetchValidation(end, null);
     }
 }

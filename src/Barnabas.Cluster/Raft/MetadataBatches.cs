@@ -64,20 +64,20 @@ internal static class MetadataBatches
     /// <exception cref="MalformedException">A batch is corrupt, compressed, or has unsupported contents.</exception>
     public static int Read(ReadOnlySpan<byte> bytes, long fromOffset, IMetadataReader reader)
     {
-        var at = 0;
-        while (bytes.Length - at >= RecordBatchHeader.HeaderBytes)
+        var position = 0;
+        while (bytes.Length - position >= RecordBatchHeader.HeaderBytes)
         {
-            if (!RecordBatchHeader.TryRead(bytes[at..], out var header))
+            if (!RecordBatchHeader.TryRead(bytes[position..], out var header))
             {
                 throw new MalformedException("the metadata contains bytes that are not a record batch");
             }
 
-            if (header.SizeBytes > bytes.Length - at)
+            if (header.SizeBytes > bytes.Length - position)
             {
                 break;
             }
 
-            var batch = bytes.Slice(at, (int)header.SizeBytes);
+            var batch = bytes.Slice(position, (int)header.SizeBytes);
             if (header.Crc != BatchStamp.ComputeCrc(batch) || header.Compression != CompressionType.None)
             {
                 throw new MalformedException($"the metadata batch at offset {header.BaseOffset} is corrupt or compressed");
@@ -88,10 +88,10 @@ internal static class MetadataBatches
                 ReadBatch(batch, header, reader);
             }
 
-            at += batch.Length;
+            position += batch.Length;
         }
 
-        return at;
+        return position;
     }
 
     private static void ReadBatch(ReadOnlySpan<byte> batch, in RecordBatchHeader header, IMetadataReader reader)
@@ -132,7 +132,7 @@ internal static class MetadataBatches
         switch (type)
         {
             case ControlRecordType.KRaftVoters:
-                reader.Voters(VoterSet.Of(ControlRecords.Read<VotersRecord>(record.Value)), offset);
+                reader.Voters(VoterSet.From(ControlRecords.Read<VotersRecord>(record.Value)), offset);
                 break;
             case ControlRecordType.KRaftVersion:
                 reader.KRaftVersion(ControlRecords.Read<KRaftVersionRecord>(record.Value).KRaftVersion, offset);

@@ -26,7 +26,7 @@ public sealed record MetadataLogConfig(
 
 /// <summary>
 /// The <c>__cluster_metadata-0</c> log. A disk failure throws <see cref="IOException"/> and stops the node, unless it is a
-/// <see cref="ShortageException"/>. Opened by the loading thread, then owned by the metadata loop; its flush and delete jobs run on the
+/// <see cref="ResourceExhaustedException"/>. Opened by the loading thread, then owned by the metadata loop; its flush and delete jobs run on the
 /// metadata I/O thread.
 /// </summary>
 public sealed class MetadataLog
@@ -39,15 +39,15 @@ public sealed class MetadataLog
     private readonly PartitionLog _log;
     private Queue<(long EndOffset, long Bytes)> _uncommitted = new();
 
-    private MetadataLog(PartitionLog log, long bytesCut)
+    private MetadataLog(PartitionLog log, long truncatedBytes)
     {
         _log = log;
-        BytesCut = bytesCut;
+        TruncatedBytes = truncatedBytes;
         _uncommitted.Enqueue((EndOffset, log.View.SizeBytes));
     }
 
     /// <summary>The size of the torn tail that was truncated when the log was opened.</summary>
-    public long BytesCut { get; }
+    public long TruncatedBytes { get; }
 
     /// <summary>The view that other nodes fetch from, which includes uncommitted records. Thread-safe.</summary>
     public LogView View => _log.View;
@@ -101,10 +101,10 @@ public sealed class MetadataLog
             HighWatermark = snapshot.EndOffset,
         });
         var log = opened.Log;
-        if (Fault(opened, directory, snapshot, coveredOffset) is { } fault)
+        if (Validate(opened, directory, snapshot, coveredOffset) is { } error)
         {
             log.Abandon();
-            throw new IOException(fault);
+            throw new IOException(error);
         }
 
         if (log.LogEndOffset < snapshot.EndOffset)
@@ -112,7 +112,7 @@ public sealed class MetadataLog
             log.TruncateFully(snapshot.EndOffset, nowMs);
         }
 
-        return new MetadataLog(log, opened.Report.BytesCut);
+        return new MetadataLog(log, opened.Report.BytesTruncated);
     }
 
     /// <summary>
@@ -136,9 +136,9 @@ public sealed class MetadataLog
                 buffer = new byte[slice.Bytes.Length];
             }
 
-            var there = slice.Bytes.Data.Read(buffer.AsSpan(0, slice.Bytes.Length), slice.Bytes.Position);
+            var bytesRead = slice.Bytes.Data.Read(buffer.AsSpan(0, slice.Bytes.Length), slice.Bytes.Position);
             slice.Bytes.Release();
-            var used = MetadataBatches.Read(buffer.AsSpan(0, there), offset, reader);
+            var used = MetadataBatches.Read(buffer.AsSpan(0, bytesRead), offset, reader);
             if (used == 0)
             {
                 throw new IOException($"the metadata log cannot be read at offset {offset}");
@@ -171,12 +171,12 @@ public sealed class MetadataLog
 
     /// <summary>Appends complete batches unchanged, with their own offsets and epochs.</summary>
     /// <exception cref="MalformedException">The batches are corrupt or do not continue the log. Nothing was appended.</exception>
-    /// <exception cref="ShortageException">The disk is full. The log is unchanged and remains usable.</exception>
+    /// <exception cref="ResourceExhaustedException">The disk is full. The log is unchanged and remains usable.</exception>
     public unsafe void Append(ReadOnlySpan<byte> batches, long nowMs)
     {
         fixed (byte* bytes = batches)
         {
-            var error = Continue(batches, EndOffset)
+            var error = IsContiguous(batches, EndOffset)
                 ? _log.AppendVerbatim(new BytePiece(bytes, batches.Length), nowMs).ErrorCode
                 : ErrorCode.CorruptMessage;
             if (error == ErrorCode.CorruptMessage)
@@ -189,7 +189,7 @@ public sealed class MetadataLog
             {
                 _log.WriteStaged();
             }
-            catch (ShortageException)
+            catch (ResourceExhaustedException)
             {
                 Rewind();
                 throw;
@@ -207,26 +207,26 @@ public sealed class MetadataLog
     /// </summary>
     public int CountContinuing(ReadOnlySpan<byte> bytes)
     {
-        var (at, offset) = (0, EndOffset);
-        while (RecordBatchHeader.TryRead(bytes[at..], out var header) && header.SizeBytes <= bytes.Length - at
+        var (position, offset) = (0, EndOffset);
+        while (RecordBatchHeader.TryRead(bytes[position..], out var header) && header.SizeBytes <= bytes.Length - position
             && header.BaseOffset == offset && header.LastOffsetDelta >= 0
-            && header.Crc == BatchStamp.ComputeCrc(bytes.Slice(at, (int)header.SizeBytes)))
+            && header.Crc == BatchStamp.ComputeCrc(bytes.Slice(position, (int)header.SizeBytes)))
         {
-            at += (int)header.SizeBytes;
+            position += (int)header.SizeBytes;
             offset = header.NextOffset;
         }
 
-        return at;
+        return position;
     }
 
     /// <summary>
     /// Returns the offset at which this log diverges from the leader's, given that the leader's <paramref name="epoch"/> ends at
     /// <paramref name="endOffset"/>.
     /// </summary>
-    public long DivergesAt(int epoch, long endOffset)
+    public long FindDivergence(int epoch, long endOffset)
     {
-        var own = _log.View.Epochs.EndOffsetFor(epoch, EndOffset);
-        return own.StartOffset < 0 ? Math.Min(endOffset, EndOffset) : own.Epoch == epoch ? Math.Min(own.StartOffset, endOffset) : own.StartOffset;
+        var local = _log.View.Epochs.GetEndOffset(epoch, EndOffset);
+        return local.StartOffset < 0 ? Math.Min(endOffset, EndOffset) : local.Epoch == epoch ? Math.Min(local.StartOffset, endOffset) : local.StartOffset;
     }
 
     /// <summary>Truncates uncommitted records that diverge from the leader's log. Blocks.</summary>
@@ -239,7 +239,7 @@ public sealed class MetadataLog
     }
 
     /// <summary>Discards the log and restarts it at a snapshot's end offset. Blocks.</summary>
-    public void StartOver(long offset, long nowMs)
+    public void ResetTo(long offset, long nowMs)
     {
         _log.TruncateFully(offset, nowMs);
         _uncommitted.Clear();
@@ -270,16 +270,16 @@ public sealed class MetadataLog
     {
         var advanced = _log.AdvanceLogStart(Math.Min(offset, _log.View.HighWatermark));
         Check.That(advanced == ErrorCode.None);
-        var plan = RetentionPlan.Make(_log.View, _log.Config, nowMs);
+        var plan = RetentionPlan.Create(_log.View, _log.Config, nowMs);
         return plan is null ? null : _log.Delete(plan, nowMs);
     }
 
     /// <summary>Returns an operator message if the log is unusable, or null.</summary>
-    private static string? Fault(OpenedLog opened, string directory, SnapshotId snapshot, long coveredOffset)
+    private static string? Validate(OpenedLog opened, string directory, SnapshotId snapshot, long coveredOffset)
     {
-        foreach (var damage in opened.Report.Damages.Where(damage => damage.NextOffset > snapshot.EndOffset))
+        foreach (var corruption in opened.Report.CorruptRanges.Where(corruption => corruption.NextOffset > snapshot.EndOffset))
         {
-            return $"{directory} is corrupt in the middle of the log: {damage}; restore the directory from a backup";
+            return $"{directory} is corrupt in the middle of the log: {corruption}; restore the directory from a backup";
         }
 
         var view = opened.Log.View;
@@ -301,7 +301,7 @@ public sealed class MetadataLog
         {
             _log.ReserveAhead(ReserveBytes);
         }
-        catch (ShortageException)
+        catch (ResourceExhaustedException)
         {
             // The remaining reserve is used, and the next append tries to extend it again.
         }
@@ -314,23 +314,23 @@ public sealed class MetadataLog
         {
             _log.Rewind();
         }
-        catch (ShortageException e)
+        catch (ResourceExhaustedException e)
         {
             throw new IOException(e.Message, e);
         }
     }
 
-    private static bool Continue(ReadOnlySpan<byte> batches, long offset)
+    private static bool IsContiguous(ReadOnlySpan<byte> batches, long offset)
     {
-        for (var at = 0; at < batches.Length;)
+        for (var position = 0; position < batches.Length;)
         {
-            if (!RecordBatchHeader.TryRead(batches[at..], out var header) || header.BaseOffset != offset || header.LastOffsetDelta < 0)
+            if (!RecordBatchHeader.TryRead(batches[position..], out var header) || header.BaseOffset != offset || header.LastOffsetDelta < 0)
             {
                 return false;
             }
 
             offset = header.NextOffset;
-            at = (int)Math.Min(batches.Length, at + header.SizeBytes);
+            position = (int)Math.Min(batches.Length, position + header.SizeBytes);
         }
 
         return true;
@@ -339,7 +339,7 @@ public sealed class MetadataLog
     private static long NextOffset(ReadOnlySpan<byte> batches)
     {
         var next = 0L;
-        for (var at = 0; at < batches.Length && RecordBatchHeader.TryRead(batches[at..], out var header); at += (int)header.SizeBytes)
+        for (var position = 0; position < batches.Length && RecordBatchHeader.TryRead(batches[position..], out var header); position += (int)header.SizeBytes)
         {
             next = header.NextOffset;
         }

@@ -10,13 +10,13 @@ internal sealed class ProspectiveRole(RaftNode node) : ElectionRole(node)
 
     protected override bool IsPreVote => true;
 
-    public override void Enter(long nowMs) => Due(nowMs);
+    public override void Enter(long nowMs) => OnTimeout(nowMs);
 
-    public override void Due(long nowMs)
+    public override void OnTimeout(long nowMs)
     {
-        Ask(nowMs);
-        GrantOwn(nowMs);
+        RequestVotes(nowMs);
+        VoteForSelf(nowMs);
     }
 
-    protected override void Win(long nowMs) => Node.Become(new CandidateRole(Node), nowMs);
+    protected override void Win(long nowMs) => Node.TransitionTo(new CandidateRole(Node), nowMs);
 }

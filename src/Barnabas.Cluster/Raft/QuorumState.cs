@@ -64,15 +64,15 @@ public sealed record QuorumState(int Epoch, int LeaderId, ReplicaKey? Voted)
             throw new MalformedException($"quorum-state is not valid JSON: {e.Message}");
         }
 
-        if (Number(fields, "data_version", -1) is not (0 or 1) and var version)
+        if (GetNumber(fields, "data_version", -1) is not (0 or 1) and var version)
         {
             throw new MalformedException($"quorum-state has data_version {version}; only 0 and 1 are supported");
         }
 
-        var votedId = Number(fields, "votedId", -1);
+        var votedId = GetNumber(fields, "votedId", -1);
         var directory = Uuid.TryParse(fields.GetValueOrDefault("votedDirectoryId", ""), out var id) ? id : Uuid.Zero;
         return new QuorumState(
-            Number(fields, "leaderEpoch", null), Number(fields, "leaderId", -1), votedId < 0 ? null : new ReplicaKey(votedId, directory));
+            GetNumber(fields, "leaderEpoch", null), GetNumber(fields, "leaderId", -1), votedId < 0 ? null : new ReplicaKey(votedId, directory));
     }
 
     /// <summary>Parses the voter IDs, which only version 0 stores in the file.</summary>
@@ -99,7 +99,7 @@ public sealed record QuorumState(int Epoch, int LeaderId, ReplicaKey? Voted)
         return voters;
     }
 
-    private static int Number(Dictionary<string, string> fields, string name, int? absent)
+    private static int GetNumber(Dictionary<string, string> fields, string name, int? absent)
     {
         if (!fields.TryGetValue(name, out var text) && absent is { } value)
         {

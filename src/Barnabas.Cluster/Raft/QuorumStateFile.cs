@@ -10,7 +10,7 @@ namespace Barnabas.Cluster.Raft;
 /// </summary>
 public sealed class QuorumStateFile(IDisk disk, string directory)
 {
-    private const int BytesMax = 1 << 20;
+    private const int MaxBytes = 1 << 20;
     private readonly string _path = Path.Join(directory, "quorum-state");
 
     /// <summary>Reads the state, or returns <see cref="QuorumState.Initial"/> if there is no file.</summary>
@@ -43,7 +43,7 @@ public sealed class QuorumStateFile(IDisk disk, string directory)
     private T Read<T>(Parser<T> parse)
     {
         using var file = disk.Open(_path, FileOpen.Read);
-        var bytes = new byte[Math.Min(file.Length, BytesMax)];
+        var bytes = new byte[Math.Min(file.Length, MaxBytes)];
         try
         {
             return parse(bytes.AsSpan(0, file.Read(bytes, 0)));

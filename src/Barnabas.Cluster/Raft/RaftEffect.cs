@@ -4,14 +4,14 @@ namespace Barnabas.Cluster.Raft;
 public enum RaftEffectKind
 {
     /// <summary>
-    /// Persist <see cref="RaftEffect.State"/>, then call <see cref="RaftNode.StateStored"/>. No further effect is returned before then.
+    /// Persist <see cref="RaftEffect.State"/>, then call <see cref="RaftNode.OnStateStored"/>. No further effect is returned before then.
     /// </summary>
     StoreState,
 
     /// <summary>Append <see cref="RaftEffect.Batch"/> to the log at <see cref="RaftEffect.Offset"/>.</summary>
     Append,
 
-    /// <summary>Flush the log up to <see cref="RaftEffect.Offset"/>, then call <see cref="RaftNode.LogStored"/>.</summary>
+    /// <summary>Flush the log up to <see cref="RaftEffect.Offset"/>, then call <see cref="RaftNode.OnLogStored"/>.</summary>
     Sync,
 
     /// <summary>This node has become leader. The controller's records start at <see cref="RaftEffect.Offset"/>.</summary>
@@ -24,12 +24,12 @@ public enum RaftEffectKind
     Commit,
 
     /// <summary>
-    /// Send <see cref="RaftEffect.Message"/> to <see cref="RaftEffect.To"/>, and call <see cref="RaftNode.Answered"/> with any response.
+    /// Send <see cref="RaftEffect.Message"/> to <see cref="RaftEffect.To"/>, and call <see cref="RaftNode.HandleReply"/> with any response.
     /// </summary>
     Send,
 
-    /// <summary>Pass <see cref="RaftEffect.Reply"/> to <see cref="RaftEffect.Asker"/>.</summary>
-    Answer,
+    /// <summary>Pass <see cref="RaftEffect.Reply"/> to <see cref="RaftEffect.Respond"/>.</summary>
+    Reply,
 }
 
 /// <summary>One action, to be executed in order. Fields that its kind does not use are empty.</summary>
@@ -49,5 +49,5 @@ public sealed record RaftEffect(RaftEffectKind Kind)
 
     public RaftReply? Reply { get; init; }
 
-    public Action<RaftReply>? Asker { get; init; }
+    public Action<RaftReply>? Respond { get; init; }
 }

@@ -9,7 +9,7 @@ namespace Barnabas.Cluster.Raft;
 public abstract record RaftMessage(int Epoch, ReplicaKey From)
 {
     /// <summary>Whether the fields are consistent.</summary>
-    public virtual bool IsPossible => From.Id >= 0;
+    public virtual bool IsValid => From.Id >= 0;
 }
 
 /// <summary>A Vote request.</summary>
@@ -18,20 +18,20 @@ public abstract record RaftMessage(int Epoch, ReplicaKey From)
 /// <param name="LastEpoch">The epoch of the candidate's last record.</param>
 /// <param name="EndOffset">The candidate's log end offset.</param>
 /// <param name="IsPreVote">Whether this is a non-binding pre-vote.</param>
-public sealed record VoteWish(int Epoch, ReplicaKey From, int LastEpoch, long EndOffset, bool IsPreVote) : RaftMessage(Epoch, From)
+public sealed record VoteMessage(int Epoch, ReplicaKey From, int LastEpoch, long EndOffset, bool IsPreVote) : RaftMessage(Epoch, From)
 {
     /// <inheritdoc/>
-    public override bool IsPossible => base.IsPossible && EndOffset >= 0 && LastEpoch >= 0 && LastEpoch < Epoch + (IsPreVote ? 1 : 0);
+    public override bool IsValid => base.IsValid && EndOffset >= 0 && LastEpoch >= 0 && LastEpoch < Epoch + (IsPreVote ? 1 : 0);
 }
 
 /// <summary>A BeginQuorumEpoch request: the sender leads the epoch.</summary>
-public sealed record LeaderBegins(int Epoch, ReplicaKey From) : RaftMessage(Epoch, From);
+public sealed record BeginEpochMessage(int Epoch, ReplicaKey From) : RaftMessage(Epoch, From);
 
 /// <summary>An EndQuorumEpoch request: the sender resigns.</summary>
 /// <param name="Epoch">The epoch.</param>
 /// <param name="From">The resigning leader.</param>
 /// <param name="Successors">The preferred successors, best first.</param>
-public sealed record LeaderEnds(int Epoch, ReplicaKey From, ImmutableArray<ReplicaKey> Successors) : RaftMessage(Epoch, From);
+public sealed record EndEpochMessage(int Epoch, ReplicaKey From, ImmutableArray<ReplicaKey> Successors) : RaftMessage(Epoch, From);
 
 /// <summary>The response to any quorum request. Immutable.</summary>
 /// <param name="Error">The reason that the request had no effect, or None.</param>

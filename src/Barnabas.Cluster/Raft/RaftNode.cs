@@ -16,20 +16,20 @@ public sealed class RaftNode
     private RaftRole _role;
 
     /// <summary>Creates a node from its persisted state. Call <see cref="Start"/> to activate it.</summary>
-    public RaftNode(RaftSetup setup, RaftStart start)
+    public RaftNode(RaftSettings settings, RaftStart start)
     {
-        Setup = setup;
+        Settings = settings;
         State = start.State.Epoch >= start.LastEpoch ? start.State : new QuorumState(start.LastEpoch, -1, null);
         EndOffset = start.EndOffset;
         HighWatermark = start.HighWatermark;
         LastEpoch = start.LastEpoch;
         Quorum = start.Quorum;
-        _randomness = new Randomness(setup.Seed);
+        _randomness = new Randomness(settings.Seed);
         _role = _first = new UnattachedRole(this, State);
     }
 
     /// <summary>This node's identity and settings.</summary>
-    public RaftSetup Setup { get; }
+    public RaftSettings Settings { get; }
 
     /// <summary>The latest epoch, its leader, and this node's vote. It has no external effect until it is persisted.</summary>
     public QuorumState State { get; private set; }
@@ -38,7 +38,7 @@ public sealed class RaftNode
     public VoterHistory Quorum { get; }
 
     /// <summary>The voters from the latest voters record, or from the configuration.</summary>
-    public VoterSet Voters => Quorum.Voters.Voters.Length > 0 ? Quorum.Voters : Setup.StaticVoters;
+    public VoterSet Voters => Quorum.Voters.Voters.Length > 0 ? Quorum.Voters : Settings.StaticVoters;
 
     /// <summary>The kraft.version. From version 1, the voter set is stored in the log.</summary>
     public short KRaftVersion => Quorum.KRaftVersion;
@@ -59,7 +59,7 @@ public sealed class RaftNode
     /// The high watermark reported to other nodes. -1 until a new leader commits a record, because they may have seen a higher value from
     /// the previous leader.
     /// </summary>
-    public long ToldHighWatermark => _role is LeaderRole { HasCommitted: false } ? -1 : HighWatermark;
+    public long ReportedHighWatermark => _role is LeaderRole { HasCommitted: false } ? -1 : HighWatermark;
 
     /// <summary>The followers' progress, or null unless this node leads.</summary>
     public FollowerLogs? Followers => (_role as LeaderRole)?.Followers;
@@ -68,7 +68,7 @@ public sealed class RaftNode
     public VoterChanges? VoterChanges => (_role as LeaderRole)?.VoterChanges;
 
     /// <summary>Whether the latest voters record, which is already in effect, is not known to be committed.</summary>
-    public bool ChangesVoters => Quorum.VotersOffset >= HighWatermark;
+    public bool HasUncommittedVoterChange => Quorum.VotersOffset >= HighWatermark;
 
     /// <summary>The role's name, for DescribeQuorum, metrics and logs.</summary>
     public string Role => _role.Name;
@@ -80,20 +80,20 @@ public sealed class RaftNode
     public int LeaderEpoch => IsLeader ? State.Epoch : -1;
 
     /// <summary>Whether no write is pending, so that a follower may fetch again.</summary>
-    public bool IsAtRest => _storing is null && _effects.Count == 0 && StoredOffset == EndOffset;
+    public bool IsIdle => _storing is null && _effects.Count == 0 && StoredOffset == EndOffset;
 
     /// <summary>The time of the next <see cref="Tick"/>, or <see cref="long.MaxValue"/> for never.</summary>
     public long NextDueMs => _role.DueMs;
 
-    internal int SelfId => Setup.Self.Key.Id;
+    internal int SelfId => Settings.Self.Key.Id;
 
-    public bool IsVoter => Voters.Find(Setup.Self.Key) is not null;
+    public bool IsVoter => Voters.Find(Settings.Self.Key) is not null;
 
     /// <summary>
     /// Whether this node may be elected: it is a voter, or its removal may not be committed yet. In the latter case, it may have the only
     /// complete log and be needed until others have replicated that record.
     /// </summary>
-    internal bool MayLead => IsVoter || (ChangesVoters && Quorum.Before(Quorum.VotersOffset).Voters.Find(Setup.Self.Key) is not null);
+    internal bool MayLead => IsVoter || (HasUncommittedVoterChange && Quorum.GetBefore(Quorum.VotersOffset).Voters.Find(Settings.Self.Key) is not null);
 
     /// <summary>Activates the node. A sole voter elects itself immediately. Messages from other nodes may have arrived already.</summary>
     public void Start(long nowMs)
@@ -105,7 +105,7 @@ public sealed class RaftNode
         else
         {
             // Flush as the initial role would. Until then, the node is not idle and would not fetch.
-            Say(RaftEffectKind.Sync);
+            Emit(RaftEffectKind.Sync);
         }
     }
 
@@ -114,13 +114,13 @@ public sealed class RaftNode
     {
         if (nowMs >= _role.DueMs)
         {
-            _role.Due(nowMs);
+            _role.OnTimeout(nowMs);
         }
     }
 
     /// <summary>
     /// Returns the next effect, or null if there is none. Also returns null between a <see cref="RaftEffectKind.StoreState"/> and
-    /// <see cref="StateStored"/>, so that no other node sees a vote that a power failure could undo.
+    /// <see cref="OnStateStored"/>, so that no other node sees a vote that a power failure could undo.
     /// </summary>
     public RaftEffect? Next()
     {
@@ -134,14 +134,14 @@ public sealed class RaftNode
     }
 
     /// <summary>Called when the last <see cref="RaftEffectKind.StoreState"/> is durable.</summary>
-    public void StateStored(long nowMs)
+    public void OnStateStored(long nowMs)
     {
         Check.That(_storing is not null);
         var isNewest = _storing == State;
         _storing = null;
         if (isNewest)
         {
-            _role.StateStored(nowMs);
+            _role.OnStateStored(nowMs);
         }
     }
 
@@ -149,7 +149,7 @@ public sealed class RaftNode
     /// Processes an epoch and leader (-1 if unknown) that another node reported. A newer epoch ends this node's current role. Returns false
     /// if this node knows a different leader for the same epoch.
     /// </summary>
-    public bool EpochSeen(int epoch, int leaderId, long nowMs)
+    public bool OnEpochSeen(int epoch, int leaderId, long nowMs)
     {
         if (_role is ResignedRole || epoch < State.Epoch)
         {
@@ -165,11 +165,11 @@ public sealed class RaftNode
         if (leaderId >= 0 && leaderId != SelfId && (epoch > State.Epoch || State.LeaderId < 0 || _role is UnattachedRole))
         {
             var isKnown = epoch == State.Epoch && leaderId == State.LeaderId;
-            Become(new FollowerRole(this, isKnown ? State : new QuorumState(epoch, leaderId, null)), nowMs);
+            TransitionTo(new FollowerRole(this, isKnown ? State : new QuorumState(epoch, leaderId, null)), nowMs);
         }
         else if (epoch > State.Epoch)
         {
-            Become(new UnattachedRole(this, new QuorumState(epoch, -1, null)), nowMs);
+            TransitionTo(new UnattachedRole(this, new QuorumState(epoch, -1, null)), nowMs);
         }
 
         return true;
@@ -179,88 +179,88 @@ public sealed class RaftNode
     /// Called when a leader responds to a fetch. Returns false if this node no longer follows that leader, in which case the response must
     /// be discarded.
     /// </summary>
-    public bool LeaderAnswered(int epoch, int leaderId, long nowMs)
+    public bool OnLeaderResponse(int epoch, int leaderId, long nowMs)
     {
         if (!Follow(epoch, leaderId, nowMs))
         {
             return false;
         }
 
-        ((FollowerRole)_role).LeaderAnswered(nowMs);
+        ((FollowerRole)_role).OnLeaderResponse(nowMs);
         return true;
     }
 
     /// <summary>
     /// Called when the leader's address refuses connections. Its process has ended, so there is no need to wait for the fetch timeout.
     /// </summary>
-    public void LeaderRefused(int epoch, int leaderId, long nowMs)
+    public void OnConnectionRefused(int epoch, int leaderId, long nowMs)
     {
         if (_role is FollowerRole follower && epoch == State.Epoch && leaderId == State.LeaderId)
         {
-            follower.LeaderRefused(nowMs);
+            follower.OnConnectionRefused(nowMs);
         }
     }
 
     /// <summary>Records a fetch from this leader. The fetcher has persisted exactly the records below <paramref name="offset"/>.</summary>
-    public void Fetched(ReplicaKey key, long offset, long nowMs)
+    public void OnFetch(ReplicaKey key, long offset, long nowMs)
     {
         Check.That(offset <= EndOffset);
-        ((LeaderRole)_role).Fetched(key, offset, nowMs);
+        ((LeaderRole)_role).OnFetch(key, offset, nowMs);
     }
 
     /// <summary>Handles a request from another node. The reply is an effect, issued once the state that it reports is durable.</summary>
     /// <param name="message">The request.</param>
     /// <param name="to">The addressee. A negative ID or zero directory matches any node.</param>
-    /// <param name="asker">Receives the reply.</param>
+    /// <param name="respond">Receives the reply.</param>
     /// <param name="nowMs">The current time.</param>
-    public void Take(RaftMessage message, ReplicaKey to, Action<RaftReply> asker, long nowMs)
+    public void HandleRequest(RaftMessage message, ReplicaKey to, Action<RaftReply> respond, long nowMs)
     {
         var isGranted = false;
-        var error = !message.IsPossible ? ErrorCode.InvalidRequest
+        var error = !message.IsValid ? ErrorCode.InvalidRequest
             : message.Epoch < State.Epoch ? ErrorCode.FencedLeaderEpoch
-            : !(to with { Id = to.Id < 0 ? SelfId : to.Id }).Matches(Setup.Self.Key) ? ErrorCode.InvalidVoterKey
+            : !(to with { Id = to.Id < 0 ? SelfId : to.Id }).Matches(Settings.Self.Key) ? ErrorCode.InvalidVoterKey
             : ErrorCode.None;
         if (error == ErrorCode.None && _role is not ResignedRole)
         {
-            if (message is VoteWish wish)
+            if (message is VoteMessage vote)
             {
-                isGranted = wish.IsPreVote ? WouldVote(wish, nowMs) : Vote(wish, nowMs);
+                isGranted = vote.IsPreVote ? HandlePreVote(vote, nowMs) : HandleVote(vote, nowMs);
             }
-            else if (!Hear(message, nowMs))
+            else if (!HandleEpochMessage(message, nowMs))
             {
                 error = ErrorCode.InvalidRequest;
             }
         }
 
         var reply = new RaftReply(error, State.Epoch, State.LeaderId, isGranted);
-        _effects.Enqueue(new RaftEffect(RaftEffectKind.Answer) { Reply = reply, Asker = asker });
+        _effects.Enqueue(new RaftEffect(RaftEffectKind.Reply) { Reply = reply, Respond = respond });
     }
 
     /// <summary>Handles the reply to a request from this node.</summary>
-    public void Answered(RaftMessage message, ReplicaKey from, RaftReply reply, long nowMs)
+    public void HandleReply(RaftMessage message, ReplicaKey from, RaftReply reply, long nowMs)
     {
-        if (EpochSeen(reply.Epoch, reply.LeaderId, nowMs) && message is VoteWish wish && wish.Epoch == State.Epoch)
+        if (OnEpochSeen(reply.Epoch, reply.LeaderId, nowMs) && message is VoteMessage vote && vote.Epoch == State.Epoch)
         {
-            _role.Answered(wish, from, reply.IsGranted, nowMs);
+            _role.OnVoteResponse(vote, from, reply.IsGranted, nowMs);
         }
     }
 
     /// <summary>Called after fetched batches were appended up to <paramref name="endOffset"/>, with the leader's high watermark.</summary>
-    public void Copied(long endOffset, int lastEpoch, long highWatermark)
+    public void OnReplicated(long endOffset, int lastEpoch, long highWatermark)
     {
         Check.That(_role is FollowerRole && endOffset >= EndOffset);
         if (endOffset > EndOffset)
         {
             EndOffset = endOffset;
             LastEpoch = lastEpoch;
-            Say(RaftEffectKind.Sync);
+            Emit(RaftEffectKind.Sync);
         }
 
         Commit(Math.Min(highWatermark, endOffset));
     }
 
     /// <summary>Called after the leader's snapshot has replaced the log.</summary>
-    public void StartedOver(SnapshotId snapshot)
+    public void OnSnapshotLoaded(SnapshotId snapshot)
     {
         Check.That(_role is FollowerRole && snapshot.EndOffset > HighWatermark);
         EndOffset = StoredOffset = snapshot.EndOffset;
@@ -269,35 +269,35 @@ public sealed class RaftNode
     }
 
     /// <summary>Called when the log is durable up to <paramref name="endOffset"/>.</summary>
-    public void LogStored(long endOffset, long nowMs)
+    public void OnLogStored(long endOffset, long nowMs)
     {
         Check.That(endOffset >= StoredOffset && endOffset <= EndOffset);
         StoredOffset = endOffset;
-        _role.LogStored(nowMs);
+        _role.OnLogStored(nowMs);
     }
 
     /// <summary>
     /// Called after the log was truncated to <paramref name="endOffset"/>, where the last record has <paramref name="lastEpoch"/>. Never
     /// happens on the leader or below the high watermark.
     /// </summary>
-    public void LogCut(long endOffset, int lastEpoch)
+    public void OnLogTruncated(long endOffset, int lastEpoch)
     {
         Check.That(!IsLeader && endOffset >= HighWatermark && endOffset <= EndOffset);
         EndOffset = endOffset;
         LastEpoch = lastEpoch;
-        Quorum.CutTo(endOffset);
+        Quorum.TruncateTo(endOffset);
         StoredOffset = Math.Min(StoredOffset, endOffset);
         if (StoredOffset < endOffset)
         {
             // The truncation invalidates any flush in progress.
-            Say(RaftEffectKind.Sync);
+            Emit(RaftEffectKind.Sync);
         }
     }
 
     /// <summary>
     /// Called on the leader after it appended a batch of <paramref name="count"/> records at <see cref="EndOffset"/> in its epoch.
     /// </summary>
-    public void Appended(int count)
+    public void OnAppended(int count)
     {
         Check.That(IsLeader && count > 0);
         Grow(count);
@@ -307,10 +307,10 @@ public sealed class RaftNode
     public void Resign(long nowMs)
     {
         (_role as LeaderRole)?.Resign();
-        Become(new ResignedRole(this), nowMs);
+        TransitionTo(new ResignedRole(this), nowMs);
     }
 
-    internal void Become(RaftRole role, long nowMs)
+    internal void TransitionTo(RaftRole role, long nowMs)
     {
         _role.Leave();
         _role = role;
@@ -323,7 +323,7 @@ public sealed class RaftNode
 
         // A node never changes its vote within an epoch, and leads only a new epoch or an epoch in which it voted for itself.
         Check.That(state.Epoch > State.Epoch || state.Voted is null || State.Voted is null);
-        Check.That(state.LeaderId != SelfId || state.Epoch > State.Epoch || State.Voted == Setup.Self.Key);
+        Check.That(state.LeaderId != SelfId || state.Epoch > State.Epoch || State.Voted == Settings.Self.Key);
         State = state;
         _effects.Enqueue(new RaftEffect(RaftEffectKind.StoreState) { State = state });
     }
@@ -352,14 +352,14 @@ public sealed class RaftNode
         }
     }
 
-    internal void Say(RaftEffectKind kind) => _effects.Enqueue(new RaftEffect(kind) { Offset = EndOffset });
+    internal void Emit(RaftEffectKind kind) => _effects.Enqueue(new RaftEffect(kind) { Offset = EndOffset });
 
     /// <summary>Sends a message to the other voters that match the filter.</summary>
-    internal void Tell(RaftMessage message, Func<Voter, bool>? isMeant = null)
+    internal void Broadcast(RaftMessage message, Func<Voter, bool>? filter = null)
     {
         foreach (var voter in Voters.Voters)
         {
-            if (voter.Key.Id != SelfId && isMeant?.Invoke(voter) != false)
+            if (voter.Key.Id != SelfId && filter?.Invoke(voter) != false)
             {
                 _effects.Enqueue(new RaftEffect(RaftEffectKind.Send) { Message = message, To = voter });
             }
@@ -367,55 +367,55 @@ public sealed class RaftNode
     }
 
     /// <summary>Returns a randomized election timeout, so that two nodes do not keep colliding.</summary>
-    internal long DrawElectionMs() => Setup.Times.ElectionMs + Draw(Setup.Times.ElectionMs);
+    internal long NextElectionTimeoutMs() => Settings.Timeouts.ElectionMs + NextRandom(Settings.Timeouts.ElectionMs);
 
     /// <summary>Returns a random number from 1 to <paramref name="max"/>.</summary>
-    internal long Draw(long max) => 1 + _randomness.Next((int)Math.Clamp(max, 1, int.MaxValue));
+    internal long NextRandom(long max) => 1 + _randomness.Next((int)Math.Clamp(max, 1, int.MaxValue));
 
-    private bool HasAll(VoteWish wish) => (wish.LastEpoch, wish.EndOffset).CompareTo((LastEpoch, EndOffset)) >= 0;
+    private bool IsLogUpToDate(VoteMessage vote) => (vote.LastEpoch, vote.EndOffset).CompareTo((LastEpoch, EndOffset)) >= 0;
 
-    private bool WouldVote(VoteWish wish, long nowMs)
+    private bool HandlePreVote(VoteMessage vote, long nowMs)
     {
-        EpochSeen(wish.Epoch, -1, nowMs);
-        return HasAll(wish) && !_role.HearsLeader;
+        OnEpochSeen(vote.Epoch, -1, nowMs);
+        return IsLogUpToDate(vote) && !_role.HasLiveLeader;
     }
 
     // Grant one vote per epoch, and none to a candidate whose log is behind, because the missing records may be committed.
-    private bool Vote(VoteWish wish, long nowMs)
+    private bool HandleVote(VoteMessage vote, long nowMs)
     {
-        if (HasAll(wish) && (wish.Epoch > State.Epoch || (State.LeaderId < 0 && State.Voted is null)))
+        if (IsLogUpToDate(vote) && (vote.Epoch > State.Epoch || (State.LeaderId < 0 && State.Voted is null)))
         {
-            Become(new UnattachedRole(this, new QuorumState(wish.Epoch, -1, wish.From)), nowMs);
+            TransitionTo(new UnattachedRole(this, new QuorumState(vote.Epoch, -1, vote.From)), nowMs);
         }
         else
         {
-            EpochSeen(wish.Epoch, -1, nowMs);
+            OnEpochSeen(vote.Epoch, -1, nowMs);
         }
 
-        return State.Epoch == wish.Epoch && State.Voted == wish.From;
+        return State.Epoch == vote.Epoch && State.Voted == vote.From;
     }
 
     // Handles BeginQuorumEpoch and EndQuorumEpoch. Returns false if another node leads the epoch.
-    private bool Hear(RaftMessage message, long nowMs)
+    private bool HandleEpochMessage(RaftMessage message, long nowMs)
     {
         if (message.From.Id == SelfId)
         {
             return message.Epoch == State.Epoch && State.LeaderId == SelfId;
         }
 
-        if (!EpochSeen(message.Epoch, message.From.Id, nowMs) || !Follow(message.Epoch, message.From.Id, nowMs))
+        if (!OnEpochSeen(message.Epoch, message.From.Id, nowMs) || !Follow(message.Epoch, message.From.Id, nowMs))
         {
             return false;
         }
 
         var follower = (FollowerRole)_role;
-        if (message is LeaderEnds end)
+        if (message is EndEpochMessage end)
         {
-            follower.LeaderLeft(end.Successors is [var first, ..] && first.Matches(Setup.Self.Key), nowMs);
+            follower.OnLeaderResigned(end.Successors is [var first, ..] && first.Matches(Settings.Self.Key), nowMs);
         }
         else
         {
-            follower.Wait(nowMs);
+            follower.ResetFetchTimeout(nowMs);
         }
 
         return true;
@@ -431,7 +431,7 @@ public sealed class RaftNode
 
         if (_role is not FollowerRole)
         {
-            Become(new FollowerRole(this, State), nowMs);
+            TransitionTo(new FollowerRole(this, State), nowMs);
         }
 
         return true;

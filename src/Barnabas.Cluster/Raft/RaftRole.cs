@@ -5,11 +5,11 @@ internal abstract class RaftRole(RaftNode node)
 {
     public abstract string Name { get; }
 
-    /// <summary>The time at which <see cref="Due"/> must be called.</summary>
+    /// <summary>The time at which <see cref="OnTimeout"/> must be called.</summary>
     public virtual long DueMs { get; protected set; } = long.MaxValue;
 
     /// <summary>Whether a leader is known to be alive, in which case pre-votes are rejected.</summary>
-    public virtual bool HearsLeader => false;
+    public virtual bool HasLiveLeader => false;
 
     protected RaftNode Node { get; } = node;
 
@@ -22,22 +22,22 @@ internal abstract class RaftRole(RaftNode node)
     }
 
     /// <summary>Called when the role's timeout elapses.</summary>
-    public virtual void Due(long nowMs)
+    public virtual void OnTimeout(long nowMs)
     {
     }
 
     /// <summary>Called when the quorum state is durable.</summary>
-    public virtual void StateStored(long nowMs)
+    public virtual void OnStateStored(long nowMs)
     {
     }
 
     /// <summary>Called when more of the log is durable.</summary>
-    public virtual void LogStored(long nowMs)
+    public virtual void OnLogStored(long nowMs)
     {
     }
 
     /// <summary>Called when a voter responds to a vote request of this epoch.</summary>
-    public virtual void Answered(VoteWish wish, ReplicaKey from, bool isGranted, long nowMs)
+    public virtual void OnVoteResponse(VoteMessage vote, ReplicaKey from, bool isGranted, long nowMs)
     {
     }
 }

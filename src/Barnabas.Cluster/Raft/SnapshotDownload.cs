@@ -45,24 +45,24 @@ public sealed class SnapshotDownload : IDisposable
     /// <summary>Writes the leader's successful response for <see cref="Position"/>.</summary>
     /// <exception cref="MalformedException">The chunk does not continue the file, or the result is not a valid snapshot. Restart the
     /// download.</exception>
-    /// <exception cref="ShortageException">The disk is full. Nothing has changed, and the call may be retried.</exception>
-    public void Take(FetchSnapshotResponse.PartitionSnapshot piece)
+    /// <exception cref="ResourceExhaustedException">The disk is full. Nothing has changed, and the call may be retried.</exception>
+    public void WriteChunk(FetchSnapshotResponse.PartitionSnapshot chunk)
     {
         Check.That(!IsDone);
-        var bytes = piece.UnalignedRecords ?? [];
-        if (piece.SnapshotId.EndOffset != Id.EndOffset || piece.SnapshotId.Epoch != Id.Epoch || piece.Position != Position
-            || (Position > 0 && piece.Size != _sizeBytes) || bytes.Length == 0 || bytes.Length > piece.Size - Position)
+        var bytes = chunk.UnalignedRecords ?? [];
+        if (chunk.SnapshotId.EndOffset != Id.EndOffset || chunk.SnapshotId.Epoch != Id.Epoch || chunk.Position != Position
+            || (Position > 0 && chunk.Size != _sizeBytes) || bytes.Length == 0 || bytes.Length > chunk.Size - Position)
         {
             throw new MalformedException($"the leader's response does not continue the snapshot {Id.FileName} at byte {Position}");
         }
 
         _file.Write(bytes, Position);
-        if (Position + bytes.Length == piece.Size)
+        if (Position + bytes.Length == chunk.Size)
         {
             Finish();
         }
 
-        _sizeBytes = piece.Size;
+        _sizeBytes = chunk.Size;
         Position += bytes.Length;
     }
 
@@ -81,7 +81,7 @@ public sealed class SnapshotDownload : IDisposable
         var images = new ImageHistory(new MetadataPublisher());
         try
         {
-            new MetadataReading(images).Read(new SnapshotFiles(_disk, _directory), Id, Path.GetFileName(_part));
+            new MetadataImageReader(images).Read(new SnapshotFiles(_disk, _directory), Id, Path.GetFileName(_part));
         }
         catch (MalformedException e)
         {
@@ -94,7 +94,7 @@ public sealed class SnapshotDownload : IDisposable
 
     private void Finish()
     {
-        if (!new SnapshotFiles(_disk, _directory).IsWhole(Path.GetFileName(_part)))
+        if (!new SnapshotFiles(_disk, _directory).IsComplete(Path.GetFileName(_part)))
         {
             throw new MalformedException($"the snapshot {Id.FileName} received from the leader is corrupt");
         }
@@ -106,7 +106,7 @@ public sealed class SnapshotDownload : IDisposable
         }
 
         _file.Sync();
-        SnapshotWriter.Name(_disk, _directory, Id.FileName);
+        SnapshotWriter.RenameToFinal(_disk, _directory, Id.FileName);
         IsDone = true;
     }
 }

@@ -16,7 +16,7 @@ public sealed record SnapshotFile(SnapshotId Id, long SizeBytes, long WrittenMs)
 /// </summary>
 public sealed class SnapshotFiles(IDisk disk, string directory)
 {
-    private const string DeletedSuffix = ".deleted", DamagedSuffix = ".damaged";
+    private const string DeletedSuffix = ".deleted", CorruptSuffix = ".damaged";
     private const int ReadBytes = 1 << 20;
 
     /// <summary>Deletes partial snapshots left by a crash. Call only at startup, when none is being written.</summary>
@@ -51,16 +51,16 @@ public sealed class SnapshotFiles(IDisk disk, string directory)
     }
 
     /// <summary>Whether a snapshot has valid checksums, a header and a footer. Its records are not decoded.</summary>
-    public bool IsWhole(SnapshotId id) => IsWhole(id.FileName);
+    public bool IsComplete(SnapshotId id) => IsComplete(id.FileName);
 
-    /// <summary>Like <see cref="IsWhole(SnapshotId)"/>, for a file with any name.</summary>
-    internal bool IsWhole(string name)
+    /// <summary>Like <see cref="IsComplete(SnapshotId)"/>, for a file with any name.</summary>
+    internal bool IsComplete(string name)
     {
         var frame = new SnapshotFrame();
         try
         {
             ReadFile(name, frame);
-            return frame.IsWhole;
+            return frame.IsComplete;
         }
         catch (MalformedException)
         {
@@ -69,13 +69,13 @@ public sealed class SnapshotFiles(IDisk disk, string directory)
     }
 
     /// <summary>Renames a corrupt snapshot to a name that both Kafka and Barnabas ignore.</summary>
-    public string SetAside(SnapshotId id)
+    public string Quarantine(SnapshotId id)
     {
         var path = Path.Join(directory, id.FileName);
-        var aside = path[..^SnapshotId.Suffix.Length] + DamagedSuffix;
-        disk.Rename(path, aside);
+        var target = path[..^SnapshotId.Suffix.Length] + CorruptSuffix;
+        disk.Rename(path, target);
         disk.SyncDirectory(directory);
-        return aside;
+        return target;
     }
 
     /// <summary>Opens a snapshot for another node, or returns null if it does not exist. Call on any thread that may block.</summary>
@@ -98,12 +98,12 @@ public sealed class SnapshotFiles(IDisk disk, string directory)
         long position = 0;
         while (position < file.Length)
         {
-            var there = file.Read(buffer, position);
-            var used = MetadataBatches.Read(buffer.AsSpan(0, there), 0, reader);
+            var bytesRead = file.Read(buffer, position);
+            var used = MetadataBatches.Read(buffer.AsSpan(0, bytesRead), 0, reader);
             position += used;
             if (used == 0)
             {
-                if (there < buffer.Length || there == file.Length - position)
+                if (bytesRead < buffer.Length || bytesRead == file.Length - position)
                 {
                     throw new MalformedException($"{file.Path} ends in the middle of a batch");
                 }
@@ -128,7 +128,7 @@ public sealed class SnapshotFiles(IDisk disk, string directory)
     {
         private bool _hasHeader, _hasFooter;
 
-        public bool IsWhole => _hasHeader && _hasFooter;
+        public bool IsComplete => _hasHeader && _hasFooter;
 
         public bool WantsRecords => false;
 

@@ -22,9 +22,9 @@ public sealed class SnapshotWriter : IDisposable
     internal const string PartSuffix = ".part";
 
     /// <summary>Kafka's maximum batch size for snapshots.</summary>
-    private const int BatchBytesMax = 8 << 20;
+    private const int MaxBatchBytes = 8 << 20;
 
-    private const int RecordsPerBatchMax = 2000;
+    private const int MaxRecordsPerBatch = 2000;
     private readonly SnapshotId _id;
     private readonly long _timestampMs;
     private readonly ByteWriter _bytes = new(64 << 10);
@@ -56,27 +56,27 @@ public sealed class SnapshotWriter : IDisposable
         {
             using var writer = new SnapshotWriter(id, head.TimestampMs);
             using var file = disk.Open(part, FileOpen.CreateOrTruncate);
-            writer.WriteHead(head);
+            writer.WriteHeader(head);
             foreach (var record in records)
             {
                 writer.Add(record, file);
             }
 
-            writer.WriteFoot(file);
+            writer.WriteFooter(file);
             FaultPoint.Here("snapshot.before-sync");
             file.Sync();
         }
-        catch (ShortageException)
+        catch (ResourceExhaustedException)
         {
             disk.Delete(part); // frees its space
             throw;
         }
 
-        Name(disk, directory, name);
+        RenameToFinal(disk, directory, name);
     }
 
     /// <summary>Renames a complete, durable partial file to its final name.</summary>
-    internal static void Name(IDisk disk, string directory, string name)
+    internal static void RenameToFinal(IDisk disk, string directory, string name)
     {
         var part = Path.Join(directory, name + PartSuffix);
         disk.SetReadOnly(part);
@@ -95,7 +95,7 @@ public sealed class SnapshotWriter : IDisposable
         _value.Dispose();
     }
 
-    private void WriteHead(SnapshotHead head)
+    private void WriteHeader(SnapshotHead head)
     {
         Begin(isControl: true);
         var header = new SnapshotHeaderRecord { LastContainedLogTimestamp = head.TimestampMs };
@@ -114,7 +114,7 @@ public sealed class SnapshotWriter : IDisposable
     {
         _value.Reset();
         record.Write(_value);
-        if (_open && (_batch.Count == RecordsPerBatchMax || _batch.SizeBytes + _value.Length > BatchBytesMax / 2))
+        if (_open && (_batch.Count == MaxRecordsPerBatch || _batch.SizeBytes + _value.Length > MaxBatchBytes / 2))
         {
             End();
             Flush(file);
@@ -128,7 +128,7 @@ public sealed class SnapshotWriter : IDisposable
         _batch.Append(_timestampMs, OptionalBytes.Null, _value.Written);
     }
 
-    private void WriteFoot(IDiskFile file)
+    private void WriteFooter(IDiskFile file)
     {
         if (_open)
         {

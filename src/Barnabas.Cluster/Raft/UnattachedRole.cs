@@ -18,21 +18,21 @@ internal sealed class UnattachedRole(RaftNode node, QuorumState state) : RaftRol
         // A sole voter does not need to wait for other nodes.
         if (Node.IsVoter && Node.Voters.Majority == 1)
         {
-            Node.Become(new CandidateRole(Node), nowMs);
+            Node.TransitionTo(new CandidateRole(Node), nowMs);
             return;
         }
 
         if (Node.MayLead)
         {
-            DueMs = nowMs + Node.DrawElectionMs();
+            DueMs = nowMs + Node.NextElectionTimeoutMs();
         }
 
         if (Node.StoredOffset < Node.EndOffset)
         {
             // The log found at startup may be only in the page cache, so it must be flushed before it counts.
-            Node.Say(RaftEffectKind.Sync);
+            Node.Emit(RaftEffectKind.Sync);
         }
     }
 
-    public override void Due(long nowMs) => Node.Become(new ProspectiveRole(Node), nowMs);
+    public override void OnTimeout(long nowMs) => Node.TransitionTo(new ProspectiveRole(Node), nowMs);
 }

@@ -15,42 +15,42 @@ public sealed class VoterChanges
     internal VoterChanges(RaftNode node, LeaderRole leader) => (_node, _leader) = (node, leader);
 
     /// <summary>Validates adding a node, as far as possible without contacting it.</summary>
-    public Refusal JudgeNew(ReplicaKey key) =>
-        JudgeTime() is { IsNone: false } refusal ? refusal
+    public ApiError ValidateAdd(ReplicaKey key) =>
+        ValidateCanChange() is { IsNone: false } error ? error
         : _node.Voters.Voters.Any(voter => voter.Key.Id == key.Id)
-            ? new Refusal(ErrorCode.DuplicateVoter, $"Node {key.Id} is already a voter; to change its directory, remove the existing voter first")
-        : Refusal.None;
+            ? new ApiError(ErrorCode.DuplicateVoter, $"Node {key.Id} is already a voter; to change its directory, remove the existing voter first")
+        : ApiError.None;
 
     /// <summary>Adds a voter that has recently caught up.</summary>
-    public Refusal Add(Voter voter, long nowMs)
+    public ApiError Add(Voter voter, long nowMs)
     {
-        if (JudgeNew(voter.Key) is { IsNone: false } refusal)
+        if (ValidateAdd(voter.Key) is { IsNone: false } error)
         {
-            return refusal;
+            return error;
         }
 
-        if (JudgeLevels(voter) is { IsNone: false } levels)
+        if (ValidateVersions(voter) is { IsNone: false } levels)
         {
             return levels;
         }
 
         // Nothing could commit while the majority depends on a node that has yet to replicate the log.
-        if (_node.Followers!.Find(voter.Key) is not { } log || nowMs - log.CaughtUpMs > _node.Setup.Times.QuorumMs)
+        if (_node.Followers!.Find(voter.Key) is not { } log || nowMs - log.CaughtUpMs > _node.Settings.Timeouts.CheckQuorumMs)
         {
-            return new Refusal(ErrorCode.RequestTimedOut, $"Node {voter.Key.Id} with directory {voter.Key.DirectoryId} is not fetching from the quorum, "
+            return new ApiError(ErrorCode.RequestTimedOut, $"Node {voter.Key.Id} with directory {voter.Key.DirectoryId} is not fetching from the quorum, "
                 + "or has not caught up; start it first");
         }
 
-        Write(_node.Voters.Plus(voter), nowMs);
-        return Refusal.None;
+        Write(_node.Voters.Add(voter), nowMs);
+        return ApiError.None;
     }
 
     /// <summary>Removes a voter, unless it is the last. A leader that removes itself leads until the removal is committed.</summary>
-    public Refusal Remove(ReplicaKey key, long nowMs)
+    public ApiError Remove(ReplicaKey key, long nowMs)
     {
-        if (JudgeTime() is { IsNone: false } refusal)
+        if (ValidateCanChange() is { IsNone: false } error)
         {
-            return refusal;
+            return error;
         }
 
         if (_node.Voters.Find(key) is not { } voter)
@@ -60,19 +60,19 @@ public sealed class VoterChanges
 
         if (_node.Voters.Voters.Length == 1)
         {
-            return new Refusal(ErrorCode.VoterNotFound, $"Node {key.Id} is the only voter, and cannot be removed");
+            return new ApiError(ErrorCode.VoterNotFound, $"Node {key.Id} is the only voter, and cannot be removed");
         }
 
         Write(_node.Voters.Without(voter), nowMs);
-        return Refusal.None;
+        return ApiError.None;
     }
 
     /// <summary>Updates a voter's endpoints and supported versions.</summary>
-    public Refusal Update(Voter voter, long nowMs)
+    public ApiError Update(Voter voter, long nowMs)
     {
-        if ((JudgeLevels(voter) is { IsNone: false } levels ? levels : JudgeTime()) is { IsNone: false } refusal)
+        if ((ValidateVersions(voter) is { IsNone: false } levels ? levels : ValidateCanChange()) is { IsNone: false } error)
         {
-            return refusal;
+            return error;
         }
 
         if (_node.Voters.Find(voter.Key) is null)
@@ -81,47 +81,47 @@ public sealed class VoterChanges
         }
 
         Write(_node.Voters.With(voter), nowMs);
-        return Refusal.None;
+        return ApiError.None;
     }
 
     /// <summary>Validates the upgrade to kraft.version 1.</summary>
-    public Refusal JudgeLog() => FindAll() is not null ? Refusal.None
-        : new Refusal(ErrorCode.InvalidUpdateVersion, "Every voter must be fetching from the leader, so that its directory ID is known.");
+    public ApiError ValidateKRaftUpgrade() => ResolveVoters() is not null ? ApiError.None
+        : new ApiError(ErrorCode.InvalidUpdateVersion, "Every voter must be fetching from the leader, so that its directory ID is known.");
 
     /// <summary>Upgrades to kraft.version 1 by writing the configured voters to the log, where they can change.</summary>
-    public Refusal BeginLog(long nowMs)
+    public ApiError UpgradeKRaftVersion(long nowMs)
     {
-        if (FindAll() is not { } voters)
+        if (ResolveVoters() is not { } voters)
         {
-            return JudgeLog();
+            return ValidateKRaftUpgrade();
         }
 
         _leader.ChangeVoters(voters, nowMs, kraftVersion: 1);
-        return Refusal.None;
+        return ApiError.None;
     }
 
     internal void Write(VoterSet voters, long nowMs) => _leader.ChangeVoters(voters, nowMs);
 
     // The configuration has no directory IDs, so they are taken from the voters' fetches. Returns null if any is unknown.
-    private VoterSet? FindAll()
+    private VoterSet? ResolveVoters()
     {
-        var self = _node.Setup.Self;
+        var self = _node.Settings.Self;
         var voters = _node.Voters.Voters.Select(voter =>
             voter.Key.Id == self.Key.Id ? self : voter with { Key = _node.Followers!.Find(voter.Key)?.Key ?? default }).ToList();
         return _leader.HasCommitted && voters.TrueForAll(voter => voter.Key.DirectoryId != Uuid.Zero) ? new VoterSet([.. voters]) : null;
     }
 
-    private static Refusal NotFound(ReplicaKey key) =>
+    private static ApiError NotFound(ReplicaKey key) =>
         new(ErrorCode.VoterNotFound, $"Node {key.Id} with directory {key.DirectoryId} is not a voter");
 
-    private Refusal JudgeLevels(Voter voter) =>
-        voter.KRaftLowest <= _node.KRaftVersion && _node.KRaftVersion <= voter.KRaftHighest ? Refusal.None
-        : new Refusal(ErrorCode.InvalidRequest, $"Node {voter.Key.Id} does not support kraft.version {_node.KRaftVersion}");
+    private ApiError ValidateVersions(Voter voter) =>
+        voter.KRaftLowest <= _node.KRaftVersion && _node.KRaftVersion <= voter.KRaftHighest ? ApiError.None
+        : new ApiError(ErrorCode.InvalidRequest, $"Node {voter.Key.Id} does not support kraft.version {_node.KRaftVersion}");
 
-    private Refusal JudgeTime() =>
-        !_leader.HasCommitted ? new Refusal(ErrorCode.RequestTimedOut, "The leader has not committed a record in its epoch yet; try again")
-        : _node.KRaftVersion == 0 ? new Refusal(
+    private ApiError ValidateCanChange() =>
+        !_leader.HasCommitted ? new ApiError(ErrorCode.RequestTimedOut, "The leader has not committed a record in its epoch yet; try again")
+        : _node.KRaftVersion == 0 ? new ApiError(
             ErrorCode.UnsupportedVersion, "The voters are set in controller.quorum.voters and cannot be changed while kraft.version is 0")
-        : _node.ChangesVoters ? new Refusal(ErrorCode.RequestTimedOut, "The previous voter change is not committed yet; try again")
-        : Refusal.None;
+        : _node.HasUncommittedVoterChange ? new ApiError(ErrorCode.RequestTimedOut, "The previous voter change is not committed yet; try again")
+        : ApiError.None;
 }

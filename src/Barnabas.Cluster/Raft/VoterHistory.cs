@@ -27,10 +27,10 @@ public sealed class VoterHistory
     public void Add(long offset, short kraftVersion) => _entries.Add(_entries[^1] with { Offset = offset, KRaftVersion = kraftVersion });
 
     /// <summary>Discards the entries at or after the new log end offset.</summary>
-    public void CutTo(long endOffset) => _entries.RemoveAll(entry => entry.Offset >= endOffset && entry.Offset >= 0);
+    public void TruncateTo(long endOffset) => _entries.RemoveAll(entry => entry.Offset >= endOffset && entry.Offset >= 0);
 
     /// <summary>Returns the voters and kraft.version in effect before an offset.</summary>
-    public (VoterSet Voters, short KRaftVersion) Before(long endOffset)
+    public (VoterSet Voters, short KRaftVersion) GetBefore(long endOffset)
     {
         var entry = _entries.FindLast(entry => entry.Offset < endOffset);
         return (entry.Voters, entry.KRaftVersion);

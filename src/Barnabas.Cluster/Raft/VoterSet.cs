@@ -23,7 +23,7 @@ public sealed record VoterEndpoint(string Listener, string Host, ushort Port);
 public sealed record Voter(ReplicaKey Key, ImmutableArray<VoterEndpoint> Endpoints, short KRaftLowest, short KRaftHighest)
 {
     /// <summary>Whether both voters have the same key, endpoints and supported versions.</summary>
-    public bool SaysTheSame(Voter other) =>
+    public bool IsEquivalentTo(Voter other) =>
         Key == other.Key && Endpoints.SequenceEqual(other.Endpoints)
         && KRaftLowest == other.KRaftLowest && KRaftHighest == other.KRaftHighest;
 }
@@ -57,7 +57,7 @@ public sealed class VoterSet
     }
 
     /// <summary>Returns a node's endpoint for a listener, or null if it is unknown.</summary>
-    public VoterEndpoint? EndpointOf(int nodeId, string listener) => Voters.FirstOrDefault(voter => voter.Key.Id == nodeId)?
+    public VoterEndpoint? FindEndpoint(int nodeId, string listener) => Voters.FirstOrDefault(voter => voter.Key.Id == nodeId)?
         .Endpoints.FirstOrDefault(endpoint => endpoint.Listener == listener);
 
     /// <summary>Returns the set with the voter of the same node ID replaced.</summary>
@@ -65,12 +65,12 @@ public sealed class VoterSet
         new([.. Voters.Select(before => before.Key.Id == voter.Key.Id ? voter : before)]);
 
     /// <summary>Returns the set with a voter added.</summary>
-    public VoterSet Plus(Voter voter) => new(Voters.Add(voter));
+    public VoterSet Add(Voter voter) => new(Voters.Add(voter));
 
     /// <summary>Returns the set with a voter removed.</summary>
     public VoterSet Without(Voter voter) => new(Voters.Remove(voter));
 
-    public static VoterSet Of(VotersRecord record) => new([.. record.Voters.ConvertAll(voter => new Voter(
+    public static VoterSet From(VotersRecord record) => new([.. record.Voters.ConvertAll(voter => new Voter(
         new ReplicaKey(voter.VoterId, voter.VoterDirectoryId),
         [.. voter.Endpoints.ConvertAll(endpoint => new VoterEndpoint(endpoint.Name, endpoint.Host, endpoint.Port))],
         voter.KRaftVersionFeature.MinSupportedVersion,

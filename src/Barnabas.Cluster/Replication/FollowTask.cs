@@ -15,11 +15,11 @@ namespace Barnabas.Cluster.Replication;
 public readonly record struct FollowerPosition(int LeaderEpoch, long EndOffset, int LastEpoch, long StartOffset)
 {
     /// <summary>Returns a replica's position from its published view. Thread-safe.</summary>
-    public static FollowerPosition Of(Replica replica)
+    public static FollowerPosition From(Replica replica)
     {
         var (state, view) = (replica.State, replica.View);
         return new FollowerPosition(
-            state.LeaderEpoch, view.LogEndOffset, view.Epochs.EpochOf(view.LogEndOffset - 1), view.LogStartOffset);
+            state.LeaderEpoch, view.LogEndOffset, view.Epochs.GetEpochAt(view.LogEndOffset - 1), view.LogStartOffset);
     }
 }
 
@@ -32,7 +32,7 @@ public sealed class FollowTask(Replica replica, Action<FollowTask> done) : LoopT
     public Replica Replica => replica;
 
     /// <summary>The position that was sent to the leader.</summary>
-    public FollowerPosition Asked { get; set; }
+    public FollowerPosition Requested { get; set; }
 
     /// <summary>The fetched batches, which must stay valid until the task is done. A partial last batch is ignored.</summary>
     public BytePiece Records { get; set; }
@@ -47,7 +47,7 @@ public sealed class FollowTask(Replica replica, Action<FollowTask> done) : LoopT
     public EpochEntry? Diverging { get; set; }
 
     /// <summary>Whether to discard the whole log, because the leader's log starts after its end.</summary>
-    public bool StartsOver { get; set; }
+    public bool ResetsLog { get; set; }
 
     /// <summary>
     /// The result. REPLICA_NOT_AVAILABLE means that a job is using the log's files or a flush is pending, and the task should run again
@@ -58,19 +58,19 @@ public sealed class FollowTask(Replica replica, Action<FollowTask> done) : LoopT
     /// <inheritdoc/>
     public override void Run()
     {
-        var answer = new LeaderAnswer(
-            Asked.LeaderEpoch, Asked.EndOffset, Asked.LastEpoch, PartitionLog.WholeBatches(Records), HighWatermark, LogStartOffset);
-        Error = StartsOver ? replica.Following.StartOver(answer)
-            : Diverging is { } diverging ? replica.Following.Truncate(answer, diverging)
-            : replica.Following.Append(answer);
+        var response = new LeaderResponse(
+            Requested.LeaderEpoch, Requested.EndOffset, Requested.LastEpoch, PartitionLog.TrimToCompleteBatches(Records), HighWatermark, LogStartOffset);
+        Error = ResetsLog ? replica.Following.ResetToLeaderStart(response)
+            : Diverging is { } diverging ? replica.Following.Truncate(response, diverging)
+            : replica.Following.Append(response);
 
         // Write now instead of at the end of the turn, because the response buffer is released once this task reports.
         replica.PublishStaged();
         if (Error == ErrorCode.None && replica.State.Config.FlushOnAck && replica.Log.RecoveryPoint < replica.Log.LogEndOffset)
         {
             // The next fetch offset confirms that all earlier records are on disk, so wait for the flush.
-            Asked = FollowerPosition.Of(replica);
-            (Records, Diverging, StartsOver) = (default, null, false);
+            Requested = FollowerPosition.From(replica);
+            (Records, Diverging, ResetsLog) = (default, null, false);
             Error = ErrorCode.ReplicaNotAvailable;
         }
 

@@ -12,7 +12,7 @@ namespace Barnabas.Cluster.Replication;
 internal sealed class FollowerProgress(Replica replica)
 {
     // A live follower gets a response within half a second and fetches again.
-    private const long SilentUsMax = 1_000_000;
+    private const long MaxSilenceUs = 1_000_000;
 
     // Copy-on-write, so that any thread may read it.
     private Follower[] _followers = [];
@@ -37,16 +37,16 @@ internal sealed class FollowerProgress(Replica replica)
     /// <param name="leaderEpoch">The current leader epoch that the follower knows.</param>
     /// <param name="fetchOffset">The follower's log end offset.</param>
     /// <param name="lastEpoch">The epoch of the follower's last record, or -1 for an empty log.</param>
-    /// <param name="followersStart">The follower's log start offset.</param>
+    /// <param name="followerStartOffset">The follower's log start offset.</param>
     /// <param name="followerEpoch">The follower's broker epoch, or -1 if unknown.</param>
-    public FollowerAnswer Fetches(
-        int followerId, int leaderEpoch, long fetchOffset, int lastEpoch, long followersStart, long followerEpoch = -1)
+    public FollowerFetchResult OnFetch(
+        int followerId, int leaderEpoch, long fetchOffset, int lastEpoch, long followerStartOffset, long followerEpoch = -1)
     {
         replica.Shard.Loop.CheckOwned();
         var error = replica.CheckLeader(leaderEpoch);
         if (error != ErrorCode.None)
         {
-            return new FollowerAnswer(error, null);
+            return new FollowerFetchResult(error, null);
         }
 
         // A leader that was elected in this turn has not published its epoch yet.
@@ -54,34 +54,34 @@ internal sealed class FollowerProgress(Replica replica)
         var view = replica.View;
         if (lastEpoch >= 0)
         {
-            var end = view.Epochs.EndOffsetFor(lastEpoch, view.LogEndOffset);
+            var end = view.Epochs.GetEndOffset(lastEpoch, view.LogEndOffset);
             if (end.Epoch < 0)
             {
-                return new FollowerAnswer(ErrorCode.OffsetOutOfRange, null);
+                return new FollowerFetchResult(ErrorCode.OffsetOutOfRange, null);
             }
 
             if (end.Epoch < lastEpoch || end.StartOffset < fetchOffset)
             {
-                return new FollowerAnswer(ErrorCode.None, end);
+                return new FollowerFetchResult(ErrorCode.None, end);
             }
         }
 
         if (fetchOffset < view.LogStartOffset || fetchOffset > view.LogEndOffset)
         {
-            return new FollowerAnswer(ErrorCode.OffsetOutOfRange, null);
+            return new FollowerFetchResult(ErrorCode.OffsetOutOfRange, null);
         }
 
-        var isAllDeletedHere = fetchOffset == view.LogStartOffset && followersStart < fetchOffset;
+        var isAllDeletedHere = fetchOffset == view.LogStartOffset && followerStartOffset < fetchOffset;
         if (isAllDeletedHere && lastEpoch >= 0 && lastEpoch < view.Epochs.Entries[0].Epoch)
         {
             // The follower's epochs were deleted from this log, so the logs cannot be compared. Its producer state may come from
             // uncommitted records.
-            return new FollowerAnswer(ErrorCode.None, new EpochEntry(lastEpoch, followersStart));
+            return new FollowerFetchResult(ErrorCode.None, new EpochEntry(lastEpoch, followerStartOffset));
         }
 
-        Of(followerId).Asks(followerEpoch, fetchOffset, followersStart, view.LogEndOffset, replica.Shard.Loop.NowUs);
+        GetOrAdd(followerId).OnFetch(followerEpoch, fetchOffset, followerStartOffset, view.LogEndOffset, replica.Shard.Loop.NowUs);
         replica.Touch();
-        return new FollowerAnswer(ErrorCode.None, null);
+        return new FollowerFetchResult(ErrorCode.None, null);
     }
 
     /// <summary>
@@ -92,7 +92,7 @@ internal sealed class FollowerProgress(Replica replica)
     {
         replica.Shard.Loop.CheckOwned();
         replica.PublishStaged();
-        var end = EndOf(followerId);
+        var end = GetEndOffset(followerId);
         var view = replica.View;
         var epochs = view.Epochs;
         var epochStart = epochs.Latest == replica.State.LeaderEpoch ? epochs.Entries[^1].StartOffset : view.LogEndOffset;
@@ -106,38 +106,38 @@ internal sealed class FollowerProgress(Replica replica)
     }
 
     /// <summary>Returns a follower's log start offset, or -1 if unknown.</summary>
-    public long StartOf(int followerId) => Find(followerId)?.Start ?? -1;
+    public long GetStartOffset(int followerId) => Find(followerId)?.Start ?? -1;
 
     /// <summary>
     /// Returns a follower's log end offset if <paramref name="offset"/> is within its log or at its end; otherwise -1. Thread-safe.
     /// </summary>
-    public long EndOfOneWith(int followerId, long offset) =>
+    public long GetEndOffsetIfContains(int followerId, long offset) =>
         Find(followerId) is { } follower && follower.End is var end && offset >= follower.Start && offset <= end ? end : -1;
 
     /// <summary>
     /// Returns the lowest log end offset among the leader, the ISR, and the followers that are joining it or nearly caught up.
     /// </summary>
-    public long CommittedEnd(int leaderId, long leaderEnd, int[] inSyncReplicas)
+    public long GetCommittedEnd(int leaderId, long leaderEnd, int[] isr)
     {
         var end = leaderEnd;
-        foreach (var id in inSyncReplicas)
+        foreach (var id in isr)
         {
-            end = id == leaderId ? end : Math.Min(end, EndOf(id));
+            end = id == leaderId ? end : Math.Min(end, GetEndOffset(id));
         }
 
         foreach (var id in _joining)
         {
-            end = Math.Min(end, EndOf(id));
+            end = Math.Min(end, GetEndOffset(id));
         }
 
-        return Math.Min(end, EndOfOthers(end, inSyncReplicas));
+        return Math.Min(end, GetNearlyInSyncEnd(end, isr));
     }
 
     /// <summary>
     /// Returns the ISR with caught-up followers added and lagging followers removed, or null if it is unchanged. Joining followers count
     /// from now on, as in <see cref="TryPropose"/>. Call on the shard.
     /// </summary>
-    public InSyncProposal? Propose(int leaderId, Func<int, long, bool> mayJoin)
+    public IsrProposal? Propose(int leaderId, Func<int, long, bool> mayJoin)
     {
         var state = replica.State;
         if (!state.IsLeader || replica.Failure is not null)
@@ -145,27 +145,27 @@ internal sealed class FollowerProgress(Replica replica)
             return null;
         }
 
-        var lagging = Lagging(leaderId, replica.Shard.LagMsMax);
+        var lagging = GetLagging(leaderId, replica.Shard.MaxLagMs);
         var joining = _followers
-            .Where(follower => Array.IndexOf(state.InSyncReplicas, follower.Id) < 0 && mayJoin(follower.Id, follower.Epoch) && TryPropose(follower.Id))
+            .Where(follower => Array.IndexOf(state.Isr, follower.Id) < 0 && mayJoin(follower.Id, follower.Epoch) && TryPropose(follower.Id))
             .Select(follower => follower.Id).ToList();
-        return lagging.Count + joining.Count == 0 ? null : new InSyncProposal(
+        return lagging.Count + joining.Count == 0 ? null : new IsrProposal(
             state.LeaderEpoch,
             state.PartitionEpoch,
-            [.. state.InSyncReplicas.Except(lagging).Concat(joining).Select(id => (id, EpochOf(id)))]);
+            [.. state.Isr.Except(lagging).Concat(joining).Select(id => (id, GetBrokerEpoch(id)))]);
     }
 
     /// <summary>
-    /// Returns the ISR members that have not caught up for longer than <paramref name="lagMsMax"/>. Call on the shard at least twice per
+    /// Returns the ISR members that have not caught up for longer than <paramref name="maxLagMs"/>. Call on the shard at least twice per
     /// that interval: a caught-up follower reports nothing, so its lag is measured from the first check that sees it.
     /// </summary>
-    public IReadOnlyList<int> Lagging(int leaderId, long lagMsMax)
+    public IReadOnlyList<int> GetLagging(int leaderId, long maxLagMs)
     {
         List<int>? lagging = null;
         var (nowUs, end) = (replica.Shard.Loop.NowUs, replica.View.LogEndOffset);
-        foreach (var id in replica.State.InSyncReplicas)
+        foreach (var id in replica.State.Isr)
         {
-            if (id != leaderId && Of(id).IsLagging(end, nowUs, lagMsMax * 1000))
+            if (id != leaderId && GetOrAdd(id).IsLagging(end, nowUs, maxLagMs * 1000))
             {
                 (lagging ??= []).Add(id);
             }
@@ -175,14 +175,14 @@ internal sealed class FollowerProgress(Replica replica)
     }
 
     // A nearly caught-up follower would never join the ISR if the high watermark advanced before each of its fetches.
-    private long EndOfOthers(long end, int[] inSyncReplicas)
+    private long GetNearlyInSyncEnd(long end, int[] isr)
     {
         var least = end;
         var nowUs = replica.Shard.Loop.NowUs;
         foreach (var follower in _followers)
         {
-            if (follower.End < least && Array.IndexOf(inSyncReplicas, follower.Id) < 0 && nowUs - follower.AskedUs < SilentUsMax
-                && nowUs - follower.CaughtUpUs < replica.Shard.LagMsMax * 1000)
+            if (follower.End < least && Array.IndexOf(isr, follower.Id) < 0 && nowUs - follower.LastFetchUs < MaxSilenceUs
+                && nowUs - follower.CaughtUpUs < replica.Shard.MaxLagMs * 1000)
             {
                 least = follower.End;
             }
@@ -192,13 +192,13 @@ internal sealed class FollowerProgress(Replica replica)
         {
             // Recheck later, in case the follower has died and nothing else touches the partition.
             _waiting ??= new ActionTimer(replica.Touch);
-            replica.Shard.Loop.Timers.Set(_waiting, nowUs + SilentUsMax);
+            replica.Shard.Loop.Timers.Set(_waiting, nowUs + MaxSilenceUs);
         }
 
         return least;
     }
 
-    private Follower Of(int followerId)
+    private Follower GetOrAdd(int followerId)
     {
         if (Find(followerId) is not { } follower)
         {
@@ -222,16 +222,16 @@ internal sealed class FollowerProgress(Replica replica)
         return null;
     }
 
-    private long EpochOf(int followerId) => Find(followerId)?.Epoch ?? -1;
+    private long GetBrokerEpoch(int followerId) => Find(followerId)?.Epoch ?? -1;
 
     // Returns a follower's log end offset, or -1 if unknown.
-    private long EndOf(int followerId) => Find(followerId)?.End ?? -1;
+    private long GetEndOffset(int followerId) => Find(followerId)?.End ?? -1;
 
     /// <summary>One follower's progress. Owned by the partition's shard; any thread may read its start and end offsets.</summary>
     private sealed class Follower(int id)
     {
         private long _end = -1, _start = -1;
-        private long _leadersEnd = long.MaxValue;
+        private long _leaderEndOffset = long.MaxValue;
         private long _behindUs;
 
         public int Id => id;
@@ -241,7 +241,7 @@ internal sealed class FollowerProgress(Replica replica)
         public long Start => Volatile.Read(ref _start);
 
         /// <summary>The time of the last fetch with a new position.</summary>
-        public long AskedUs { get; private set; }
+        public long LastFetchUs { get; private set; }
 
         /// <summary>
         /// When the follower was last caught up. If it has reached the leader's end offset of its previous fetch, that is the time of the
@@ -252,25 +252,25 @@ internal sealed class FollowerProgress(Replica replica)
         /// <summary>The follower's broker epoch, or -1.</summary>
         public long Epoch { get; private set; } = -1;
 
-        public void Asks(long epoch, long fetchOffset, long start, long leadersEnd, long nowUs)
+        public void OnFetch(long epoch, long fetchOffset, long start, long leaderEndOffset, long nowUs)
         {
             Epoch = epoch;
-            CaughtUpUs = fetchOffset >= leadersEnd ? nowUs : fetchOffset >= _leadersEnd ? Math.Max(CaughtUpUs, AskedUs) : CaughtUpUs;
-            (AskedUs, _leadersEnd) = (nowUs, leadersEnd);
+            CaughtUpUs = fetchOffset >= leaderEndOffset ? nowUs : fetchOffset >= _leaderEndOffset ? Math.Max(CaughtUpUs, LastFetchUs) : CaughtUpUs;
+            (LastFetchUs, _leaderEndOffset) = (nowUs, leaderEndOffset);
             Volatile.Write(ref _end, fetchOffset);
             Volatile.Write(ref _start, start);
         }
 
-        public bool IsLagging(long leadersEnd, long nowUs, long lagUsMax)
+        public bool IsLagging(long leaderEndOffset, long nowUs, long maxLagUs)
         {
-            if (End >= leadersEnd)
+            if (End >= leaderEndOffset)
             {
                 _behindUs = 0;
                 return false;
             }
 
             _behindUs = _behindUs == 0 ? nowUs : _behindUs;
-            return nowUs - Math.Max(_behindUs, CaughtUpUs) > lagUsMax;
+            return nowUs - Math.Max(_behindUs, CaughtUpUs) > maxLagUs;
         }
     }
 }
@@ -278,10 +278,10 @@ internal sealed class FollowerProgress(Replica replica)
 /// <summary>An ISR change that a leader proposes. Immutable.</summary>
 /// <param name="LeaderEpoch">The leader epoch.</param>
 /// <param name="PartitionEpoch">The partition epoch that the proposal is based on.</param>
-/// <param name="InSync">The new ISR with broker epochs; -1 for a broker that has not fetched yet.</param>
-public sealed record InSyncProposal(int LeaderEpoch, int PartitionEpoch, IReadOnlyList<(int Id, long Epoch)> InSync);
+/// <param name="Isr">The new ISR with broker epochs; -1 for a broker that has not fetched yet.</param>
+public sealed record IsrProposal(int LeaderEpoch, int PartitionEpoch, IReadOnlyList<(int Id, long Epoch)> Isr);
 
 /// <summary>The leader's validation of a follower's fetch position.</summary>
 /// <param name="Error">None, OFFSET_OUT_OF_RANGE, or an error from <see cref="Replica.CheckLeader"/>.</param>
 /// <param name="Diverging">The leader's end offset for the follower's last epoch, if the follower must truncate first.</param>
-internal readonly record struct FollowerAnswer(ErrorCode Error, EpochEntry? Diverging);
+internal readonly record struct FollowerFetchResult(ErrorCode Error, EpochEntry? Diverging);

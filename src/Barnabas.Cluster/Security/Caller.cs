@@ -17,14 +17,14 @@ public sealed class Caller(Principal principal, IPAddress address)
     /// <summary>The client's address. An IPv4-mapped IPv6 address is converted to IPv4.</summary>
     public IPAddress Address { get; } = address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
 
-    /// <summary>The address as it appears in ACLs; see <see cref="TextOf"/>.</summary>
-    public string Host { get; } = TextOf(address);
+    /// <summary>The address as it appears in ACLs; see <see cref="FormatAddress"/>.</summary>
+    public string Host { get; } = FormatAddress(address);
 
     /// <summary>Returns a copy with the given client ID.</summary>
-    public Caller With(string clientId) => new(principal, address) { ClientId = clientId };
+    public Caller WithClientId(string clientId) => new(principal, address) { ClientId = clientId };
 
     /// <summary>Formats an address as Kafka does for comparison. IPv6 has all eight groups, without leading zeros.</summary>
-    public static string TextOf(IPAddress address)
+    public static string FormatAddress(IPAddress address)
     {
         if (address.IsIPv4MappedToIPv6 || address.AddressFamily != System.Net.Sockets.AddressFamily.InterNetworkV6)
         {

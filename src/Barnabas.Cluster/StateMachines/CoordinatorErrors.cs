@@ -5,7 +5,7 @@ namespace Barnabas.Cluster.StateMachines;
 /// <summary>Maps a coordinator's log append errors to client errors. Stateless.</summary>
 public static class CoordinatorErrors
 {
-    public static ErrorCode Of(ErrorCode error) => error switch
+    public static ErrorCode FromLogError(ErrorCode error) => error switch
     {
         ErrorCode.UnknownTopicOrPartition or ErrorCode.NotEnoughReplicas or ErrorCode.NotEnoughReplicasAfterAppend
             or ErrorCode.RequestTimedOut => ErrorCode.CoordinatorNotAvailable,

@@ -6,7 +6,7 @@ public static class CoordinatorPartition
     /// <summary>
     /// Returns the absolute value of Java's string hash code (0 for int.MinValue) modulo the partition count, as Kafka does.
     /// </summary>
-    public static int Of(string name, int partitions)
+    public static int GetPartition(string name, int partitions)
     {
         var hash = 0;
         foreach (var unit in name)

@@ -7,7 +7,7 @@ namespace Barnabas.Cluster.StateMachines;
 /// <typeparam name="TRecord">The coordinator's record type.</typeparam>
 /// <typeparam name="TConfig">The coordinator's configuration.</typeparam>
 public abstract class CoordinatorOperation<TMachine, TRecord, TConfig> : Operation<TMachine, TRecord>
-    where TMachine : class, IMachine<TRecord>
+    where TMachine : class, IStateMachine<TRecord>
 {
     /// <summary>
     /// Validates the request without the coordinator's state. Called once on any thread, before the operation is submitted.
@@ -17,14 +17,14 @@ public abstract class CoordinatorOperation<TMachine, TRecord, TConfig> : Operati
 
 /// <summary>An operation that a coordinator starts itself, such as a session timeout or an expiration.</summary>
 /// <inheritdoc cref="CoordinatorOperation{TMachine,TRecord,TConfig}"/>
-public abstract class CoordinatorChore<TMachine, TRecord, TConfig> : CoordinatorOperation<TMachine, TRecord, TConfig>
-    where TMachine : class, IMachine<TRecord>
+public abstract class InternalCoordinatorOperation<TMachine, TRecord, TConfig> : CoordinatorOperation<TMachine, TRecord, TConfig>
+    where TMachine : class, IStateMachine<TRecord>
 {
     /// <inheritdoc/>
     public sealed override bool IsInternal => true;
 
     /// <summary>Does nothing. If the write failed, the next timer or the next coordinator retries the work.</summary>
-    protected override void Completed(ErrorCode error)
+    protected override void OnCompleted(ErrorCode error)
     {
     }
 }
@@ -36,38 +36,38 @@ public abstract class CoordinatorChore<TMachine, TRecord, TConfig> : Coordinator
 /// <typeparam name="TResponse">The response, or this coordinator's part of it.</typeparam>
 public abstract class CoordinatorRequest<TMachine, TRecord, TConfig, TResponse>(Action<TResponse> reply)
     : CoordinatorOperation<TMachine, TRecord, TConfig>
-    where TMachine : class, IMachine<TRecord>
+    where TMachine : class, IStateMachine<TRecord>
     where TResponse : class
 {
     /// <summary>The response to send after the commit. Null until the request is decided.</summary>
     protected TResponse? Response { get; set; }
 
     /// <summary>Creates a response that carries only an error.</summary>
-    protected abstract TResponse Refusal(ErrorCode error);
+    protected abstract TResponse CreateErrorResponse(ErrorCode error);
 
     /// <summary>Maps a log error to the error that the client receives.</summary>
-    protected virtual ErrorCode Translate(ErrorCode error) => CoordinatorErrors.Of(error);
+    protected virtual ErrorCode Translate(ErrorCode error) => CoordinatorErrors.FromLogError(error);
 
     /// <summary>Called when the records are committed, before the response is sent.</summary>
-    protected virtual void Committed()
+    protected virtual void OnCommitted()
     {
     }
 
     /// <summary>
     /// Creates the response after the commit, if the decision did not set one. Returns null if another operation continues the request.
     /// </summary>
-    protected virtual TResponse? LateAnswer() => null;
+    protected virtual TResponse? CreateResponseAfterCommit() => null;
 
     /// <summary>Called before the error response, if the records could not be written or the coordinator was unloaded.</summary>
-    protected virtual void NotWritten(ErrorCode error)
+    protected virtual void OnWriteFailed(ErrorCode error)
     {
     }
 
     /// <summary>Sets an error response, which is sent once the state that it depends on is committed.</summary>
-    protected void Refuse(ErrorCode error) => Response = Refusal(error);
+    protected void Reject(ErrorCode error) => Response = CreateErrorResponse(error);
 
     /// <summary>Responds immediately, without waiting for a commit.</summary>
-    public void Answer(TResponse response)
+    public void Respond(TResponse response)
     {
         if (!IsFinished)
         {
@@ -77,17 +77,17 @@ public abstract class CoordinatorRequest<TMachine, TRecord, TConfig, TResponse>(
     }
 
     /// <inheritdoc/>
-    protected sealed override void Completed(ErrorCode error)
+    protected sealed override void OnCompleted(ErrorCode error)
     {
         if (error != ErrorCode.None)
         {
-            NotWritten(error);
-            reply(Refusal(Translate(error)));
+            OnWriteFailed(error);
+            reply(CreateErrorResponse(Translate(error)));
             return;
         }
 
-        Committed();
-        if ((Response ??= LateAnswer()) is { } response)
+        OnCommitted();
+        if ((Response ??= CreateResponseAfterCommit()) is { } response)
         {
             reply(response);
         }

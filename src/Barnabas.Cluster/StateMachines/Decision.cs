@@ -22,7 +22,7 @@ public sealed class Decision<TRecord>
     public bool IsDeferred { get; private set; }
 
     /// <summary>The last offset that the decision depends on. The reply waits until it is committed.</summary>
-    internal long SeenOffset { get; private set; }
+    internal long DependencyOffset { get; private set; }
 
     /// <summary>Adds a record. All records of a decision are written atomically.</summary>
     public void Add(TRecord record)
@@ -36,7 +36,7 @@ public sealed class Decision<TRecord>
     }
 
     /// <summary>Discards the records after the first <paramref name="count"/>, when one part of an operation is rejected.</summary>
-    public void TakeBack(int count)
+    public void Truncate(int count)
     {
         Check.That(count >= 0 && count <= Count);
         Array.Clear(_records, count, Count - count);
@@ -47,7 +47,7 @@ public sealed class Decision<TRecord>
     /// Declares that the decision depends on no record after <paramref name="offset"/> (-1 for no replicated state), so that a reply
     /// without records need not wait for later commits. By default, it waits for all replayed records.
     /// </summary>
-    public void Saw(long offset) => SeenOffset = Math.Min(offset, NextOffset - 1);
+    public void DependsOn(long offset) => DependencyOffset = Math.Min(offset, NextOffset - 1);
 
     /// <summary>
     /// Declares that the state machine will call <see cref="Operation{TMachine,TRecord}.Finish"/> itself, as for a member that waits for a
@@ -58,7 +58,7 @@ public sealed class Decision<TRecord>
     internal void Begin(long nextOffset)
     {
         NextOffset = nextOffset;
-        SeenOffset = nextOffset - 1;
+        DependencyOffset = nextOffset - 1;
         IsDeferred = false;
     }
 

@@ -4,10 +4,10 @@ namespace Barnabas.Cluster.StateMachines;
 
 /// <summary>
 /// A request to a state machine, and its reply. It is also its own node in the queue of parked replies, so it costs one allocation. Created
-/// on any thread, then owned by the host's loop from submission until <see cref="Completed"/>.
+/// on any thread, then owned by the host's loop from submission until <see cref="OnCompleted"/>.
 /// </summary>
 public abstract class Operation<TMachine, TRecord>
-    where TMachine : class, IMachine<TRecord>
+    where TMachine : class, IStateMachine<TRecord>
 {
     internal Operation<TMachine, TRecord>? NextParked;
     internal long WaitsForOffset;
@@ -32,7 +32,7 @@ public abstract class Operation<TMachine, TRecord>
     /// Called once on the host's loop, with None when everything that the reply depends on is committed. On error, the reply from
     /// <see cref="Decide"/> must not be sent, although the next leader may still commit the records.
     /// </summary>
-    protected abstract void Completed(ErrorCode error);
+    protected abstract void OnCompleted(ErrorCode error);
 
     /// <summary>
     /// Completes the operation, possibly early, as for a timeout or a deferred operation. Only the first call has an effect. Call on the
@@ -43,7 +43,7 @@ public abstract class Operation<TMachine, TRecord>
         if (!IsFinished)
         {
             IsFinished = true;
-            Completed(error);
+            OnCompleted(error);
         }
     }
 }

@@ -4,7 +4,7 @@ namespace Barnabas.Cluster.StateMachines;
 
 /// <summary>The operations whose replies wait for the high watermark, in offset order. Owned by the host's loop.</summary>
 internal sealed class ParkedQueue<TMachine, TRecord>
-    where TMachine : class, IMachine<TRecord>
+    where TMachine : class, IStateMachine<TRecord>
 {
     private Operation<TMachine, TRecord>? _first;
     private Operation<TMachine, TRecord>? _last;

@@ -45,7 +45,7 @@ public sealed class PartitionJournal<TRecord>(Replica replica, RecordCodec<TReco
         }
 
         _part.Reset();
-        _part.Batch = Hold(_bytes.Written);
+        _part.Batch = CopyToBlock(_bytes.Written);
         _part.Origin = AppendOrigin.Coordinator;
         _part.Committed = true;
         replica.Append(_part);
@@ -82,7 +82,7 @@ public sealed class PartitionJournal<TRecord>(Replica replica, RecordCodec<TReco
     private bool TryBuild(ReadOnlySpan<TRecord> records, long nowMs)
     {
         _batch ??= new RecordBatchBuilder(_bytes);
-        _batch.Begin(codec.OptionsOf(records));
+        _batch.Begin(codec.GetBatchOptions(records));
         try
         {
             foreach (var record in records)
@@ -101,7 +101,7 @@ public sealed class PartitionJournal<TRecord>(Replica replica, RecordCodec<TReco
     }
 
     // Staged bytes must stay in place until the turn has written them.
-    private BytePiece Hold(ReadOnlySpan<byte> bytes)
+    private BytePiece CopyToBlock(ReadOnlySpan<byte> bytes)
     {
         if (_block is null || _block.CapacityBytes - _blockUsed < bytes.Length)
         {

@@ -12,24 +12,24 @@ namespace Barnabas.Cluster.StateMachines;
 /// <param name="Records">The records and their offsets, in order.</param>
 /// <param name="NextOffset">The first offset of the next chunk.</param>
 /// <param name="IsLast">Whether the log ends here.</param>
-public sealed record ReplayedPiece<TRecord>(IReadOnlyList<(TRecord Record, long Offset)> Records, long NextOffset, bool IsLast);
+public sealed record ReplayedChunk<TRecord>(IReadOnlyList<(TRecord Record, long Offset)> Records, long NextOffset, bool IsLast);
 
 /// <summary>Reads a partition's log in chunks to load its state machine. Stateless; runs on a background thread.</summary>
-public sealed class PartitionReplay<TRecord>(Replica replica, RecordCodec<TRecord> codec, int pieceBytes)
+public sealed class PartitionReplay<TRecord>(Replica replica, RecordCodec<TRecord> codec, int chunkBytes)
     where TRecord : class
 {
     // Barnabas writes these batches uncompressed, but a log from Kafka may contain compressed batches.
-    private const int OpenedBytesMax = 256 << 20;
+    private const int MaxDecompressedBytes = 256 << 20;
 
     /// <summary>Reads the chunk at an offset, up to the current log end offset.</summary>
     /// <exception cref="IOException">The disk failed.</exception>
     /// <exception cref="MalformedException">The log contains data that cannot be replayed.</exception>
-    public ReplayedPiece<TRecord> Read(long offset)
+    public ReplayedChunk<TRecord> Read(long offset)
     {
-        var slice = replica.View.Slice(offset, pieceBytes, ReadLimit.LogEnd, minOneBatch: true);
+        var slice = replica.View.Slice(offset, chunkBytes, ReadLimit.LogEnd, minOneBatch: true);
         while (slice.IsStale)
         {
-            slice = replica.View.Slice(offset, pieceBytes, ReadLimit.LogEnd, minOneBatch: true);
+            slice = replica.View.Slice(offset, chunkBytes, ReadLimit.LogEnd, minOneBatch: true);
         }
 
         if (slice.ErrorCode != ErrorCode.None)
@@ -37,10 +37,10 @@ public sealed class PartitionReplay<TRecord>(Replica replica, RecordCodec<TRecor
             throw new MalformedException($"cannot read {replica.Partition} at offset {offset}: {slice.ErrorCode}");
         }
 
-        return slice.Bytes.IsEmpty ? new ReplayedPiece<TRecord>([], offset, IsLast: true) : Read(slice, offset);
+        return slice.Bytes.IsEmpty ? new ReplayedChunk<TRecord>([], offset, IsLast: true) : Read(slice, offset);
     }
 
-    private ReplayedPiece<TRecord> Read(in LogSlice slice, long offset)
+    private ReplayedChunk<TRecord> Read(in LogSlice slice, long offset)
     {
         var buffer = ArrayPool<byte>.Shared.Rent(slice.Bytes.Length);
         try
@@ -60,7 +60,7 @@ public sealed class PartitionReplay<TRecord>(Replica replica, RecordCodec<TRecor
         }
     }
 
-    private ReplayedPiece<TRecord> Decode(ReadOnlySpan<byte> bytes, long offset)
+    private ReplayedChunk<TRecord> Decode(ReadOnlySpan<byte> bytes, long offset)
     {
         var records = new List<(TRecord, long)>();
         var next = offset;
@@ -76,7 +76,7 @@ public sealed class PartitionReplay<TRecord>(Replica replica, RecordCodec<TRecor
             bytes = bytes[(int)header.SizeBytes..];
         }
 
-        return new ReplayedPiece<TRecord>(records, next, IsLast: false);
+        return new ReplayedChunk<TRecord>(records, next, IsLast: false);
     }
 
     private void DecodeBatch(ReadOnlySpan<byte> batch, in RecordBatchHeader header, long from, List<(TRecord, long)> records)
@@ -87,14 +87,14 @@ public sealed class PartitionReplay<TRecord>(Replica replica, RecordCodec<TRecor
             return;
         }
 
-        using var opened = new ByteWriter(batch.Length * 4);
-        var error = RecordCompression.Decompress(header.Compression, batch[RecordBatchHeader.HeaderBytes..], opened, OpenedBytesMax);
+        using var decompressed = new ByteWriter(batch.Length * 4);
+        var error = RecordCompression.Decompress(header.Compression, batch[RecordBatchHeader.HeaderBytes..], decompressed, MaxDecompressedBytes);
         if (error != ErrorCode.None)
         {
             throw new MalformedException($"{replica.Partition}: cannot decompress the batch at offset {header.BaseOffset}: {error}");
         }
 
-        DecodeRecords(new RecordReader(opened.Written, header.RecordCount), header, from, records);
+        DecodeRecords(new RecordReader(decompressed.Written, header.RecordCount), header, from, records);
     }
 
     private void DecodeRecords(RecordReader reader, in RecordBatchHeader header, long from, List<(TRecord, long)> records)

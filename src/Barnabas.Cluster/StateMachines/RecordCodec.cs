@@ -11,7 +11,7 @@ public abstract class RecordCodec<TRecord>
     where TRecord : class
 {
     /// <summary>Returns the batch options for the records of one decision.</summary>
-    public virtual BatchOptions OptionsOf(ReadOnlySpan<TRecord> records) => new();
+    public virtual BatchOptions GetBatchOptions(ReadOnlySpan<TRecord> records) => new();
 
     /// <summary>Adds one record to the open batch.</summary>
     public abstract void Write(TRecord record, long nowMs, RecordBatchBuilder batch);

@@ -19,7 +19,7 @@ public sealed class PartitionList
     public int Count => _sorted.Length;
 
     /// <summary>Creates a list from partitions in any order, removing duplicates.</summary>
-    public static PartitionList Of(IEnumerable<TopicPartition> partitions) => Empty.With([.. partitions]);
+    public static PartitionList From(IEnumerable<TopicPartition> partitions) => Empty.With([.. partitions]);
 
     public bool Contains(TopicPartition partition) => Array.BinarySearch(_sorted, partition, Order) >= 0;
 

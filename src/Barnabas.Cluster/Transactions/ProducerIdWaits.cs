@@ -6,10 +6,10 @@ using Barnabas.Cluster.Transactions.Records;
 namespace Barnabas.Cluster.Transactions;
 
 /// <summary>A request that needs a new producer ID before it can be decided. Owned by the coordinator's loop.</summary>
-internal interface IWantsProducerId
+internal interface INeedsProducerId
 {
     /// <summary>The allocated producer ID, or -1.</summary>
-    long BroughtProducerId { get; set; }
+    long AllocatedProducerId { get; set; }
 }
 
 /// <summary>The requests that wait for a new producer ID. Owned by the coordinator's loop.</summary>
@@ -18,11 +18,11 @@ internal sealed class ProducerIdWaits
     private readonly HashSet<Operation<TransactionCoordinator, TransactionRecord>> _waiting = [];
 
     /// <summary>Allocates a producer ID and then submits the operation again. The operation must be deferred.</summary>
-    public void Bring<TOperation>(TransactionCoordinator coordinator, TOperation operation)
-        where TOperation : Operation<TransactionCoordinator, TransactionRecord>, IWantsProducerId
+    public void Allocate<TOperation>(TransactionCoordinator coordinator, TOperation operation)
+        where TOperation : Operation<TransactionCoordinator, TransactionRecord>, INeedsProducerId
     {
         _waiting.Add(operation);
-        coordinator.World.NewProducerId((error, id) => coordinator.Loop.Post(new ActionTask(() =>
+        coordinator.Dependencies.NewProducerId((error, id) => coordinator.Loop.Post(new ActionTask(() =>
         {
             _waiting.Remove(operation);
             if (operation.IsFinished)
@@ -30,10 +30,10 @@ internal sealed class ProducerIdWaits
                 return;
             }
 
-            operation.BroughtProducerId = id;
+            operation.AllocatedProducerId = id;
             if (error == ErrorCode.None)
             {
-                coordinator.World.Submit(operation);
+                coordinator.Dependencies.Submit(operation);
             }
             else
             {

@@ -4,7 +4,7 @@ namespace Barnabas.Cluster.Transactions;
 public sealed record TransactionConfig
 {
     /// <summary><c>transaction.max.timeout.ms</c></summary>
-    public int TimeoutMsMax { get; init; } = 900_000;
+    public int MaxTimeoutMs { get; init; } = 900_000;
 
     /// <summary><c>transaction.abort.timed.out.transaction.cleanup.interval.ms</c></summary>
     public int TimeoutCheckIntervalMs { get; init; } = 10_000;
@@ -16,5 +16,5 @@ public sealed record TransactionConfig
     public int ExpirationCheckIntervalMs { get; init; } = 3_600_000;
 
     /// <summary>The maximum number of tombstones per decision. The rest follow in the next decision.</summary>
-    public int RecordsPerDecisionMax { get; init; } = 500;
+    public int MaxRecordsPerDecision { get; init; } = 500;
 }

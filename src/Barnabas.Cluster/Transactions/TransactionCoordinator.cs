@@ -11,13 +11,13 @@ namespace Barnabas.Cluster.Transactions;
 /// The transactional IDs of one <c>__transaction_state</c> partition, as a function of its records. This class holds the state; the
 /// operations hold the request logic. Owned by the loop of the partition's shard.
 /// </summary>
-public sealed class TransactionCoordinator : IMachine<TransactionRecord>
+public sealed class TransactionCoordinator : IStateMachine<TransactionRecord>
 {
     private readonly Dictionary<string, Transaction> _transactions = [];
     private readonly Dictionary<string, MarkerRound> _rounds = [];
     private readonly SortedSet<string> _ongoing = new(StringComparer.Ordinal);
     private readonly LoopTimer _timeouts, _expiry;
-    private TransactionWorld? _world;
+    private TransactionDependencies? _dependencies;
     private AgeClock? _ages;
 
     /// <summary>Creates an empty coordinator, whose timers run on the owning <paramref name="loop"/>.</summary>
@@ -26,20 +26,20 @@ public sealed class TransactionCoordinator : IMachine<TransactionRecord>
         Config = config;
         Loop = loop;
         _timeouts = new LoopTimer(loop, AbortTimedOut);
-        _expiry = new LoopTimer(loop, () => Submit(new ExpireIdsChore(this)));
+        _expiry = new LoopTimer(loop, () => Submit(new ExpireTransactionalIdsOperation(this)));
     }
 
     internal TransactionConfig Config { get; }
 
     internal Loop Loop { get; }
 
-    internal TransactionWorld World => _world!;
+    internal TransactionDependencies Dependencies => _dependencies!;
 
     /// <summary>All transactional IDs, in unspecified order.</summary>
     internal IReadOnlyCollection<Transaction> All => _transactions.Values;
 
     /// <summary>The IDs without a transaction, least recently used first.</summary>
-    internal IdleIds Idle { get; } = new();
+    internal IdleTransactionalIds Idle { get; } = new();
 
     /// <summary>The requests that wait for a new producer ID.</summary>
     internal ProducerIdWaits ProducerIds { get; } = new();
@@ -48,10 +48,10 @@ public sealed class TransactionCoordinator : IMachine<TransactionRecord>
     internal bool IsActive { get; private set; }
 
     /// <summary>The time used for expiration, in wall-clock milliseconds. Valid only while active.</summary>
-    internal long NowForAgesMs => _ages!.NowMs(Loop.NowWallMs, Loop.NowUs);
+    internal long AgeClockMs => _ages!.NowMs(Loop.NowWallMs, Loop.NowUs);
 
     /// <summary>Provides the coordinator's dependencies. Call once, before the first load.</summary>
-    public void Attach(TransactionWorld world) => _world = world;
+    public void Attach(TransactionDependencies dependencies) => _dependencies = dependencies;
 
     /// <inheritdoc/>
     public void Replay(in TransactionRecord record, long offset)
@@ -91,7 +91,7 @@ public sealed class TransactionCoordinator : IMachine<TransactionRecord>
 
         if (before.State.IsPreparing() && !value.State.IsPreparing())
         {
-            Ended(transaction);
+            OnTransactionCompleted(transaction);
         }
     }
 
@@ -104,7 +104,7 @@ public sealed class TransactionCoordinator : IMachine<TransactionRecord>
     }
 
     /// <inheritdoc/>
-    public void Loaded(long nowMs)
+    public void OnLoaded(long nowMs)
     {
         IsActive = true;
         _ages = new AgeClock(nowMs, Loop.NowUs);
@@ -114,19 +114,19 @@ public sealed class TransactionCoordinator : IMachine<TransactionRecord>
             if (value.State == TransactionState.Ongoing)
             {
                 // The remaining time by the wall clock, capped at the transaction timeout.
-                var leftMs = Math.Min(value.StartMs + value.TimeoutMs - nowMs, value.TimeoutMs);
-                transaction.DeadlineUs = Loop.NowUs + (leftMs * 1000);
+                var remainingMs = Math.Min(value.StartMs + value.TimeoutMs - nowMs, value.TimeoutMs);
+                transaction.DeadlineUs = Loop.NowUs + (remainingMs * 1000);
             }
         }
 
         // Markers may be written only for committed prepare records, and a new leader's log tail may not be committed yet.
-        SubmitLater(new ResumeChore(this));
+        SubmitLater(new ResumeTransactionsOperation(this));
         _timeouts.Set(Config.TimeoutCheckIntervalMs);
         _expiry.Set(Config.ExpirationCheckIntervalMs);
     }
 
     /// <inheritdoc/>
-    public void Unloaded(ErrorCode error)
+    public void OnUnloaded(ErrorCode error)
     {
         IsActive = false;
         _timeouts.Cancel();
@@ -142,7 +142,7 @@ public sealed class TransactionCoordinator : IMachine<TransactionRecord>
         {
             foreach (var waiting in transaction.Waiting)
             {
-                waiting.GiveUp(error);
+                waiting.Fail(error);
             }
 
             transaction.Waiting.Clear();
@@ -150,16 +150,16 @@ public sealed class TransactionCoordinator : IMachine<TransactionRecord>
     }
 
     /// <summary>Whether the transactional ID exists and has not expired. Call on the owning loop.</summary>
-    public bool Knows(string transactionalId) => _transactions.ContainsKey(transactionalId);
+    public bool Contains(string transactionalId) => _transactions.ContainsKey(transactionalId);
 
     internal Transaction? Find(string transactionalId) => _transactions.GetValueOrDefault(transactionalId);
 
     /// <summary>Creates a record in the version that the cluster's transaction.version requires.</summary>
-    internal TransactionRecord Record(string transactionalId, TransactionValue? value) =>
-        new(transactionalId, value, World.TransactionVersion() >= 1 ? (short)1 : (short)0);
+    internal TransactionRecord CreateRecord(string transactionalId, TransactionValue? value) =>
+        new(transactionalId, value, Dependencies.TransactionVersion() >= 1 ? (short)1 : (short)0);
 
     /// <summary>Starts writing a transaction's markers. Call after its prepare record is committed.</summary>
-    internal void CarryOut(Transaction transaction)
+    internal void WriteMarkers(Transaction transaction)
     {
         if (transaction.Value.State.IsPreparing() && !_rounds.ContainsKey(transaction.Id))
         {
@@ -181,7 +181,7 @@ public sealed class TransactionCoordinator : IMachine<TransactionRecord>
     /// <summary>Schedules the next check for expired transactional IDs.</summary>
     internal void ScheduleExpiry() => _expiry.Set(Config.ExpirationCheckIntervalMs);
 
-    private void Submit(Operation<TransactionCoordinator, TransactionRecord> operation) => World.Submit(operation);
+    private void Submit(Operation<TransactionCoordinator, TransactionRecord> operation) => Dependencies.Submit(operation);
 
     private void AbortTimedOut()
     {
@@ -189,14 +189,14 @@ public sealed class TransactionCoordinator : IMachine<TransactionRecord>
         {
             if (Find(id)!.DeadlineUs <= Loop.NowUs)
             {
-                SubmitLater(new AbortChore(this, id));
+                SubmitLater(new AbortTimedOutOperation(this, id));
             }
         }
 
         _timeouts.Set(Config.TimeoutCheckIntervalMs);
     }
 
-    private void Ended(Transaction transaction)
+    private void OnTransactionCompleted(Transaction transaction)
     {
         _rounds.Remove(transaction.Id);
         foreach (var waiting in transaction.Waiting)

@@ -4,7 +4,7 @@ using Barnabas.Cluster.Transactions.Records;
 namespace Barnabas.Cluster.Transactions;
 
 /// <summary>An operation that a transaction coordinator starts itself.</summary>
-internal abstract class TransactionChore : CoordinatorChore<TransactionCoordinator, TransactionRecord, TransactionConfig>;
+internal abstract class InternalTransactionOperation : InternalCoordinatorOperation<TransactionCoordinator, TransactionRecord, TransactionConfig>;
 
 /// <summary>A request to a transaction coordinator.</summary>
 /// <inheritdoc cref="CoordinatorRequest{TMachine,TRecord,TConfig,TResponse}"/>

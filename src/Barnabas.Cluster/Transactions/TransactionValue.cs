@@ -4,7 +4,7 @@ namespace Barnabas.Cluster.Transactions;
 public sealed record TransactionValue
 {
     /// <summary>The highest epoch that is issued to a producer. The next epoch is used only for fencing.</summary>
-    public const short LastEpochGiven = short.MaxValue - 1;
+    public const short MaxIssuedEpoch = short.MaxValue - 1;
 
     /// <summary>The current producer ID.</summary>
     public required long ProducerId { get; init; }
@@ -44,5 +44,5 @@ public sealed record TransactionValue
     public short ClientVersion { get; init; }
 
     /// <summary>Whether no higher epoch can be issued.</summary>
-    public bool IsEpochExhausted => Epoch >= LastEpochGiven;
+    public bool IsEpochExhausted => Epoch >= MaxIssuedEpoch;
 }

@@ -20,7 +20,7 @@ internal static class Transitions
     };
 
     /// <summary>Returns the state after InitProducerId, which bumps the epoch unless the request is a retry.</summary>
-    public static TransactionValue Begun(TransactionValue value, short epoch, short lastEpoch, int timeoutMs, long nowMs) => value with
+    public static TransactionValue Initialized(TransactionValue value, short epoch, short lastEpoch, int timeoutMs, long nowMs) => value with
     {
         PreviousProducerId = value.ProducerId,
         NextProducerId = -1,
@@ -35,10 +35,10 @@ internal static class Transitions
 
     /// <summary>Returns the state after InitProducerId with an exhausted epoch, which assigns a new producer ID.</summary>
     public static TransactionValue Rotated(TransactionValue value, long producerId, bool isKnown, int timeoutMs, long nowMs) =>
-        Begun(value, 0, isKnown ? value.Epoch : (short)-1, timeoutMs, nowMs) with { ProducerId = producerId };
+        Initialized(value, 0, isKnown ? value.Epoch : (short)-1, timeoutMs, nowMs) with { ProducerId = producerId };
 
     /// <summary>Returns the state after adding partitions. The first partitions start the transaction.</summary>
-    public static TransactionValue Joined(
+    public static TransactionValue WithPartitions(
         TransactionValue value, IReadOnlyCollection<TopicPartition> partitions, short clientVersion, long nowMs) => value with
         {
             PreviousProducerId = value.ProducerId,
@@ -58,13 +58,13 @@ internal static class Transitions
     public static TransactionValue Prepared(
         TransactionValue value, bool isCommit, short clientVersion, long nextProducerId, long nowMs)
     {
-        var raises = clientVersion >= EpochPerTransaction;
+        var bumpsEpoch = clientVersion >= EpochPerTransaction;
         return value with
         {
             PreviousProducerId = value.ProducerId,
             NextProducerId = nextProducerId,
-            Epoch = raises ? Raised(value.Epoch) : value.Epoch,
-            LastEpoch = raises ? value.Epoch : value.LastEpoch,
+            Epoch = bumpsEpoch ? BumpEpoch(value.Epoch) : value.Epoch,
+            LastEpoch = bumpsEpoch ? value.Epoch : value.LastEpoch,
             State = isCommit ? TransactionState.PrepareCommit : TransactionState.PrepareAbort,
 
             // An empty transaction has no start time yet.
@@ -85,19 +85,19 @@ internal static class Transitions
             return Prepared(value, isCommit: false, EpochPerTransaction, -1, nowMs);
         }
 
-        return Prepared(value, isCommit: false, 0, -1, nowMs) with { Epoch = Raised(value.Epoch), LastEpoch = -1 };
+        return Prepared(value, isCommit: false, 0, -1, nowMs) with { Epoch = BumpEpoch(value.Epoch), LastEpoch = -1 };
     }
 
     /// <summary>Returns the state after every partition has its marker.</summary>
     public static TransactionValue Completed(TransactionValue value, long nowMs)
     {
-        var moves = value.NextProducerId >= 0;
+        var rotatesId = value.NextProducerId >= 0;
         return value with
         {
             PreviousProducerId = value.ProducerId,
-            ProducerId = moves ? value.NextProducerId : value.ProducerId,
+            ProducerId = rotatesId ? value.NextProducerId : value.ProducerId,
             NextProducerId = -1,
-            Epoch = moves ? (short)0 : value.Epoch,
+            Epoch = rotatesId ? (short)0 : value.Epoch,
             State = value.State == TransactionState.PrepareCommit ? TransactionState.CompleteCommit : TransactionState.CompleteAbort,
             Partitions = PartitionList.Empty,
             LastUpdateMs = nowMs,
@@ -105,5 +105,5 @@ internal static class Transitions
     }
 
     // The maximum epoch is only for fencing, and is never issued to a producer.
-    private static short Raised(short epoch) => epoch == short.MaxValue ? epoch : (short)(epoch + 1);
+    private static short BumpEpoch(short epoch) => epoch == short.MaxValue ? epoch : (short)(epoch + 1);
 }

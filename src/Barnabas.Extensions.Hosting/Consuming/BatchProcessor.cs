@@ -29,7 +29,7 @@ internal sealed class BatchProcessor(TimedHandler<RawRecord[]> handler, Handling
         }
     }
 
-    private static bool IsRevoked(RawRecord[] records) => Array.Exists(records, record => record.Run.State >= RunState.Leaving);
+    private static bool IsRevoked(RawRecord[] records) => Array.Exists(records, record => record.Run.State >= RunState.Revoking);
 
     /// <summary>Returns false if the host stops or a partition is revoked before all records are handled or forwarded.</summary>
     private async Task<bool> TryProcessAsync(
@@ -40,7 +40,7 @@ internal sealed class BatchProcessor(TimedHandler<RawRecord[]> handler, Handling
             TimeSpan? delay;
             try
             {
-                consumer.Core.AskedMs = Environment.TickCount64;
+                consumer.Core.LastReadMs = Environment.TickCount64;
                 await handler.HandleAsync(records, cancellationToken).ConfigureAwait(false);
                 return true;
             }
@@ -52,7 +52,7 @@ internal sealed class BatchProcessor(TimedHandler<RawRecord[]> handler, Handling
             {
                 failures++;
                 if (records.Length == 1
-                    && await policy.TrySendOnAsync(records[0], error, failures, cancellationToken).ConfigureAwait(false))
+                    && await policy.TryForwardAsync(records[0], error, failures, cancellationToken).ConfigureAwait(false))
                 {
                     return true;
                 }
@@ -92,7 +92,7 @@ internal sealed class BatchProcessor(TimedHandler<RawRecord[]> handler, Handling
         while (!gate.IsClosed && !IsRevoked(records))
         {
             // Waiting for a retry is not slow processing, and must not cost the member its partitions.
-            var nowMs = consumer.Core.AskedMs = Environment.TickCount64;
+            var nowMs = consumer.Core.LastReadMs = Environment.TickCount64;
             if (nowMs >= dueMs)
             {
                 return true;

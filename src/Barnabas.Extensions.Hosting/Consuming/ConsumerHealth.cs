@@ -45,7 +45,7 @@ internal sealed class ConsumerHealth(string name)
         {
             RemoveResolved();
             return [.. _stuck.Select(
-                each => $"the consumer {name} is stuck in {each.Key.At} at offset {each.Value.Offset}: {each.Value.Reason}")];
+                each => $"the consumer {name} is stuck in {each.Key.TopicPartition} at offset {each.Value.Offset}: {each.Value.Reason}")];
         }
     }
 
@@ -61,7 +61,7 @@ internal sealed class ConsumerHealth(string name)
     {
         foreach (var (run, (offset, _)) in _stuck)
         {
-            if (run.IsVoid || run.DoneTo > offset)
+            if (run.IsInvalid || run.ProcessedTo > offset)
             {
                 _stuck.Remove(run);
             }

@@ -6,12 +6,12 @@ namespace Barnabas.Extensions.Hosting.Consuming;
 /// <summary>Decides whether a failed record is retried or forwarded to another topic. Immutable.</summary>
 /// <param name="options">The attempt limit and the delays.</param>
 /// <param name="isRetryTopic">Whether the record comes from a retry topic, where it gets one attempt.</param>
-/// <param name="next">The topic for records whose attempts are exhausted, or null.</param>
-/// <param name="detour">Forwards the records.</param>
+/// <param name="nextTopic">The topic for records whose attempts are exhausted, or null.</param>
+/// <param name="forwarder">Forwards the records.</param>
 /// <param name="health">Is notified of records that keep failing.</param>
 /// <param name="logger">The logger.</param>
 internal sealed class FailurePolicy(
-    HandlingOptions options, bool isRetryTopic, string? next, Detour detour, ConsumerHealth health, ILogger logger)
+    HandlingOptions options, bool isRetryTopic, string? nextTopic, FailedRecordForwarder forwarder, ConsumerHealth health, ILogger logger)
 {
     /// <summary>Fewer failures count as transient, and do not degrade the health check.</summary>
     private const int StuckAfterFailures = 3;
@@ -21,11 +21,11 @@ internal sealed class FailurePolicy(
 
         // A retry cannot fix a deserialization error, and must not overlap an abandoned handler.
         error is UnreadableException or AbandonedException ? options.DeadLetterTopic
-        : failures >= options.MaxAttempts || isRetryTopic ? next
+        : failures >= options.MaxAttempts || isRetryTopic ? nextTopic
         : null;
 
     /// <summary>Forwards a record if that is due. Returns false if it has attempts left, or if the send failed.</summary>
-    public async ValueTask<bool> TrySendOnAsync(RawRecord record, Exception error, int failures, CancellationToken cancellationToken)
+    public async ValueTask<bool> TryForwardAsync(RawRecord record, Exception error, int failures, CancellationToken cancellationToken)
     {
         if (FindNextTopic(error, failures) is not { } topic)
         {
@@ -34,13 +34,13 @@ internal sealed class FailurePolicy(
 
         try
         {
-            await detour.SendAsync(record, topic, error, failures, cancellationToken).ConfigureAwait(false);
+            await forwarder.SendAsync(record, topic, error, failures, cancellationToken).ConfigureAwait(false);
             Log.SentOn(logger, record.Partition.ToString(), record.Offset, failures, topic, error);
             return true;
         }
-        catch (BarnabasException refused)
+        catch (BarnabasException sendError)
         {
-            Log.NotSentOn(logger, record.Partition.ToString(), record.Offset, topic, refused);
+            Log.NotSentOn(logger, record.Partition.ToString(), record.Offset, topic, sendError);
             return false;
         }
     }

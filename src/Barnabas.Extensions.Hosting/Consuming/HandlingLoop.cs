@@ -14,7 +14,7 @@ internal sealed class HandlingLoop
     private readonly HandlingOptions _options;
     private readonly ILogger _logger;
     private readonly Consumer<byte[]?, byte[]?> _consumer;
-    private readonly CancellationTokenSource _stopping = new(), _cut = new();
+    private readonly CancellationTokenSource _stopping = new(), _abort = new();
     private Task _loop = Task.CompletedTask;
 
     /// <summary>Creates the consumer and subscribes, without reading.</summary>
@@ -37,15 +37,15 @@ internal sealed class HandlingLoop
     public void Start(Func<Consumer<byte[]?, byte[]?>, CancellationToken, Task> process) => _loop = Task.Run(() => RunAsync(process));
 
     /// <summary>Stops the loop after the running handlers finish, or when the shutdown timeout expires.</summary>
-    public async Task StopAsync(CancellationToken limit)
+    public async Task StopAsync(CancellationToken shutdownTimeout)
     {
         var finished = Gate.CloseAsync();
         await _stopping.CancelAsync().ConfigureAwait(false);
-        await finished.WaitAsync(limit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await finished.WaitAsync(shutdownTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!finished.IsCompleted)
         {
             Log.CutOff(_logger, _name);
-            await _cut.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await _abort.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         await _consumer.DisposeAsync().ConfigureAwait(false);
@@ -61,9 +61,9 @@ internal sealed class HandlingLoop
         {
             try
             {
-                await process(_consumer, _cut.Token).ConfigureAwait(false);
+                await process(_consumer, _abort.Token).ConfigureAwait(false);
             }
-            catch (Exception error) when (_cut.IsCancellationRequested || (Gate.IsClosed && error is ObjectDisposedException))
+            catch (Exception error) when (_abort.IsCancellationRequested || (Gate.IsClosed && error is ObjectDisposedException))
             {
                 // This is expected while the host stops.
             }

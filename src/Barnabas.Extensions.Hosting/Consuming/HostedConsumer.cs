@@ -9,7 +9,7 @@ internal sealed record Handlers(
 
 /// <summary>A consumer that runs with the host: one loop for its topics, and one for each retry topic. Owned by the host.</summary>
 internal sealed class HostedConsumer(
-    string topics, HandlingOptions options, Handlers handlers, Detour detour, BarnabasHealthCheck health, ILogger logger)
+    string topics, HandlingOptions options, Handlers handlers, FailedRecordForwarder forwarder, BarnabasHealthCheck health, ILogger logger)
     : IHostedService, IAsyncDisposable, IDisposable
 {
     private const string HangReason = "its handler ignores the cancellation token and does not return";
@@ -63,10 +63,10 @@ internal sealed class HostedConsumer(
     /// <inheritdoc cref="DisposeAsync"/>
     public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
 
-    private async Task StopLoopsAsync(CancellationToken limit)
+    private async Task StopLoopsAsync(CancellationToken shutdownTimeout)
     {
-        await Task.WhenAll(_loops.Select(loop => loop.StopAsync(limit))).ConfigureAwait(false);
-        await detour.DisposeAsync().ConfigureAwait(false);
+        await Task.WhenAll(_loops.Select(loop => loop.StopAsync(shutdownTimeout))).ConfigureAwait(false);
+        await forwarder.DisposeAsync().ConfigureAwait(false);
     }
 
     private void Add(string[] names, TimeSpan delay, int stage)
@@ -74,7 +74,7 @@ internal sealed class HostedConsumer(
         var next = stage < options.RetryTopics.Count ? options.RetryTopics[stage].Topic : options.DeadLetterTopic;
         var loop = new HandlingLoop(names, options, health, logger);
         _loops.Add(loop);
-        var policy = new FailurePolicy(options, delay > TimeSpan.Zero, next, detour, loop.Health, logger);
+        var policy = new FailurePolicy(options, delay > TimeSpan.Zero, next, forwarder, loop.Health, logger);
         if (stage == 0 && handlers.Batch is { } handleBatch)
         {
             var handler = new TimedHandler<RawRecord[]>(handleBatch, options, records => loop.Health.ReportStuck(records[0], HangReason));

@@ -11,11 +11,11 @@ namespace Barnabas.Extensions.Hosting.Consuming;
 internal sealed class RecordProcessor(TimedHandler<RawRecord> handler, TimeSpan delay, int concurrency, FailurePolicy policy, WorkGate gate)
 {
     /// <summary>Postpones a record beyond the end of the consumer, which discards pending retries.</summary>
-    private static readonly TimeSpan WhileStopping = TimeSpan.FromDays(1);
+    private static readonly TimeSpan ShutdownDelay = TimeSpan.FromDays(1);
 
     /// <summary>Reads until the consumer is disposed or fails.</summary>
     public Task RunAsync(Consumer<byte[]?, byte[]?> consumer, CancellationToken cancellationToken) => consumer.HandleAsync(
-        HandleAsync, concurrency, (record, error, failures) => FailedAsync(record, error, failures, cancellationToken), cancellationToken);
+        HandleAsync, concurrency, (record, error, failures) => OnFailureAsync(record, error, failures, cancellationToken), cancellationToken);
 
     private async ValueTask HandleAsync(RawRecord record, CancellationToken cancellationToken)
     {
@@ -26,7 +26,7 @@ internal sealed class RecordProcessor(TimedHandler<RawRecord> handler, TimeSpan 
 
         if (!gate.TryEnter())
         {
-            throw new PostponeException(WhileStopping);
+            throw new PostponeException(ShutdownDelay);
         }
 
         try
@@ -39,16 +39,16 @@ internal sealed class RecordProcessor(TimedHandler<RawRecord> handler, TimeSpan 
         }
     }
 
-    private async ValueTask<TimeSpan?> FailedAsync(RawRecord record, Exception error, int failures, CancellationToken cancellationToken)
+    private async ValueTask<TimeSpan?> OnFailureAsync(RawRecord record, Exception error, int failures, CancellationToken cancellationToken)
     {
         if (!gate.TryEnter())
         {
-            return WhileStopping;
+            return ShutdownDelay;
         }
 
         try
         {
-            return await policy.TrySendOnAsync(record, error, failures, cancellationToken).ConfigureAwait(false)
+            return await policy.TryForwardAsync(record, error, failures, cancellationToken).ConfigureAwait(false)
                 ? null
                 : policy.BackOff(record, 1, error, failures);
         }

@@ -8,10 +8,10 @@ namespace Barnabas.Extensions.Hosting.Consuming;
 /// </summary>
 /// <param name="handle">The application's record or batch handler.</param>
 /// <param name="options">The time limits.</param>
-/// <param name="hangs">Called for a handler that ignores its token and must be awaited anyway.</param>
-internal sealed class TimedHandler<T>(Func<T, CancellationToken, ValueTask> handle, HandlingOptions options, Action<T> hangs)
+/// <param name="onHang">Called for a handler that ignores its token and must be awaited anyway.</param>
+internal sealed class TimedHandler<T>(Func<T, CancellationToken, ValueTask> handle, HandlingOptions options, Action<T> onHang)
 {
-    private readonly int _limitMs = Math.Min(options.AttemptTimeoutMs, (int)(options.Consumer.MaxPollIntervalMs * 0.8));
+    private readonly int _timeoutMs = Math.Min(options.AttemptTimeoutMs, (int)(options.Consumer.MaxPollIntervalMs * 0.8));
 
     /// <summary>The time that a handler has to return after its token is canceled.</summary>
     private readonly TimeSpan _grace = TimeSpan.FromMilliseconds(options.Consumer.MaxPollIntervalMs / 10);
@@ -21,11 +21,11 @@ internal sealed class TimedHandler<T>(Func<T, CancellationToken, ValueTask> hand
 
     /// <exception cref="TimeoutException">The handler threw after its timeout.</exception>
     /// <exception cref="AbandonedException">The handler is still running.</exception>
-    public async ValueTask HandleAsync(T input, CancellationToken cancel)
+    public async ValueTask HandleAsync(T input, CancellationToken cancellationToken)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        limit.CancelAfter(_limitMs);
-        var token = limit.Token;
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(_timeoutMs);
+        var token = timeout.Token;
 
         // A handler can block before its first await, so it must not run on this thread.
         var work = _abandons ? Task.Run(() => handle(input, token).AsTask(), CancellationToken.None) : handle(input, token).AsTask();
@@ -33,21 +33,21 @@ internal sealed class TimedHandler<T>(Func<T, CancellationToken, ValueTask> hand
         await work.WaitAsync(_grace, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!work.IsCompleted && _abandons)
         {
-            throw new AbandonedException($"The handler did not finish within {_limitMs} ms, and ignores its cancellation token.");
+            throw new AbandonedException($"The handler did not finish within {_timeoutMs} ms, and ignores its cancellation token.");
         }
 
         if (!work.IsCompleted)
         {
-            hangs(input);
+            onHang(input);
         }
 
         try
         {
             await work.ConfigureAwait(false);
         }
-        catch (Exception error) when (token.IsCancellationRequested && !cancel.IsCancellationRequested && error is not (PostponeException or UnreadableException))
+        catch (Exception error) when (token.IsCancellationRequested && !cancellationToken.IsCancellationRequested && error is not (PostponeException or UnreadableException))
         {
-            throw new TimeoutException($"The handler did not finish within {_limitMs} ms.", error);
+            throw new TimeoutException($"The handler did not finish within {_timeoutMs} ms.", error);
         }
     }
 }

@@ -7,7 +7,7 @@ internal sealed class WorkGate
     private volatile bool _isClosed;
 
     /// <summary>The open gate counts as one, so that the count reaches zero only after it is closed.</summary>
-    private int _inside = 1;
+    private int _active = 1;
 
     public bool IsClosed => _isClosed;
 
@@ -15,7 +15,7 @@ internal sealed class WorkGate
     public bool TryEnter()
     {
         // Increment before checking. Closing sets the flag before it reads the count, so one side sees the other.
-        Interlocked.Increment(ref _inside);
+        Interlocked.Increment(ref _active);
         if (!_isClosed)
         {
             return true;
@@ -28,7 +28,7 @@ internal sealed class WorkGate
     /// <summary>Signals that admitted work has finished.</summary>
     public void Leave()
     {
-        if (Interlocked.Decrement(ref _inside) == 0)
+        if (Interlocked.Decrement(ref _active) == 0)
         {
             _empty.TrySetResult();
         }

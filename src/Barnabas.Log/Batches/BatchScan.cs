@@ -11,7 +11,7 @@ internal ref struct BatchScan
 {
     private readonly IDiskFile _data;
     private readonly Span<byte> _buffer;
-    private readonly ReadOnlySpan<LogDamage> _damages;
+    private readonly ReadOnlySpan<CorruptRange> _corruptRanges;
     private readonly int _end;
     private int _bufferStart;
     private int _bufferLength;
@@ -21,9 +21,9 @@ internal ref struct BatchScan
     /// Starts at <paramref name="position"/>, which must be the first byte of a batch, and stops at <paramref name="end"/>. Known corrupt
     /// ranges are skipped.
     /// </summary>
-    internal BatchScan(IDiskFile data, int position, int end, Span<byte> buffer, ReadOnlySpan<LogDamage> damages = default)
+    internal BatchScan(IDiskFile data, int position, int end, Span<byte> buffer, ReadOnlySpan<CorruptRange> corruptRanges = default)
     {
-        _damages = damages;
+        _corruptRanges = corruptRanges;
         _data = data;
         _buffer = buffer;
         _end = end;
@@ -37,50 +37,50 @@ internal ref struct BatchScan
     internal readonly int NextPosition => _next;
 
     /// <summary>Whether the scan stopped early, at bytes that are not a complete batch.</summary>
-    internal bool IsBroken { get; private set; }
+    internal bool HasInvalidBatch { get; private set; }
 
     /// <summary>Reads the next header. Returns false at the end position, or at bytes that are not a batch.</summary>
-    internal bool MoveNext(out StoredBatch frame)
+    internal bool MoveNext(out StoredBatch batch)
     {
-        frame = default;
-        PassDamage();
+        batch = default;
+        SkipCorruptRanges();
         if (_next >= _end)
         {
             return false;
         }
 
         Position = _next;
-        if (!StoredBatch.TryRead(Bytes(Position), out frame) || Position + frame.SizeBytes > _end)
+        if (!StoredBatch.TryRead(ReadHeaderBytes(Position), out batch) || Position + batch.SizeBytes > _end)
         {
-            IsBroken = true;
+            HasInvalidBatch = true;
             return false;
         }
 
-        _next = (int)(Position + frame.SizeBytes);
+        _next = (int)(Position + batch.SizeBytes);
         return true;
     }
 
-    private void PassDamage()
+    private void SkipCorruptRanges()
     {
-        foreach (var damage in _damages)
+        foreach (var range in _corruptRanges)
         {
-            if (damage.Position <= _next && _next < damage.EndPosition)
+            if (range.Position <= _next && _next < range.EndPosition)
             {
-                _next = damage.EndPosition;
+                _next = range.EndPosition;
             }
         }
     }
 
-    private ReadOnlySpan<byte> Bytes(int position)
+    private ReadOnlySpan<byte> ReadHeaderBytes(int position)
     {
-        var wanted = Math.Min(StoredBatch.HeaderBytes, _end - position);
-        if (position < _bufferStart || position + wanted > _bufferStart + _bufferLength)
+        var length = Math.Min(StoredBatch.HeaderBytes, _end - position);
+        if (position < _bufferStart || position + length > _bufferStart + _bufferLength)
         {
             _bufferStart = position;
             _bufferLength = _data.Read(_buffer[..Math.Min(_buffer.Length, _end - position)], position);
         }
 
         var start = position - _bufferStart;
-        return _buffer.Slice(start, Math.Max(0, Math.Min(wanted, _bufferLength - start)));
+        return _buffer.Slice(start, Math.Max(0, Math.Min(length, _bufferLength - start)));
     }
 }

@@ -14,7 +14,7 @@ internal readonly struct StoredBatch
     internal const int HeaderBytes = RecordBatchHeader.HeaderBytes;
 
     /// <summary>The size of the smallest magic 0 entry: offset, size, checksum, magic, attributes and two empty fields.</summary>
-    private const int OldBytesMin = 26;
+    private const int MinLegacyBytes = 26;
 
     private StoredBatch(in RecordBatchHeader header)
     {
@@ -59,9 +59,9 @@ internal readonly struct StoredBatch
     /// <summary>
     /// Reads the header at the start of the bytes, or returns false if it is invalid. The caller checks that the batch is complete.
     /// </summary>
-    internal static bool TryRead(ReadOnlySpan<byte> bytes, out StoredBatch frame)
+    internal static bool TryRead(ReadOnlySpan<byte> bytes, out StoredBatch batch)
     {
-        frame = default;
+        batch = default;
         if (!RecordBatchHeader.TryReadSize(bytes, out var sizeBytes, out var magic))
         {
             return false;
@@ -74,16 +74,16 @@ internal readonly struct StoredBatch
                 return false;
             }
 
-            frame = new StoredBatch(header);
+            batch = new StoredBatch(header);
             return true;
         }
 
-        if (magic is not (0 or 1) || sizeBytes < OldBytesMin || bytes.Length < OldBytesMin || bytes[0] >= 0x80)
+        if (magic is not (0 or 1) || sizeBytes < MinLegacyBytes || bytes.Length < MinLegacyBytes || bytes[0] >= 0x80)
         {
             return false;
         }
 
-        frame = new StoredBatch(bytes, magic, sizeBytes);
+        batch = new StoredBatch(bytes, magic, sizeBytes);
         return true;
     }
 
@@ -94,7 +94,7 @@ internal readonly struct StoredBatch
     /// <summary>
     /// Returns whether the bytes are complete, valid batches with ascending offsets at or above <paramref name="logEnd"/>.
     /// </summary>
-    internal static bool AreGood(ReadOnlySpan<byte> bytes, long logEnd)
+    internal static bool AreValid(ReadOnlySpan<byte> bytes, long logEnd)
     {
         while (!bytes.IsEmpty)
         {

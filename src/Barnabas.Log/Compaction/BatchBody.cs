@@ -9,21 +9,21 @@ namespace Barnabas.Log.Compaction;
 internal sealed class BatchBody : IDisposable
 {
     /// <summary>A batch that decompresses to more than this size is treated as unreadable.</summary>
-    private const int OpenedBytesMax = 256 << 20;
+    private const int MaxDecompressedBytes = 256 << 20;
 
-    private readonly ByteWriter _opened = new(64 << 10);
+    private readonly ByteWriter _records = new(64 << 10);
 
     /// <summary>Decompresses and parses a batch. Returns false if its records are unreadable despite a valid checksum.</summary>
-    internal bool TryOpen(ReadOnlySpan<byte> batch, in RecordBatchHeader header)
+    internal bool TryLoad(ReadOnlySpan<byte> batch, in RecordBatchHeader header)
     {
-        _opened.Reset();
+        _records.Reset();
         var body = batch[RecordBatchHeader.HeaderBytes..];
         try
         {
             var isReadable = header.Compression == CompressionType.None
-                ? CopyOf(body)
-                : RecordCompression.Decompress(header.Compression, body, _opened, OpenedBytesMax) == ErrorCode.None;
-            var reader = Records(header);
+                ? CopyUncompressed(body)
+                : RecordCompression.Decompress(header.Compression, body, _records, MaxDecompressedBytes) == ErrorCode.None;
+            var reader = CreateReader(header);
             while (isReadable && reader.TryRead(out var record))
             {
                 isReadable = record.OffsetDelta >= 0 && record.OffsetDelta <= header.LastOffsetDelta;
@@ -38,13 +38,13 @@ internal sealed class BatchBody : IDisposable
     }
 
     /// <summary>Returns a new reader over the records of the loaded batch.</summary>
-    internal RecordReader Records(in RecordBatchHeader header) => new(_opened.Written, header.RecordCount);
+    internal RecordReader CreateReader(in RecordBatchHeader header) => new(_records.Written, header.RecordCount);
 
-    public void Dispose() => _opened.Dispose();
+    public void Dispose() => _records.Dispose();
 
-    private bool CopyOf(ReadOnlySpan<byte> body)
+    private bool CopyUncompressed(ReadOnlySpan<byte> body)
     {
-        _opened.WriteSpan(body);
+        _records.WriteSpan(body);
         return true;
     }
 }

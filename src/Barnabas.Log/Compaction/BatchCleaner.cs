@@ -6,12 +6,12 @@ using Barnabas.Protocol.Records.Compression;
 namespace Barnabas.Log.Compaction;
 
 /// <summary>The offsets and times that determine which records a compaction retains. Immutable.</summary>
-/// <param name="MapEnd">The first offset that the offset map does not cover. Records from this offset on are retained.</param>
-/// <param name="RoundEnd">The end of the cleanable range. The last batch before it is retained, even if empty, to preserve this
+/// <param name="MapEndOffset">The first offset that the offset map does not cover. Records from this offset on are retained.</param>
+/// <param name="CleanableEndOffset">The end of the cleanable range. The last batch before it is retained, even if empty, to preserve this
 /// offset.</param>
 /// <param name="NowMs">The time against which delete horizons are compared.</param>
 /// <param name="DeleteRetentionMs"><c>delete.retention.ms</c>: how far in the future a new delete horizon is set.</param>
-internal sealed record CleaningRules(long MapEnd, long RoundEnd, long NowMs, long DeleteRetentionMs);
+internal sealed record CleaningRules(long MapEndOffset, long CleanableEndOffset, long NowMs, long DeleteRetentionMs);
 
 /// <summary>
 /// Rewrites a batch without the records that compaction removes. The remaining records keep their offsets, and the batch keeps its base
@@ -21,7 +21,7 @@ internal sealed class BatchCleaner(
     OffsetMap map, CleanedTransactions transactions, LiveProducers producers, CleaningRules rules) : IDisposable
 {
     private readonly BatchBody _body = new();
-    private readonly List<bool> _keeps = [];
+    private readonly List<bool> _retained = [];
     private int _leaderEpoch;
 
     /// <summary>The transaction index entry for the last batch, if that batch was a retained abort marker.</summary>
@@ -30,42 +30,42 @@ internal sealed class BatchCleaner(
     /// <summary>Writes the retained part of a batch, which is either one batch or nothing.</summary>
     internal void Clean(ReadOnlySpan<byte> batch, in RecordBatchHeader header, ByteWriter output)
     {
-        var beginsEpoch = header.PartitionLeaderEpoch > _leaderEpoch;
+        var startsEpoch = header.PartitionLeaderEpoch > _leaderEpoch;
         _leaderEpoch = Math.Max(_leaderEpoch, header.PartitionLeaderEpoch);
-        var mayDrop = Judge(batch, header);
+        var mayDrop = CanDiscard(batch, header);
         var isPastHorizon = header.HasDeleteHorizon && header.BaseTimestamp <= rules.NowMs;
         if (mayDrop && (!header.IsControl || isPastHorizon))
         {
-            WriteEmptyIfNeeded(header, beginsEpoch, output);
+            WriteEmptyIfNeeded(header, startsEpoch, output);
             return;
         }
 
-        if (!_body.TryOpen(batch, header))
+        if (!_body.TryLoad(batch, header))
         {
             output.WriteSpan(batch); // The records are unreadable, so they cannot be proven obsolete.
             return;
         }
 
-        var (count, hasTombstones) = Choose(header);
+        var (count, hasTombstones) = SelectRecords(header);
         if (count == 0)
         {
-            WriteEmptyIfNeeded(header, beginsEpoch, output);
+            WriteEmptyIfNeeded(header, startsEpoch, output);
             return;
         }
 
-        var getsHorizon = !header.HasDeleteHorizon && (hasTombstones || mayDrop);
-        if (count == _keeps.Count && !getsHorizon)
+        var needsHorizon = !header.HasDeleteHorizon && (hasTombstones || mayDrop);
+        if (count == _retained.Count && !needsHorizon)
         {
             output.WriteSpan(batch);
             return;
         }
 
-        Rewrite(header, getsHorizon ? rules.NowMs + rules.DeleteRetentionMs : header.HasDeleteHorizon ? header.BaseTimestamp : -1, output);
+        Rewrite(header, needsHorizon ? rules.NowMs + rules.DeleteRetentionMs : header.HasDeleteHorizon ? header.BaseTimestamp : -1, output);
     }
 
     public void Dispose() => _body.Dispose();
 
-    private bool Judge(ReadOnlySpan<byte> batch, in RecordBatchHeader header)
+    private bool CanDiscard(ReadOnlySpan<byte> batch, in RecordBatchHeader header)
     {
         Aborted = null;
         if (!header.IsControl)
@@ -78,32 +78,32 @@ internal sealed class BatchCleaner(
         return mayDrop;
     }
 
-    private (int Count, bool HasTombstones) Choose(in RecordBatchHeader header)
+    private (int Count, bool HasTombstones) SelectRecords(in RecordBatchHeader header)
     {
-        _keeps.Clear();
+        _retained.Clear();
         var count = 0;
         var hasTombstones = false;
-        var reader = _body.Records(header);
+        var reader = _body.CreateReader(header);
         while (reader.TryRead(out var record))
         {
-            var keeps = header.IsControl || IsKept(record, header);
-            _keeps.Add(keeps);
-            count += keeps ? 1 : 0;
-            hasTombstones |= keeps && !record.Value.HasValue;
+            var retain = header.IsControl || ShouldRetain(record, header);
+            _retained.Add(retain);
+            count += retain ? 1 : 0;
+            hasTombstones |= retain && !record.Value.HasValue;
         }
 
         return (count, hasTombstones);
     }
 
-    private bool IsKept(in Record record, in RecordBatchHeader header)
+    private bool ShouldRetain(in Record record, in RecordBatchHeader header)
     {
         var offset = header.BaseOffset + record.OffsetDelta;
-        if (offset >= rules.MapEnd)
+        if (offset >= rules.MapEndOffset)
         {
             return true;
         }
 
-        if (!record.Key.HasValue || offset < map.OffsetOf(record.Key.Span))
+        if (!record.Key.HasValue || offset < map.GetOffset(record.Key.Span))
         {
             return false;
         }
@@ -114,12 +114,12 @@ internal sealed class BatchCleaner(
     private void Rewrite(in RecordBatchHeader header, long horizonMs, ByteWriter output)
     {
         using var builder = new RecordBatchBuilder(output);
-        builder.Begin(OptionsOf(header) with { Compression = header.Compression, DeleteHorizonMs = horizonMs });
+        builder.Begin(CreateOptions(header) with { Compression = header.Compression, DeleteHorizonMs = horizonMs });
         var isAppendTime = header.TimestampType == TimestampType.LogAppendTime;
-        var reader = _body.Records(header);
+        var reader = _body.CreateReader(header);
         for (var i = 0; reader.TryRead(out var record); i++)
         {
-            if (_keeps[i])
+            if (_retained[i])
             {
                 var timestampMs = isAppendTime ? header.MaxTimestamp : header.BaseTimestamp + record.TimestampDelta;
                 builder.Append(record.OffsetDelta, timestampMs, record.Key, record.Value, record.HeaderCount, record.HeaderBytes);
@@ -131,29 +131,29 @@ internal sealed class BatchCleaner(
 
     // The first batch of each leader epoch is retained, because recovery and followers derive the epoch's start offset from it, and
     // replicas truncate to that offset. A batch retained only for this reason has no producer ID, so it does not keep a marker alive.
-    private void WriteEmptyIfNeeded(in RecordBatchHeader header, bool beginsEpoch, ByteWriter output)
+    private void WriteEmptyIfNeeded(in RecordBatchHeader header, bool startsEpoch, ByteWriter output)
     {
-        var isNeeded = producers.IsLastOf(header) || header.NextOffset == rules.RoundEnd;
-        if (!isNeeded && !beginsEpoch)
+        var isNeeded = producers.IsLastBatch(header) || header.NextOffset == rules.CleanableEndOffset;
+        if (!isNeeded && !startsEpoch)
         {
             return;
         }
 
         var start = output.Length;
         using var builder = new RecordBatchBuilder(output);
-        builder.Begin(isNeeded ? OptionsOf(header) : PlaceOf(header));
+        builder.Begin(isNeeded ? CreateOptions(header) : CreatePlaceholderOptions(header));
         var size = builder.End(header.LastOffsetDelta);
         BatchStamp.SetMaxTimestamp(output.At(start, size), header.TimestampType, header.MaxTimestamp);
     }
 
-    private static BatchOptions PlaceOf(in RecordBatchHeader header) => new()
+    private static BatchOptions CreatePlaceholderOptions(in RecordBatchHeader header) => new()
     {
         BaseOffset = header.BaseOffset,
         PartitionLeaderEpoch = header.PartitionLeaderEpoch,
         LogAppendTimeMs = header.TimestampType == TimestampType.LogAppendTime ? header.MaxTimestamp : -1,
     };
 
-    private static BatchOptions OptionsOf(in RecordBatchHeader header) => PlaceOf(header) with
+    private static BatchOptions CreateOptions(in RecordBatchHeader header) => CreatePlaceholderOptions(header) with
     {
         ProducerId = header.ProducerId,
         ProducerEpoch = header.ProducerEpoch,

@@ -10,18 +10,18 @@ namespace Barnabas.Log.Compaction;
 /// </summary>
 internal sealed class CleanedTransactions
 {
-    private readonly Queue<AbortedTransaction> _toCome;
+    private readonly Queue<AbortedTransaction> _upcoming;
     private readonly Dictionary<long, Aborted> _aborted = [];
     private readonly HashSet<long> _committed = [];
 
     /// <summary><paramref name="aborted"/> must contain every aborted transaction that overlaps the range to be read.</summary>
     internal CleanedTransactions(IEnumerable<AbortedTransaction> aborted) =>
-        _toCome = new Queue<AbortedTransaction>(aborted.OrderBy(a => a.FirstOffset));
+        _upcoming = new Queue<AbortedTransaction>(aborted.OrderBy(a => a.FirstOffset));
 
     /// <summary>Records a data batch, and returns whether it belongs to an aborted transaction.</summary>
     internal bool IsAborted(in RecordBatchHeader batch)
     {
-        BeginUpTo(batch.LastOffset);
+        StartTransactionsUpTo(batch.LastOffset);
         if (!batch.IsTransactional)
         {
             return false;
@@ -39,12 +39,12 @@ internal sealed class CleanedTransactions
 
     /// <summary>
     /// Records a control batch, and returns whether it may be removed. A marker is retained while any batch of its transaction remains. For
-    /// a retained abort marker, <paramref name="kept"/> is its transaction index entry.
+    /// a retained abort marker, <paramref name="indexEntry"/> is its transaction index entry.
     /// </summary>
-    internal bool MayDropMarker(in RecordBatchHeader batch, ReadOnlySpan<byte> bytes, out AbortedTransaction? kept)
+    internal bool MayDropMarker(in RecordBatchHeader batch, ReadOnlySpan<byte> bytes, out AbortedTransaction? indexEntry)
     {
-        kept = null;
-        BeginUpTo(batch.LastOffset);
+        indexEntry = null;
+        StartTransactionsUpTo(batch.LastOffset);
         if (batch.RecordCount == 0)
         {
             return true;
@@ -62,18 +62,18 @@ internal sealed class CleanedTransactions
 
         if (_aborted.Remove(batch.ProducerId, out var aborted) && aborted.HasBatches)
         {
-            kept = aborted.Transaction;
+            indexEntry = aborted.Transaction;
             return false;
         }
 
         return true;
     }
 
-    private void BeginUpTo(long offset)
+    private void StartTransactionsUpTo(long offset)
     {
-        while (_toCome.TryPeek(out var next) && next.FirstOffset <= offset)
+        while (_upcoming.TryPeek(out var next) && next.FirstOffset <= offset)
         {
-            _aborted[next.ProducerId] = new Aborted(_toCome.Dequeue()); // The producer's previous transaction has ended.
+            _aborted[next.ProducerId] = new Aborted(_upcoming.Dequeue()); // The producer's previous transaction has ended.
         }
     }
 

@@ -10,7 +10,7 @@ namespace Barnabas.Log.Compaction;
 /// <summary>Writes the <c>.cleaned</c> files of one new segment. Owned by its compaction job. Blocks on disk I/O.</summary>
 internal sealed class CleanedWriter
 {
-    private const int PendingBytesMax = 256 << 10;
+    private const int MaxPendingBytes = 256 << 10;
     private readonly IDisk _disk;
     private readonly Segment _segment;
     private readonly ByteWriter _output;
@@ -24,7 +24,7 @@ internal sealed class CleanedWriter
         _output = output;
         output.Reset();
         var (first, last) = (sources[0], sources[^1]);
-        var data = disk.Open(first.PathOf(SegmentNames.Data) + SegmentNames.Cleaned, FileOpen.CreateOrTruncate);
+        var data = disk.Open(first.GetPath(SegmentNames.Data) + SegmentNames.Cleaned, FileOpen.CreateOrTruncate);
         _segment = new Segment(disk, first.Directory, first.BaseOffset, new SegmentLease(data), new SegmentIndexes())
         {
             ModifiedMs = last.ModifiedMs,
@@ -35,7 +35,7 @@ internal sealed class CleanedWriter
     /// Adds the batch, if any, that was written to the output buffer at <paramref name="start"/>. Returns false if the file would exceed
     /// the maximum segment size.
     /// </summary>
-    internal bool Take(int start, AbortedTransaction? aborted)
+    internal bool TryAppend(int start, AbortedTransaction? aborted)
     {
         if (_output.Length > start)
         {
@@ -48,12 +48,12 @@ internal sealed class CleanedWriter
             _segment.Append(header.LastOffset, header.MaxTimestamp, (int)header.SizeBytes, _indexIntervalBytes);
         }
 
-        if (aborted is { } kept)
+        if (aborted is { } indexEntry)
         {
-            _segment.AddAborted(kept);
+            _segment.AddAborted(indexEntry);
         }
 
-        if (_output.Length >= PendingBytesMax)
+        if (_output.Length >= MaxPendingBytes)
         {
             WritePending();
         }
@@ -90,7 +90,7 @@ internal sealed class CleanedWriter
         {
             if (disk.DirectoryExists(cleaned.Directory))
             {
-                disk.Delete(cleaned.PathOf(suffix) + SegmentNames.Cleaned);
+                disk.Delete(cleaned.GetPath(suffix) + SegmentNames.Cleaned);
             }
         }
     }
@@ -106,5 +106,5 @@ internal sealed class CleanedWriter
     }
 
     private void Write(string suffix, byte[] bytes) =>
-        SmallFile.WriteWhole(_disk, _segment.PathOf(suffix) + SegmentNames.Cleaned, bytes);
+        SmallFile.WriteAndRename(_disk, _segment.GetPath(suffix) + SegmentNames.Cleaned, bytes);
 }

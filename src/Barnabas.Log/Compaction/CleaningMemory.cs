@@ -15,4 +15,4 @@ public sealed record CleaningMemory(long MapBytes, double MapLoadFactor, int IoB
 /// <param name="NowMs">The wall-clock time by which tombstones and markers expire.</param>
 /// <param name="Memory">The memory limits.</param>
 /// <param name="Hash">The key hash, with a new secret.</param>
-public sealed record CompactionOrder(LogConfig Config, long NowMs, CleaningMemory Memory, KeyHash Hash);
+public sealed record CompactionOptions(LogConfig Config, long NowMs, CleaningMemory Memory, KeyHash Hash);

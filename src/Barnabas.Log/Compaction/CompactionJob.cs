@@ -18,8 +18,8 @@ public enum CompactionStep
     /// <summary>The job is complete, and the log's owner records <see cref="CompactionJob.EndOffset"/>.</summary>
     Done,
 
-    /// <summary>The log cannot be compacted, for the reason in <see cref="CompactionJob.Problem"/>. The log remains usable.</summary>
-    Impossible,
+    /// <summary>The log cannot be compacted, for the reason in <see cref="CompactionJob.Error"/>. The log remains usable.</summary>
+    Failed,
 }
 
 /// <summary>A group of segments and their replacement. Immutable.</summary>
@@ -36,41 +36,41 @@ internal sealed record CleanedGroup(Segment[] Old, Segment New);
 public sealed class CompactionJob : IDisposable
 {
     private readonly CompactionInput _input;
-    private readonly CompactionOrder _order;
+    private readonly CompactionOptions _options;
     private readonly CompactionPlan _plan;
     private readonly Segment[] _sources;
     private readonly OffsetMap _map;
-    private readonly BatchFeed _feed;
+    private readonly SegmentBatchReader _reader;
     private readonly BatchBody _body = new();
     private readonly ByteWriter _output = new(64 << 10);
     private CleanedTransactions? _transactions;
     private Queue<Segment[]> _groups = [];
     private BatchCleaner? _cleaner;
     private CleanedWriter? _writer;
-    private int _at;
+    private int _segmentIndex;
     private bool _isDisposed;
 
     /// <summary>The caller has retained the source segments, and the job releases them.</summary>
     internal CompactionJob(CompactionInput input)
     {
         _input = input;
-        _order = input.Order;
+        _options = input.Options;
         _plan = input.Plan;
-        _sources = _plan.View.Segments[.._plan.View.SegmentIndexOf(_plan.FirstUncleanableOffset)];
-        _feed = new BatchFeed(_order.Memory.IoBytes);
-        _map = new OffsetMap(_order.Memory, _order.Hash, _plan.FirstUncleanableOffset - _plan.FirstDirtyOffset);
-        _at = _plan.View.SegmentIndexOf(_plan.FirstDirtyOffset);
+        _sources = _plan.View.Segments[.._plan.View.FindSegmentIndex(_plan.FirstUncleanableOffset)];
+        _reader = new SegmentBatchReader(_options.Memory.IoBytes);
+        _map = new OffsetMap(_options.Memory, _options.Hash, _plan.FirstUncleanableOffset - _plan.FirstDirtyOffset);
+        _segmentIndex = _plan.View.FindSegmentIndex(_plan.FirstDirtyOffset);
         EndOffset = _plan.FirstDirtyOffset;
     }
 
     /// <summary>The offset below which the log is clean when the job completes.</summary>
     public long EndOffset { get; private set; }
 
-    /// <summary>The reason for <see cref="CompactionStep.Impossible"/>.</summary>
-    public string? Problem { get; private set; }
+    /// <summary>The reason for <see cref="CompactionStep.Failed"/>.</summary>
+    public string? Error { get; private set; }
 
     /// <summary>The bytes read and written so far, for throttling.</summary>
-    public long BytesMoved { get; private set; }
+    public long BytesProcessed { get; private set; }
 
     /// <summary>
     /// An upper bound for the offsets of the transaction markers that the job has relied on. They can be in any segment, including the
@@ -88,10 +88,10 @@ public sealed class CompactionJob : IDisposable
     internal int Generation => _input.Generation;
 
     /// <summary>Processes approximately the given number of bytes.</summary>
-    public CompactionStep Step(int bytesMax)
+    public CompactionStep Step(int maxBytes)
     {
         Check.That(Cleaned is null && !_isDisposed);
-        for (var end = BytesMoved + bytesMax; BytesMoved < end;)
+        for (var end = BytesProcessed + maxBytes; BytesProcessed < end;)
         {
             var step = _cleaner is null ? Map() : Clean();
             if (step != CompactionStep.Working)
@@ -129,7 +129,7 @@ public sealed class CompactionJob : IDisposable
     }
 
     /// <summary>Transfers the files of the cleaned group to the log, so that the job no longer deletes them.</summary>
-    internal void Take() => Cleaned = null;
+    internal void DetachCleaned() => Cleaned = null;
 
     /// <summary>Adds one batch to the offset map, or advances to the next segment.</summary>
     private CompactionStep Map()
@@ -139,18 +139,18 @@ public sealed class CompactionJob : IDisposable
             BeginMapping();
         }
 
-        if (!_feed.MoveNext(out var header))
+        if (!_reader.MoveNext(out var header))
         {
-            return _feed.Problem is { } problem ? Fail(problem) : MapNextSegment();
+            return _reader.Error is { } error ? Fail(error) : MapNextSegment();
         }
 
-        BytesMoved += _feed.Batch.Length;
-        NoteMarkers(header);
+        BytesProcessed += _reader.Batch.Length;
+        TrackMarkers(header);
         if (header.IsControl)
         {
-            _transactions!.MayDropMarker(header, _feed.Batch, out _);
+            _transactions!.MayDropMarker(header, _reader.Batch, out _);
         }
-        else if (!_transactions!.IsAborted(header) && _body.TryOpen(_feed.Batch, header) && !TryMapRecords(header))
+        else if (!_transactions!.IsAborted(header) && _body.TryLoad(_reader.Batch, header) && !TryMapRecords(header))
         {
             return BeginCleaning();
         }
@@ -159,35 +159,35 @@ public sealed class CompactionJob : IDisposable
         return CompactionStep.Working;
     }
 
-    private void NoteMarkers(in RecordBatchHeader header) =>
+    private void TrackMarkers(in RecordBatchHeader header) =>
         MarkersEnd = header.IsTransactional ? _plan.View.HighWatermark : MarkersEnd;
 
     private void BeginMapping()
     {
-        _transactions = TransactionsFrom(_plan.FirstDirtyOffset);
-        var segment = _sources[_at];
-        _feed.Open(segment, segment.PositionOf(_plan.FirstDirtyOffset, segment.SizeBytes, mayRead: true));
+        _transactions = CreateTransactionTracker(_plan.FirstDirtyOffset);
+        var segment = _sources[_segmentIndex];
+        _reader.Open(segment, segment.FindPosition(_plan.FirstDirtyOffset, segment.SizeBytes, mayRead: true));
     }
 
-    private CleanedTransactions TransactionsFrom(long offset) =>
-        new(_plan.View.AbortedBetween(offset, _plan.FirstUncleanableOffset));
+    private CleanedTransactions CreateTransactionTracker(long offset) =>
+        new(_plan.View.GetAbortedTransactions(offset, _plan.FirstUncleanableOffset));
 
     private CompactionStep MapNextSegment()
     {
-        EndOffset = Math.Max(EndOffset, _plan.View.NextOffsetOf(_at));
-        if (++_at == _sources.Length)
+        EndOffset = Math.Max(EndOffset, _plan.View.GetNextOffset(_segmentIndex));
+        if (++_segmentIndex == _sources.Length)
         {
             return BeginCleaning();
         }
 
-        _feed.Open(_sources[_at], 0);
+        _reader.Open(_sources[_segmentIndex], 0);
         return CompactionStep.Working;
     }
 
     /// <summary>Returns false if the map is full. The end offset then follows the last record that was mapped.</summary>
     private bool TryMapRecords(in RecordBatchHeader header)
     {
-        var reader = _body.Records(header);
+        var reader = _body.CreateReader(header);
         while (reader.TryRead(out var record))
         {
             var offset = header.BaseOffset + record.OffsetDelta;
@@ -207,10 +207,10 @@ public sealed class CompactionJob : IDisposable
 
     private CompactionStep BeginCleaning()
     {
-        var count = _plan.View.SegmentIndexOf(EndOffset - 1) + 1;
-        _groups = SegmentGroups.Make(_plan.View, Math.Min(count, _sources.Length), _order.Config);
-        var rules = new CleaningRules(EndOffset, _plan.FirstUncleanableOffset, _order.NowMs, _order.Config.DeleteRetentionMs);
-        _cleaner = new BatchCleaner(_map, TransactionsFrom(_sources[0].BaseOffset), _input.Producers, rules);
+        var count = _plan.View.FindSegmentIndex(EndOffset - 1) + 1;
+        _groups = SegmentGroups.Create(_plan.View, Math.Min(count, _sources.Length), _options.Config);
+        var rules = new CleaningRules(EndOffset, _plan.FirstUncleanableOffset, _options.NowMs, _options.Config.DeleteRetentionMs);
+        _cleaner = new BatchCleaner(_map, CreateTransactionTracker(_sources[0].BaseOffset), _input.Producers, rules);
         return CompactionStep.Working;
     }
 
@@ -224,34 +224,34 @@ public sealed class CompactionJob : IDisposable
                 return CompactionStep.Done;
             }
 
-            _writer = new CleanedWriter(_input.Disk, next, _order.Config.IndexIntervalBytes, _output);
-            _at = 0;
-            _feed.Open(next[0], 0);
+            _writer = new CleanedWriter(_input.Disk, next, _options.Config.IndexIntervalBytes, _output);
+            _segmentIndex = 0;
+            _reader.Open(next[0], 0);
         }
 
         var group = _groups.Peek();
-        if (!_feed.MoveNext(out var header))
+        if (!_reader.MoveNext(out var header))
         {
-            if (_feed.Problem is { } problem)
+            if (_reader.Error is { } error)
             {
-                return Fail(problem);
+                return Fail(error);
             }
 
-            return ++_at < group.Length ? CleanSegment(group[_at]) : FinishGroup();
+            return ++_segmentIndex < group.Length ? CleanSegment(group[_segmentIndex]) : FinishGroup();
         }
 
-        NoteMarkers(header);
+        TrackMarkers(header);
         var start = _output.Length;
-        _cleaner!.Clean(_feed.Batch, header, _output);
-        BytesMoved += _feed.Batch.Length + (_output.Length - start);
-        return _writer.Take(start, _cleaner.Aborted)
+        _cleaner!.Clean(_reader.Batch, header, _output);
+        BytesProcessed += _reader.Batch.Length + (_output.Length - start);
+        return _writer.TryAppend(start, _cleaner.Aborted)
             ? CompactionStep.Working
             : Fail($"the compacted data of the segment at offset {group[0].BaseOffset} exceeds the maximum segment size");
     }
 
     private CompactionStep CleanSegment(Segment segment)
     {
-        _feed.Open(segment, 0);
+        _reader.Open(segment, 0);
         return CompactionStep.Working;
     }
 
@@ -269,10 +269,10 @@ public sealed class CompactionJob : IDisposable
         return CompactionStep.Cleaned;
     }
 
-    private CompactionStep Fail(string problem)
+    private CompactionStep Fail(string error)
     {
-        Problem = problem;
-        return CompactionStep.Impossible;
+        Error = error;
+        return CompactionStep.Failed;
     }
 }
 
@@ -283,7 +283,7 @@ internal sealed record CompactionInput
 
     public required CompactionPlan Plan { get; init; }
 
-    public required CompactionOrder Order { get; init; }
+    public required CompactionOptions Options { get; init; }
 
     public required LiveProducers Producers { get; init; }
 

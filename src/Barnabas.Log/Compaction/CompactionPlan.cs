@@ -44,21 +44,21 @@ public sealed class CompactionPlan
     /// <summary>
     /// Creates a plan, or returns null if nothing can be compacted. Reads a few batch headers if <c>max.compaction.lag.ms</c> is set.
     /// </summary>
-    public static CompactionPlan? Make(LogView view, LogConfig config, long nowMs)
+    public static CompactionPlan? Create(LogView view, LogConfig config, long nowMs)
     {
         var dirty = view.FirstDirtyOffset < view.LogStartOffset || view.FirstDirtyOffset > view.LogEndOffset
             ? view.LogStartOffset
             : view.FirstDirtyOffset;
-        var end = FirstUncleanable(view, dirty, config, nowMs);
+        var end = FindFirstUncleanable(view, dirty, config, nowMs);
         var (clean, dirtyBytes, isOverdue) = (0L, 0L, false);
         for (var i = 0; i < end; i++)
         {
             var segment = view.Segments[i];
             clean += segment.BaseOffset < dirty ? segment.SizeBytes : 0;
-            if (view.NextOffsetOf(i) > dirty)
+            if (view.GetNextOffset(i) > dirty)
             {
                 dirtyBytes += segment.SizeBytes;
-                isOverdue |= IsOlder(segment, config.MaxCompactionLagMs, nowMs);
+                isOverdue |= ExceedsLag(segment, config.MaxCompactionLagMs, nowMs);
             }
         }
 
@@ -68,15 +68,15 @@ public sealed class CompactionPlan
     }
 
     /// <summary>Returns the plan limited to the given number of leading segments, or null if none of them is dirty.</summary>
-    internal CompactionPlan? Of(int segments) => View.SegmentIndexOf(FirstUncleanableOffset) == segments ? this
+    internal CompactionPlan? LimitTo(int segments) => View.FindSegmentIndex(FirstUncleanableOffset) == segments ? this
         : View.Segments[segments].BaseOffset <= FirstDirtyOffset ? null
         : new CompactionPlan(View, FirstDirtyOffset, View.Segments[segments].BaseOffset, CleanBytes, DirtyBytes) { IsOverdue = IsOverdue };
 
     /// <summary>Returns the index of the first segment that must not be cleaned.</summary>
-    private static int FirstUncleanable(LogView view, long dirty, LogConfig config, long nowMs)
+    private static int FindFirstUncleanable(LogView view, long dirty, LogConfig config, long nowMs)
     {
-        var end = Math.Min(view.SegmentIndexOf(view.LastStableOffset), view.Segments.Length - 1);
-        for (var i = view.SegmentIndexOf(dirty); config.MinCompactionLagMs > 0 && i < end; i++)
+        var end = Math.Min(view.FindSegmentIndex(view.LastStableOffset), view.Segments.Length - 1);
+        for (var i = view.FindSegmentIndex(dirty); config.MinCompactionLagMs > 0 && i < end; i++)
         {
             if (view.Segments[i].RetentionTimestampMs > nowMs - config.MinCompactionLagMs)
             {
@@ -87,7 +87,7 @@ public sealed class CompactionPlan
         return end;
     }
 
-    private static bool IsOlder(Segment segment, long lagMs, long nowMs)
+    private static bool ExceedsLag(Segment segment, long lagMs, long nowMs)
     {
         if (lagMs == long.MaxValue || !segment.Lease.TryRetain())
         {

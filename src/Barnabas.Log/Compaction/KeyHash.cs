@@ -11,7 +11,7 @@ namespace Barnabas.Log.Compaction;
 /// <param name="SecretHigh">The high half of the secret.</param>
 public readonly record struct KeyHash(ulong SecretLow, ulong SecretHigh)
 {
-    internal UInt128 Of(ReadOnlySpan<byte> key)
+    internal UInt128 Compute(ReadOnlySpan<byte> key)
     {
         var state = new State
         {
@@ -20,19 +20,19 @@ public readonly record struct KeyHash(ulong SecretLow, ulong SecretHigh)
             C = SecretLow ^ 0x6c7967656e657261UL,
             D = SecretHigh ^ 0x7465646279746573UL,
         };
-        var left = key;
-        for (; left.Length >= 8; left = left[8..])
+        var remaining = key;
+        for (; remaining.Length >= 8; remaining = remaining[8..])
         {
-            state.Take(BinaryPrimitives.ReadUInt64LittleEndian(left));
+            state.Absorb(BinaryPrimitives.ReadUInt64LittleEndian(remaining));
         }
 
         var last = (ulong)(byte)key.Length << 56;
-        for (var i = 0; i < left.Length; i++)
+        for (var i = 0; i < remaining.Length; i++)
         {
-            last |= (ulong)left[i] << (8 * i);
+            last |= (ulong)remaining[i] << (8 * i);
         }
 
-        state.Take(last);
+        state.Absorb(last);
         state.C ^= 0xee;
         var low = state.Finish();
         state.B ^= 0xdd;
@@ -43,7 +43,7 @@ public readonly record struct KeyHash(ulong SecretLow, ulong SecretHigh)
     {
         public ulong A, B, C, D;
 
-        public void Take(ulong word)
+        public void Absorb(ulong word)
         {
             D ^= word;
             Round();

@@ -30,18 +30,18 @@ public sealed class LogCompaction
     /// <summary>
     /// Creates a job for the flushed part of the plan. Unflushed segments are excluded, because their pending flush would overwrite the new
     /// segment's files. Returns null if nothing is flushed, a planned segment has left the log, or the log has failed. Run the job on a
-    /// background thread, pass each cleaned group to <see cref="Exchange"/>, then call <see cref="Complete"/>.
+    /// background thread, pass each cleaned group to <see cref="Swap"/>, then call <see cref="Complete"/>.
     /// </summary>
-    public CompactionJob? Begin(CompactionPlan plan, CompactionOrder order)
+    public CompactionJob? Begin(CompactionPlan plan, CompactionOptions options)
     {
-        var sources = plan.View.Segments.AsSpan(0, plan.View.SegmentIndexOf(plan.FirstUncleanableOffset));
-        if (_log.IsBroken || _writer.IndexOf(sources) < 0)
+        var sources = plan.View.Segments.AsSpan(0, plan.View.FindSegmentIndex(plan.FirstUncleanableOffset));
+        if (_log.IsFailed || _writer.IndexOf(sources) < 0)
         {
             return null;
         }
 
-        sources = sources[.._backlog.CountBefore(sources)];
-        if (plan.Of(sources.Length) is not { } flushed)
+        sources = sources[.._backlog.CountFlushed(sources)];
+        if (plan.LimitTo(sources.Length) is not { } flushed)
         {
             return null;
         }
@@ -53,7 +53,7 @@ public sealed class LogCompaction
 
         return new CompactionJob(new CompactionInput
         {
-            Disk = _disk, Plan = flushed, Order = order, Producers = new LiveProducers(_log.Producers), Generation = _truncations,
+            Disk = _disk, Plan = flushed, Options = options, Producers = new LiveProducers(_log.Producers), Generation = _truncations,
         });
     }
 
@@ -62,18 +62,18 @@ public sealed class LogCompaction
     /// segment is gone, or the log was truncated or has failed. The returned job renames the files, and must run in order with the log's
     /// other jobs before compaction continues.
     /// </summary>
-    public SwapJob? Exchange(CompactionJob job)
+    public SwapJob? Swap(CompactionJob job)
     {
         var group = job.Cleaned!;
-        if (_log.IsBroken || _writer.IndexOf(group.Old) < 0 || job.Generation != _truncations)
+        if (_log.IsFailed || _writer.IndexOf(group.Old) < 0 || job.Generation != _truncations)
         {
             return null;
         }
 
-        _swap = new SwapJob(_disk, group, UnsyncedMarkers(job));
-        _writer.Exchange(group.Old, group.New);
-        job.Take();
-        _log.Show();
+        _swap = new SwapJob(_disk, group, GetUnsyncedMarkerSegments(job));
+        _writer.Swap(group.Old, group.New);
+        job.DetachCleaned();
+        _log.RefreshView();
         return _swap;
     }
 
@@ -81,7 +81,7 @@ public sealed class LogCompaction
     /// Returns the segments with markers that the job relied on but that a power failure could still lose. Losing such a marker would
     /// reopen a transaction whose records have already superseded older ones. The cleaned segments themselves were flushed earlier.
     /// </summary>
-    private Segment[] UnsyncedMarkers(CompactionJob job)
+    private Segment[] GetUnsyncedMarkerSegments(CompactionJob job)
     {
         var from = Math.Max(job.FirstUncleanableOffset, _log.RecoveryPoint);
         var segments = _writer.Segments;
@@ -93,17 +93,17 @@ public sealed class LogCompaction
     /// <summary>Records the job's end offset as the start of the next compaction, unless the log was truncated in the meantime.</summary>
     public void Complete(CompactionJob job)
     {
-        if (!_log.IsBroken && job.Generation == _truncations)
+        if (!_log.IsFailed && job.Generation == _truncations)
         {
             FirstDirtyOffset = job.EndOffset;
-            _log.Show();
+            _log.RefreshView();
         }
     }
 
     /// <summary>Completes a pending swap before files are changed by name. See <see cref="SwapJob.FinishSwap"/>. Blocks.</summary>
     internal void FinishSwap() => _swap?.FinishSwap();
 
-    internal void TruncatedTo(long logEnd)
+    internal void OnTruncated(long logEnd)
     {
         _truncations++;
         FirstDirtyOffset = Math.Min(FirstDirtyOffset, logEnd);

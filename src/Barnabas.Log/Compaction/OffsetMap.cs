@@ -17,23 +17,23 @@ internal sealed unsafe class OffsetMap : IDisposable
     private Entry* _entries;
 
     /// <summary>
-    /// Creates a map that fits in <paramref name="memory"/> and is no larger than <paramref name="keysWanted"/> keys require. It holds at
+    /// Creates a map that fits in <paramref name="memory"/> and is no larger than <paramref name="expectedKeys"/> keys require. It holds at
     /// least one key.
     /// </summary>
-    internal OffsetMap(CleaningMemory memory, KeyHash hash, long keysWanted)
+    internal OffsetMap(CleaningMemory memory, KeyHash hash, long expectedKeys)
     {
-        var slotsMax = Math.Max(2, memory.MapBytes / EntryBytes);
-        var capacity = Math.Max(1, (long)(slotsMax * Math.Clamp(memory.MapLoadFactor, 0, 1)));
-        _slots = (ulong)(keysWanted < capacity ? Math.Min(slotsMax, Math.Max(16, keysWanted * 2)) : slotsMax);
+        var maxSlots = Math.Max(2, memory.MapBytes / EntryBytes);
+        var capacity = Math.Max(1, (long)(maxSlots * Math.Clamp(memory.MapLoadFactor, 0, 1)));
+        _slots = (ulong)(expectedKeys < capacity ? Math.Min(maxSlots, Math.Max(16, expectedKeys * 2)) : maxSlots);
 
         // A search ends at a free slot. Records with repeated offset deltas can supply more keys than the offset range suggests.
-        CountMax = Math.Min(capacity, (long)_slots - 1);
+        Capacity = Math.Min(capacity, (long)_slots - 1);
         _hash = hash;
         _entries = (Entry*)NativeMemory.AllocZeroed((nuint)_slots, EntryBytes);
     }
 
     /// <summary>The maximum number of keys.</summary>
-    internal long CountMax { get; }
+    internal long Capacity { get; }
 
     internal long Count { get; private set; }
 
@@ -42,11 +42,11 @@ internal sealed unsafe class OffsetMap : IDisposable
     /// </summary>
     internal bool TryPut(ReadOnlySpan<byte> key, long offset)
     {
-        var hash = _hash.Of(key);
+        var hash = _hash.Compute(key);
         var entry = Find(hash);
-        if (entry->OffsetAndOne == 0)
+        if (entry->OffsetPlusOne == 0)
         {
-            if (Count >= CountMax)
+            if (Count >= Capacity)
             {
                 return false;
             }
@@ -55,12 +55,12 @@ internal sealed unsafe class OffsetMap : IDisposable
             entry->Hash = hash;
         }
 
-        entry->OffsetAndOne = offset + 1;
+        entry->OffsetPlusOne = offset + 1;
         return true;
     }
 
     /// <summary>Returns the latest offset of a key, or -1.</summary>
-    internal long OffsetOf(ReadOnlySpan<byte> key) => Find(_hash.Of(key))->OffsetAndOne - 1;
+    internal long GetOffset(ReadOnlySpan<byte> key) => Find(_hash.Compute(key))->OffsetPlusOne - 1;
 
     public void Dispose()
     {
@@ -72,7 +72,7 @@ internal sealed unsafe class OffsetMap : IDisposable
     {
         Check.That(_entries is not null);
         var slot = (ulong)(hash >> 64) % _slots;
-        while (_entries[slot].OffsetAndOne != 0 && _entries[slot].Hash != hash)
+        while (_entries[slot].OffsetPlusOne != 0 && _entries[slot].Hash != hash)
         {
             slot = slot + 1 == _slots ? 0 : slot + 1;
         }
@@ -91,7 +91,7 @@ internal sealed unsafe class OffsetMap : IDisposable
 
         // Stored as offset + 1, so that zeroed memory is an empty slot.
         [FieldOffset(16)]
-        public long OffsetAndOne;
+        public long OffsetPlusOne;
 
         public UInt128 Hash
         {

@@ -10,19 +10,19 @@ internal ref struct SegmentGroups(LogView view, int count, LogConfig config)
     private long _bytes, _indexBytes, _timeIndexBytes;
 
     /// <summary>Groups the first segments of a view, in order. Each group has at least one segment.</summary>
-    internal static Queue<Segment[]> Make(LogView view, int count, LogConfig config)
+    internal static Queue<Segment[]> Create(LogView view, int count, LogConfig config)
     {
         var groups = new Queue<Segment[]>();
-        var maker = new SegmentGroups(view, count, config);
-        while (maker._next < count)
+        var builder = new SegmentGroups(view, count, config);
+        while (builder._next < count)
         {
-            groups.Enqueue(maker.MakeOne());
+            groups.Enqueue(builder.NextGroup());
         }
 
         return groups;
     }
 
-    private Segment[] MakeOne()
+    private Segment[] NextGroup()
     {
         var first = _counted = _next;
         _bytes = view.Segments[_next++].SizeBytes;
@@ -38,7 +38,7 @@ internal ref struct SegmentGroups(LogView view, int count, LogConfig config)
     private bool Fits(int first)
     {
         var segment = view.Segments[_next];
-        var isInRange = segment.SizeBytes == 0 || view.NextOffsetOf(_next) - 1 - view.Segments[first].BaseOffset <= int.MaxValue;
+        var isInRange = segment.SizeBytes == 0 || view.GetNextOffset(_next) - 1 - view.Segments[first].BaseOffset <= int.MaxValue;
         if (!isInRange || _bytes + segment.SizeBytes > config.SegmentBytes)
         {
             return false;
@@ -51,6 +51,6 @@ internal ref struct SegmentGroups(LogView view, int count, LogConfig config)
             _timeIndexBytes += view.Segments[_counted].Times.Count * (long)TimeIndex.EntryBytes;
         }
 
-        return _indexBytes <= config.IndexBytesMax && _timeIndexBytes <= config.IndexBytesMax;
+        return _indexBytes <= config.MaxIndexBytes && _timeIndexBytes <= config.MaxIndexBytes;
     }
 }

@@ -30,7 +30,7 @@ public sealed class SwapJob
     private string Directory => _group.New.Directory;
 
     /// <summary>
-    /// Renames the files, unless that is already done or the partition was deleted. May be retried after a <see cref="ShortageException"/>.
+    /// Renames the files, unless that is already done or the partition was deleted. May be retried after a <see cref="ResourceExhaustedException"/>.
     /// </summary>
     public void Run()
     {
@@ -48,7 +48,7 @@ public sealed class SwapJob
         {
             // The partition was deleted along with its files.
         }
-        catch (ShortageException)
+        catch (ResourceExhaustedException)
         {
             state = Waiting;
             throw;
@@ -66,7 +66,7 @@ public sealed class SwapJob
         {
             foreach (var suffix in SegmentNames.SegmentSuffixes.Append(SegmentNames.ProducerSnapshot))
             {
-                _disk.Delete(segment.PathOf(suffix) + SegmentNames.Deleted);
+                _disk.Delete(segment.GetPath(suffix) + SegmentNames.Deleted);
             }
         }
 
@@ -106,7 +106,7 @@ public sealed class SwapJob
         foreach (var suffix in SegmentNames.SegmentSuffixes)
         {
             FaultPoint.Here("compact.before-swap-name");
-            Rename(_group.New.PathOf(suffix), SegmentNames.Cleaned, SegmentNames.Swap);
+            Rename(_group.New.GetPath(suffix), SegmentNames.Cleaned, SegmentNames.Swap);
         }
 
         FaultPoint.Here("compact.before-swap-is-durable");
@@ -117,12 +117,12 @@ public sealed class SwapJob
             foreach (var suffix in IndexesFirst)
             {
                 FaultPoint.Here("compact.before-old-goes");
-                Rename(_group.Old[i].PathOf(suffix), "", SegmentNames.Deleted);
+                Rename(_group.Old[i].GetPath(suffix), "", SegmentNames.Deleted);
             }
 
             if (i > 0)
             {
-                Rename(_group.Old[i].PathOf(SegmentNames.ProducerSnapshot), "", SegmentNames.Deleted);
+                Rename(_group.Old[i].GetPath(SegmentNames.ProducerSnapshot), "", SegmentNames.Deleted);
             }
         }
 
@@ -130,7 +130,7 @@ public sealed class SwapJob
         foreach (var suffix in SegmentNames.SegmentSuffixes)
         {
             FaultPoint.Here("compact.before-final-name");
-            Rename(_group.New.PathOf(suffix), SegmentNames.Swap, "");
+            Rename(_group.New.GetPath(suffix), SegmentNames.Swap, "");
         }
 
         FaultPoint.Here("compact.before-names-are-durable");

@@ -11,9 +11,9 @@ namespace Barnabas.Log.Copying;
 /// </summary>
 public sealed class LogCopy : IDisposable
 {
-    private const int PieceBytes = 1 << 20;
+    private const int ChunkBytes = 1 << 20;
     private readonly PartitionLog _log;
-    private BufferLease _buffer = BufferPool.RentUnpooled(PieceBytes);
+    private BufferLease _buffer = BufferPool.RentUnpooled(ChunkBytes);
     private int _read;
     private long _readFrom;
 
@@ -30,7 +30,7 @@ public sealed class LogCopy : IDisposable
     /// Returns the offset at which a copy must start: the base offset of the first batch, which may precede the log start offset. Blocks.
     /// </summary>
     /// <exception cref="IOException">The source disk failed.</exception>
-    public static long StartOf(Func<LogView> source)
+    public static long GetStartOffset(Func<LogView> source)
     {
         var slice = Slice(source, out var view, view => view.LogStartOffset);
         if (slice.Bytes.IsEmpty)
@@ -58,25 +58,25 @@ public sealed class LogCopy : IDisposable
     {
         while (true)
         {
-            var end = source.Epochs.EndOffsetFor(_log.LatestEpoch, source.LogEndOffset);
+            var end = source.Epochs.GetEndOffset(_log.LatestEpoch, source.LogEndOffset);
             if (end.Epoch == Epochs.LeaderEpochs.UndefinedEpoch || _log.LogEndOffset < source.LogStartOffset)
             {
                 return false;
             }
 
-            var own = _log.View.Epochs.EndOffsetFor(end.Epoch, _log.LogEndOffset);
-            var agreed = own.Epoch == Epochs.LeaderEpochs.UndefinedEpoch ? 0 : Math.Min(end.StartOffset, own.StartOffset);
-            if (agreed <= _log.View.LogStartOffset)
+            var localEnd = _log.View.Epochs.GetEndOffset(end.Epoch, _log.LogEndOffset);
+            var commonEnd = localEnd.Epoch == Epochs.LeaderEpochs.UndefinedEpoch ? 0 : Math.Min(end.StartOffset, localEnd.StartOffset);
+            if (commonEnd <= _log.View.LogStartOffset)
             {
                 return false;
             }
 
-            if (agreed >= _log.LogEndOffset)
+            if (commonEnd >= _log.LogEndOffset)
             {
                 return true;
             }
 
-            _log.TruncateTo(agreed);
+            _log.TruncateTo(commonEnd);
         }
     }
 
@@ -118,8 +118,8 @@ public sealed class LogCopy : IDisposable
     /// <exception cref="IOException">The destination disk failed.</exception>
     public bool Write(LogView source, long nowMs)
     {
-        var piece = _buffer.Piece(0, _read);
-        if (!StoredBatch.TryRead(piece.Span, out var first))
+        var chunk = _buffer.Piece(0, _read);
+        if (!StoredBatch.TryRead(chunk.Span, out var first))
         {
             return false;
         }
@@ -130,7 +130,7 @@ public sealed class LogCopy : IDisposable
             _log.TruncateFully(first.BaseOffset, nowMs);
         }
 
-        if (_log.AppendVerbatim(piece, nowMs).ErrorCode != ErrorCode.None)
+        if (_log.AppendVerbatim(chunk, nowMs).ErrorCode != ErrorCode.None)
         {
             return false;
         }
@@ -167,7 +167,7 @@ public sealed class LogCopy : IDisposable
         while (true)
         {
             view = source();
-            var slice = view.Slice(from(view), PieceBytes, ReadLimit.LogEnd, minOneBatch: true);
+            var slice = view.Slice(from(view), ChunkBytes, ReadLimit.LogEnd, minOneBatch: true);
             if (!slice.IsStale)
             {
                 return slice;

@@ -15,7 +15,7 @@ internal static class CleanShutdownFile
     internal static long? Read(IDisk disk, string directory)
     {
         var path = Path.Join(directory, FileName);
-        return disk.FileExists(path) ? EpochOf(Encoding.UTF8.GetString(SmallFile.Read(disk, path))) : null;
+        return disk.FileExists(path) ? ParseEpoch(Encoding.UTF8.GetString(SmallFile.Read(disk, path))) : null;
     }
 
     /// <summary>Deletes the file durably, so that a later crash is detected.</summary>
@@ -34,7 +34,7 @@ internal static class CleanShutdownFile
             Encoding.UTF8.GetBytes($"{{\"version\":0,{EpochKey}{brokerEpoch.ToString(CultureInfo.InvariantCulture)}}}"));
 
     /// <summary>Returns the broker epoch, or -1 for the files of old Kafka versions, which have none.</summary>
-    private static long EpochOf(string text)
+    private static long ParseEpoch(string text)
     {
         var at = text.IndexOf(EpochKey, StringComparison.Ordinal);
         if (at < 0)

@@ -8,24 +8,24 @@ namespace Barnabas.Log.Directories;
 internal static class DirectoryListing
 {
     internal const string DeletedSuffix = "-delete", StraySuffix = "-stray", FutureSuffix = "-future";
-    private const int NameMax = 255;
+    private const int MaxNameLength = 255;
 
-    internal readonly record struct Found(
-        IReadOnlyList<PartitionDirectory> Partitions, IReadOnlyList<PartitionDirectory> Futures, IReadOnlyList<string> Leftovers,
+    internal readonly record struct Contents(
+        IReadOnlyList<PartitionDirectory> Partitions, IReadOnlyList<PartitionDirectory> Futures, IReadOnlyList<string> PendingDeletions,
         IReadOnlyList<string> Strays);
 
     /// <summary>
     /// Returns the partition, future, deleted and stray directories. Files are ignored. Any other subdirectory causes a
     /// <see cref="LogDirectoryException"/>.
     /// </summary>
-    internal static Found Read(IDisk disk, string path)
+    internal static Contents Read(IDisk disk, string path)
     {
         var (partitions, futures) = (new List<PartitionDirectory>(), new List<PartitionDirectory>());
-        var (leftovers, strays) = (new List<string>(), new List<string>());
+        var (pendingDeletions, strays) = (new List<string>(), new List<string>());
         foreach (var entry in disk.List(path))
         {
             var full = Path.Join(path, entry.Name);
-            if (!entry.IsDirectory || IsLeftAlone(entry.Name))
+            if (!entry.IsDirectory || IsIgnored(entry.Name))
             {
                 continue;
             }
@@ -36,12 +36,12 @@ internal static class DirectoryListing
             }
             else if (entry.Name.EndsWith(DeletedSuffix, StringComparison.Ordinal))
             {
-                leftovers.Add(full);
+                pendingDeletions.Add(full);
             }
-            else if (TopicPartition.TryParse(NameBeforeMove(entry.Name), out var partition))
+            else if (TopicPartition.TryParse(StripFutureSuffix(entry.Name), out var partition))
             {
                 var list = entry.Name.EndsWith(FutureSuffix, StringComparison.Ordinal) ? futures : partitions;
-                list.Add(Look(disk, partition, full));
+                list.Add(ReadPartitionDirectory(disk, partition, full));
             }
             else
             {
@@ -50,41 +50,41 @@ internal static class DirectoryListing
             }
         }
 
-        return new Found(partitions, futures, leftovers, strays);
+        return new Contents(partitions, futures, pendingDeletions, strays);
     }
 
     /// <summary>
     /// Returns a name such as <c>orders-3.0123456789abcdef0123456789abcdef-delete</c>. The part before the dot is shortened to fit the file
     /// system's limit.
     /// </summary>
-    internal static string AsideName(TopicPartition partition, Uuid unique, string suffix)
+    internal static string CreateUniqueName(TopicPartition partition, Uuid unique, string suffix)
     {
         var tail = string.Create(CultureInfo.InvariantCulture, $".{unique.High:x16}{unique.Low:x16}{suffix}");
         var name = partition.ToString();
-        return name[..Math.Min(name.Length, NameMax - tail.Length)] + tail;
+        return name[..Math.Min(name.Length, MaxNameLength - tail.Length)] + tail;
     }
 
-    private static PartitionDirectory Look(IDisk disk, TopicPartition partition, string path)
+    private static PartitionDirectory ReadPartitionDirectory(IDisk disk, TopicPartition partition, string path)
     {
         try
         {
-            var topicId = PartitionMetadataFile.Read(disk, path, out var isDamaged);
-            return new PartitionDirectory(partition, topicId, path, isDamaged
+            var topicId = PartitionMetadataFile.Read(disk, path, out var isCorrupt);
+            return new PartitionDirectory(partition, topicId, path, isCorrupt
                 ? $"{path} has a corrupt partition.metadata, so its topic is unknown. The directory is unchanged; write the topic ID into the "
                     + "file or move the directory elsewhere, then restart the broker"
                 : null);
         }
         catch (DiskAccessException e)
         {
-            return new PartitionDirectory(partition, null, path, PartitionDirectory.NoAccess(path, e));
+            return new PartitionDirectory(partition, null, path, PartitionDirectory.FormatAccessError(path, e));
         }
     }
 
     /// <summary>
     /// Returns the partition name within a future directory's name. A shortened name is misleading, so callers match by topic ID.
     /// </summary>
-    private static string NameBeforeMove(string name) =>
+    private static string StripFutureSuffix(string name) =>
         name.EndsWith(FutureSuffix, StringComparison.Ordinal) && name.LastIndexOf('.') is > 0 and var dot ? name[..dot] : name;
 
-    private static bool IsLeftAlone(string name) => name is "lost+found" or "remote-log-index-cache";
+    private static bool IsIgnored(string name) => name is "lost+found" or "remote-log-index-cache";
 }

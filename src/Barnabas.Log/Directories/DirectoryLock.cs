@@ -11,37 +11,37 @@ internal sealed class DirectoryLock : IDisposable
     internal const string FileName = ".lock";
     private readonly IDisk _disk;
     private readonly string _path;
-    private readonly IDisposable _held;
-    private bool _isToGo;
+    private readonly IDisposable _handle;
+    private bool _deleteOnDispose;
 
-    private DirectoryLock(IDisk disk, string path, IDisposable held, bool isToGo)
+    private DirectoryLock(IDisk disk, string path, IDisposable handle, bool deleteOnDispose)
     {
         _disk = disk;
         _path = path;
-        _held = held;
-        _isToGo = isToGo;
+        _handle = handle;
+        _deleteOnDispose = deleteOnDispose;
     }
 
     /// <summary>Acquires the lock, or returns null if it is already held.</summary>
-    internal static DirectoryLock? TryTake(IDisk disk, string directory)
+    internal static DirectoryLock? TryAcquire(IDisk disk, string directory)
     {
         var path = Path.Join(directory, FileName);
         var isNew = !disk.FileExists(path);
-        return disk.TryLock(path) is { } held ? new DirectoryLock(disk, path, held, isNew) : null;
+        return disk.TryLock(path) is { } handle ? new DirectoryLock(disk, path, handle, isNew) : null;
     }
 
     /// <summary>Keeps the lock file. Without this call, a file that was created for this lock is deleted on disposal.</summary>
-    internal void Keep() => _isToGo = false;
+    internal void Keep() => _deleteOnDispose = false;
 
     /// <summary>Releases the lock. Later calls do nothing.</summary>
     public void Dispose()
     {
         try
         {
-            if (_isToGo)
+            if (_deleteOnDispose)
             {
                 // The file is deleted while it is locked. The next process to lock it sees that it is unlinked, and creates a new one.
-                _isToGo = false;
+                _deleteOnDispose = false;
                 _disk.Delete(_path);
             }
         }
@@ -51,7 +51,7 @@ internal sealed class DirectoryLock : IDisposable
         }
         finally
         {
-            _held.Dispose();
+            _handle.Dispose();
         }
     }
 }

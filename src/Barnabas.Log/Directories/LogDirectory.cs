@@ -10,13 +10,13 @@ namespace Barnabas.Log.Directories;
 /// <param name="TopicId">The topic ID in <c>partition.metadata</c>, or null if the file is missing and the topic is therefore
 /// unknown.</param>
 /// <param name="Path">The full path.</param>
-/// <param name="Fault">A message for the operator that explains why the directory cannot be opened and what to do, or null if it is
+/// <param name="Error">A message for the operator that explains why the directory cannot be opened and what to do, or null if it is
 /// usable.</param>
-public sealed record PartitionDirectory(TopicPartition Partition, Uuid? TopicId, string Path, string? Fault = null)
+public sealed record PartitionDirectory(TopicPartition Partition, Uuid? TopicId, string Path, string? Error = null)
 {
     /// <summary>Returns the message for a directory that the broker's user cannot read or write.</summary>
-    public static string NoAccess(string path, DiskAccessException refusal) =>
-        $"{path} is not accessible ({refusal.Message}). It is unchanged; give the broker's user read and write access to it and "
+    public static string FormatAccessError(string path, DiskAccessException exception) =>
+        $"{path} is not accessible ({exception.Message}). It is unchanged; give the broker's user read and write access to it and "
         + "its contents, then restart the broker";
 }
 
@@ -44,23 +44,23 @@ public sealed class LogDirectory : IDisposable
     private readonly IReadOnlyList<string> _strays;
     private readonly Dictionary<TopicPartition, long> _recoveryPoints, _logStarts, _highWatermarks, _cleanerOffsets;
 
-    private LogDirectory(IDisk disk, string path, DirectoryLock held, Uuid newDirectoryId)
+    private LogDirectory(IDisk disk, string path, DirectoryLock directoryLock, Uuid newDirectoryId)
     {
         _disk = disk;
-        _lock = held;
+        _lock = directoryLock;
         Path = path;
         Meta = MetaProperties.Read(disk, path)
             ?? throw new LogDirectoryException($"{path} has no {MetaProperties.FileName}: format it first");
         _isIdNew = Meta.DirectoryId is null;
         Meta = Meta with { DirectoryId = Meta.DirectoryId ?? newDirectoryId };
-        _recoveryPoints = OffsetCheckpoint.Read(disk, At(OffsetCheckpoint.RecoveryPoints));
-        _logStarts = OffsetCheckpoint.Read(disk, At(OffsetCheckpoint.LogStarts));
-        _highWatermarks = OffsetCheckpoint.Read(disk, At(OffsetCheckpoint.HighWatermarks));
-        _cleanerOffsets = OffsetCheckpoint.Read(disk, At(OffsetCheckpoint.CleanerOffsets));
+        _recoveryPoints = OffsetCheckpoint.Read(disk, GetPath(OffsetCheckpoint.RecoveryPoints));
+        _logStarts = OffsetCheckpoint.Read(disk, GetPath(OffsetCheckpoint.LogStarts));
+        _highWatermarks = OffsetCheckpoint.Read(disk, GetPath(OffsetCheckpoint.HighWatermarks));
+        _cleanerOffsets = OffsetCheckpoint.Read(disk, GetPath(OffsetCheckpoint.CleanerOffsets));
         var found = DirectoryListing.Read(disk, path);
         Partitions = found.Partitions;
         Futures = found.Futures;
-        Leftovers = found.Leftovers;
+        PendingDeletions = found.PendingDeletions;
         _strays = found.Strays;
         var cleanEpoch = CleanShutdownFile.Read(disk, path);
         WasClean = cleanEpoch is not null;
@@ -70,7 +70,7 @@ public sealed class LogDirectory : IDisposable
     public string Path { get; }
 
     /// <summary>Returns the free and total bytes of the directory's file system. Blocks. Thread-safe.</summary>
-    public (long FreeBytes, long TotalBytes) Space() => _disk.Space(Path);
+    public (long FreeBytes, long TotalBytes) GetSpace() => _disk.GetSpace(Path);
 
     /// <summary>The contents of <c>meta.properties</c>. The directory ID is always set.</summary>
     public MetaProperties Meta { get; }
@@ -91,7 +91,7 @@ public sealed class LogDirectory : IDisposable
     public IReadOnlyList<PartitionDirectory> Futures { get; }
 
     /// <summary>The paths of directories that are marked as deleted. Pass them to <see cref="Remove"/> in the background.</summary>
-    public IReadOnlyList<string> Leftovers { get; }
+    public IReadOnlyList<string> PendingDeletions { get; }
 
     /// <summary>
     /// Classifies a path. Throws <see cref="LogDirectoryException"/> if it is neither empty nor a Kafka data directory.
@@ -109,7 +109,7 @@ public sealed class LogDirectory : IDisposable
             return DirectoryKind.Empty;
         }
 
-        string? strange = null;
+        string? unexpected = null;
         foreach (var entry in disk.List(path))
         {
             if (entry.Name == MetaProperties.FileName)
@@ -117,14 +117,14 @@ public sealed class LogDirectory : IDisposable
                 return DirectoryKind.Kafka;
             }
 
-            var isOurs = entry.Name is DirectoryLock.FileName or "lost+found" or MetaProperties.FileName + ".tmp" || isUnfinished?.Invoke(entry) == true;
-            strange ??= isOurs ? null : entry.Name;
+            var isExpected = entry.Name is DirectoryLock.FileName or "lost+found" or MetaProperties.FileName + ".tmp" || isUnfinished?.Invoke(entry) == true;
+            unexpected ??= isExpected ? null : entry.Name;
         }
 
-        return strange is null
+        return unexpected is null
             ? DirectoryKind.Empty
             : throw new LogDirectoryException(
-                $"{path} is neither empty nor a Kafka data directory: it contains '{strange}' but no {MetaProperties.FileName}; "
+                $"{path} is neither empty nor a Kafka data directory: it contains '{unexpected}' but no {MetaProperties.FileName}; "
                 + $"choose another directory, or restore {MetaProperties.FileName} if this one holds a broker's data");
     }
 
@@ -144,19 +144,19 @@ public sealed class LogDirectory : IDisposable
     /// </summary>
     public static LogDirectory Open(IDisk disk, string path, Uuid newDirectoryId)
     {
-        var held = DirectoryLock.TryTake(disk, path)
+        var directoryLock = DirectoryLock.TryAcquire(disk, path)
             ?? throw new LogDirectoryException($"{path} is in use by another broker; stop that broker, or choose another directory");
         LogDirectory? opened = null;
         try
         {
-            opened = new LogDirectory(disk, path, held, newDirectoryId);
+            opened = new LogDirectory(disk, path, directoryLock, newDirectoryId);
             return opened;
         }
         finally
         {
             if (opened is null)
             {
-                held.Dispose();
+                directoryLock.Dispose();
             }
         }
     }
@@ -175,7 +175,7 @@ public sealed class LogDirectory : IDisposable
     }
 
     /// <summary>Deletes the clean shutdown marker before logs are opened. If startup fails before this call, the marker remains.</summary>
-    public void Begin()
+    public void ClearCleanShutdown()
     {
         _lock.Keep();
         if (WasClean)
@@ -202,7 +202,7 @@ public sealed class LogDirectory : IDisposable
     public OpenedLog CreateFuture(
         TopicPartition partition, Uuid topicId, Uuid unique, LogConfig config, long startOffset, long nowMs) =>
         Create(
-            DirectoryListing.AsideName(partition, unique, DirectoryListing.FutureSuffix), partition, topicId, config, startOffset, nowMs);
+            DirectoryListing.CreateUniqueName(partition, unique, DirectoryListing.FutureSuffix), partition, topicId, config, startOffset, nowMs);
 
     /// <summary>
     /// Opens a future log found at startup. This requires a clean shutdown, because a future log is synced only when it is closed. The
@@ -225,7 +225,7 @@ public sealed class LogDirectory : IDisposable
     /// <param name="nowMs">The current wall-clock time.</param>
     public OpenedLog Promote(PartitionLog copy, long firstDirtyOffset, long nowMs)
     {
-        var path = At(copy.Partition.ToString());
+        var path = GetPath(copy.Partition.ToString());
         FaultPoint.Here("promote.before-rename");
         _disk.Rename(copy.DirectoryPath, path);
         FaultPoint.Here("promote.before-directory-sync");
@@ -250,25 +250,25 @@ public sealed class LogDirectory : IDisposable
     public bool HadCleanerOffsets => _cleanerOffsets.Count > 0;
 
     /// <summary>Returns the checkpointed high watermark as of startup, or 0.</summary>
-    public long HighWatermarkOf(TopicPartition partition) => _highWatermarks.GetValueOrDefault(partition);
+    public long GetHighWatermark(TopicPartition partition) => _highWatermarks.GetValueOrDefault(partition);
 
     /// <summary>
     /// Removes all other partitions from the checkpoints, so that a new log with the same name does not inherit their offsets. Call it
     /// before writing any other checkpoint. Blocks.
     /// </summary>
-    public void KeepCheckpoints(IReadOnlySet<TopicPartition> partitions)
+    public void PruneCheckpoints(IReadOnlySet<TopicPartition> partitions)
     {
-        Keep(_recoveryPoints, WriteRecoveryPoints);
-        Keep(_logStarts, WriteLogStarts);
-        Keep(_highWatermarks, WriteHighWatermarks);
-        Keep(_cleanerOffsets, WriteCleanerOffsets);
+        Prune(_recoveryPoints, WriteRecoveryPoints);
+        Prune(_logStarts, WriteLogStarts);
+        Prune(_highWatermarks, WriteHighWatermarks);
+        Prune(_cleanerOffsets, WriteCleanerOffsets);
 
-        void Keep(Dictionary<TopicPartition, long> offsets, Action<IReadOnlyCollection<PartitionOffset>> write)
+        void Prune(Dictionary<TopicPartition, long> offsets, Action<IReadOnlyCollection<PartitionOffset>> write)
         {
-            var others = offsets.Keys.Where(partition => !partitions.Contains(partition)).ToList();
-            if (others.Count > 0)
+            var stale = offsets.Keys.Where(partition => !partitions.Contains(partition)).ToList();
+            if (stale.Count > 0)
             {
-                others.ForEach(partition => offsets.Remove(partition));
+                stale.ForEach(partition => offsets.Remove(partition));
                 write([.. offsets.Select(offset => new PartitionOffset(offset.Key, offset.Value))]);
             }
         }
@@ -276,35 +276,35 @@ public sealed class LogDirectory : IDisposable
 
     /// <summary>Replaces the recovery point checkpoint. It must include every log in the directory.</summary>
     public void WriteRecoveryPoints(IReadOnlyCollection<PartitionOffset> offsets) =>
-        OffsetCheckpoint.Write(_disk, At(OffsetCheckpoint.RecoveryPoints), offsets);
+        OffsetCheckpoint.Write(_disk, GetPath(OffsetCheckpoint.RecoveryPoints), offsets);
 
     /// <summary>
     /// Replaces the log start offset checkpoint. It includes only logs that start after the base offset of their first segment.
     /// </summary>
     public void WriteLogStarts(IReadOnlyCollection<PartitionOffset> offsets) =>
-        OffsetCheckpoint.Write(_disk, At(OffsetCheckpoint.LogStarts), offsets);
+        OffsetCheckpoint.Write(_disk, GetPath(OffsetCheckpoint.LogStarts), offsets);
 
     /// <summary>Replaces the high watermark checkpoint. It includes every log except the metadata log.</summary>
     public void WriteHighWatermarks(IReadOnlyCollection<PartitionOffset> offsets) =>
-        OffsetCheckpoint.Write(_disk, At(OffsetCheckpoint.HighWatermarks), offsets);
+        OffsetCheckpoint.Write(_disk, GetPath(OffsetCheckpoint.HighWatermarks), offsets);
 
     /// <summary>Replaces the cleaner checkpoint. It includes only logs that have been compacted.</summary>
     public void WriteCleanerOffsets(IReadOnlyCollection<PartitionOffset> offsets) =>
-        OffsetCheckpoint.Write(_disk, At(OffsetCheckpoint.CleanerOffsets), offsets);
+        OffsetCheckpoint.Write(_disk, GetPath(OffsetCheckpoint.CleanerOffsets), offsets);
 
     /// <summary>
     /// Renames a partition's directory to end in <c>-delete</c>. Returns the new path, to be passed to <see cref="Remove"/> after
     /// <c>file.delete.delay.ms</c>. The log must be abandoned first.
     /// </summary>
-    public string MarkDeleted(TopicPartition partition, Uuid unique) => MarkDeleted(At(partition.ToString()), partition, unique);
+    public string MarkDeleted(TopicPartition partition, Uuid unique) => MarkDeleted(GetPath(partition.ToString()), partition, unique);
 
     /// <summary>Marks the directory at the given path as deleted, such as the future log of a canceled move.</summary>
     public string MarkDeleted(string path, TopicPartition partition, Uuid unique) =>
-        MoveAside(path, partition, unique, DirectoryListing.DeletedSuffix);
+        RenameWithSuffix(path, partition, unique, DirectoryListing.DeletedSuffix);
 
     /// <summary>Renames a directory that belongs to no known topic to end in <c>-stray</c>. Its data is kept.</summary>
     public string MarkStray(string path, TopicPartition partition, Uuid unique) =>
-        MoveAside(path, partition, unique, DirectoryListing.StraySuffix);
+        RenameWithSuffix(path, partition, unique, DirectoryListing.StraySuffix);
 
     /// <summary>
     /// Reverses a <see cref="MarkStray"/> of an earlier run, and opens the log with recovery. Returns null unless exactly one stray
@@ -314,18 +314,18 @@ public sealed class LogDirectory : IDisposable
     {
         var name = partition.ToString();
         var matches = _strays.Where(stray => stray.LastIndexOf('.') == name.Length && stray.StartsWith(name, StringComparison.Ordinal))
-            .Select(At).Where(path => PartitionMetadataFile.Read(_disk, path, out _) == topicId).ToList();
-        if (matches is not [var only])
+            .Select(GetPath).Where(path => PartitionMetadataFile.Read(_disk, path, out _) == topicId).ToList();
+        if (matches is not [var match])
         {
             return null;
         }
 
-        _disk.Rename(only, At(name));
+        _disk.Rename(match, GetPath(name));
         _disk.SyncDirectory(Path);
-        return OpenLog(partition, At(name), config, nowMs, isClean: false);
+        return OpenLog(partition, GetPath(name), config, nowMs, isClean: false);
     }
 
-    /// <summary>Deletes a directory returned by <see cref="MarkDeleted"/> or listed in <see cref="Leftovers"/>.</summary>
+    /// <summary>Deletes a directory returned by <see cref="MarkDeleted"/> or listed in <see cref="PendingDeletions"/>.</summary>
     public void Remove(string path)
     {
         FaultPoint.Here("aside.before-remove");
@@ -355,7 +355,7 @@ public sealed class LogDirectory : IDisposable
             Config = config,
             NowMs = nowMs,
             IsClean = isClean,
-            ClosesHoles = partition.Topic != MetadataTopic,
+            RemovesHoles = partition.Topic != MetadataTopic,
             TruncatesAtHole = canRefetch,
             RecoveryPoint = _recoveryPoints.GetValueOrDefault(partition),
             LogStartOffset = _logStarts.GetValueOrDefault(partition),
@@ -366,7 +366,7 @@ public sealed class LogDirectory : IDisposable
     private OpenedLog Create(
         string name, TopicPartition partition, Uuid topicId, LogConfig config, long startOffset, long nowMs)
     {
-        var path = At(name);
+        var path = GetPath(name);
         FaultPoint.Here("create.before-directory");
         _disk.CreateDirectory(path);
         FaultPoint.Here("create.before-metadata");
@@ -386,13 +386,13 @@ public sealed class LogDirectory : IDisposable
         });
     }
 
-    private string MoveAside(string path, TopicPartition partition, Uuid unique, string suffix)
+    private string RenameWithSuffix(string path, TopicPartition partition, Uuid unique, string suffix)
     {
-        var name = DirectoryListing.AsideName(partition, unique, suffix);
+        var name = DirectoryListing.CreateUniqueName(partition, unique, suffix);
         FaultPoint.Here("aside.before-rename");
         try
         {
-            _disk.Rename(path, At(name));
+            _disk.Rename(path, GetPath(name));
         }
         catch (CrossDeviceException) when (suffix == DirectoryListing.DeletedSuffix)
         {
@@ -401,12 +401,12 @@ public sealed class LogDirectory : IDisposable
         }
         catch (CrossDeviceException)
         {
-            MoveFiles(path, At(name));
+            MoveFiles(path, GetPath(name));
         }
 
         FaultPoint.Here("aside.before-directory-sync");
         _disk.SyncDirectory(Path);
-        return At(name);
+        return GetPath(name);
     }
 
     // A directory from a container image layer cannot be renamed as a whole. The file that identifies the topic is moved last.
@@ -422,5 +422,5 @@ public sealed class LogDirectory : IDisposable
         _disk.DeleteDirectory(from);
     }
 
-    private string At(string name) => System.IO.Path.Join(Path, name);
+    private string GetPath(string name) => System.IO.Path.Join(Path, name);
 }

@@ -29,7 +29,7 @@ internal static class OffsetCheckpoint
 
         try
         {
-            foreach (var line in CheckpointText.Entries(SmallFile.Read(disk, path), path))
+            foreach (var line in CheckpointText.ParseEntries(SmallFile.Read(disk, path), path))
             {
                 var fields = line.Split(' ');
                 if (fields.Length != 3

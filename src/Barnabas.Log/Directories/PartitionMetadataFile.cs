@@ -11,12 +11,12 @@ internal static class PartitionMetadataFile
     private const string Version = "version: 0", IdKey = "topic_id: ";
 
     /// <summary>
-    /// Returns the topic ID, or null if the file is missing or unparsable. <paramref name="isDamaged"/> is set in the latter case.
+    /// Returns the topic ID, or null if the file is missing or unparsable. <paramref name="isCorrupt"/> is set in the latter case.
     /// </summary>
-    internal static Uuid? Read(IDisk disk, string directory, out bool isDamaged)
+    internal static Uuid? Read(IDisk disk, string directory, out bool isCorrupt)
     {
         var path = Path.Join(directory, SegmentNames.PartitionMetadata);
-        isDamaged = false;
+        isCorrupt = false;
         if (!disk.FileExists(path))
         {
             return null;
@@ -31,7 +31,7 @@ internal static class PartitionMetadataFile
             }
         }
 
-        isDamaged = true;
+        isCorrupt = true;
         return null;
     }
 

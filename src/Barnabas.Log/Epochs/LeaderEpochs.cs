@@ -46,8 +46,8 @@ public sealed class LeaderEpochs
             return this;
         }
 
-        var kept = _entries.Where(e => e.Epoch < epoch && e.StartOffset < startOffset);
-        return new LeaderEpochs([.. kept, new EpochEntry(epoch, startOffset)]);
+        var retained = _entries.Where(e => e.Epoch < epoch && e.StartOffset < startOffset);
+        return new LeaderEpochs([.. retained, new EpochEntry(epoch, startOffset)]);
     }
 
     /// <summary>
@@ -55,9 +55,9 @@ public sealed class LeaderEpochs
     /// to its offset, the newer epochs are removed. That happens when this node leads without writing anything, then follows a leader that
     /// has more records of an earlier epoch.
     /// </summary>
-    public LeaderEpochs Fitting(int epoch, long baseOffset) =>
+    public LeaderEpochs WithBatch(int epoch, long baseOffset) =>
         epoch > Latest ? With(epoch, baseOffset)
-        : epoch >= 0 && epoch < Latest && EpochOf(baseOffset) > epoch ? TruncatedTo(baseOffset).With(epoch, baseOffset)
+        : epoch >= 0 && epoch < Latest && GetEpochAt(baseOffset) > epoch ? TruncatedTo(baseOffset).With(epoch, baseOffset)
         : this;
 
     /// <summary>Returns the history without the epochs that start at or after the log end offset.</summary>
@@ -77,13 +77,13 @@ public sealed class LeaderEpochs
         }
 
         // A loop avoids allocating a closure. This method runs for every published view.
-        var holder = _entries.Length - 1;
-        while (_entries[holder].StartOffset > logStartOffset)
+        var index = _entries.Length - 1;
+        while (_entries[index].StartOffset > logStartOffset)
         {
-            holder--;
+            index--;
         }
 
-        return new LeaderEpochs([new EpochEntry(_entries[holder].Epoch, logStartOffset), .. _entries[(holder + 1)..]]);
+        return new LeaderEpochs([new EpochEntry(_entries[index].Epoch, logStartOffset), .. _entries[(index + 1)..]]);
     }
 
     /// <summary>
@@ -91,7 +91,7 @@ public sealed class LeaderEpochs
     /// Returns (-1, -1) if the history is empty or the requested epoch is newer than all entries. For an epoch older than all entries,
     /// returns that epoch and the start offset of the oldest entry.
     /// </summary>
-    public EpochEntry EndOffsetFor(int epoch, long logEndOffset)
+    public EpochEntry GetEndOffset(int epoch, long logEndOffset)
     {
         if (epoch == UndefinedEpoch || _entries.Length == 0 || epoch > Latest)
         {
@@ -108,10 +108,10 @@ public sealed class LeaderEpochs
     }
 
     /// <summary>Returns the epoch in which an offset was written, or -1.</summary>
-    public int EpochOf(long offset)
+    public int GetEpochAt(long offset)
     {
-        var holder = Array.FindLastIndex(_entries, e => e.StartOffset <= offset);
-        return holder < 0 ? UndefinedEpoch : _entries[holder].Epoch;
+        var index = Array.FindLastIndex(_entries, e => e.StartOffset <= offset);
+        return index < 0 ? UndefinedEpoch : _entries[index].Epoch;
     }
 
     /// <summary>Returns the contents of <c>leader-epoch-checkpoint</c>.</summary>
@@ -131,7 +131,7 @@ public sealed class LeaderEpochs
     internal static LeaderEpochs FromBytes(ReadOnlySpan<byte> bytes, string path)
     {
         var result = Empty;
-        foreach (var line in CheckpointText.Entries(bytes, path))
+        foreach (var line in CheckpointText.ParseEntries(bytes, path))
         {
             var fields = line.Split(' ');
             if (fields.Length != 2 || !int.TryParse(fields[0], out var epoch) || !long.TryParse(fields[1], out var start))

@@ -21,7 +21,7 @@ internal enum CloseState
 /// <summary>Tracks the changes that have not been handed to a flush job yet. Owned by the log's owner.</summary>
 internal sealed class FlushBacklog(IDisk disk, string directory)
 {
-    private const int SealedPerJobMax = 8;
+    private const int MaxSealedPerJob = 8;
     private readonly List<Segment> _sealed = [];
     private readonly List<(long Offset, byte[] Bytes)> _snapshots = [];
     private bool _epochsChanged;
@@ -35,7 +35,7 @@ internal sealed class FlushBacklog(IDisk disk, string directory)
     internal bool HasWork => _sealed.Count > 0 || _snapshots.Count > 0 || _wasTruncated;
 
     /// <summary>Creates the backlog of what loading the log left unflushed.</summary>
-    internal static FlushBacklog Of(LoadedLog loaded)
+    internal static FlushBacklog FromLoadedLog(LoadedLog loaded)
     {
         var backlog = new FlushBacklog(loaded.Disk, loaded.DirectoryPath) { _directoryChanged = true };
         backlog._sealed.AddRange(loaded.Unflushed);
@@ -48,7 +48,7 @@ internal sealed class FlushBacklog(IDisk disk, string directory)
     internal void AddSnapshot(long offset, byte[] bytes) => _snapshots.Add((offset, bytes));
 
     /// <summary>Returns the number of leading segments that have no pending flush.</summary>
-    internal int CountBefore(ReadOnlySpan<Segment> segments)
+    internal int CountFlushed(ReadOnlySpan<Segment> segments)
     {
         var count = 0;
         while (count < segments.Length && !_sealed.Contains(segments[count]))
@@ -59,14 +59,14 @@ internal sealed class FlushBacklog(IDisk disk, string directory)
         return count;
     }
 
-    internal void OnEpochs() => _epochsChanged = true;
+    internal void OnEpochsChanged() => _epochsChanged = true;
 
-    internal void OnDirectory() => _directoryChanged = true;
+    internal void OnDirectoryChanged() => _directoryChanged = true;
 
     /// <summary>
     /// Drops what a truncation made obsolete: segments that were deleted or truncated, and snapshots after the new log end offset.
     /// </summary>
-    internal void Keep(Segment[] segments, long logEnd)
+    internal void OnTruncated(Segment[] segments, long logEnd)
     {
         _sealed.RemoveAll(segment => !segments.Contains(segment));
         _snapshots.RemoveAll(snapshot => snapshot.Offset > logEnd);
@@ -89,15 +89,15 @@ internal sealed class FlushBacklog(IDisk disk, string directory)
     /// unflushed, the recovery point advances early and other logs get their turn. <paramref name="endOffset"/> is the base offset of the
     /// active segment.
     /// </summary>
-    internal FlushJob TakeSome(long endOffset, int generation, LeaderEpochs epochs)
+    internal FlushJob TakeOldest(long endOffset, int generation, LeaderEpochs epochs)
     {
-        if (_sealed.Count <= SealedPerJobMax)
+        if (_sealed.Count <= MaxSealedPerJob)
         {
             return Take(null, endOffset, generation, epochs);
         }
 
-        var later = _sealed[SealedPerJobMax..];
-        _sealed.RemoveRange(SealedPerJobMax, later.Count);
+        var later = _sealed[MaxSealedPerJob..];
+        _sealed.RemoveRange(MaxSealedPerJob, later.Count);
         var end = later[0].BaseOffset;
         var laterSnapshots = _snapshots.FindAll(snapshot => snapshot.Offset > end);
         _snapshots.RemoveAll(snapshot => snapshot.Offset > end);
@@ -128,6 +128,6 @@ internal sealed class FlushBacklog(IDisk disk, string directory)
         _epochsChanged = false;
         _directoryChanged = false;
         _wasTruncated = false;
-        return job.Hold();
+        return job.RetainSegments();
     }
 }

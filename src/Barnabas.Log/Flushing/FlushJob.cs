@@ -55,7 +55,7 @@ public sealed class FlushJob
     {
         try
         {
-            RunAndHold();
+            RunAndKeepOpen();
         }
         finally
         {
@@ -64,10 +64,10 @@ public sealed class FlushJob
     }
 
     /// <summary>
-    /// Like <see cref="Run"/>, but keeps the files open, so that the job can be retried after a <see cref="ShortageException"/>. No other
+    /// Like <see cref="Run"/>, but keeps the files open, so that the job can be retried after a <see cref="ResourceExhaustedException"/>. No other
     /// exception permits a retry. Call <see cref="Abandon"/> afterwards.
     /// </summary>
-    public void RunAndHold()
+    public void RunAndKeepOpen()
     {
         try
         {
@@ -82,16 +82,16 @@ public sealed class FlushJob
     /// <summary>Releases the files. Call it only once.</summary>
     public void Abandon()
     {
-        foreach (var segment in Held())
+        foreach (var segment in GetSegments())
         {
             segment.Lease.Release();
         }
     }
 
     /// <summary>Keeps the files open until the job has run, even if the log deletes their segments.</summary>
-    internal FlushJob Hold()
+    internal FlushJob RetainSegments()
     {
-        foreach (var segment in Held())
+        foreach (var segment in GetSegments())
         {
             Check.That(segment.Lease.TryRetain());
         }
@@ -102,15 +102,15 @@ public sealed class FlushJob
     /// <summary>Writes and syncs the index files of a segment that no longer changes.</summary>
     internal static void WriteIndexes(IDisk disk, Segment segment)
     {
-        SmallFile.WriteWhole(disk, segment.PathOf(SegmentNames.OffsetIndex), segment.Offsets.ToBytes());
-        SmallFile.WriteWhole(disk, segment.PathOf(SegmentNames.TimeIndex), segment.Times.ToBytes());
+        SmallFile.WriteAndRename(disk, segment.GetPath(SegmentNames.OffsetIndex), segment.Offsets.ToBytes());
+        SmallFile.WriteAndRename(disk, segment.GetPath(SegmentNames.TimeIndex), segment.Times.ToBytes());
         if (!segment.Transactions.Entries.IsEmpty)
         {
-            SmallFile.WriteWhole(disk, segment.PathOf(SegmentNames.TransactionIndex), segment.Transactions.ToBytes());
+            SmallFile.WriteAndRename(disk, segment.GetPath(SegmentNames.TransactionIndex), segment.Transactions.ToBytes());
         }
     }
 
-    private IEnumerable<Segment> Held() => Active is null ? Sealed : Sealed.Append(Active);
+    private IEnumerable<Segment> GetSegments() => Active is null ? Sealed : Sealed.Append(Active);
 
     private void RunAll()
     {
@@ -139,7 +139,7 @@ public sealed class FlushJob
         foreach (var (offset, bytes) in Snapshots)
         {
             FaultPoint.Here("flush.before-snapshot");
-            SmallFile.WriteWhole(_disk, SegmentNames.PathOf(_directory, offset, SegmentNames.ProducerSnapshot), bytes);
+            SmallFile.WriteAndRename(_disk, SegmentNames.GetPath(_directory, offset, SegmentNames.ProducerSnapshot), bytes);
         }
 
         if (Epochs is not null)

@@ -43,7 +43,7 @@ internal sealed class OffsetIndex
     }
 
     /// <summary>Returns a copy with the entries whose batch starts before <paramref name="position"/>.</summary>
-    internal OffsetIndex CutAt(int position)
+    internal OffsetIndex TruncateAt(int position)
     {
         var entries = Entries();
         var count = entries.Length;
@@ -81,7 +81,7 @@ internal sealed class OffsetIndex
     }
 
     /// <summary>Returns the last indexed batch position in (<paramref name="after"/>, <paramref name="upTo"/>], or -1.</summary>
-    internal int LastPosition(int after, int upTo)
+    internal int FindLastPosition(int after, int upTo)
     {
         var entries = Entries();
         var low = 0;
@@ -106,7 +106,7 @@ internal sealed class OffsetIndex
     /// Returns the relative last offset of the first indexed batch at or after a position, or -1. At exactly the first entry's position it
     /// returns the second entry, as Kafka does. This determines which aborted transactions a fetch lists.
     /// </summary>
-    internal int FirstAt(int position)
+    internal int FindOffsetAtOrAfter(int position)
     {
         var entries = Entries();
         var low = 0;

@@ -46,7 +46,7 @@ internal sealed class TimeIndex
     }
 
     /// <summary>Returns a copy with the entries up to an offset.</summary>
-    internal TimeIndex CutAfter(int relativeOffset)
+    internal TimeIndex TruncateAfter(int relativeOffset)
     {
         var entries = Entries();
         var count = entries.Length;

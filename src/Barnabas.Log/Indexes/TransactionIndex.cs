@@ -104,8 +104,8 @@ internal sealed class TransactionIndex
                 BinaryPrimitives.ReadInt64BigEndian(at[10..]),
                 BinaryPrimitives.ReadInt64BigEndian(at[18..]),
                 BinaryPrimitives.ReadInt64BigEndian(at[26..]));
-            var above = i == 0 ? baseOffset - 1 : entries[i - 1].LastOffset;
-            if (BinaryPrimitives.ReadInt16BigEndian(at) != 0 || !IsPlausible(entries[i], above, endOffset))
+            var previousOffset = i == 0 ? baseOffset - 1 : entries[i - 1].LastOffset;
+            if (BinaryPrimitives.ReadInt16BigEndian(at) != 0 || !IsPlausible(entries[i], previousOffset, endOffset))
             {
                 return null;
             }
@@ -114,8 +114,8 @@ internal sealed class TransactionIndex
         return new TransactionIndex(entries);
     }
 
-    private static bool IsPlausible(in AbortedTransaction entry, long above, long endOffset) =>
+    private static bool IsPlausible(in AbortedTransaction entry, long previousOffset, long endOffset) =>
         entry.ProducerId >= 0 && entry.FirstOffset >= 0 && entry.FirstOffset <= entry.LastOffset
-        && entry.LastOffset > above && entry.LastOffset < endOffset
+        && entry.LastOffset > previousOffset && entry.LastOffset < endOffset
         && entry.LastStableOffset >= 0 && entry.LastStableOffset <= entry.LastOffset + 1;
 }

@@ -8,33 +8,33 @@ namespace Barnabas.Log.Inspection;
 /// <summary>Verifies the indexes of a log against its data. Startup checks only their ends. Stateless; blocks.</summary>
 public static class IndexCheck
 {
-    /// <summary>Returns the paths of the invalid index files, skipping the last <paramref name="segmentsLeftOut"/> segments.</summary>
-    public static IReadOnlyList<string> Run(IDisk disk, string directory, int segmentsLeftOut)
+    /// <summary>Returns the paths of the invalid index files, skipping the last <paramref name="skipLastSegments"/> segments.</summary>
+    public static IReadOnlyList<string> Run(IDisk disk, string directory, int skipLastSegments)
     {
-        var wrong = new List<string>();
+        var invalid = new List<string>();
         var files = disk.List(directory).Select(entry => entry.Name).ToHashSet(StringComparer.Ordinal);
-        var bases = files.Where(name => SegmentNames.TryParse(name, SegmentNames.Data, out _)).Order(StringComparer.Ordinal).ToList();
-        foreach (var name in bases.SkipLast(segmentsLeftOut))
+        var segmentFiles = files.Where(name => SegmentNames.TryParse(name, SegmentNames.Data, out _)).Order(StringComparer.Ordinal).ToList();
+        foreach (var name in segmentFiles.SkipLast(skipLastSegments))
         {
             SegmentNames.TryParse(name, SegmentNames.Data, out var baseOffset);
-            var offsets = SegmentNames.PathOf(directory, baseOffset, SegmentNames.OffsetIndex);
-            if (files.Contains(Path.GetFileName(offsets)) && !Fits(disk, offsets, Path.Join(directory, name), baseOffset))
+            var offsets = SegmentNames.GetPath(directory, baseOffset, SegmentNames.OffsetIndex);
+            if (files.Contains(Path.GetFileName(offsets)) && !MatchesData(disk, offsets, Path.Join(directory, name), baseOffset))
             {
-                wrong.Add(offsets);
+                invalid.Add(offsets);
             }
 
-            var times = SegmentNames.PathOf(directory, baseOffset, SegmentNames.TimeIndex);
+            var times = SegmentNames.GetPath(directory, baseOffset, SegmentNames.TimeIndex);
             if (files.Contains(Path.GetFileName(times)) && TimeIndex.FromBytes(SmallFile.Read(disk, times)) is null)
             {
-                wrong.Add(times);
+                invalid.Add(times);
             }
         }
 
-        return wrong;
+        return invalid;
     }
 
     // Each entry must point to the start of the batch that ends with its offset.
-    private static bool Fits(IDisk disk, string path, string dataPath, long baseOffset)
+    private static bool MatchesData(IDisk disk, string path, string dataPath, long baseOffset)
     {
         var bytes = SmallFile.Read(disk, path);
         if (OffsetIndex.FromBytes(bytes) is not { } index)
@@ -47,8 +47,8 @@ public static class IndexCheck
         for (var i = 0; i < index.Count; i++)
         {
             var (relativeOffset, position) = OffsetIndex.ReadEntry(bytes.AsSpan(i * OffsetIndex.EntryBytes));
-            var there = data.Read(header, position);
-            if (!StoredBatch.TryRead(header[..there], out var batch) || batch.LastOffset != baseOffset + relativeOffset)
+            var bytesRead = data.Read(header, position);
+            if (!StoredBatch.TryRead(header[..bytesRead], out var batch) || batch.LastOffset != baseOffset + relativeOffset)
             {
                 return false;
             }

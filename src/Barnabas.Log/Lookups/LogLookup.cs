@@ -16,15 +16,15 @@ public readonly record struct TimestampedOffset(long Offset, long TimestampMs, i
 /// </summary>
 public static class LogLookup
 {
-    private const int RecordsBytesMax = 1 << 28;
+    private const int MaxRecordsBytes = 1 << 28;
     private const int ScanBytes = 4096;
 
     /// <summary>Returns the log start offset, and its epoch if known.</summary>
     public static TimestampedOffset Earliest(LogView view) =>
-        new(view.LogStartOffset, -1, view.Epochs.EpochOf(view.LogStartOffset));
+        new(view.LogStartOffset, -1, view.Epochs.GetEpochAt(view.LogStartOffset));
 
     /// <summary>Returns the offset after the last record that a reader may see.</summary>
-    public static TimestampedOffset Latest(LogView view, ReadLimit limit) => new(view.OffsetOf(limit), -1, view.Epochs.Latest);
+    public static TimestampedOffset Latest(LogView view, ReadLimit limit) => new(view.GetOffset(limit), -1, view.Epochs.Latest);
 
     /// <summary>
     /// Returns the first record at or after the log start offset with this timestamp or a later one, or null. As in Kafka, only one segment
@@ -36,7 +36,7 @@ public static class LogLookup
         {
             if (view.Segments[index].RetentionTimestampMs >= timestampMs)
             {
-                return InSegment(view, index, new Sought(timestampMs, view.LogStartOffset, IsExact: false));
+                return SearchSegment(view, index, new TimestampQuery(timestampMs, view.LogStartOffset, IsExact: false));
             }
         }
 
@@ -58,8 +58,8 @@ public static class LogLookup
             }
         }
 
-        var found = WithMaxTimestamp(view, best, view.Segments[best].MaxTimestampMs);
-        return found is null && best == view.Segments.Length - 1 ? MaxTimestampAsShown(view) : found;
+        var found = FindExactTimestamp(view, best, view.Segments[best].MaxTimestampMs);
+        return found is null && best == view.Segments.Length - 1 ? FindMaxTimestampInView(view) : found;
     }
 
     /// <summary>
@@ -68,7 +68,7 @@ public static class LogLookup
     /// </summary>
     public static long? TimestampAt(LogView view, long offset)
     {
-        for (var index = view.SegmentIndexOf(offset); index < view.Segments.Length; index++)
+        for (var index = view.FindSegmentIndex(offset); index < view.Segments.Length; index++)
         {
             var segment = view.Segments[index];
             if (!segment.Lease.TryRetain())
@@ -78,7 +78,7 @@ public static class LogLookup
 
             try
             {
-                if (FirstFrom(segment, view.EndOf(index), offset) is { } batch)
+                if (FindFirstDataBatch(segment, view.GetEndPosition(index), offset) is { } batch)
                 {
                     var written = batch.Magic == RecordBatchHeader.MagicV2 ? GetWriteTime(batch.Header) : batch.MaxTimestamp;
                     return batch.BaseOffset < view.HighWatermark && written >= 0 ? written : null;
@@ -100,10 +100,10 @@ public static class LogLookup
     public static long GetWriteTime(in RecordBatchHeader header) =>
         !header.HasDeleteHorizon && header.TimestampType == TimestampType.CreateTime ? header.BaseTimestamp : header.MaxTimestamp;
 
-    private static StoredBatch? FirstFrom(Segment segment, int end, long offset)
+    private static StoredBatch? FindFirstDataBatch(Segment segment, int end, long offset)
     {
         Span<byte> buffer = stackalloc byte[ScanBytes];
-        var scan = segment.Scan(segment.PositionOf(offset, end, mayRead: true), end, buffer);
+        var scan = segment.Scan(segment.FindPosition(offset, end, mayRead: true), end, buffer);
         while (scan.MoveNext(out var batch))
         {
             if (batch.LastOffset >= offset && !batch.IsControl)
@@ -116,10 +116,10 @@ public static class LogLookup
     }
 
     // The active segment has grown past the view, so the view's largest timestamp must be found by scanning its batches.
-    private static TimestampedOffset? MaxTimestampAsShown(LogView view)
+    private static TimestampedOffset? FindMaxTimestampInView(LogView view)
     {
         var active = view.Segments.Length - 1;
-        var (best, max) = (active, MaxTimestampOfBatches(view.Segments[active], view.EndOf(active)));
+        var (best, max) = (active, ScanMaxTimestamp(view.Segments[active], view.GetEndPosition(active)));
         for (var index = 0; index < active; index++)
         {
             if (view.Segments[index].MaxTimestampMs >= max)
@@ -128,10 +128,10 @@ public static class LogLookup
             }
         }
 
-        return WithMaxTimestamp(view, best, max);
+        return FindExactTimestamp(view, best, max);
     }
 
-    private static long MaxTimestampOfBatches(Segment segment, int end)
+    private static long ScanMaxTimestamp(Segment segment, int end)
     {
         var max = long.MinValue;
         if (!segment.Lease.TryRetain())
@@ -156,10 +156,10 @@ public static class LogLookup
         return max;
     }
 
-    private static TimestampedOffset? WithMaxTimestamp(LogView view, int index, long maxTimestampMs) =>
-        InSegment(view, index, new Sought(maxTimestampMs, FromOffset: 0, IsExact: true));
+    private static TimestampedOffset? FindExactTimestamp(LogView view, int index, long maxTimestampMs) =>
+        SearchSegment(view, index, new TimestampQuery(maxTimestampMs, FromOffset: 0, IsExact: true));
 
-    private static TimestampedOffset? InSegment(LogView view, int index, in Sought sought)
+    private static TimestampedOffset? SearchSegment(LogView view, int index, in TimestampQuery query)
     {
         var segment = view.Segments[index];
         if (!segment.Lease.TryRetain())
@@ -169,7 +169,7 @@ public static class LogLookup
 
         try
         {
-            return Walk(view, index, sought);
+            return ScanSegment(view, index, query);
         }
         finally
         {
@@ -177,16 +177,16 @@ public static class LogLookup
         }
     }
 
-    private static TimestampedOffset? Walk(LogView view, int index, in Sought sought)
+    private static TimestampedOffset? ScanSegment(LogView view, int index, in TimestampQuery query)
     {
         var segment = view.Segments[index];
-        var end = view.EndOf(index);
-        var from = segment.BaseOffset + segment.Times.Floor(sought.TimestampMs).RelativeOffset;
+        var end = view.GetEndPosition(index);
+        var from = segment.BaseOffset + segment.Times.Floor(query.TimestampMs).RelativeOffset;
         Span<byte> buffer = stackalloc byte[ScanBytes];
-        var scan = segment.Scan(segment.PositionOf(from, end, mayRead: true), end, buffer);
+        var scan = segment.Scan(segment.FindPosition(from, end, mayRead: true), end, buffer);
         while (scan.MoveNext(out var batch))
         {
-            if (sought.MayLieIn(batch) && InBatch(segment, scan.Position, batch, sought) is { } found)
+            if (query.MayMatch(batch) && SearchBatch(segment, scan.Position, batch, query) is { } found)
             {
                 return found;
             }
@@ -195,14 +195,14 @@ public static class LogLookup
         return null;
     }
 
-    private static TimestampedOffset? InBatch(Segment segment, int position, in StoredBatch batch, in Sought sought)
+    private static TimestampedOffset? SearchBatch(Segment segment, int position, in StoredBatch batch, in TimestampQuery query)
     {
         if (batch.Magic != RecordBatchHeader.MagicV2)
         {
             return new TimestampedOffset(batch.LastOffset, batch.MaxTimestamp, -1);
         }
 
-        if (batch.Header.TimestampType == TimestampType.LogAppendTime && batch.BaseOffset >= sought.FromOffset)
+        if (batch.Header.TimestampType == TimestampType.LogAppendTime && batch.BaseOffset >= query.FromOffset)
         {
             return new TimestampedOffset(batch.BaseOffset, batch.MaxTimestamp, batch.LeaderEpoch);
         }
@@ -211,7 +211,7 @@ public static class LogLookup
         segment.Data.Read(bytes, position);
         try
         {
-            return FirstRecord(batch, bytes.AsSpan(RecordBatchHeader.HeaderBytes), sought);
+            return FindFirstRecord(batch, bytes.AsSpan(RecordBatchHeader.HeaderBytes), query);
         }
         catch (MalformedException)
         {
@@ -219,22 +219,22 @@ public static class LogLookup
         }
     }
 
-    private static TimestampedOffset? FirstRecord(in StoredBatch batch, ReadOnlySpan<byte> body, in Sought sought)
+    private static TimestampedOffset? FindFirstRecord(in StoredBatch batch, ReadOnlySpan<byte> body, in TimestampQuery query)
     {
-        using var plain = new ByteWriter();
+        using var decompressed = new ByteWriter();
         var codec = batch.Header.Compression;
-        if (codec != CompressionType.None && RecordCompression.Decompress(codec, body, plain, RecordsBytesMax) != ErrorCode.None)
+        if (codec != CompressionType.None && RecordCompression.Decompress(codec, body, decompressed, MaxRecordsBytes) != ErrorCode.None)
         {
             return null;
         }
 
         var isAppendTime = batch.Header.TimestampType == TimestampType.LogAppendTime;
-        var reader = new RecordReader(codec == CompressionType.None ? body : plain.Written, batch.Header.RecordCount);
+        var reader = new RecordReader(codec == CompressionType.None ? body : decompressed.Written, batch.Header.RecordCount);
         while (reader.TryRead(out var record))
         {
             var offset = batch.BaseOffset + record.OffsetDelta;
             var timestamp = isAppendTime ? batch.MaxTimestamp : batch.Header.BaseTimestamp + record.TimestampDelta;
-            if (timestamp >= sought.TimestampMs && offset >= sought.FromOffset)
+            if (timestamp >= query.TimestampMs && offset >= query.FromOffset)
             {
                 return new TimestampedOffset(offset, timestamp, batch.LeaderEpoch);
             }
@@ -244,9 +244,9 @@ public static class LogLookup
     }
 
     /// <summary>Matches the first record at or after an offset with exactly this timestamp or, unless exact, a later one.</summary>
-    private readonly record struct Sought(long TimestampMs, long FromOffset, bool IsExact)
+    private readonly record struct TimestampQuery(long TimestampMs, long FromOffset, bool IsExact)
     {
-        public bool MayLieIn(in StoredBatch batch) =>
+        public bool MayMatch(in StoredBatch batch) =>
             batch.LastOffset >= FromOffset && (IsExact ? batch.MaxTimestamp == TimestampMs : batch.MaxTimestamp >= TimestampMs);
     }
 }

@@ -42,12 +42,12 @@ internal sealed class OpenTransactions
     {
         if (_completed.Count > 0)
         {
-            ForgetBelow(highWatermark);
+            RemoveCompletedBelow(highWatermark);
         }
     }
 
     // This is a separate method because its closure is allocated on method entry.
-    private void ForgetBelow(long offset) => _completed.RemoveAll(t => t.LastOffset < offset);
+    private void RemoveCompletedBelow(long offset) => _completed.RemoveAll(t => t.LastOffset < offset);
 
     /// <summary>Returns the first undecided offset, or <paramref name="highWatermark"/> if that is lower.</summary>
     internal long LastStableOffset(long highWatermark)

@@ -4,6 +4,6 @@ namespace Barnabas.Log.Producers;
 public readonly record struct ProducerDescription(
     long ProducerId, int Epoch, int LastSequence, long LastTimestampMs, int CoordinatorEpoch, long TransactionFirstOffset)
 {
-    internal static ProducerDescription Of(ProducerEntry entry) => new(
+    internal static ProducerDescription FromEntry(ProducerEntry entry) => new(
         entry.ProducerId, entry.Epoch, entry.LastSequence, entry.LastTimestampMs, entry.CoordinatorEpoch, entry.TransactionFirstOffset);
 }

@@ -11,7 +11,7 @@ internal readonly record struct ProducerBatch(int LastSequence, int OffsetDelta,
 /// <summary>The state of one producer ID in a log: its epoch, last five batches and open transaction. Owned by the log's owner.</summary>
 internal sealed class ProducerEntry(long producerId)
 {
-    private const int EarlierMax = 4;
+    private const int MaxEarlierBatches = 4;
 
     // Most short-lived producers write only one batch, so the ring of earlier batches is allocated on demand.
     private ProducerBatch _last;
@@ -46,7 +46,7 @@ internal sealed class ProducerEntry(long producerId)
     internal int LastSequence => Count == 0 ? -1 : Last.LastSequence;
 
     /// <summary>Sets the epoch. If it changed, the cached batches are cleared.</summary>
-    internal void MoveTo(short epoch)
+    internal void SetEpoch(short epoch)
     {
         if (epoch != Epoch)
         {
@@ -60,20 +60,20 @@ internal sealed class ProducerEntry(long producerId)
     {
         if (_count > 0)
         {
-            _earlier ??= new ProducerBatch[EarlierMax];
+            _earlier ??= new ProducerBatch[MaxEarlierBatches];
             _earlier[_next] = _last;
-            _next = (byte)((_next + 1) % EarlierMax);
+            _next = (byte)((_next + 1) % MaxEarlierBatches);
         }
 
         _last = batch;
-        _count = (byte)Math.Min(_count + 1, EarlierMax + 1);
+        _count = (byte)Math.Min(_count + 1, MaxEarlierBatches + 1);
     }
 
     /// <summary>Finds a cached batch with exactly these sequence numbers.</summary>
     internal bool TryFind(int baseSequence, int lastSequence, out ProducerBatch found)
     {
         found = _last;
-        if (_count > 0 && Is(found, baseSequence, lastSequence))
+        if (_count > 0 && Matches(found, baseSequence, lastSequence))
         {
             return true;
         }
@@ -81,7 +81,7 @@ internal sealed class ProducerEntry(long producerId)
         for (var i = 0; i < _count - 1; i++)
         {
             found = _earlier![i];
-            if (Is(found, baseSequence, lastSequence))
+            if (Matches(found, baseSequence, lastSequence))
             {
                 return true;
             }
@@ -91,6 +91,6 @@ internal sealed class ProducerEntry(long producerId)
         return false;
     }
 
-    private static bool Is(in ProducerBatch batch, int baseSequence, int lastSequence) =>
+    private static bool Matches(in ProducerBatch batch, int baseSequence, int lastSequence) =>
         batch.LastSequence == lastSequence && batch.BaseSequence == baseSequence;
 }

@@ -80,7 +80,7 @@ internal static class ProducerSnapshot
             CoordinatorEpoch = BinaryPrimitives.ReadInt32BigEndian(bytes[34..]),
             TransactionFirstOffset = BinaryPrimitives.ReadInt64BigEndian(bytes[TransactionAt..]),
         };
-        entry.MoveTo(BinaryPrimitives.ReadInt16BigEndian(bytes[8..]));
+        entry.SetEpoch(BinaryPrimitives.ReadInt16BigEndian(bytes[8..]));
         var lastOffset = BinaryPrimitives.ReadInt64BigEndian(bytes[LastOffsetAt..]);
         var offsetDelta = BinaryPrimitives.ReadInt32BigEndian(bytes[22..]);
         if (lastOffset >= 0 && offsetDelta >= 0)

@@ -6,12 +6,12 @@ namespace Barnabas.Log.Producers;
 
 /// <summary>
 /// The state of a log's idempotent and transactional producers, used to deduplicate retries and reject sequence gaps. Owned by the log's
-/// owner. Above <see cref="ProducersMax"/> entries, the producers that have been idle longest are evicted.
+/// owner. Above <see cref="MaxProducers"/> entries, the producers that have been idle longest are evicted.
 /// </summary>
 internal sealed class ProducerStates
 {
     /// <summary>The maximum number of producer IDs per log, which take about 20 MB.</summary>
-    internal const int ProducersMax = 100_000;
+    internal const int MaxProducers = 100_000;
 
     private readonly Dictionary<long, ProducerEntry> _entries = [];
 
@@ -25,7 +25,7 @@ internal sealed class ProducerStates
     /// Validates a batch that has a producer ID, without changing any state. If the batch is already in the log, returns NONE and sets
     /// <paramref name="duplicate"/>. <paramref name="batch"/> is read only for markers.
     /// </summary>
-    internal ErrorCode Judge(
+    internal ErrorCode Validate(
         in RecordBatchHeader header, ReadOnlySpan<byte> batch, AppendOrigin origin, out ProducerBatch? duplicate)
     {
         duplicate = null;
@@ -36,10 +36,10 @@ internal sealed class ProducerStates
 
         if (header.IsControl)
         {
-            return JudgeMarker(entry, header, batch, origin == AppendOrigin.TransactionEndV2);
+            return ValidateMarker(entry, header, batch, origin == AppendOrigin.TransactionEndV2);
         }
 
-        return origin == AppendOrigin.Client ? JudgeData(entry, header, out duplicate)
+        return origin == AppendOrigin.Client ? ValidateData(entry, header, out duplicate)
             : header.ProducerEpoch < entry.Epoch ? ErrorCode.InvalidProducerEpoch
             : ErrorCode.None;
     }
@@ -48,33 +48,33 @@ internal sealed class ProducerStates
     /// Updates the state for an appended, replicated or replayed batch that has a producer ID. <paramref name="batch"/> is read only for
     /// control batches. Returns the aborted transaction if the batch is an abort marker.
     /// </summary>
-    internal AbortedTransaction? Note(in RecordBatchHeader header, ReadOnlySpan<byte> batch, long baseOffset, long timestampMs)
+    internal AbortedTransaction? Update(in RecordBatchHeader header, ReadOnlySpan<byte> batch, long baseOffset, long timestampMs)
     {
         if (!header.IsControl)
         {
-            NoteData(header, baseOffset, timestampMs);
+            ApplyData(header, baseOffset, timestampMs);
             return null;
         }
 
         if (header.RecordCount == 0)
         {
             // Compaction emptied this marker, but retained it as the only evidence of the producer's epoch.
-            EntryOf(header.ProducerId).MoveTo(header.ProducerEpoch);
+            GetOrAddEntry(header.ProducerId).SetEpoch(header.ProducerEpoch);
             return null;
         }
 
         if (!TransactionMarker.TryRead(batch, out var marker)
-            || NoteMarker(header, marker, baseOffset, timestampMs) is not { IsAborted: true } ended)
+            || ApplyMarker(header, marker, baseOffset, timestampMs) is not { IsAborted: true } completed)
         {
             return null;
         }
 
         var stable = Transactions.FirstOpenOffset(baseOffset + 1);
-        return new AbortedTransaction(ended.ProducerId, ended.FirstOffset, ended.LastOffset, stable);
+        return new AbortedTransaction(completed.ProducerId, completed.FirstOffset, completed.LastOffset, stable);
     }
 
     /// <summary>Returns whether the producer has an open transaction in this epoch, and the offset of its latest marker or -1.</summary>
-    internal (bool IsOpen, long MarkerOffset) TransactionOf(long producerId, short epoch) =>
+    internal (bool IsOpen, long MarkerOffset) GetTransactionState(long producerId, short epoch) =>
         _entries.TryGetValue(producerId, out var entry)
             ? (entry.TransactionFirstOffset >= 0 && entry.Epoch == epoch, entry.MarkerOffset)
             : (false, -1);
@@ -116,12 +116,12 @@ internal sealed class ProducerStates
     private static bool IsExpired(ProducerEntry entry, long nowMs, long expirationMs) =>
         entry.TransactionFirstOffset < 0 && nowMs - entry.LastTimestampMs >= expirationMs;
 
-    private static ErrorCode JudgeData(ProducerEntry entry, in RecordBatchHeader header, out ProducerBatch? duplicate)
+    private static ErrorCode ValidateData(ProducerEntry entry, in RecordBatchHeader header, out ProducerBatch? duplicate)
     {
         duplicate = null;
-        if (header.ProducerEpoch == entry.Epoch && entry.TryFind(header.BaseSequence, header.LastSequence, out var known))
+        if (header.ProducerEpoch == entry.Epoch && entry.TryFind(header.BaseSequence, header.LastSequence, out var original))
         {
-            duplicate = known;
+            duplicate = original;
             return ErrorCode.None;
         }
 
@@ -145,11 +145,11 @@ internal sealed class ProducerStates
     /// With transaction version 2, a marker's epoch must exceed that of the open transaction. If none is open, the marker may be a retry
     /// with the same epoch.
     /// </summary>
-    private static ErrorCode JudgeMarker(
+    private static ErrorCode ValidateMarker(
         ProducerEntry entry, in RecordBatchHeader header, ReadOnlySpan<byte> batch, bool isVersion2)
     {
-        var epochMin = isVersion2 && entry.TransactionFirstOffset >= 0 ? entry.Epoch + 1 : entry.Epoch;
-        if (header.ProducerEpoch < epochMin)
+        var minEpoch = isVersion2 && entry.TransactionFirstOffset >= 0 ? entry.Epoch + 1 : entry.Epoch;
+        if (header.ProducerEpoch < minEpoch)
         {
             return ErrorCode.InvalidProducerEpoch;
         }
@@ -159,10 +159,10 @@ internal sealed class ProducerStates
             : ErrorCode.None;
     }
 
-    private void NoteData(in RecordBatchHeader header, long baseOffset, long timestampMs)
+    private void ApplyData(in RecordBatchHeader header, long baseOffset, long timestampMs)
     {
-        var entry = EntryOf(header.ProducerId);
-        entry.MoveTo(header.ProducerEpoch);
+        var entry = GetOrAddEntry(header.ProducerId);
+        entry.SetEpoch(header.ProducerEpoch);
         entry.Add(new ProducerBatch(header.LastSequence, header.LastOffsetDelta, baseOffset + header.LastOffsetDelta, timestampMs));
         entry.LastTimestampMs = timestampMs;
         if (header.IsTransactional && entry.TransactionFirstOffset < 0)
@@ -172,11 +172,11 @@ internal sealed class ProducerStates
         }
     }
 
-    private CompletedTransaction? NoteMarker(
+    private CompletedTransaction? ApplyMarker(
         in RecordBatchHeader header, in TransactionMarker marker, long offset, long timestampMs)
     {
-        var entry = EntryOf(header.ProducerId);
-        entry.MoveTo(header.ProducerEpoch);
+        var entry = GetOrAddEntry(header.ProducerId);
+        entry.SetEpoch(header.ProducerEpoch);
         entry.CoordinatorEpoch = marker.CoordinatorEpoch;
         entry.LastTimestampMs = timestampMs;
         entry.MarkerOffset = offset;
@@ -185,22 +185,22 @@ internal sealed class ProducerStates
             return null;
         }
 
-        var ended = new CompletedTransaction(header.ProducerId, entry.TransactionFirstOffset, offset, marker.IsAbort);
+        var completed = new CompletedTransaction(header.ProducerId, entry.TransactionFirstOffset, offset, marker.IsAbort);
         entry.TransactionFirstOffset = -1;
-        Transactions.End(ended);
-        return ended;
+        Transactions.End(completed);
+        return completed;
     }
 
-    private ProducerEntry EntryOf(long producerId)
+    private ProducerEntry GetOrAddEntry(long producerId)
     {
         if (_entries.TryGetValue(producerId, out var entry))
         {
             return entry;
         }
 
-        if (_entries.Count >= ProducersMax)
+        if (_entries.Count >= MaxProducers)
         {
-            ForgetTheSilent();
+            EvictIdleProducers();
         }
 
         return _entries[producerId] = new ProducerEntry(producerId);
@@ -209,12 +209,12 @@ internal sealed class ProducerStates
     /// <summary>
     /// Evicts the tenth of the producers that have been idle longest, so that the sort runs only once per 10,000 new producers.
     /// </summary>
-    private void ForgetTheSilent()
+    private void EvictIdleProducers()
     {
-        var silent = _entries.Values.Where(e => e.TransactionFirstOffset < 0)
+        var idle = _entries.Values.Where(e => e.TransactionFirstOffset < 0)
             .OrderBy(e => e.LastTimestampMs).ThenBy(e => e.ProducerId)
-            .Take(ProducersMax / 10).ToList();
-        foreach (var entry in silent)
+            .Take(MaxProducers / 10).ToList();
+        foreach (var entry in idle)
         {
             _entries.Remove(entry.ProducerId);
         }

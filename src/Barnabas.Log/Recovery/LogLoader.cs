@@ -22,14 +22,14 @@ internal sealed class LogLoader(LogOpenRequest request)
     private readonly List<SegmentLease> _leases = [];
     private readonly List<LostRecords> _lost = [];
     private readonly List<string> _rebuilt = [];
-    private List<string> _spoiledSwaps = [];
+    private List<string> _corruptSwaps = [];
     private LeaderEpochs _epochs = LeaderEpochs.Empty;
     private LeaderEpochs _storedEpochs = LeaderEpochs.Empty;
     private long _logEnd;
-    private long _bytesCut;
+    private long _bytesTruncated;
     private long? _holeOffset;
     private bool _isEpochFileTrusted = true;
-    private bool _isEpochFileWrong;
+    private bool _isEpochFileInvalid;
 
     internal OpenedLog Load()
     {
@@ -49,12 +49,12 @@ internal sealed class LogLoader(LogOpenRequest request)
     private OpenedLog LoadAll()
     {
         _disk.CreateDirectory(_directory);
-        _spoiledSwaps = DirectoryMending.Run(_disk, _directory);
+        _corruptSwaps = PartitionDirectoryRepair.Run(_disk, _directory);
         LoadEpochs();
-        var bases = ListBases();
-        for (var i = 0; i < bases.Count; i++)
+        var baseOffsets = ListBaseOffsets();
+        for (var i = 0; i < baseOffsets.Count; i++)
         {
-            if (!OpenSegment(bases, i))
+            if (!OpenSegment(baseOffsets, i))
             {
                 break;
             }
@@ -63,14 +63,14 @@ internal sealed class LogLoader(LogOpenRequest request)
         var logStart = Math.Max(request.LogStartOffset, _segments.Count > 0 ? _segments[0].BaseOffset : 0);
         if (_segments.Count == 0 || logStart > _logEnd)
         {
-            var fresh = Truncation.StartOver(_disk, _directory, ([.. _segments], _logEnd), logStart, request.NowMs);
+            var newSegment = Truncation.Restart(_disk, _directory, ([.. _segments], _logEnd), logStart, request.NowMs);
             _segments.Clear();
-            _segments.Add(fresh);
-            _leases.Add(fresh.Lease);
+            _segments.Add(newSegment);
+            _leases.Add(newSegment.Lease);
             _logEnd = logStart;
             if (request.Config.Preallocate)
             {
-                fresh.Reserve(request.Config.SegmentBytes);
+                newSegment.Reserve(request.Config.SegmentBytes);
             }
         }
 
@@ -94,7 +94,7 @@ internal sealed class LogLoader(LogOpenRequest request)
         var firstScanned = segments.FirstOrDefault(_scanned.Contains);
         FaultPoint.Here("recover.before-producers");
         var producers = ProducerReplay.Load(
-            _disk, segments, firstScanned?.BaseOffset ?? _logEnd, _logEnd, NoteAborted, _rebuilt.Add);
+            _disk, segments, firstScanned?.BaseOffset ?? _logEnd, _logEnd, OnAborted, _rebuilt.Add);
         Truncation.DeleteSnapshotsAbove(_disk, _directory, _logEnd);
         ProducerReplay.DeleteStaleSnapshots(_disk, _directory, segments);
         var highWatermark = Math.Clamp(request.HighWatermark, logStart, _logEnd);
@@ -115,10 +115,10 @@ internal sealed class LogLoader(LogOpenRequest request)
             RecoveryPoint = request.RecoveryPoint > _logEnd ? 0 : request.RecoveryPoint,
             FirstDirtyOffset = Math.Min(request.FirstDirtyOffset, _logEnd),
         });
-        var damages = segments.SelectMany(s => s.Damages ?? []).ToList();
-        return new OpenedLog(log, new RecoveryReport(_scanned.Count, _bytesCut, damages, _lost)
+        var corruptRanges = segments.SelectMany(s => s.CorruptRanges ?? []).ToList();
+        return new OpenedLog(log, new RecoveryReport(_scanned.Count, _bytesTruncated, corruptRanges, _lost)
         {
-            HoleOffset = _holeOffset, SpoiledSwaps = _spoiledSwaps, Rebuilt = _rebuilt,
+            HoleOffset = _holeOffset, CorruptSwaps = _corruptSwaps, Rebuilt = _rebuilt,
         });
     }
 
@@ -138,33 +138,33 @@ internal sealed class LogLoader(LogOpenRequest request)
         {
             // Batches carry their leader epochs, so scanning all segments rebuilds the file.
             _rebuilt.Add(path);
-            _isEpochFileWrong = true;
+            _isEpochFileInvalid = true;
         }
     }
 
-    private List<long> ListBases()
+    private List<long> ListBaseOffsets()
     {
-        var bases = new List<long>();
+        var baseOffsets = new List<long>();
         foreach (var entry in _disk.List(_directory))
         {
-            _indexes.Note(entry);
+            _indexes.Add(entry);
             if (!entry.IsDirectory && SegmentNames.TryParse(entry.Name, SegmentNames.Data, out var offset))
             {
-                bases.Add(offset);
+                baseOffsets.Add(offset);
             }
         }
 
-        return bases;
+        return baseOffsets;
     }
 
     /// <summary>
     /// Opens the next segment. Returns false if the log ends in this segment, in which case any later segments are deleted.
     /// </summary>
-    private bool OpenSegment(List<long> bases, int index)
+    private bool OpenSegment(List<long> baseOffsets, int index)
     {
-        var baseOffset = bases[index];
-        var isLast = index == bases.Count - 1;
-        var path = SegmentNames.PathOf(_directory, baseOffset, SegmentNames.Data);
+        var baseOffset = baseOffsets[index];
+        var isLast = index == baseOffsets.Count - 1;
+        var path = SegmentNames.GetPath(_directory, baseOffset, SegmentNames.Data);
         var data = _disk.Open(path, FileOpen.ReadWrite);
         var lease = new SegmentLease(data);
         _leases.Add(lease);
@@ -174,18 +174,18 @@ internal sealed class LogLoader(LogOpenRequest request)
             throw new IOException($"{path} has {fileBytes} bytes, which exceeds the maximum segment size");
         }
 
-        var modifiedMs = _indexes.ModifiedMs(baseOffset);
-        var isBelowRecoveryPoint = !isLast && bases[index + 1] <= request.RecoveryPoint;
-        if ((request.IsClean || isBelowRecoveryPoint) && !_isEpochFileWrong
-            && _indexes.ReadTransactions(baseOffset, NextBase(bases, index), _rebuilt.Add) is { } transactions)
+        var modifiedMs = _indexes.GetModifiedMs(baseOffset);
+        var isBelowRecoveryPoint = !isLast && baseOffsets[index + 1] <= request.RecoveryPoint;
+        if ((request.IsClean || isBelowRecoveryPoint) && !_isEpochFileInvalid
+            && _indexes.ReadTransactions(baseOffset, NextBase(baseOffsets, index), _rebuilt.Add) is { } transactions)
         {
             var trusted = isLast
                 ? OpenTail(baseOffset, lease, (int)fileBytes, transactions, modifiedMs)
-                : OpenSealed((baseOffset, bases[index + 1]), lease, (int)fileBytes, transactions, modifiedMs);
+                : OpenSealed((baseOffset, baseOffsets[index + 1]), lease, (int)fileBytes, transactions, modifiedMs);
             if (trusted is not null)
             {
                 _segments.Add(trusted);
-                _logEnd = isLast ? _logEnd : bases[index + 1];
+                _logEnd = isLast ? _logEnd : baseOffsets[index + 1];
                 return true;
             }
         }
@@ -197,49 +197,49 @@ internal sealed class LogLoader(LogOpenRequest request)
             _isEpochFileTrusted = false;
         }
 
-        return ScanSegment(bases, index, lease, modifiedMs);
+        return ScanSegment(baseOffsets, index, lease, modifiedMs);
     }
 
-    private bool ScanSegment(List<long> bases, int index, SegmentLease lease, long modifiedMs)
+    private bool ScanSegment(List<long> baseOffsets, int index, SegmentLease lease, long modifiedMs)
     {
         var fileBytes = lease.Data.Length;
-        var segment = new Segment(_disk, _directory, bases[index], lease, new SegmentIndexes()) { ModifiedMs = modifiedMs };
-        var scan = new SegmentScan(segment, lease.Data, fileBytes, request.Config, NextBase(bases, index));
-        var epochs = scan.Run(_epochs, () => HasGoodBatchAfter(bases, index), TruncatesAtHole ? request.RecoveryPoint : long.MaxValue);
-        if (segment.Damages?.Where(IsUnflushed).ToArray() is { Length: > 0 } holes)
+        var segment = new Segment(_disk, _directory, baseOffsets[index], lease, new SegmentIndexes()) { ModifiedMs = modifiedMs };
+        var scan = new SegmentScan(segment, lease.Data, fileBytes, request.Config, NextBase(baseOffsets, index));
+        var epochs = scan.Run(_epochs, () => HasValidBatchAfter(baseOffsets, index), TruncatesAtHole ? request.RecoveryPoint : long.MaxValue);
+        if (segment.CorruptRanges?.Where(IsUnflushed).ToArray() is { Length: > 0 } holes)
         {
-            return ScanSegment(bases, index, Close(segment, holes, NextBase(bases, index)), modifiedMs);
+            return ScanSegment(baseOffsets, index, RemoveHoles(segment, holes, NextBase(baseOffsets, index)), modifiedMs);
         }
 
         _epochs = epochs;
         _segments.Add(segment);
         _scanned.Add(segment);
         _logEnd = scan.NextOffset;
-        var isTorn = scan.GoodBytes < fileBytes;
+        var isTorn = scan.ValidBytes < fileBytes;
         FaultPoint.Here("recover.before-indexes");
         DeleteIndexes(segment);
-        if (!isTorn && !LosesItsEnd(bases, index))
+        if (!isTorn && !HasLostTail(baseOffsets, index))
         {
-            if (index < bases.Count - 1)
+            if (index < baseOffsets.Count - 1)
             {
                 segment.Seal();
-                NoteMissingEnd(bases[index + 1]);
-                _logEnd = bases[index + 1];
+                RecordMissingEnd(baseOffsets[index + 1]);
+                _logEnd = baseOffsets[index + 1];
             }
 
             return true;
         }
 
-        if (scan.EndsAtHole || (!isTorn && HasGoodBatchAfter(bases, index)))
+        if (scan.EndsAtHole || (!isTorn && HasValidBatchAfter(baseOffsets, index)))
         {
             _holeOffset = _logEnd;
         }
 
         // The torn tail is the only evidence that the log ends here, so later segments are deleted before it is truncated.
-        DeleteBehind(bases, index);
+        DeleteLaterSegments(baseOffsets, index);
         if (isTorn)
         {
-            _bytesCut += fileBytes - scan.GoodBytes;
+            _bytesTruncated += fileBytes - scan.ValidBytes;
 
             // Earlier segments must be durable before this one. Otherwise a power failure could leave a hole.
             foreach (var earlier in _segments.Where(s => s != segment && _scanned.Contains(s)))
@@ -248,7 +248,7 @@ internal sealed class LogLoader(LogOpenRequest request)
             }
 
             FaultPoint.Here("recover.before-cut");
-            lease.Data.Truncate(scan.GoodBytes);
+            lease.Data.Truncate(scan.ValidBytes);
 
             // The sync is needed because an idle log closes without syncing its data, and is trusted at the next startup.
             FaultPoint.Here("recover.before-cut-sync");
@@ -258,48 +258,48 @@ internal sealed class LogLoader(LogOpenRequest request)
         return false;
     }
 
-    private void DeleteBehind(List<long> bases, int index)
+    private void DeleteLaterSegments(List<long> baseOffsets, int index)
     {
-        for (var later = bases.Count - 1; later > index; later--)
+        for (var later = baseOffsets.Count - 1; later > index; later--)
         {
             FaultPoint.Here("recover.before-delete");
             foreach (var suffix in SegmentNames.SegmentSuffixes)
             {
-                _disk.Delete(SegmentNames.PathOf(_directory, bases[later], suffix));
+                _disk.Delete(SegmentNames.GetPath(_directory, baseOffsets[later], suffix));
             }
         }
 
-        if (index < bases.Count - 1)
+        if (index < baseOffsets.Count - 1)
         {
             FaultPoint.Here("recover.before-directory-sync");
             _disk.SyncDirectory(_directory);
         }
     }
 
-    private static long NextBase(List<long> bases, int index) => index < bases.Count - 1 ? bases[index + 1] : long.MaxValue;
+    private static long NextBase(List<long> baseOffsets, int index) => index < baseOffsets.Count - 1 ? baseOffsets[index + 1] : long.MaxValue;
 
     // Data above the recovery point is not guaranteed to survive a power failure.
-    private bool IsUnflushed(LogDamage damage) => ClosesHoles && damage.FirstOffset >= request.RecoveryPoint;
+    private bool IsUnflushed(CorruptRange range) => RemovesHoles && range.FirstOffset >= request.RecoveryPoint;
 
-    private bool ClosesHoles => request.ClosesHoles && !request.IsClean;
+    private bool RemovesHoles => request.RemovesHoles && !request.IsClean;
 
     private bool TruncatesAtHole => request.TruncatesAtHole && !request.IsClean;
 
     /// <summary>Removes holes from a segment's data file, and returns a lease on the new file.</summary>
-    private SegmentLease Close(Segment segment, LogDamage[] holes, long nextBase)
+    private SegmentLease RemoveHoles(Segment segment, CorruptRange[] holes, long nextBase)
     {
-        _bytesCut += holes.Sum(hole => hole.EndPosition - hole.Position);
+        _bytesTruncated += holes.Sum(hole => hole.EndPosition - hole.Position);
         _lost.AddRange(holes.Select(hole => new LostRecords(hole.FirstOffset, Math.Min(hole.NextOffset, nextBase))));
-        var lease = new SegmentLease(HoleClosing.Run(_disk, segment, holes));
+        var lease = new SegmentLease(HoleRemoval.Run(_disk, segment, holes));
         _leases.Add(lease);
         return lease;
     }
 
     // Records are lost if the file ends early at a batch boundary, even though no byte is corrupt. In a compacted log, gaps are normal.
-    private void NoteMissingEnd(long nextBase)
+    private void RecordMissingEnd(long nextBase)
     {
-        var isNoted = _lost.Count > 0 && _lost[^1].NextOffset == nextBase;
-        if (ClosesHoles && !isNoted && nextBase > Math.Max(_logEnd, request.RecoveryPoint)
+        var isRecorded = _lost.Count > 0 && _lost[^1].NextOffset == nextBase;
+        if (RemovesHoles && !isRecorded && nextBase > Math.Max(_logEnd, request.RecoveryPoint)
             && (request.Config.Cleanup & CleanupPolicy.Compact) == 0)
         {
             _lost.Add(new LostRecords(_logEnd, nextBase));
@@ -310,19 +310,19 @@ internal sealed class LogLoader(LogOpenRequest request)
     /// Returns whether the log must end here because a power failure lost the end of this unflushed segment. Continuing at the next
     /// segment would leave a gap, which is only worth it for valid batches that no other replica has. In a compacted log, gaps are normal.
     /// </summary>
-    private bool LosesItsEnd(List<long> bases, int index) =>
-        !request.IsClean && index < bases.Count - 1 && bases[index + 1] > Math.Max(_logEnd, request.RecoveryPoint)
-        && (request.Config.Cleanup & CleanupPolicy.Compact) == 0 && (TruncatesAtHole || !HasGoodBatchAfter(bases, index));
+    private bool HasLostTail(List<long> baseOffsets, int index) =>
+        !request.IsClean && index < baseOffsets.Count - 1 && baseOffsets[index + 1] > Math.Max(_logEnd, request.RecoveryPoint)
+        && (request.Config.Cleanup & CleanupPolicy.Compact) == 0 && (TruncatesAtHole || !HasValidBatchAfter(baseOffsets, index));
 
     /// <summary>
     /// Returns whether a later segment starts with a valid batch. If so, invalid bytes before it are corruption, not a torn tail.
     /// </summary>
-    private bool HasGoodBatchAfter(List<long> bases, int index)
+    private bool HasValidBatchAfter(List<long> baseOffsets, int index)
     {
-        for (var later = index + 1; later < bases.Count; later++)
+        for (var later = index + 1; later < baseOffsets.Count; later++)
         {
-            using var data = _disk.Open(SegmentNames.PathOf(_directory, bases[later], SegmentNames.Data), FileOpen.Read);
-            var probe = new Segment(_disk, _directory, bases[later], new SegmentLease(data), new SegmentIndexes());
+            using var data = _disk.Open(SegmentNames.GetPath(_directory, baseOffsets[later], SegmentNames.Data), FileOpen.Read);
+            var probe = new Segment(_disk, _directory, baseOffsets[later], new SegmentLease(data), new SegmentIndexes());
             if (data.Length > 0 && new SegmentScan(probe, data, data.Length, request.Config, long.MaxValue).TryReadBatch(0, out _))
             {
                 return true;
@@ -340,7 +340,7 @@ internal sealed class LogLoader(LogOpenRequest request)
         {
             ModifiedMs = modifiedMs,
         };
-        return SealedSegment.Fits(segment, range.NextBase, request.Config) ? segment : null;
+        return SealedSegment.IsConsistent(segment, range.NextBase, request.Config) ? segment : null;
     }
 
     /// <summary>
@@ -349,8 +349,8 @@ internal sealed class LogLoader(LogOpenRequest request)
     /// </summary>
     private Segment? OpenTail(long baseOffset, SegmentLease lease, int fileBytes, TransactionIndex transactions, long modifiedMs)
     {
-        var offsets = OffsetIndex.FromBytes(SmallFile.Read(_disk, SegmentNames.PathOf(_directory, baseOffset, SegmentNames.OffsetIndex)));
-        var times = TimeIndex.FromBytes(SmallFile.Read(_disk, SegmentNames.PathOf(_directory, baseOffset, SegmentNames.TimeIndex)));
+        var offsets = OffsetIndex.FromBytes(SmallFile.Read(_disk, SegmentNames.GetPath(_directory, baseOffset, SegmentNames.OffsetIndex)));
+        var times = TimeIndex.FromBytes(SmallFile.Read(_disk, SegmentNames.GetPath(_directory, baseOffset, SegmentNames.TimeIndex)));
         if (offsets is null || times is null || offsets.Last().Position >= Math.Max(1, fileBytes))
         {
             return null;
@@ -370,19 +370,19 @@ internal sealed class LogLoader(LogOpenRequest request)
         Span<byte> buffer = stackalloc byte[4096];
         var scan = new BatchScan(lease.Data, lastPosition, fileBytes, buffer);
         _logEnd = baseOffset;
-        while (scan.MoveNext(out var frame))
+        while (scan.MoveNext(out var batch))
         {
             var isIndexed = offsets.Count > 0 && scan.Position == lastPosition;
-            if (frame.BaseOffset < _logEnd || (isIndexed && frame.LastOffset != baseOffset + lastRelative))
+            if (batch.BaseOffset < _logEnd || (isIndexed && batch.LastOffset != baseOffset + lastRelative))
             {
                 return null;
             }
 
-            segment.Append(frame.LastOffset, frame.MaxTimestamp, (int)frame.SizeBytes, request.Config.IndexIntervalBytes);
-            _logEnd = frame.LastOffset + 1;
+            segment.Append(batch.LastOffset, batch.MaxTimestamp, (int)batch.SizeBytes, request.Config.IndexIntervalBytes);
+            _logEnd = batch.LastOffset + 1;
         }
 
-        if (scan.IsBroken)
+        if (scan.HasInvalidBatch)
         {
             return null;
         }
@@ -405,11 +405,11 @@ internal sealed class LogLoader(LogOpenRequest request)
     {
         foreach (var suffix in SegmentNames.SegmentSuffixes[1..])
         {
-            _disk.Delete(segment.PathOf(suffix));
+            _disk.Delete(segment.GetPath(suffix));
         }
     }
 
-    private void NoteAborted(Segment segment, AbortedTransaction aborted)
+    private void OnAborted(Segment segment, AbortedTransaction aborted)
     {
         if (_scanned.Contains(segment))
         {

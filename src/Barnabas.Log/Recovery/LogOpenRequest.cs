@@ -26,11 +26,11 @@ public sealed record LogOpenRequest
     /// Whether to remove holes in unflushed data and keep the valid records after them. If false, as for the metadata log, such a hole is
     /// treated as ordinary corruption.
     /// </summary>
-    public bool ClosesHoles { get; init; }
+    public bool RemovesHoles { get; init; }
 
     /// <summary>
     /// Whether to truncate the log at the first hole in unflushed data, because another replica has the records. A follower fetches only
-    /// from its log end offset, so it would never fill a gap. Takes precedence over <see cref="ClosesHoles"/>.
+    /// from its log end offset, so it would never fill a gap. Takes precedence over <see cref="RemovesHoles"/>.
     /// </summary>
     public bool TruncatesAtHole { get; init; }
 
@@ -49,18 +49,18 @@ public sealed record OpenedLog(PartitionLog Log, RecoveryReport Report);
 
 /// <summary>What recovery found and repaired in a log.</summary>
 /// <param name="SegmentsScanned">The number of segments whose batches were all validated.</param>
-/// <param name="BytesCut">The number of bytes removed from torn tails and holes.</param>
-/// <param name="Damages">The corrupt ranges that were kept because valid batches follow them. They must be reported, but the log is
+/// <param name="BytesTruncated">The number of bytes removed from torn tails and holes.</param>
+/// <param name="CorruptRanges">The corrupt ranges that were kept because valid batches follow them. They must be reported, but the log is
 /// usable.</param>
 /// <param name="Lost">The holes above the recovery point that were removed, in order.</param>
 public sealed record RecoveryReport(
-    int SegmentsScanned, long BytesCut, IReadOnlyList<LogDamage> Damages, IReadOnlyList<LostRecords> Lost)
+    int SegmentsScanned, long BytesTruncated, IReadOnlyList<CorruptRange> CorruptRanges, IReadOnlyList<LostRecords> Lost)
 {
     /// <summary>The offset of the hole at which the log was truncated, or null. See <see cref="LogOpenRequest.TruncatesAtHole"/>.</summary>
     public long? HoleOffset { get; init; }
 
     /// <summary>The corrupt files of an interrupted compaction. The segments that they would have replaced were kept.</summary>
-    public IReadOnlyList<string> SpoiledSwaps { get; init; } = [];
+    public IReadOnlyList<string> CorruptSwaps { get; init; } = [];
 
     /// <summary>The invalid index, snapshot and checkpoint files that were rebuilt from the data.</summary>
     public IReadOnlyList<string> Rebuilt { get; init; } = [];

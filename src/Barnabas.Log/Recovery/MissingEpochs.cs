@@ -27,15 +27,15 @@ internal static class MissingEpochs
             }
 
             var segment = segments[i];
-            var scan = segment.Scan(segment.PositionOf(logStart, segment.SizeBytes, mayRead: true), segment.SizeBytes, buffer);
-            while (scan.MoveNext(out var frame) && frame.BaseOffset < end)
+            var scan = segment.Scan(segment.FindPosition(logStart, segment.SizeBytes, mayRead: true), segment.SizeBytes, buffer);
+            while (scan.MoveNext(out var batch) && batch.BaseOffset < end)
             {
-                if (frame.LeaderEpoch < 0)
+                if (batch.LeaderEpoch < 0)
                 {
                     return known;
                 }
 
-                found = found.Fitting(frame.LeaderEpoch, Math.Max(frame.BaseOffset, logStart));
+                found = found.WithBatch(batch.LeaderEpoch, Math.Max(batch.BaseOffset, logStart));
             }
         }
 

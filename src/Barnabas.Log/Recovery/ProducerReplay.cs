@@ -10,21 +10,21 @@ namespace Barnabas.Log.Recovery;
 internal static class ProducerReplay
 {
     /// <summary>
-    /// Returns the state as of <paramref name="endOffset"/>, starting from a snapshot at or below <paramref name="snapshotMax"/>. Invalid
-    /// snapshots are deleted and reported to <paramref name="onWrong"/>. Replayed abort markers are reported to
+    /// Returns the state as of <paramref name="endOffset"/>, starting from a snapshot at or below <paramref name="maxSnapshotOffset"/>. Invalid
+    /// snapshots are deleted and reported to <paramref name="onInvalid"/>. Replayed abort markers are reported to
     /// <paramref name="onAborted"/>. No producer expires here: the wall clock may have jumped while the log was closed, and a producer that
     /// received no response retries with its old sequence.
     /// </summary>
     internal static ProducerStates Load(
         IDisk disk,
         ReadOnlySpan<Segment> segments,
-        long snapshotMax,
+        long maxSnapshotOffset,
         long endOffset,
         Action<Segment, AbortedTransaction>? onAborted = null,
-        Action<string>? onWrong = null)
+        Action<string>? onInvalid = null)
     {
         var states = new ProducerStates();
-        var from = LoadSnapshot(disk, segments[0], snapshotMax, states, onWrong);
+        var from = LoadSnapshot(disk, segments[0], maxSnapshotOffset, states, onInvalid);
         for (var i = 0; i < segments.Length && segments[i].BaseOffset < endOffset; i++)
         {
             var segmentEnd = i + 1 < segments.Length ? segments[i + 1].BaseOffset : long.MaxValue;
@@ -40,12 +40,12 @@ internal static class ProducerReplay
     /// <summary>Deletes all snapshots except the latest and those at segment base offsets.</summary>
     internal static void DeleteStaleSnapshots(IDisk disk, string directory, Segment[] segments)
     {
-        var snapshots = Snapshots(disk, directory);
+        var snapshots = ListSnapshots(disk, directory);
         for (var i = 0; i < snapshots.Count - 1; i++)
         {
             if (!Array.Exists(segments, s => s.BaseOffset == snapshots[i]))
             {
-                disk.Delete(SegmentNames.PathOf(directory, snapshots[i], SegmentNames.ProducerSnapshot));
+                disk.Delete(SegmentNames.GetPath(directory, snapshots[i], SegmentNames.ProducerSnapshot));
             }
         }
     }
@@ -54,30 +54,30 @@ internal static class ProducerReplay
     /// Loads the latest usable snapshot. A snapshot below the first segment is unusable: the batches in between are deleted, so valid
     /// sequences would be rejected as gaps.
     /// </summary>
-    private static long LoadSnapshot(IDisk disk, Segment first, long snapshotMax, ProducerStates into, Action<string>? onWrong)
+    private static long LoadSnapshot(IDisk disk, Segment first, long maxSnapshotOffset, ProducerStates states, Action<string>? onInvalid)
     {
-        var snapshots = Snapshots(disk, first.Directory);
+        var snapshots = ListSnapshots(disk, first.Directory);
         for (var i = snapshots.Count - 1; i >= 0 && snapshots[i] >= first.BaseOffset; i--)
         {
-            if (snapshots[i] > snapshotMax)
+            if (snapshots[i] > maxSnapshotOffset)
             {
                 continue;
             }
 
-            var path = SegmentNames.PathOf(first.Directory, snapshots[i], SegmentNames.ProducerSnapshot);
-            if (ProducerSnapshot.TryLoad(SmallFile.Read(disk, path), snapshots[i], into))
+            var path = SegmentNames.GetPath(first.Directory, snapshots[i], SegmentNames.ProducerSnapshot);
+            if (ProducerSnapshot.TryLoad(SmallFile.Read(disk, path), snapshots[i], states))
             {
                 return snapshots[i];
             }
 
-            onWrong?.Invoke(path);
+            onInvalid?.Invoke(path);
             disk.Delete(path);
         }
 
         return 0;
     }
 
-    private static List<long> Snapshots(IDisk disk, string directory)
+    private static List<long> ListSnapshots(IDisk disk, string directory)
     {
         var offsets = new List<long>();
         foreach (var entry in disk.List(directory))
@@ -96,18 +96,18 @@ internal static class ProducerReplay
     {
         Span<byte> buffer = stackalloc byte[4096];
         Span<byte> marker = stackalloc byte[256];
-        var start = segment.PositionOf(from, segment.SizeBytes, mayRead: true);
+        var start = segment.FindPosition(from, segment.SizeBytes, mayRead: true);
         var scan = segment.Scan(start, segment.SizeBytes, buffer);
-        while (scan.MoveNext(out var frame) && frame.BaseOffset < endOffset)
+        while (scan.MoveNext(out var batch) && batch.BaseOffset < endOffset)
         {
             scoped ReadOnlySpan<byte> bytes = default;
-            if (frame.IsControl && frame.HasProducerId)
+            if (batch.IsControl && batch.HasProducerId)
             {
-                var length = (int)Math.Min(marker.Length, frame.SizeBytes);
+                var length = (int)Math.Min(marker.Length, batch.SizeBytes);
                 bytes = marker[..segment.Data.Read(marker[..length], scan.Position)];
             }
 
-            if (frame.HasProducerId && states.Note(frame.Header, bytes, frame.BaseOffset, frame.MaxTimestamp) is { } aborted)
+            if (batch.HasProducerId && states.Update(batch.Header, bytes, batch.BaseOffset, batch.MaxTimestamp) is { } aborted)
             {
                 onAborted?.Invoke(segment, aborted);
             }

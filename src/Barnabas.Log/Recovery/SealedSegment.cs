@@ -10,7 +10,7 @@ internal static class SealedSegment
     /// Returns whether the first batch and the batches from the last index entry on are within the segment's offset range, and end exactly
     /// at the end of the file. This detects a file that was truncated, extended or replaced.
     /// </summary>
-    internal static bool Fits(Segment segment, long nextBase, LogConfig config)
+    internal static bool IsConsistent(Segment segment, long nextBase, LogConfig config)
     {
         Span<byte> buffer = stackalloc byte[4096];
         var scan = new BatchScan(segment.Data, 0, segment.SizeBytes, buffer);
@@ -22,17 +22,17 @@ internal static class SealedSegment
         var (relative, position) = segment.ReadLastIndexEntry();
         scan = new BatchScan(segment.Data, position, segment.SizeBytes, buffer);
         var next = position == 0 ? segment.BaseOffset : segment.BaseOffset + relative;
-        while (scan.MoveNext(out var frame))
+        while (scan.MoveNext(out var batch))
         {
             var isIndexed = position > 0 && scan.Position == position;
-            if (isIndexed ? frame.LastOffset != next : frame.BaseOffset < next)
+            if (isIndexed ? batch.LastOffset != next : batch.BaseOffset < next)
             {
                 return false;
             }
 
-            next = frame.LastOffset + 1;
+            next = batch.LastOffset + 1;
         }
 
-        return !scan.IsBroken && position < segment.SizeBytes && next <= nextBase;
+        return !scan.HasInvalidBatch && position < segment.SizeBytes && next <= nextBase;
     }
 }

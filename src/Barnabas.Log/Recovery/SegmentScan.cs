@@ -22,31 +22,31 @@ internal sealed class SegmentScan(Segment segment, IDiskFile data, long fileByte
     internal long NextOffset => _next;
 
     /// <summary>The position of the torn tail, or the file length if there is none.</summary>
-    internal long GoodBytes { get; private set; }
+    internal long ValidBytes { get; private set; }
 
     /// <summary>Whether the scan stopped at invalid bytes although valid batches follow them.</summary>
     internal bool EndsAtHole { get; private set; }
 
     /// <summary>Scans the file.</summary>
     /// <param name="epochs">The leader epochs before this segment.</param>
-    /// <param name="isGoodBehind">Returns whether a later segment starts with a valid batch.</param>
+    /// <param name="hasValidSegmentAfter">Returns whether a later segment starts with a valid batch.</param>
     /// <param name="stopFromOffset">The offset from which the scan stops at invalid bytes instead of skipping them.</param>
-    internal LeaderEpochs Run(LeaderEpochs epochs, Func<bool> isGoodBehind, long stopFromOffset = long.MaxValue)
+    internal LeaderEpochs Run(LeaderEpochs epochs, Func<bool> hasValidSegmentAfter, long stopFromOffset = long.MaxValue)
     {
-        var at = 0L;
-        while (at < fileBytes)
+        var position = 0L;
+        while (position < fileBytes)
         {
-            if (TryReadBatch(at, out var frame) && !IsMisplaced(at, frame))
+            if (TryReadBatch(position, out var batch) && !IsMisplaced(position, batch))
             {
-                segment.Append(frame.LastOffset, frame.MaxTimestamp, (int)frame.SizeBytes, config.IndexIntervalBytes);
-                epochs = IsEpochTakenBack(at, frame, epochs) ? epochs : epochs.Fitting(frame.LeaderEpoch, frame.BaseOffset);
-                _next = frame.LastOffset + 1;
-                at += frame.SizeBytes;
+                segment.Append(batch.LastOffset, batch.MaxTimestamp, (int)batch.SizeBytes, config.IndexIntervalBytes);
+                epochs = IsEpochContradicted(position, batch, epochs) ? epochs : epochs.WithBatch(batch.LeaderEpoch, batch.BaseOffset);
+                _next = batch.LastOffset + 1;
+                position += batch.SizeBytes;
                 continue;
             }
 
-            var good = FindGoodBatch(at + 1, out var nextOffset);
-            if (good < 0 && !isGoodBehind())
+            var validPosition = FindValidBatch(position + 1, out var nextOffset);
+            if (validPosition < 0 && !hasValidSegmentAfter())
             {
                 break;
             }
@@ -57,89 +57,89 @@ internal sealed class SegmentScan(Segment segment, IDiskFile data, long fileByte
                 break;
             }
 
-            var end = good < 0 ? fileBytes : good;
-            segment.Skip(new LogDamage(segment.BaseOffset, (int)at, (int)end, _next, good < 0 ? long.MaxValue : nextOffset));
-            at = end;
+            var end = validPosition < 0 ? fileBytes : validPosition;
+            segment.Skip(new CorruptRange(segment.BaseOffset, (int)position, (int)end, _next, validPosition < 0 ? long.MaxValue : nextOffset));
+            position = end;
         }
 
-        GoodBytes = at;
+        ValidBytes = position;
         _window = [];
         return epochs;
     }
 
     /// <summary>Returns whether a complete, valid batch with plausible offsets starts at the position.</summary>
-    internal bool TryReadBatch(long at, out StoredBatch frame)
+    internal bool TryReadBatch(long position, out StoredBatch batch)
     {
-        if (!StoredBatch.TryRead(Bytes(at, StoredBatch.HeaderBytes), out frame) || at + frame.SizeBytes > fileBytes || !CanFollow(frame))
+        if (!StoredBatch.TryRead(ReadBytes(position, StoredBatch.HeaderBytes), out batch) || position + batch.SizeBytes > fileBytes || !CanFollow(batch))
         {
             return false;
         }
 
-        return frame.HasValidCrc(Bytes(at, (int)frame.SizeBytes));
+        return batch.HasValidCrc(ReadBytes(position, (int)batch.SizeBytes));
     }
 
-    private bool CanFollow(in StoredBatch frame) =>
-        frame.LastOffset >= frame.BaseOffset && frame.BaseOffset >= _next && frame.LastOffset < nextSegmentOffset
-        && frame.LastOffset - segment.BaseOffset <= int.MaxValue;
+    private bool CanFollow(in StoredBatch batch) =>
+        batch.LastOffset >= batch.BaseOffset && batch.BaseOffset >= _next && batch.LastOffset < nextSegmentOffset
+        && batch.LastOffset - segment.BaseOffset <= int.MaxValue;
 
     /// <summary>
     /// Returns whether a batch leaves an offset gap that the next batch falls into. Its base offset, which the checksum does not cover, is
     /// then corrupt. A gap alone is normal in a compacted log.
     /// </summary>
-    private bool IsMisplaced(long at, in StoredBatch frame) =>
-        frame.BaseOffset > _next && TryReadBatch(at + frame.SizeBytes, out var behind) && behind.BaseOffset <= frame.LastOffset;
+    private bool IsMisplaced(long position, in StoredBatch batch) =>
+        batch.BaseOffset > _next && TryReadBatch(position + batch.SizeBytes, out var next) && next.BaseOffset <= batch.LastOffset;
 
     /// <summary>
     /// Returns whether a batch starts a new epoch, but the next batch has a lower one. Its epoch, which the checksum does not cover, is
     /// then corrupt.
     /// </summary>
-    private bool IsEpochTakenBack(long at, in StoredBatch frame, LeaderEpochs epochs) =>
-        frame.LeaderEpoch > epochs.Latest
-        && TryReadBatch(at + frame.SizeBytes, out var behind) && behind.LeaderEpoch < frame.LeaderEpoch;
+    private bool IsEpochContradicted(long position, in StoredBatch batch, LeaderEpochs epochs) =>
+        batch.LeaderEpoch > epochs.Latest
+        && TryReadBatch(position + batch.SizeBytes, out var next) && next.LeaderEpoch < batch.LeaderEpoch;
 
     /// <summary>Returns the position of the next valid magic 2 batch, found by searching for the magic byte, or -1.</summary>
-    private long FindGoodBatch(long from, out long baseOffset)
+    private long FindValidBatch(long from, out long baseOffset)
     {
         baseOffset = -1;
-        var at = from + RecordBatchHeader.MagicAt;
-        while (at < fileBytes)
+        var position = from + RecordBatchHeader.MagicAt;
+        while (position < fileBytes)
         {
-            var bytes = Bytes(at, 1 << 16);
+            var bytes = ReadBytes(position, 1 << 16);
             var magic = bytes.IndexOf((byte)RecordBatchHeader.MagicV2);
             if (magic < 0)
             {
-                at += bytes.Length;
+                position += bytes.Length;
                 continue;
             }
 
-            var start = at + magic - RecordBatchHeader.MagicAt;
-            if (TryReadBatch(start, out var frame))
+            var start = position + magic - RecordBatchHeader.MagicAt;
+            if (TryReadBatch(start, out var batch))
             {
-                baseOffset = frame.BaseOffset;
+                baseOffset = batch.BaseOffset;
                 return start;
             }
 
-            at += magic + 1;
+            position += magic + 1;
         }
 
         return -1;
     }
 
     /// <summary>Returns <paramref name="length"/> bytes of the file, or fewer at its end.</summary>
-    private ReadOnlySpan<byte> Bytes(long at, int length)
+    private ReadOnlySpan<byte> ReadBytes(long position, int length)
     {
-        length = (int)Math.Min(length, fileBytes - at);
-        if (at < _windowStart || at + length > _windowStart + _windowLength)
+        length = (int)Math.Min(length, fileBytes - position);
+        if (position < _windowStart || position + length > _windowStart + _windowLength)
         {
             if (_window.Length < length)
             {
                 _window = new byte[Math.Min(Math.Max(length, WindowBytes), fileBytes)];
             }
 
-            _windowStart = at;
-            _windowLength = data.Read(_window.AsSpan(0, (int)Math.Min(_window.Length, fileBytes - at)), at);
+            _windowStart = position;
+            _windowLength = data.Read(_window.AsSpan(0, (int)Math.Min(_window.Length, fileBytes - position)), position);
         }
 
-        return _window.AsSpan((int)(at - _windowStart), Math.Min(length, (int)(_windowStart + _windowLength - at)));
+        return _window.AsSpan((int)(position - _windowStart), Math.Min(length, (int)(_windowStart + _windowLength - position)));
     }
 }

@@ -14,30 +14,30 @@ public sealed class DeleteJob
     private readonly IDisk _disk;
     private readonly string _directory;
     private readonly Segment[] _segments;
-    private readonly FlushJob _before;
-    private bool _hasRunBefore;
+    private readonly FlushJob _pendingFlush;
+    private bool _isFlushed;
 
-    internal DeleteJob(IDisk disk, string directory, Segment[] segments, FlushJob before)
+    internal DeleteJob(IDisk disk, string directory, Segment[] segments, FlushJob pendingFlush)
     {
         _disk = disk;
         _directory = directory;
         _segments = segments;
-        _before = before;
+        _pendingFlush = pendingFlush;
     }
 
     public int SegmentCount => _segments.Length;
 
     /// <summary>
     /// Marks the files as deleted, oldest segment first, so that a crash leaves no gap. Does nothing if the partition was deleted. May be
-    /// retried after a <see cref="ShortageException"/>.
+    /// retried after a <see cref="ResourceExhaustedException"/>.
     /// </summary>
     public void Rename()
     {
-        if (!_hasRunBefore)
+        if (!_isFlushed)
         {
-            _before.RunAndHold();
-            _before.Abandon();
-            _hasRunBefore = true;
+            _pendingFlush.RunAndKeepOpen();
+            _pendingFlush.Abandon();
+            _isFlushed = true;
         }
 
         try
@@ -69,9 +69,9 @@ public sealed class DeleteJob
     /// </summary>
     public void Abandon()
     {
-        if (!_hasRunBefore)
+        if (!_isFlushed)
         {
-            _before.Abandon();
+            _pendingFlush.Abandon();
         }
 
         foreach (var segment in _segments)
@@ -101,10 +101,10 @@ public sealed class DeleteJob
         {
             foreach (var suffix in SegmentNames.SegmentSuffixes)
             {
-                yield return (segment.PathOf(suffix), segment);
+                yield return (segment.GetPath(suffix), segment);
             }
 
-            yield return (segment.PathOf(SegmentNames.ProducerSnapshot), segment);
+            yield return (segment.GetPath(SegmentNames.ProducerSnapshot), segment);
         }
     }
 }

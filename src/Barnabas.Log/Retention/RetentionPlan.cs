@@ -28,7 +28,7 @@ public sealed class RetentionPlan
     /// Selects segments by log start offset, age and size, or returns null if all are retained. Nothing at or above the high watermark is
     /// deleted. Age and size apply only if the cleanup policy includes <c>delete</c>.
     /// </summary>
-    public static RetentionPlan? Make(LogView view, LogConfig config, long nowMs)
+    public static RetentionPlan? Create(LogView view, LogConfig config, long nowMs)
     {
         var deletes = config.Cleanup.HasFlag(CleanupPolicy.Delete);
         var excessBytes = deletes && config.RetentionBytes >= 0 ? view.SizeBytes - config.RetentionBytes : 0;
@@ -37,8 +37,8 @@ public sealed class RetentionPlan
         {
             var segment = view.Segments[count];
             var isActive = count == view.Segments.Length - 1;
-            var size = view.EndOf(count);
-            var next = view.NextOffsetOf(count);
+            var size = view.GetEndPosition(count);
+            var next = view.GetNextOffset(count);
             if (next > view.HighWatermark || (isActive && size == 0))
             {
                 break;
@@ -57,11 +57,11 @@ public sealed class RetentionPlan
 
         return count == 0
             ? null
-            : new RetentionPlan(view.NextOffsetOf(count - 1), view.Segments[count - 1].BaseOffset, count == view.Segments.Length);
+            : new RetentionPlan(view.GetNextOffset(count - 1), view.Segments[count - 1].BaseOffset, count == view.Segments.Length);
     }
 
     /// <summary>Returns how many of the log's oldest segments the plan still covers. The active segment is never included.</summary>
-    internal int CountIn(Segment[] segments, long highWatermark)
+    internal int CountDeletable(Segment[] segments, long highWatermark)
     {
         var count = 0;
         while (count < segments.Length - 1

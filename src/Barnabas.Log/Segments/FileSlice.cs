@@ -17,16 +17,16 @@ public sealed class SegmentLease(IDiskFile data) : IFileLease
     /// <summary>Adds a reference. Returns false if the file is already closed.</summary>
     public bool TryRetain()
     {
-        var seen = Volatile.Read(ref _references);
-        while (seen > 0)
+        var current = Volatile.Read(ref _references);
+        while (current > 0)
         {
-            var before = Interlocked.CompareExchange(ref _references, seen + 1, seen);
-            if (before == seen)
+            var before = Interlocked.CompareExchange(ref _references, current + 1, current);
+            if (before == current)
             {
                 return true;
             }
 
-            seen = before;
+            current = before;
         }
 
         return false;

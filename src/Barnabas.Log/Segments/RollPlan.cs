@@ -15,7 +15,7 @@ internal struct RollPlan(long baseOffset, long createdMs, string directory)
     /// <summary>The segment size, including staged batches.</summary>
     private int SizeBytes { get; set; }
 
-    internal static RollPlan Of(Segment segment) => new(segment.BaseOffset, segment.ModifiedMs, segment.Directory)
+    internal static RollPlan FromSegment(Segment segment) => new(segment.BaseOffset, segment.ModifiedMs, segment.Directory)
     {
         SizeBytes = segment.SizeBytes,
         _firstTimestampMs = segment.FirstTimestampMs,

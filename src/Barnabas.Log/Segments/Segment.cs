@@ -15,7 +15,7 @@ internal sealed class Segment
     private readonly IDisk _disk;
     private OffsetIndex? _offsets;
     private TimeIndex? _times;
-    private TailMarks? _marks;
+    private TailPositionCache? _marks;
     private long _maxTimestampMs = NotLoaded;
     private int _bytesSinceIndexEntry;
     private int _reservedEnd;
@@ -67,7 +67,7 @@ internal sealed class Segment
     internal long OffsetOfMaxTimestamp { get; private set; }
 
     /// <summary>The corrupt ranges that recovery found, in order, or null if there are none.</summary>
-    internal LogDamage[]? Damages { get; private set; }
+    internal CorruptRange[]? CorruptRanges { get; private set; }
 
     /// <summary>Whether the offset index is in memory.</summary>
     internal bool IsIndexLoaded => Volatile.Read(ref _offsets) is not null;
@@ -89,7 +89,7 @@ internal sealed class Segment
     /// <summary>The timestamp that time-based retention uses.</summary>
     internal long RetentionTimestampMs => MaxTimestampMs is var max && max >= 0 ? max : ModifiedMs;
 
-    internal string PathOf(string suffix) => SegmentNames.PathOf(Directory, BaseOffset, suffix);
+    internal string GetPath(string suffix) => SegmentNames.GetPath(Directory, BaseOffset, suffix);
 
     /// <summary>Records a batch that was written at the end of the file. Owner only.</summary>
     internal void Append(long lastOffset, long maxTimestampMs, int sizeBytes, int indexIntervalBytes)
@@ -117,17 +117,17 @@ internal sealed class Segment
     }
 
     /// <summary>Records a corrupt range at the end of the scanned data. The bytes stay in the file. Recovery only.</summary>
-    internal void Skip(LogDamage damage)
+    internal void Skip(CorruptRange range)
     {
-        Damages = [.. Damages ?? [], damage];
-        SizeBytes = damage.EndPosition;
+        CorruptRanges = [.. CorruptRanges ?? [], range];
+        SizeBytes = range.EndPosition;
     }
 
     /// <summary>Records a transaction that a marker in this segment aborted. Owner only.</summary>
     internal void AddAborted(in AbortedTransaction aborted) => Transactions.Add(aborted);
 
     /// <summary>Records the position of a log end offset that is about to be published. Owner only.</summary>
-    internal void Mark(long endOffset) => (_marks ??= new TailMarks()).Add(endOffset, SizeBytes);
+    internal void Mark(long endOffset) => (_marks ??= new TailPositionCache()).Add(endOffset, SizeBytes);
 
     /// <summary>Preallocates disk space without changing the file length. Owner only.</summary>
     internal void Reserve(int sizeBytes)
@@ -146,7 +146,7 @@ internal sealed class Segment
     }
 
     /// <summary>Frees the unused preallocated space. Owner only.</summary>
-    internal void GiveBackReserve()
+    internal void ReleaseReserve()
     {
         if (_reservedEnd > 0)
         {
@@ -158,7 +158,7 @@ internal sealed class Segment
     /// <summary>Finalizes the segment. Nothing is appended afterwards. Owner only.</summary>
     internal void Seal()
     {
-        GiveBackReserve();
+        ReleaseReserve();
         AddTimeEntry();
         Volatile.Write(ref _marks, null);
     }
@@ -173,22 +173,22 @@ internal sealed class Segment
     }
 
     /// <summary>Returns whether the pending entries would fill the offset index or the time index.</summary>
-    internal bool AreIndexesFull(int indexBytesMax, int entriesToCome) =>
-        Offsets.Count + entriesToCome >= indexBytesMax / OffsetIndex.EntryBytes
-        || Times.Count + entriesToCome >= indexBytesMax / TimeIndex.EntryBytes;
+    internal bool AreIndexesFull(int maxIndexBytes, int pendingEntries) =>
+        Offsets.Count + pendingEntries >= maxIndexBytes / OffsetIndex.EntryBytes
+        || Times.Count + pendingEntries >= maxIndexBytes / TimeIndex.EntryBytes;
 
     /// <summary>
     /// Returns an indexed upper bound, not necessarily the smallest, for the offsets before a position. Returns -1 if the index ends before
     /// the position or is not loaded.
     /// </summary>
-    internal long UpperOffsetOf(int position) =>
-        Volatile.Read(ref _offsets)?.FirstAt(position) is { } relative and >= 0 ? BaseOffset + relative : -1;
+    internal long GetOffsetUpperBound(int position) =>
+        Volatile.Read(ref _offsets)?.FindOffsetAtOrAfter(position) is { } relative and >= 0 ? BaseOffset + relative : -1;
 
     /// <summary>
     /// Returns the position of the first batch that ends at or after <paramref name="offset"/>, or <paramref name="end"/> if there is none
     /// before it. Without <paramref name="mayRead"/>, returns -1 if the result requires a file read.
     /// </summary>
-    internal int PositionOf(long offset, int end, bool mayRead)
+    internal int FindPosition(long offset, int end, bool mayRead)
     {
         if (offset <= BaseOffset)
         {
@@ -200,28 +200,28 @@ internal sealed class Segment
             return marked;
         }
 
-        return mayRead ? ReadPositionOf(offset, end) : -1;
+        return mayRead ? ScanForPosition(offset, end) : -1;
     }
 
     /// <summary>
-    /// Returns a batch boundary in (<paramref name="start"/>, <paramref name="start"/> + <paramref name="bytesMax"/>]: the last indexed
+    /// Returns a batch boundary in (<paramref name="start"/>, <paramref name="start"/> + <paramref name="maxBytes"/>]: the last indexed
     /// one, or else the last found by scanning. Returns <paramref name="start"/> if the first batch is too large.
     /// </summary>
-    internal int BoundaryWithin(int start, int bytesMax, int end)
+    internal int FindBoundary(int start, int maxBytes, int end)
     {
-        var known = Offsets.LastPosition(start, start + bytesMax);
-        return known > 0 ? known : WalkToBoundary(start, bytesMax, end);
+        var known = Offsets.FindLastPosition(start, start + maxBytes);
+        return known > 0 ? known : ScanToBoundary(start, maxBytes, end);
     }
 
     /// <summary>Scans the batches from a boundary to <paramref name="end"/>, skipping corrupt ranges.</summary>
-    internal BatchScan Scan(int position, int end, Span<byte> buffer) => new(Data, position, end, buffer, Damages);
+    internal BatchScan Scan(int position, int end, Span<byte> buffer) => new(Data, position, end, buffer, CorruptRanges);
 
     /// <summary>Returns the size of the batch at a position, or 0 if there is none.</summary>
     internal int BatchBytesAt(int position, int end)
     {
         Span<byte> buffer = stackalloc byte[StoredBatch.HeaderBytes];
         var scan = new BatchScan(Data, position, end, buffer);
-        return scan.MoveNext(out var frame) ? (int)frame.SizeBytes : 0;
+        return scan.MoveNext(out var batch) ? (int)batch.SizeBytes : 0;
     }
 
     /// <summary>Returns the base offset of the batch at a position, which must be a batch boundary.</summary>
@@ -229,21 +229,21 @@ internal sealed class Segment
     {
         Span<byte> buffer = stackalloc byte[StoredBatch.HeaderBytes];
         var scan = new BatchScan(Data, position, end, buffer);
-        return scan.MoveNext(out var frame)
-            ? frame.BaseOffset
-            : throw new IOException($"{PathOf(SegmentNames.Data)}: no valid batch at byte {position}");
+        return scan.MoveNext(out var batch)
+            ? batch.BaseOffset
+            : throw new IOException($"{GetPath(SegmentNames.Data)}: no valid batch at byte {position}");
     }
 
     /// <summary>Returns a new active segment over the same file, truncated at a position. Existing views keep the old instance.</summary>
-    internal Segment CutAt(int position, long endOffset, long maxTimestampMs, long offsetOfMaxTimestamp)
+    internal Segment TruncateAt(int position, long endOffset, long maxTimestampMs, long offsetOfMaxTimestamp)
     {
         Check.That(position >= 0 && position <= SizeBytes);
-        var offsets = Offsets.CutAt(position);
+        var offsets = Offsets.TruncateAt(position);
         var indexes = new SegmentIndexes
         {
             SizeBytes = position,
             Offsets = offsets,
-            Times = Times.CutAfter(Math.Max(0, offsets.Last().RelativeOffset)),
+            Times = Times.TruncateAfter(Math.Max(0, offsets.Last().RelativeOffset)),
             Transactions = Transactions.TruncatedTo(endOffset),
             MaxTimestampMs = maxTimestampMs,
             OffsetOfMaxTimestamp = offsetOfMaxTimestamp,
@@ -253,7 +253,7 @@ internal sealed class Segment
         return new Segment(_disk, Directory, BaseOffset, Lease, indexes)
         {
             ModifiedMs = ModifiedMs,
-            Damages = Damages?.Where(d => d.EndPosition <= position).ToArray() is { Length: > 0 } kept ? kept : null,
+            CorruptRanges = CorruptRanges?.Where(d => d.EndPosition <= position).ToArray() is { Length: > 0 } kept ? kept : null,
         };
     }
 
@@ -262,13 +262,13 @@ internal sealed class Segment
     {
         Span<byte> buffer = stackalloc byte[StoredBatch.HeaderBytes];
         var scan = Scan(0, SizeBytes, buffer);
-        FirstTimestampMs = scan.MoveNext(out var frame) ? frame.MaxTimestamp : -1;
+        FirstTimestampMs = scan.MoveNext(out var batch) ? batch.MaxTimestamp : -1;
     }
 
     /// <summary>Loads all indexes into memory, before their files are replaced or deleted.</summary>
     internal void LoadIndexes() => _ = (Offsets, Times);
 
-    private int ReadPositionOf(long offset, int end)
+    private int ScanForPosition(long offset, int end)
     {
         var relative = offset - BaseOffset;
         if (relative > int.MaxValue)
@@ -282,45 +282,45 @@ internal sealed class Segment
         {
             // Slices end at index entries, so the next fetch usually starts at one.
             var probe = new BatchScan(Data, atOrAfter, end, buffer[..StoredBatch.HeaderBytes]);
-            if (probe.MoveNext(out var frame) && frame.BaseOffset <= offset && frame.LastOffset >= offset)
+            if (probe.MoveNext(out var batch) && batch.BaseOffset <= offset && batch.LastOffset >= offset)
             {
                 return atOrAfter;
             }
         }
 
-        return TryWalkTo(offset, before, end, buffer, out var position) || TryWalkTo(offset, 0, end, buffer, out position) ? position : end;
+        return TryScanTo(offset, before, end, buffer, out var position) || TryScanTo(offset, 0, end, buffer, out position) ? position : end;
     }
 
     /// <summary>
     /// Scans from a batch boundary. Returns false if the scan hit invalid bytes or started after the offset, which means that the index is
     /// wrong.
     /// </summary>
-    private bool TryWalkTo(long offset, int from, int end, Span<byte> buffer, out int position)
+    private bool TryScanTo(long offset, int from, int end, Span<byte> buffer, out int position)
     {
         var scan = Scan(from, end, buffer);
         var first = true;
         position = end;
-        while (scan.MoveNext(out var frame))
+        while (scan.MoveNext(out var batch))
         {
-            if (frame.LastOffset >= offset)
+            if (batch.LastOffset >= offset)
             {
-                position = DamageOf(offset)?.Position ?? scan.Position;
-                return !first || from == 0 || frame.BaseOffset <= offset;
+                position = FindCorruptRange(offset)?.Position ?? scan.Position;
+                return !first || from == 0 || batch.BaseOffset <= offset;
             }
 
             first = false;
         }
 
-        position = DamageOf(offset)?.Position ?? end;
-        return !scan.IsBroken;
+        position = FindCorruptRange(offset)?.Position ?? end;
+        return !scan.HasInvalidBatch;
     }
 
-    private int WalkToBoundary(int start, int bytesMax, int end)
+    private int ScanToBoundary(int start, int maxBytes, int end)
     {
         Span<byte> buffer = stackalloc byte[4096 + StoredBatch.HeaderBytes];
         var scan = new BatchScan(Data, start, end, buffer);
         var boundary = start;
-        while (scan.MoveNext(out _) && scan.NextPosition - start <= bytesMax)
+        while (scan.MoveNext(out _) && scan.NextPosition - start <= maxBytes)
         {
             boundary = scan.NextPosition;
         }
@@ -328,13 +328,13 @@ internal sealed class Segment
         return boundary;
     }
 
-    private LogDamage? DamageOf(long offset)
+    private CorruptRange? FindCorruptRange(long offset)
     {
-        foreach (var damage in Damages ?? [])
+        foreach (var range in CorruptRanges ?? [])
         {
-            if (damage.FirstOffset <= offset && offset < damage.NextOffset)
+            if (range.FirstOffset <= offset && offset < range.NextOffset)
             {
-                return damage;
+                return range;
             }
         }
 
@@ -346,7 +346,7 @@ internal sealed class Segment
     /// </summary>
     internal (int RelativeOffset, int Position) ReadLastIndexEntry()
     {
-        using var file = _disk.Open(PathOf(SegmentNames.OffsetIndex), FileOpen.Read);
+        using var file = _disk.Open(GetPath(SegmentNames.OffsetIndex), FileOpen.Read);
         Span<byte> entry = stackalloc byte[OffsetIndex.EntryBytes];
         var length = file.Length;
         if (length < entry.Length || file.Read(entry, length - entry.Length) < entry.Length)
@@ -360,7 +360,7 @@ internal sealed class Segment
 
     private OffsetIndex LoadOffsets()
     {
-        var loaded = OffsetIndex.FromBytes(ReadIfThere(SegmentNames.OffsetIndex)) ?? new OffsetIndex();
+        var loaded = OffsetIndex.FromBytes(ReadIfExists(SegmentNames.OffsetIndex)) ?? new OffsetIndex();
         return Interlocked.CompareExchange(ref _offsets, loaded, null) ?? loaded;
     }
 
@@ -371,16 +371,16 @@ internal sealed class Segment
             return known;
         }
 
-        var loaded = TimeIndex.FromBytes(ReadIfThere(SegmentNames.TimeIndex)) ?? new TimeIndex();
+        var loaded = TimeIndex.FromBytes(ReadIfExists(SegmentNames.TimeIndex)) ?? new TimeIndex();
         return Interlocked.CompareExchange(ref _times, loaded, null) ?? loaded;
     }
 
     /// <summary>Treats a missing file, such as that of a segment being deleted, as an empty index. Lookups then scan the batches.</summary>
-    private byte[] ReadIfThere(string suffix)
+    private byte[] ReadIfExists(string suffix)
     {
         try
         {
-            return SmallFile.Read(_disk, PathOf(suffix));
+            return SmallFile.Read(_disk, GetPath(suffix));
         }
         catch (FileNotFoundException)
         {

@@ -18,7 +18,7 @@ internal static class SegmentNames
     internal static readonly string[] SegmentSuffixes = [Data, OffsetIndex, TimeIndex, TransactionIndex];
 
     /// <summary>Returns a path such as <c>dir/00000000000000000042.log</c>.</summary>
-    internal static string PathOf(string directory, long offset, string suffix) =>
+    internal static string GetPath(string directory, long offset, string suffix) =>
         Path.Join(directory, offset.ToString("D20", CultureInfo.InvariantCulture) + suffix);
 
     /// <summary>Parses a name that consists of 20 digits and exactly this suffix.</summary>

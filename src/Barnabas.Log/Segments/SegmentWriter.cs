@@ -26,7 +26,7 @@ internal sealed class SegmentWriter
         _directory = directory;
         _backlog = backlog;
         Segments = segments;
-        _roll = RollPlan.Of(Active);
+        _roll = RollPlan.FromSegment(Active);
     }
 
     /// <summary>The segments in order, ending with the active segment. The array is never modified, because views share it.</summary>
@@ -43,7 +43,7 @@ internal sealed class SegmentWriter
     {
         Check.That(!_isClosed);
         var rolls = _roll.MustRoll(config, bytes.Length, offsets.Last, offsets.MaxTimestampMs, nowMs)
-            || (_roll.BaseOffset == Active.BaseOffset && Active.AreIndexesFull(config.IndexBytesMax, _staged.Count + 2));
+            || (_roll.BaseOffset == Active.BaseOffset && Active.AreIndexesFull(config.MaxIndexBytes, _staged.Count + 2));
         if (rolls)
         {
             _staged.RollSnapshots.Enqueue(ProducerSnapshot.ToBytes(producers));
@@ -68,7 +68,7 @@ internal sealed class SegmentWriter
         {
             for (var from = 0; from < _staged.Count;)
             {
-                var end = _staged.EndOfGroup(from);
+                var end = _staged.FindGroupEnd(from);
                 bytes += WriteGroup(from, end, config);
                 from = end;
             }
@@ -88,7 +88,7 @@ internal sealed class SegmentWriter
         Check.That(!HasStaged);
         _nowMs = nowMs;
         RollTo(baseOffset, ProducerSnapshot.ToBytes(producers), config);
-        _roll = RollPlan.Of(Active);
+        _roll = RollPlan.FromSegment(Active);
     }
 
     /// <summary>Removes and returns the oldest segments.</summary>
@@ -109,7 +109,7 @@ internal sealed class SegmentWriter
     }
 
     /// <summary>Replaces a run of segments with one segment. The caller releases the old segments.</summary>
-    internal void Exchange(Segment[] old, Segment replacement)
+    internal void Swap(Segment[] old, Segment replacement)
     {
         var at = IndexOf(old);
         Check.That(at >= 0 && replacement.BaseOffset == old[0].BaseOffset);
@@ -120,16 +120,16 @@ internal sealed class SegmentWriter
     internal void Replace(Segment[] segments)
     {
         Check.That(!HasStaged);
-        foreach (var gone in Segments)
+        foreach (var segment in Segments)
         {
-            if (!Array.Exists(segments, s => s.Lease == gone.Lease))
+            if (!Array.Exists(segments, s => s.Lease == segment.Lease))
             {
-                gone.Lease.Release();
+                segment.Lease.Release();
             }
         }
 
         Segments = segments;
-        _roll = RollPlan.Of(Active);
+        _roll = RollPlan.FromSegment(Active);
     }
 
     /// <summary>Releases all files. Later calls do nothing.</summary>
@@ -181,11 +181,11 @@ internal sealed class SegmentWriter
         }
 
         FaultPoint.Here("roll.created");
-        var before = Active;
-        before.Seal();
-        _backlog.AddSealed(before);
+        var previous = Active;
+        previous.Seal();
+        _backlog.AddSealed(previous);
         _backlog.AddSnapshot(baseOffset, producerSnapshot);
-        _backlog.OnDirectory();
+        _backlog.OnDirectoryChanged();
         Segments = [.. Segments, next];
     }
 
@@ -196,10 +196,10 @@ internal sealed class SegmentWriter
         {
             next.Reserve(bytes);
         }
-        catch (ShortageException)
+        catch (ResourceExhaustedException)
         {
             next.Lease.Release();
-            _disk.Delete(next.PathOf(SegmentNames.Data));
+            _disk.Delete(next.GetPath(SegmentNames.Data));
             throw;
         }
     }

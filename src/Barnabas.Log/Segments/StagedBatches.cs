@@ -31,9 +31,9 @@ internal sealed unsafe class StagedBatches
 
     internal void Add(BytePiece bytes, in StagedOffsets offsets, bool rollsBefore)
     {
-        var isBehindLast = _pieceCount > 0 && !rollsBefore
+        var isAdjacent = _pieceCount > 0 && !rollsBefore
             && _pieces[_pieceCount - 1].Pointer + _pieces[_pieceCount - 1].Length == bytes.Pointer;
-        if (isBehindLast)
+        if (isAdjacent)
         {
             ref var last = ref _pieces[_pieceCount - 1];
             last = new BytePiece(last.Pointer, last.Length + bytes.Length);
@@ -49,7 +49,7 @@ internal sealed unsafe class StagedBatches
     }
 
     /// <summary>Returns the index after the last batch that goes to the same segment as batch <paramref name="from"/>.</summary>
-    internal int EndOfGroup(int from)
+    internal int FindGroupEnd(int from)
     {
         var end = from + 1;
         while (end < Count && !_batches[end].RollsBefore)

@@ -12,7 +12,7 @@ internal static class Truncation
     /// Truncates before the batch that contains <paramref name="offset"/>. Later segments are deleted newest first, so that a crash leaves
     /// no gap. Their files stay open for the caller to release.
     /// </summary>
-    internal static Result Cut(IDisk disk, Segment[] segments, long offset)
+    internal static Result Truncate(IDisk disk, Segment[] segments, long offset)
     {
         var keep = segments.Length - 1;
         while (keep > 0 && segments[keep].BaseOffset > offset)
@@ -26,28 +26,28 @@ internal static class Truncation
             Delete(disk, segments[i]);
         }
 
-        var cut = segments[keep];
-        cut.LoadIndexes(); // The index files are deleted below.
-        var position = cut.PositionOf(offset, cut.SizeBytes, mayRead: true);
-        var (logEnd, maxTimestamp, offsetOfMax) = Measure(cut, position, offset);
-        var active = cut.CutAt(position, logEnd, maxTimestamp, offsetOfMax); // This reads the indexes, so it precedes their deletion.
+        var segment = segments[keep];
+        segment.LoadIndexes(); // The index files are deleted below.
+        var position = segment.FindPosition(offset, segment.SizeBytes, mayRead: true);
+        var (logEnd, maxTimestamp, offsetOfMax) = ScanRetained(segment, position, offset);
+        var active = segment.TruncateAt(position, logEnd, maxTimestamp, offsetOfMax); // This reads the indexes, so it precedes their deletion.
         FaultPoint.Here("truncate.before-indexes");
         foreach (var suffix in SegmentNames.SegmentSuffixes[1..])
         {
-            disk.Delete(cut.PathOf(suffix));
+            disk.Delete(segment.GetPath(suffix));
         }
 
         FaultPoint.Here("truncate.before-snapshots");
-        DeleteSnapshotsAbove(disk, cut.Directory, logEnd);
+        DeleteSnapshotsAbove(disk, segment.Directory, logEnd);
 
         // The deletions must be durable before the data shrinks. A later segment that reappeared would leave a gap, and indexes or
         // snapshots that reappeared below an old recovery point would be trusted.
         FaultPoint.Here("truncate.before-directory-sync");
-        disk.SyncDirectory(cut.Directory);
+        disk.SyncDirectory(segment.Directory);
         FaultPoint.Here("truncate.before-cut");
-        cut.Data.Truncate(position);
+        segment.Data.Truncate(position);
         FaultPoint.Here("truncate.before-sync");
-        cut.Data.Sync();
+        segment.Data.Sync();
         return new Result([.. segments[..keep], active], logEnd);
     }
 
@@ -56,16 +56,16 @@ internal static class Truncation
     /// the new segment. It never finds an empty log at offset 0, which would reuse offsets. The deleted files stay open for the caller to
     /// release.
     /// </summary>
-    internal static Segment StartOver(
+    internal static Segment Restart(
         IDisk disk, string directory, (Segment[] Segments, long LogEnd) old, long baseOffset, long nowMs)
     {
         DeleteSnapshotsAbove(disk, directory, -1); // They describe the old log.
-        var segments = old.LogEnd > baseOffset ? Cut(disk, old.Segments, baseOffset).Segments : old.Segments;
+        var segments = old.LogEnd > baseOffset ? Truncate(disk, old.Segments, baseOffset).Segments : old.Segments;
         FaultPoint.Here("start-over.before-create");
-        var fresh = CreateSegment(disk, directory, baseOffset, nowMs);
+        var newSegment = CreateSegment(disk, directory, baseOffset, nowMs);
         if (segments.Length == 0)
         {
-            return fresh;
+            return newSegment;
         }
 
         FaultPoint.Here("start-over.before-create-is-durable");
@@ -81,7 +81,7 @@ internal static class Truncation
 
         FaultPoint.Here("start-over.before-delete-is-durable");
         disk.SyncDirectory(directory);
-        return fresh;
+        return newSegment;
     }
 
     /// <summary>
@@ -89,7 +89,7 @@ internal static class Truncation
     /// </summary>
     internal static Segment CreateSegment(IDisk disk, string directory, long baseOffset, long nowMs)
     {
-        var path = SegmentNames.PathOf(directory, baseOffset, SegmentNames.Data);
+        var path = SegmentNames.GetPath(directory, baseOffset, SegmentNames.Data);
         var data = disk.Open(path, FileOpen.OpenOrCreate);
         if (data.Length is > 0 and var bytes)
         {
@@ -115,30 +115,30 @@ internal static class Truncation
     {
         foreach (var suffix in SegmentNames.SegmentSuffixes)
         {
-            disk.Delete(segment.PathOf(suffix));
+            disk.Delete(segment.GetPath(suffix));
         }
     }
 
     /// <summary>
     /// Returns the log end offset and largest timestamp after truncation, by scanning from the last retained index entry.
     /// </summary>
-    private static (long LogEnd, long MaxTimestamp, long OffsetOfMax) Measure(Segment segment, int position, long offset)
+    private static (long LogEnd, long MaxTimestamp, long OffsetOfMax) ScanRetained(Segment segment, int position, long offset)
     {
-        var kept = segment.Offsets.CutAt(position).Last();
-        var times = segment.Times.CutAfter(Math.Max(0, kept.RelativeOffset)).Last();
+        var kept = segment.Offsets.TruncateAt(position).Last();
+        var times = segment.Times.TruncateAfter(Math.Max(0, kept.RelativeOffset)).Last();
         var (maxTimestamp, offsetOfMax) = (times.TimestampMs, segment.BaseOffset + times.RelativeOffset);
         Span<byte> buffer = stackalloc byte[4096];
         var scan = segment.Scan(kept.Position, segment.SizeBytes, buffer);
-        while (scan.MoveNext(out var frame))
+        while (scan.MoveNext(out var batch))
         {
             if (scan.Position >= position)
             {
-                return (Math.Min(offset, frame.BaseOffset), maxTimestamp, offsetOfMax);
+                return (Math.Min(offset, batch.BaseOffset), maxTimestamp, offsetOfMax);
             }
 
-            if (frame.MaxTimestamp > maxTimestamp)
+            if (batch.MaxTimestamp > maxTimestamp)
             {
-                (maxTimestamp, offsetOfMax) = (frame.MaxTimestamp, frame.LastOffset);
+                (maxTimestamp, offsetOfMax) = (batch.MaxTimestamp, batch.LastOffset);
             }
         }
 

@@ -31,7 +31,7 @@ public static class MessageJson
             throw new MalformedException($"{schema.Name} has no version {version}");
         }
 
-        JsonOut.Struct(json, schema.Body, ref reader, version, schema.Flexible.Contains(version));
+        WireToJson.WriteStruct(json, schema.Body, ref reader, version, schema.Flexible.Contains(version));
     }
 
     /// <summary>Writes a message as JSON in <paramref name="version"/>.</summary>
@@ -44,7 +44,7 @@ public static class MessageJson
     }
 
     /// <summary>Returns a message as single-line JSON.</summary>
-    public static string Text(IMessage message, short version)
+    public static string ToJson(IMessage message, short version)
     {
         using var stream = new MemoryStream();
         using (var json = new Utf8JsonWriter(stream))
@@ -66,7 +66,7 @@ public static class MessageJson
 
         try
         {
-            JsonIn.Struct(writer, schema.Body, json, version, schema.Flexible.Contains(version));
+            JsonToWire.WriteStruct(writer, schema.Body, json, version, schema.Flexible.Contains(version));
         }
         catch (Exception error) when (error is InvalidOperationException or FormatException)
         {

@@ -7,12 +7,12 @@ namespace Barnabas.Messages.Views;
 public ref struct FetchCursor
 {
     private readonly short _version;
-    private TopicWalk _walk;
+    private TopicIterator _walk;
 
     internal FetchCursor(ReadOnlySpan<byte> frame, int topicsOffset, short version)
     {
         _version = version;
-        _walk = new TopicWalk(frame, topicsOffset, hasIds: version >= 13, isFlexible: version >= 12);
+        _walk = new TopicIterator(frame, topicsOffset, hasIds: version >= 13, isFlexible: version >= 12);
     }
 
     /// <summary>The topic name in UTF-8. Empty from version 13 on.</summary>
@@ -56,7 +56,7 @@ public ref struct FetchCursor
         {
         }
 
-        return _walk.NextTopic(leastPartitionBytes: 16);
+        return _walk.NextTopic(minPartitionBytes: 16);
     }
 
     /// <summary>Advances to the topic's next partition. Returns false after the last.</summary>
@@ -84,7 +84,7 @@ public ref struct FetchCursor
     }
 
     /// <summary>Skips all remaining topics and returns the end position.</summary>
-    internal int PassAll()
+    internal int SkipToEnd()
     {
         while (NextTopic())
         {
@@ -115,11 +115,11 @@ public ref struct FetchCursor
 /// <summary>Iterates over the partitions that a Fetch request removes from its session.</summary>
 public ref struct ForgottenTopicsCursor
 {
-    private TopicWalk _walk;
+    private TopicIterator _walk;
 
     // The list does not exist before version 7.
     internal ForgottenTopicsCursor(ReadOnlySpan<byte> frame, int offset, short version) =>
-        _walk = new TopicWalk(frame, offset, hasIds: version >= 13, isFlexible: version >= 12, isThere: version >= 7);
+        _walk = new TopicIterator(frame, offset, hasIds: version >= 13, isFlexible: version >= 12, isPresent: version >= 7);
 
     /// <summary>The topic name in UTF-8. Empty from version 13 on.</summary>
     public readonly ReadOnlySpan<byte> TopicName => _walk.TopicName;
@@ -136,7 +136,7 @@ public ref struct ForgottenTopicsCursor
         {
         }
 
-        return _walk.NextTopic(leastPartitionBytes: 4);
+        return _walk.NextTopic(minPartitionBytes: 4);
     }
 
     /// <summary>Advances to the topic's next partition. Returns false after the last.</summary>
@@ -152,7 +152,7 @@ public ref struct ForgottenTopicsCursor
     }
 
     /// <summary>Skips all remaining topics and returns the end position.</summary>
-    internal int PassAll()
+    internal int SkipToEnd()
     {
         while (NextTopic())
         {

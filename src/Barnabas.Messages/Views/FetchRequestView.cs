@@ -56,11 +56,11 @@ public readonly ref struct FetchRequestView
         _topics = r.Position;
         var topics = Cursor();
         TopicCount = topics.TopicsLeft;
-        r.Skip(topics.PassAll() - r.Position);
+        r.Skip(topics.SkipToEnd() - r.Position);
         _forgotten = r.Position;
         if (version >= 7)
         {
-            r.Skip(ForgottenCursor().PassAll() - r.Position);
+            r.Skip(ForgottenCursor().SkipToEnd() - r.Position);
         }
 
         RackId = version >= 11 ? ViewText.Read(ref r, version >= 12) : default;

@@ -10,7 +10,7 @@ namespace Barnabas.Messages.Views;
 /// </summary>
 public readonly ref struct FetchResponseView
 {
-    private const short LowestVersion = 12, FirstVersionOfIds = 13;
+    private const short LowestVersion = 12, FirstTopicIdVersion = 13;
     private readonly ReadOnlySpan<byte> _frame;
     private readonly int _topics;
     private readonly bool _hasIds;
@@ -22,11 +22,11 @@ public readonly ref struct FetchResponseView
         r.Skip(bodyOffset);
         r.Skip(sizeof(int));
         _frame = frame;
-        _hasIds = version >= FirstVersionOfIds;
+        _hasIds = version >= FirstTopicIdVersion;
         Error = (ErrorCode)r.ReadInt16();
         SessionId = r.ReadInt32();
         _topics = r.Position;
-        r.Skip(Cursor().PassAll() - r.Position);
+        r.Skip(Cursor().SkipToEnd() - r.Position);
         Codec.SkipTags(ref r);
     }
 
@@ -47,12 +47,12 @@ public readonly ref struct FetchResponseView
 /// <summary>Iterates over the topics and partitions of a Fetch response in wire order.</summary>
 public ref struct FetchResponseCursor
 {
-    private const int LeastPartitionBytes = 37;
-    private TopicWalk _walk;
+    private const int MinPartitionBytes = 37;
+    private TopicIterator _walk;
     private int _abortedAt;
 
     internal FetchResponseCursor(ReadOnlySpan<byte> frame, int topicsOffset, bool hasIds) =>
-        _walk = new TopicWalk(frame, topicsOffset, hasIds, isFlexible: true);
+        _walk = new TopicIterator(frame, topicsOffset, hasIds, isFlexible: true);
 
     /// <summary>The topic ID. Zero in version 12.</summary>
     public readonly Uuid TopicId => _walk.TopicId;
@@ -112,7 +112,7 @@ public ref struct FetchResponseCursor
         {
         }
 
-        return _walk.NextTopic(LeastPartitionBytes);
+        return _walk.NextTopic(MinPartitionBytes);
     }
 
     /// <summary>Advances to the topic's next partition. Returns false after the last.</summary>
@@ -129,7 +129,7 @@ public ref struct FetchResponseCursor
         HighWatermark = r.ReadInt64();
         LastStableOffset = r.ReadInt64();
         LogStartOffset = r.ReadInt64();
-        AbortedCount = Math.Max(0, Codec.ReadCount(ref r, f: true, least: 17));
+        AbortedCount = Math.Max(0, Codec.ReadCount(ref r, f: true, minElementBytes: 17));
         _abortedAt = r.Position;
         for (var aborted = AbortedCount; aborted > 0; aborted--)
         {
@@ -158,7 +158,7 @@ public ref struct FetchResponseCursor
     }
 
     /// <summary>Skips all remaining topics and returns the end position.</summary>
-    internal int PassAll()
+    internal int SkipToEnd()
     {
         while (NextTopic())
         {

@@ -62,7 +62,7 @@ public readonly ref struct FetchedPartition
 
 /// <summary>
 /// Writes a Fetch response, versions 4 to 18, without allocating. Each count is declared before its items. Records are not written:
-/// <see cref="Partition"/> returns the position at which they belong, and the connection interleaves the written bytes with file slices.
+/// <see cref="WritePartition"/> returns the position at which they belong, and the connection interleaves the written bytes with file slices.
 /// The frame size is the sum of both.
 /// <code>
 /// FrameCodec.WriteResponseHeader(bytes, ApiKey.Fetch, version, correlationId);
@@ -97,10 +97,10 @@ public ref struct FetchResponseWriter
     }
 
     /// <summary>Starts a topic. Its UTF-8 name is written up to version 12, and its ID from version 13 on.</summary>
-    public void Topic(ReadOnlySpan<byte> name, Uuid id, int partitionCount) => _topics.Next(name, id, partitionCount);
+    public void BeginTopic(ReadOnlySpan<byte> name, Uuid id, int partitionCount) => _topics.Next(name, id, partitionCount);
 
     /// <summary>Writes one partition of the current topic, and returns the writer position at which its records must be inserted.</summary>
-    public int Partition(scoped in FetchedPartition partition)
+    public int WritePartition(scoped in FetchedPartition partition)
     {
         _topics.NextPartition();
         _writer.WriteInt32(partition.Index);
@@ -112,7 +112,7 @@ public ref struct FetchResponseWriter
             _writer.WriteInt64(partition.LogStartOffset);
         }
 
-        Aborted(partition);
+        WriteAbortedTransactions(partition);
         if (_version >= 11)
         {
             _writer.WriteInt32(partition.PreferredReadReplica);
@@ -130,7 +130,7 @@ public ref struct FetchResponseWriter
         var position = _writer.Length;
         if (_flexible)
         {
-            Tags(partition);
+            WriteTags(partition);
         }
 
         return position;
@@ -142,11 +142,11 @@ public ref struct FetchResponseWriter
         _topics.End();
         if (_flexible)
         {
-            ResponseParts.EndTags(_writer, _version >= 16 ? endpoints : null, _version);
+            ResponseParts.WriteResponseTags(_writer, _version >= 16 ? endpoints : null, _version);
         }
     }
 
-    private readonly void Aborted(scoped in FetchedPartition partition)
+    private readonly void WriteAbortedTransactions(scoped in FetchedPartition partition)
     {
         if (!partition.HasAbortedTransactions)
         {
@@ -166,7 +166,7 @@ public ref struct FetchResponseWriter
         }
     }
 
-    private readonly void Tags(scoped in FetchedPartition partition)
+    private readonly void WriteTags(scoped in FetchedPartition partition)
     {
         var hasDiverging = partition.DivergingEpoch != -1 || partition.DivergingEndOffset != -1;
         var hasLeader = partition.CurrentLeaderId != -1 || partition.CurrentLeaderEpoch != -1;
@@ -174,17 +174,17 @@ public ref struct FetchResponseWriter
         _writer.WriteUVarInt((hasDiverging ? 1u : 0) + (hasLeader ? 1u : 0) + (hasSnapshot ? 1u : 0));
         if (hasDiverging)
         {
-            ResponseParts.TagOfIntAndLong(_writer, 0, partition.DivergingEpoch, partition.DivergingEndOffset);
+            ResponseParts.WriteIntLongTag(_writer, 0, partition.DivergingEpoch, partition.DivergingEndOffset);
         }
 
         if (hasLeader)
         {
-            ResponseParts.TagOfIntAndInt(_writer, 1, partition.CurrentLeaderId, partition.CurrentLeaderEpoch);
+            ResponseParts.WriteIntIntTag(_writer, 1, partition.CurrentLeaderId, partition.CurrentLeaderEpoch);
         }
 
         if (hasSnapshot)
         {
-            ResponseParts.TagOfLongAndInt(_writer, 2, partition.SnapshotEndOffset, partition.SnapshotEpoch);
+            ResponseParts.WriteLongIntTag(_writer, 2, partition.SnapshotEndOffset, partition.SnapshotEpoch);
         }
     }
 }

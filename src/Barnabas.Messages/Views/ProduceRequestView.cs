@@ -42,7 +42,7 @@ public readonly ref struct ProduceRequestView
         TimeoutMs = r.ReadInt32();
         TopicsOffset = r.Position;
         var cursor = Cursor();
-        EndOffset = cursor.PassAll();
+        EndOffset = cursor.SkipToEnd();
     }
 
     public short Version { get; }
@@ -80,11 +80,11 @@ public readonly ref struct ProduceRequestView
 /// </summary>
 public ref struct ProduceCursor
 {
-    private TopicWalk _walk;
+    private TopicIterator _walk;
 
     /// <summary>Creates a cursor before the first topic of a request that a <see cref="ProduceRequestView"/> has validated.</summary>
     public ProduceCursor(ReadOnlySpan<byte> frame, int topicsOffset, short version) =>
-        _walk = new TopicWalk(frame, topicsOffset, hasIds: version >= 13, isFlexible: version >= 9);
+        _walk = new TopicIterator(frame, topicsOffset, hasIds: version >= 13, isFlexible: version >= 9);
 
     /// <summary>The topic name in UTF-8. Empty from version 13 on.</summary>
     public readonly ReadOnlySpan<byte> TopicName => _walk.TopicName;
@@ -113,7 +113,7 @@ public ref struct ProduceCursor
         {
         }
 
-        return _walk.NextTopic(leastPartitionBytes: _walk.IsFlexible ? 6 : 8);
+        return _walk.NextTopic(minPartitionBytes: _walk.IsFlexible ? 6 : 8);
     }
 
     /// <summary>Advances to the topic's next partition. Returns false after the last.</summary>
@@ -133,7 +133,7 @@ public ref struct ProduceCursor
     }
 
     /// <summary>Skips the rest of the request and returns its end position.</summary>
-    internal int PassAll()
+    internal int SkipToEnd()
     {
         while (NextTopic())
         {

@@ -63,10 +63,10 @@ public ref struct ProduceResponseWriter
     }
 
     /// <summary>Starts a topic. Its UTF-8 name is written up to version 12, and its ID from version 13 on.</summary>
-    public void Topic(ReadOnlySpan<byte> name, Uuid id, int partitionCount) => _topics.Next(name, id, partitionCount);
+    public void BeginTopic(ReadOnlySpan<byte> name, Uuid id, int partitionCount) => _topics.Next(name, id, partitionCount);
 
     /// <summary>Writes one partition of the current topic.</summary>
-    public void Partition(scoped in ProducedPartition partition)
+    public void WritePartition(scoped in ProducedPartition partition)
     {
         _topics.NextPartition();
         _writer.WriteInt32(partition.Index);
@@ -90,7 +90,7 @@ public ref struct ProduceResponseWriter
             _writer.WriteUVarInt(hasLeader ? 1u : 0u);
             if (hasLeader)
             {
-                ResponseParts.TagOfIntAndInt(_writer, 0, partition.CurrentLeaderId, partition.CurrentLeaderEpoch);
+                ResponseParts.WriteIntIntTag(_writer, 0, partition.CurrentLeaderId, partition.CurrentLeaderEpoch);
             }
         }
     }
@@ -106,7 +106,7 @@ public ref struct ProduceResponseWriter
         _writer.WriteInt32(throttleMs);
         if (_flexible)
         {
-            ResponseParts.EndTags(_writer, _version >= 10 ? endpoints : null, _version);
+            ResponseParts.WriteResponseTags(_writer, _version >= 10 ? endpoints : null, _version);
         }
 
         return throttleAt;

@@ -8,7 +8,7 @@ namespace Barnabas.Messages.Views;
 internal static class ResponseParts
 {
     /// <summary>Writes a tagged struct of two int32 values.</summary>
-    public static void TagOfIntAndInt(ByteWriter writer, uint tag, int first, int second)
+    public static void WriteIntIntTag(ByteWriter writer, uint tag, int first, int second)
     {
         writer.WriteUVarInt(tag);
         writer.WriteUVarInt(9);
@@ -18,7 +18,7 @@ internal static class ResponseParts
     }
 
     /// <summary>Writes a tagged struct of an int32 and an int64.</summary>
-    public static void TagOfIntAndLong(ByteWriter writer, uint tag, int first, long second)
+    public static void WriteIntLongTag(ByteWriter writer, uint tag, int first, long second)
     {
         writer.WriteUVarInt(tag);
         writer.WriteUVarInt(13);
@@ -28,7 +28,7 @@ internal static class ResponseParts
     }
 
     /// <summary>Writes a tagged struct of an int64 and an int32.</summary>
-    public static void TagOfLongAndInt(ByteWriter writer, uint tag, long first, int second)
+    public static void WriteLongIntTag(ByteWriter writer, uint tag, long first, int second)
     {
         writer.WriteUVarInt(tag);
         writer.WriteUVarInt(13);
@@ -38,7 +38,7 @@ internal static class ResponseParts
     }
 
     /// <summary>Writes the response's top-level tagged fields: the endpoints as tag 0, if there are any.</summary>
-    public static void EndTags<T>(ByteWriter writer, List<T>? endpoints, short version)
+    public static void WriteResponseTags<T>(ByteWriter writer, List<T>? endpoints, short version)
         where T : IStruct<T>
     {
         if (endpoints is not { Count: > 0 })

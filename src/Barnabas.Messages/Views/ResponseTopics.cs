@@ -7,7 +7,7 @@ namespace Barnabas.Messages.Views;
 /// <summary>Writes the topic entries of a Produce or Fetch response, and asserts that the declared counts match what is written.</summary>
 internal struct ResponseTopics
 {
-    private const short FirstVersionById = 13;
+    private const short FirstTopicIdVersion = 13;
     private readonly ByteWriter _writer;
     private readonly short _version;
     private readonly bool _flexible;
@@ -34,7 +34,7 @@ internal struct ResponseTopics
         _topics--;
         _partitions = partitionCount;
         _isInTopic = true;
-        if (_version >= FirstVersionById)
+        if (_version >= FirstTopicIdVersion)
         {
             _writer.WriteUuid(id);
         }

@@ -30,9 +30,9 @@ internal static class ViewText
     }
 
     /// <summary>Reads the count of a non-nullable array.</summary>
-    public static int ReadCount(scoped ref ByteReader r, bool f, int least)
+    public static int ReadCount(scoped ref ByteReader r, bool f, int minElementBytes)
     {
-        var count = Codec.ReadCount(ref r, f, least);
+        var count = Codec.ReadCount(ref r, f, minElementBytes);
         if (count < 0)
         {
             Codec.ThrowNull();

@@ -11,13 +11,13 @@ namespace Barnabas.Messages.Wire;
 internal static class Codec
 {
     /// <summary>The maximum number of array elements, as in Kafka 4.4.</summary>
-    public const int ArrayCountMax = 1_000_000;
+    public const int MaxArrayCount = 1_000_000;
 
     /// <summary>The maximum size of a string, in every version.</summary>
-    public const int StringBytesMax = short.MaxValue;
+    public const int MaxStringBytes = short.MaxValue;
 
     /// <summary>The maximum number of tagged fields in a struct, as in Kafka 4.4.</summary>
-    public const int TagCountMax = 10_000;
+    public const int MaxTagCount = 10_000;
 
     /// <summary>Throws if the version to be read does not exist.</summary>
     public static void CheckReadable(short v, short lowest, short highest, string name)
@@ -54,15 +54,15 @@ internal static class Codec
     {
         if (!f)
         {
-            return NotBelowNull(r.ReadInt16());
+            return ValidateLength(r.ReadInt16());
         }
 
         var length = ReadCompactLength(ref r);
-        return length <= StringBytesMax ? length : throw Malformed("a string of {0} bytes exceeds the maximum length", length);
+        return length <= MaxStringBytes ? length : throw Malformed("a string of {0} bytes exceeds the maximum length", length);
     }
 
     /// <summary>Reads the length of bytes or records, or -1 for null.</summary>
-    public static int ReadBytesLength(ref ByteReader r, bool f) => f ? ReadCompactLength(ref r) : NotBelowNull(r.ReadInt32());
+    public static int ReadBytesLength(ref ByteReader r, bool f) => f ? ReadCompactLength(ref r) : ValidateLength(r.ReadInt32());
 
     public static string ReadString(ref ByteReader r, bool f)
     {
@@ -119,9 +119,9 @@ internal static class Codec
         }
 
         var length = System.Text.Encoding.UTF8.GetByteCount(value);
-        if (length > StringBytesMax)
+        if (length > MaxStringBytes)
         {
-            throw new UnsupportedVersionException($"a string of {length} bytes exceeds the maximum of {StringBytesMax}");
+            throw new UnsupportedVersionException($"a string of {length} bytes exceeds the maximum of {MaxStringBytes}");
         }
 
         if (f)
@@ -154,12 +154,12 @@ internal static class Codec
 
     /// <summary>
     /// Reads an array's count, or -1 for null. The count is checked against the remaining bytes, given that each element takes at least
-    /// <paramref name="least"/>.
+    /// <paramref name="minElementBytes"/>.
     /// </summary>
-    public static int ReadCount(ref ByteReader r, bool f, int least)
+    public static int ReadCount(ref ByteReader r, bool f, int minElementBytes)
     {
-        var count = f ? ReadCompactLength(ref r) : NotBelowNull(r.ReadInt32());
-        if (count > 0 && (count > r.Remaining / least || count > ArrayCountMax))
+        var count = f ? ReadCompactLength(ref r) : ValidateLength(r.ReadInt32());
+        if (count > 0 && (count > r.Remaining / minElementBytes || count > MaxArrayCount))
         {
             throw Malformed("an array of {0} elements is too large ({1} bytes remain)", count, r.Remaining);
         }
@@ -199,17 +199,17 @@ internal static class Codec
     }
 
     /// <summary>Reads a list of structs. Returns null for an empty list.</summary>
-    public static List<T>? ReadList<T>(ref ByteReader r, short v, bool f, int least)
+    public static List<T>? ReadList<T>(ref ByteReader r, short v, bool f, int minElementBytes)
         where T : IStruct<T>
     {
-        var list = ReadNullableList<T>(ref r, v, f, least, nullable: false)!;
+        var list = ReadNullableList<T>(ref r, v, f, minElementBytes, nullable: false)!;
         return list.Count == 0 ? null : list;
     }
 
-    public static List<T>? ReadNullableList<T>(ref ByteReader r, short v, bool f, int least, bool nullable)
+    public static List<T>? ReadNullableList<T>(ref ByteReader r, short v, bool f, int minElementBytes, bool nullable)
         where T : IStruct<T>
     {
-        var count = ReadCount(ref r, f, least);
+        var count = ReadCount(ref r, f, minElementBytes);
         if (count < 0)
         {
             return nullable ? null : throw new MalformedException("a non-nullable array is null");
@@ -298,7 +298,7 @@ internal static class Codec
         return length > int.MaxValue ? throw new MalformedException("a length exceeds 31 bits") : (int)length - 1;
     }
 
-    private static int NotBelowNull(int length) => length >= -1 ? length : throw Malformed("invalid length {0}", length);
+    private static int ValidateLength(int length) => length >= -1 ? length : throw Malformed("invalid length {0}", length);
 
     // Formatting messages in the callers would enlarge their stack frames and prevent inlining.
     private static MalformedException Malformed(string format, long first, long second = 0) =>
@@ -310,7 +310,7 @@ internal static class Codec
     public static int ReadTagCount(ref ByteReader r)
     {
         var count = r.ReadUVarInt();
-        return count <= (uint)r.Remaining / 2 && count <= TagCountMax
+        return count <= (uint)r.Remaining / 2 && count <= MaxTagCount
             ? (int)count
             : throw Malformed("{0} tagged fields are too many ({1} bytes remain)", count, r.Remaining);
     }

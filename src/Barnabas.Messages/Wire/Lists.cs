@@ -9,7 +9,7 @@ namespace Barnabas.Messages.Wire;
 internal interface IElement<T>
 {
     /// <summary>The minimum encoded size of an element.</summary>
-    static abstract int Least { get; }
+    static abstract int MinBytes { get; }
 
     static abstract T Read(ref ByteReader r, bool f);
 
@@ -18,7 +18,7 @@ internal interface IElement<T>
 
 internal readonly struct Int8Element : IElement<sbyte>
 {
-    public static int Least => 1;
+    public static int MinBytes => 1;
 
     public static sbyte Read(ref ByteReader r, bool f) => r.ReadInt8();
 
@@ -27,7 +27,7 @@ internal readonly struct Int8Element : IElement<sbyte>
 
 internal readonly struct Int16Element : IElement<short>
 {
-    public static int Least => 2;
+    public static int MinBytes => 2;
 
     public static short Read(ref ByteReader r, bool f) => r.ReadInt16();
 
@@ -36,7 +36,7 @@ internal readonly struct Int16Element : IElement<short>
 
 internal readonly struct Int32Element : IElement<int>
 {
-    public static int Least => 4;
+    public static int MinBytes => 4;
 
     public static int Read(ref ByteReader r, bool f) => r.ReadInt32();
 
@@ -45,7 +45,7 @@ internal readonly struct Int32Element : IElement<int>
 
 internal readonly struct Int64Element : IElement<long>
 {
-    public static int Least => 8;
+    public static int MinBytes => 8;
 
     public static long Read(ref ByteReader r, bool f) => r.ReadInt64();
 
@@ -54,7 +54,7 @@ internal readonly struct Int64Element : IElement<long>
 
 internal readonly struct UuidElement : IElement<Uuid>
 {
-    public static int Least => 16;
+    public static int MinBytes => 16;
 
     public static Uuid Read(ref ByteReader r, bool f) => r.ReadUuid();
 
@@ -63,7 +63,7 @@ internal readonly struct UuidElement : IElement<Uuid>
 
 internal readonly struct StringElement : IElement<string>
 {
-    public static int Least => 1;
+    public static int MinBytes => 1;
 
     public static string Read(ref ByteReader r, bool f) => Codec.ReadString(ref r, f);
 
@@ -84,7 +84,7 @@ internal static class Lists
     public static List<T>? ReadNullable<T, TElement>(ref ByteReader r, bool f, bool nullable)
         where TElement : IElement<T>
     {
-        var count = Codec.ReadCount(ref r, f, TElement.Least);
+        var count = Codec.ReadCount(ref r, f, TElement.MinBytes);
         if (count < 0)
         {
             return nullable ? null : throw new MalformedException("a non-nullable array is null");

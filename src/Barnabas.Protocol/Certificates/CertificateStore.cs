@@ -46,27 +46,27 @@ public sealed class CertificateStore
     /// <param name="bytes">The contents of a file or of a configuration value.</param>
     /// <param name="password">The store's password, or null.</param>
     /// <param name="keyPassword">The private key's password, if it differs.</param>
-    /// <param name="wantsKey">False reads a truststore: no private key, and only the certificates that Java trusts. For a key entry in a
+    /// <param name="includeKey">False reads a truststore: no private key, and only the certificates that Java trusts. For a key entry in a
     /// JKS or PKCS#12 file, that is the entry's own certificate without its issuers.</param>
     /// <exception cref="CertificateStoreException">The store is invalid, or the password is wrong.</exception>
-    public static CertificateStore Read(ReadOnlySpan<byte> bytes, string? password, string? keyPassword = null, bool wantsKey = true)
+    public static CertificateStore Read(ReadOnlySpan<byte> bytes, string? password, string? keyPassword = null, bool includeKey = true)
     {
         var magic = bytes.Length < sizeof(uint) ? 0 : System.Buffers.Binary.BinaryPrimitives.ReadUInt32BigEndian(bytes);
         try
         {
             var (certificates, key) = magic switch
             {
-                JksMagic => JavaKeyStore.Read(bytes, password, keyPassword ?? password, wantsKey),
+                JksMagic => JavaKeyStore.Read(bytes, password, keyPassword ?? password, includeKey),
                 JceksMagic => throw new CertificateStoreException(
                     "is a JCEKS store, which is not supported; convert it to PKCS12 with keytool -importkeystore -deststoretype pkcs12"),
-                _ when bytes.Length > 0 && bytes[0] == DerSequence => ReadDer(bytes, password ?? keyPassword, wantsKey),
-                _ => PemStore.Read(System.Text.Encoding.UTF8.GetString(bytes), keyPassword ?? password, wantsKey),
+                _ when bytes.Length > 0 && bytes[0] == DerSequence => ReadDer(bytes, password ?? keyPassword, includeKey),
+                _ => PemStore.Read(System.Text.Encoding.UTF8.GetString(bytes), keyPassword ?? password, includeKey),
             };
             return certificates.Count > 0 ? new CertificateStore(certificates, key) : throw new CertificateStoreException("has no certificate");
         }
-        catch (CryptographicException fault)
+        catch (CryptographicException exception)
         {
-            throw new CertificateStoreException($"cannot be read: {fault.Message}", fault);
+            throw new CertificateStoreException($"cannot be read: {exception.Message}", exception);
         }
     }
 
@@ -74,7 +74,7 @@ public sealed class CertificateStore
     internal static byte[] ExportKey(AsymmetricAlgorithm? key) =>
         key?.ExportPkcs8PrivateKey() ?? throw new CertificateStoreException("has a private key that is neither RSA nor EC");
 
-    private static (List<X509Certificate2> Certificates, byte[]? Key) ReadDer(ReadOnlySpan<byte> bytes, string? password, bool wantsKey)
+    private static (List<X509Certificate2> Certificates, byte[]? Key) ReadDer(ReadOnlySpan<byte> bytes, string? password, bool includeKey)
     {
         if (X509Certificate2.GetCertContentType(bytes) == X509ContentType.Cert)
         {
@@ -83,21 +83,21 @@ public sealed class CertificateStore
         }
 
         var all = X509CertificateLoader.LoadPkcs12Collection(bytes, password, X509KeyStorageFlags.Exportable);
-        if (!wantsKey)
+        if (!includeKey)
         {
             return (SelectTrusted(all, Pkcs12TrustedEntries.Read(bytes.ToArray(), password)), null);
         }
 
-        var own = all.FirstOrDefault(certificate => certificate.HasPrivateKey);
-        if (own is null)
+        var keyCertificate = all.FirstOrDefault(certificate => certificate.HasPrivateKey);
+        if (keyCertificate is null)
         {
             return ([.. all], null);
         }
 
-        using var key = (AsymmetricAlgorithm?)own.GetRSAPrivateKey() ?? own.GetECDsaPrivateKey();
+        using var key = (AsymmetricAlgorithm?)keyCertificate.GetRSAPrivateKey() ?? keyCertificate.GetECDsaPrivateKey();
 
         // As in the other formats, the certificate is returned without its key. Callers attach the key.
-        return ([X509CertificateLoader.LoadCertificate(own.RawData), .. all.Where(certificate => !ReferenceEquals(certificate, own))],
+        return ([X509CertificateLoader.LoadCertificate(keyCertificate.RawData), .. all.Where(certificate => !ReferenceEquals(certificate, keyCertificate))],
             ExportKey(key));
     }
 
@@ -110,6 +110,6 @@ public sealed class CertificateStore
         return trusted.Count > 0 ? trusted : [.. all];
     }
 
-    private static bool IsIssuer(X509Certificate2 issuer, X509Certificate2 of) =>
-        issuer.SubjectName.RawData.AsSpan().SequenceEqual(of.IssuerName.RawData);
+    private static bool IsIssuer(X509Certificate2 issuer, X509Certificate2 subject) =>
+        issuer.SubjectName.RawData.AsSpan().SequenceEqual(subject.IssuerName.RawData);
 }

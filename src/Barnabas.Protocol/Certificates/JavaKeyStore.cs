@@ -14,25 +14,25 @@ internal static class JavaKeyStore
     private const string KeyProtection = "1.3.6.1.4.1.42.2.17.1.1";
 
     public static (List<X509Certificate2> Certificates, byte[]? Key) Read(
-        ReadOnlySpan<byte> bytes, string? password, string? keyPassword, bool wantsKey)
+        ReadOnlySpan<byte> bytes, string? password, string? keyPassword, bool includeKey)
     {
-        if (bytes.Length < SHA1.HashSizeInBytes || (password is not null && !IsWhole(bytes, password)))
+        if (bytes.Length < SHA1.HashSizeInBytes || (password is not null && !HasValidDigest(bytes, password)))
         {
             throw new CertificateStoreException("cannot be opened: the password is wrong or the file is corrupt");
         }
 
         try
         {
-            return ReadEntries(bytes[..^SHA1.HashSizeInBytes], keyPassword, wantsKey);
+            return ReadEntries(bytes[..^SHA1.HashSizeInBytes], keyPassword, includeKey);
         }
-        catch (Exception fault) when (fault is MalformedException or AsnContentException)
+        catch (Exception exception) when (exception is MalformedException or AsnContentException)
         {
-            throw new CertificateStoreException("is corrupt", fault);
+            throw new CertificateStoreException("is corrupt", exception);
         }
     }
 
     private static (List<X509Certificate2> Certificates, byte[]? Key) ReadEntries(ReadOnlySpan<byte> bytes, string? keyPassword,
-        bool wantsKey)
+        bool includeKey)
     {
         var reader = new ByteReader(bytes);
         reader.ReadInt32();
@@ -44,7 +44,7 @@ internal static class JavaKeyStore
         for (var i = 0; i < count; i++)
         {
             var kind = reader.ReadInt32();
-            SkipText(ref reader);
+            SkipString(ref reader);
             reader.ReadInt64();
             if (kind == CertificateEntry)
             {
@@ -59,12 +59,12 @@ internal static class JavaKeyStore
 
             var isFirst = keyEntries++ == 0;
             var encrypted = reader.ReadSpan(reader.ReadInt32());
-            key ??= wantsKey ? Decrypt(encrypted, keyPassword) : null;
+            key ??= includeKey ? Decrypt(encrypted, keyPassword) : null;
             var chain = reader.ReadInt32();
             for (var j = 0; j < chain; j++)
             {
                 var certificate = ReadCertificate(ref reader, version);
-                if (wantsKey || j == 0)
+                if (includeKey || j == 0)
                 {
                     // The first key's certificates come first.
                     certificates.Insert(isFirst ? j : certificates.Count, certificate);
@@ -79,16 +79,16 @@ internal static class JavaKeyStore
     {
         if (version == 2)
         {
-            SkipText(ref reader);
+            SkipString(ref reader);
         }
 
         return X509CertificateLoader.LoadCertificate(reader.ReadSpan(reader.ReadInt32()));
     }
 
-    private static void SkipText(ref ByteReader reader) => reader.Skip(reader.ReadUInt16());
+    private static void SkipString(ref ByteReader reader) => reader.Skip(reader.ReadUInt16());
 
     /// <summary>Verifies the trailing hash, which covers the password, a fixed phrase and the contents.</summary>
-    private static bool IsWhole(ReadOnlySpan<byte> bytes, string password) => CryptographicOperations.FixedTimeEquals(
+    private static bool HasValidDigest(ReadOnlySpan<byte> bytes, string password) => CryptographicOperations.FixedTimeEquals(
         SHA1.HashData([.. Encoding.BigEndianUnicode.GetBytes(password), .. "Mighty Aphrodite"u8, .. bytes[..^SHA1.HashSizeInBytes]]),
         bytes[^SHA1.HashSizeInBytes..]);
 

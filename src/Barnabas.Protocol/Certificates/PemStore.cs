@@ -15,38 +15,38 @@ internal static class PemStore
     /// <summary>A PEM block: its label, the headers of legacy encryption, and its bytes.</summary>
     private readonly record struct Block(string Label, string Headers, byte[] Bytes);
 
-    public static (List<X509Certificate2> Certificates, byte[]? Key) Read(string text, string? keyPassword, bool wantsKey)
+    public static (List<X509Certificate2> Certificates, byte[]? Key) Read(string text, string? keyPassword, bool includeKey)
     {
         var certificates = new List<X509Certificate2>();
         byte[]? key = null;
-        foreach (var block in Blocks(text))
+        foreach (var block in ReadBlocks(text))
         {
             if (block.Label is "CERTIFICATE" or "X509 CERTIFICATE")
             {
                 certificates.Add(X509CertificateLoader.LoadCertificate(block.Bytes));
             }
-            else if (wantsKey && key is null && block.Label.EndsWith("PRIVATE KEY", StringComparison.Ordinal))
+            else if (includeKey && key is null && block.Label.EndsWith("PRIVATE KEY", StringComparison.Ordinal))
             {
-                key = KeyOf(block, keyPassword);
+                key = ReadKey(block, keyPassword);
             }
         }
 
         return (certificates, key);
     }
 
-    private static IEnumerable<Block> Blocks(string text)
+    private static IEnumerable<Block> ReadBlocks(string text)
     {
-        var at = 0;
-        while ((at = text.IndexOf(Begin, at, StringComparison.Ordinal)) >= 0)
+        var position = 0;
+        while ((position = text.IndexOf(Begin, position, StringComparison.Ordinal)) >= 0)
         {
-            var labelEnd = text.IndexOf(Dashes, at + Begin.Length, StringComparison.Ordinal);
+            var labelEnd = text.IndexOf(Dashes, position + Begin.Length, StringComparison.Ordinal);
             var end = labelEnd < 0 ? -1 : text.IndexOf(End, labelEnd + Dashes.Length, StringComparison.Ordinal);
             if (end < 0)
             {
                 throw new CertificateStoreException("is truncated: a PEM block has no END line");
             }
 
-            var label = text[(at + Begin.Length)..labelEnd];
+            var label = text[(position + Begin.Length)..labelEnd];
             var body = text[(labelEnd + Dashes.Length)..end].Trim();
 
             // Legacy encryption is described in headers, which end with a blank line.
@@ -58,7 +58,7 @@ internal static class PemStore
 
             var lines = body.ReplaceLineEndings("\n");
             yield return new Block(label, lines[..headersEnd], Decode(lines[headersEnd..]));
-            at = end;
+            position = end;
         }
     }
 
@@ -68,20 +68,20 @@ internal static class PemStore
         {
             return Convert.FromBase64String(text);
         }
-        catch (FormatException fault)
+        catch (FormatException exception)
         {
-            throw new CertificateStoreException("has a PEM block that is not valid Base64", fault);
+            throw new CertificateStoreException("has a PEM block that is not valid Base64", exception);
         }
     }
 
-    private static byte[] KeyOf(Block block, string? password)
+    private static byte[] ReadKey(Block block, string? password)
     {
         if (block.Label == "ENCRYPTED PRIVATE KEY")
         {
-            return Decrypt(block.Bytes, Needed(password));
+            return Decrypt(block.Bytes, RequirePassword(password));
         }
 
-        var bytes = block.Headers.Length > 0 ? DecryptOlder(block, Needed(password)) : block.Bytes;
+        var bytes = block.Headers.Length > 0 ? DecryptLegacy(block, RequirePassword(password)) : block.Bytes;
         switch (block.Label)
         {
             case "RSA PRIVATE KEY":
@@ -105,15 +105,15 @@ internal static class PemStore
         }
     }
 
-    private static string Needed(string? password) =>
+    private static string RequirePassword(string? password) =>
         password ?? throw new CertificateStoreException("has an encrypted private key; set ssl.key.password");
 
     private static byte[] Decrypt(byte[] bytes, string password)
     {
         // The key's algorithm is unknown until it is decrypted.
-        foreach (var make in (ReadOnlySpan<Func<AsymmetricAlgorithm>>)[RSA.Create, ECDsa.Create])
+        foreach (var create in (ReadOnlySpan<Func<AsymmetricAlgorithm>>)[RSA.Create, ECDsa.Create])
         {
-            using var key = make();
+            using var key = create();
             try
             {
                 key.ImportEncryptedPkcs8PrivateKey(password, bytes, out _);
@@ -129,11 +129,11 @@ internal static class PemStore
     }
 
     /// <summary>Decrypts OpenSSL's legacy format, whose key is derived with MD5 from the password and the salt in the headers.</summary>
-    private static byte[] DecryptOlder(Block block, string password)
+    private static byte[] DecryptLegacy(Block block, string password)
     {
         const string Info = "DEK-Info:";
-        var at = block.Headers.IndexOf(Info, StringComparison.Ordinal);
-        var parts = at < 0 ? [] : block.Headers[(at + Info.Length)..].Split('\n')[0].Split(',', StringSplitOptions.TrimEntries);
+        var position = block.Headers.IndexOf(Info, StringComparison.Ordinal);
+        var parts = position < 0 ? [] : block.Headers[(position + Info.Length)..].Split('\n')[0].Split(',', StringSplitOptions.TrimEntries);
         using var cipher = parts is ["DES-EDE3-CBC", _] ? TripleDES.Create() : (SymmetricAlgorithm)Aes.Create();
         var keyBytes = parts is [var name, _] ? name switch
         {
@@ -147,16 +147,16 @@ internal static class PemStore
         try
         {
             cipher.IV = Convert.FromHexString(parts[1]);
-            cipher.Key = KeyFrom(Encoding.UTF8.GetBytes(password), cipher.IV.AsSpan(0, 8), keyBytes);
+            cipher.Key = DeriveKey(Encoding.UTF8.GetBytes(password), cipher.IV.AsSpan(0, 8), keyBytes);
             return cipher.DecryptCbc(block.Bytes, cipher.IV);
         }
-        catch (Exception fault) when (fault is CryptographicException or FormatException)
+        catch (Exception exception) when (exception is CryptographicException or FormatException)
         {
-            throw new CertificateStoreException("has a private key that cannot be decrypted with its password; check ssl.key.password", fault);
+            throw new CertificateStoreException("has a private key that cannot be decrypted with its password; check ssl.key.password", exception);
         }
     }
 
-    private static byte[] KeyFrom(byte[] password, ReadOnlySpan<byte> salt, int bytes)
+    private static byte[] DeriveKey(byte[] password, ReadOnlySpan<byte> salt, int bytes)
     {
         var key = new List<byte>();
         byte[] last = [];

@@ -26,7 +26,7 @@ internal static class Pkcs12TrustedEntries
         {
             return ReadWith(file, password ?? "");
         }
-        catch (Exception fault) when (string.IsNullOrEmpty(password) && fault is CryptographicException or CertificateStoreException)
+        catch (Exception exception) when (string.IsNullOrEmpty(password) && exception is CryptographicException or CertificateStoreException)
         {
             // Writers disagree on whether an empty password has a terminator.
             return ReadWith(file, null);
@@ -53,9 +53,9 @@ internal static class Pkcs12TrustedEntries
 
             return trusted;
         }
-        catch (Exception fault) when (fault is AsnContentException or OverflowException or ArgumentException)
+        catch (Exception exception) when (exception is AsnContentException or OverflowException or ArgumentException)
         {
-            throw new CertificateStoreException("is not a valid PKCS12 file", fault);
+            throw new CertificateStoreException("is not a valid PKCS12 file", exception);
         }
     }
 

@@ -34,7 +34,7 @@ public sealed class TrustAnchors(IReadOnlyList<X509Certificate2> certificates)
     {
         foreach (var element in chain.ChainElements)
         {
-            var status = element.ChainElementStatus.Aggregate(X509ChainStatusFlags.NoError, (all, one) => all | one.Status);
+            var status = element.ChainElementStatus.Aggregate(X509ChainStatusFlags.NoError, (all, entry) => all | entry.Status);
             if ((status & ~NoTrustedRoot) != X509ChainStatusFlags.NoError)
             {
                 return false;

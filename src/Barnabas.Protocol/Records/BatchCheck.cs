@@ -16,23 +16,23 @@ public static class BatchCheck
     /// <summary>
     /// The maximum size of one decompressed record. A larger record would not fit in an uncompressed request to a default broker.
     /// </summary>
-    private const int RecordBytesMax = 256 * 1024 * 1024;
+    private const int MaxRecordBytes = 256 * 1024 * 1024;
 
     /// <summary>
     /// Validates the header and checksum of the batch that <see cref="BatchFrame.Read"/> found, and its records if they are uncompressed.
-    /// This is fast enough for an I/O loop. Slower work is returned as <see cref="BatchVerdict.Work"/>.
+    /// This is fast enough for an I/O loop. Slower work is returned as <see cref="BatchCheckResult.Work"/>.
     /// </summary>
-    public static BatchVerdict Check(ReadOnlySpan<byte> batch, in BatchRules rules)
+    public static BatchCheckResult Check(ReadOnlySpan<byte> batch, in BatchRules rules)
     {
         var error = CheckHeader(batch, rules, out var header);
         if (error != ErrorCode.None)
         {
-            return new BatchVerdict(error, header);
+            return new BatchCheckResult(error, header);
         }
 
         if (rules.StoredCompression is { } stored && stored != header.Compression)
         {
-            return new BatchVerdict(header, BatchWork.Rewrite, -1);
+            return new BatchCheckResult(header, BatchWork.Rewrite, -1);
         }
 
         if (header.Compression == CompressionType.None)
@@ -40,19 +40,19 @@ public static class BatchCheck
             return CheckRecords(batch[RecordBatchHeader.HeaderBytes..], header, rules);
         }
 
-        return rules.OpensCompressed || !HeaderSettlesAll(header, rules)
-            ? new BatchVerdict(header, BatchWork.Open, -1)
-            : new BatchVerdict(header, BatchWork.None, Math.Max(header.MaxTimestamp, -1));
+        return rules.ValidatesCompressedRecords || !IsHeaderSufficient(header, rules)
+            ? new BatchCheckResult(header, BatchWork.Decompress, -1)
+            : new BatchCheckResult(header, BatchWork.None, Math.Max(header.MaxTimestamp, -1));
     }
 
     /// <summary>
-    /// Estimates the time to decompress and validate a batch, in microseconds. <see cref="TryOpen"/> limits the output size.
+    /// Estimates the time to decompress and validate a batch, in microseconds. <see cref="TryCheckCompressed"/> limits the output size.
     /// </summary>
     /// <remarks>The divisors are compressed bytes per microsecond. They are round figures, chosen when <c>bench/codecs</c> was run on a
     /// 2-vCPU Intel Xeon virtual machine (commit bdb12d4); the raw measurements were not kept. The gzip figure was 150 for a custom decoder
     /// that needed about three quarters of zlib's time, and is scaled accordingly. <c>CompressionBench</c> in <c>bench/Barnabas.Bench</c>
     /// measures this path.</remarks>
-    public static int OpeningUs(in RecordBatchHeader header) =>
+    public static int EstimateDecompressionUs(in RecordBatchHeader header) =>
         (int)(header.SizeBytes / (header.Compression switch
         {
             CompressionType.Gzip => 110,
@@ -61,51 +61,51 @@ public static class BatchCheck
         }));
 
     /// <summary>
-    /// Decompresses and validates a batch whose result was <see cref="BatchWork.Open"/>. This is slow, so call it on a background thread.
+    /// Decompresses and validates a batch whose result was <see cref="BatchWork.Decompress"/>. This is slow, so call it on a background thread.
     /// It buffers a window as large as the largest record or block, and at least 64 KiB.
     /// </summary>
-    public static BatchVerdict Open(ReadOnlySpan<byte> batch, in RecordBatchHeader header, in BatchRules rules) =>
-        TryOpen(batch, header, rules, rules.OpenedBytesMax, out var verdict)
-            ? verdict
-            : new BatchVerdict(ErrorCode.MessageTooLarge, header);
+    public static BatchCheckResult CheckCompressed(ReadOnlySpan<byte> batch, in RecordBatchHeader header, in BatchRules rules) =>
+        TryCheckCompressed(batch, header, rules, rules.MaxDecompressedBytes, out var result)
+            ? result
+            : new BatchCheckResult(ErrorCode.MessageTooLarge, header);
 
-    /// <summary>Like <see cref="Open"/>, but returns false as soon as the output exceeds <paramref name="openedBytesMax"/>.</summary>
-    public static unsafe bool TryOpen(
-        ReadOnlySpan<byte> batch, in RecordBatchHeader header, in BatchRules rules, int openedBytesMax, out BatchVerdict verdict)
+    /// <summary>Like <see cref="CheckCompressed"/>, but returns false as soon as the output exceeds <paramref name="maxDecompressedBytes"/>.</summary>
+    public static unsafe bool TryCheckCompressed(
+        ReadOnlySpan<byte> batch, in RecordBatchHeader header, in BatchRules rules, int maxDecompressedBytes, out BatchCheckResult result)
     {
-        var walk = new RecordWalk(header, rules);
+        var validator = new RecordValidator(header, rules);
         try
         {
             fixed (byte* input = batch)
             {
-                using var inflater = Inflater.Open(
+                using var inflater = Decompressor.Open(
                     header.Compression, input + RecordBatchHeader.HeaderBytes, batch.Length - RecordBatchHeader.HeaderBytes);
-                var error = WalkOpened(inflater, ref walk, openedBytesMax);
-                verdict = error == ErrorCode.None ? Judge(walk, header) : new BatchVerdict(error, header);
+                var error = ValidateDecompressed(inflater, ref validator, maxDecompressedBytes);
+                result = error == ErrorCode.None ? CreateResult(validator, header) : new BatchCheckResult(error, header);
                 return error != ErrorCode.MessageTooLarge;
             }
         }
         catch (MalformedException)
         {
             // Kafka has no specific error code for a body that cannot be decompressed.
-            verdict = new BatchVerdict(ErrorCode.UnknownServerError, header);
+            result = new BatchCheckResult(ErrorCode.UnknownServerError, header);
             return true;
         }
     }
 
     /// <summary>Validates uncompressed or already decompressed records.</summary>
-    internal static BatchVerdict CheckRecords(ReadOnlySpan<byte> records, in RecordBatchHeader header, in BatchRules rules)
+    internal static BatchCheckResult CheckRecords(ReadOnlySpan<byte> records, in RecordBatchHeader header, in BatchRules rules)
     {
-        var walk = new RecordWalk(header, rules);
-        var fault = walk.Advance(records, out var taken);
-        if (fault != RecordFault.None || taken != records.Length)
+        var validator = new RecordValidator(header, rules);
+        var parseError = validator.Advance(records, out var consumed);
+        if (parseError != RecordParseError.None || consumed != records.Length)
         {
-            return new BatchVerdict(CodeOf(fault, header.Compression), header);
+            return new BatchCheckResult(ToErrorCode(parseError, header.Compression), header);
         }
 
-        return walk.Errors is { } errors
-            ? new BatchVerdict(errors.Code, header, errors)
-            : new BatchVerdict(header, BatchWork.None, walk.MaxTimestamp);
+        return validator.Errors is { } errors
+            ? new BatchCheckResult(errors.Code, header, errors)
+            : new BatchCheckResult(header, BatchWork.None, validator.MaxTimestamp);
     }
 
     /// <summary>Validates the header in Kafka's order, which determines the error code if a batch has several defects.</summary>
@@ -117,7 +117,7 @@ public static class BatchCheck
             return ErrorCode.InvalidRecord;
         }
 
-        if (batch.Length > rules.BatchBytesMax)
+        if (batch.Length > rules.MaxBatchBytes)
         {
             return ErrorCode.MessageTooLarge;
         }
@@ -141,9 +141,9 @@ public static class BatchCheck
     }
 
     /// <summary>Returns whether the header alone shows that the topic accepts the batch, and what its largest timestamp is.</summary>
-    private static bool HeaderSettlesAll(in RecordBatchHeader header, in BatchRules rules)
+    private static bool IsHeaderSufficient(in RecordBatchHeader header, in BatchRules rules)
     {
-        if (rules.KeysRequired || rules.OpenedRecordBytesMax < BatchRules.OpenedRecordBytesHighest)
+        if (rules.KeysRequired || rules.MaxDecompressedRecordBytes < BatchRules.DefaultMaxDecompressedRecordBytes)
         {
             return false;
         }
@@ -158,43 +158,43 @@ public static class BatchCheck
                 || (rules.Allows(header.BaseTimestamp) && header.MaxTimestamp >= header.BaseTimestamp));
     }
 
-    private static BatchVerdict Judge(in RecordWalk walk, in RecordBatchHeader header)
+    private static BatchCheckResult CreateResult(in RecordValidator validator, in RecordBatchHeader header)
     {
-        if (walk.Errors is { } errors)
+        if (validator.Errors is { } errors)
         {
-            return new BatchVerdict(errors.Code, header, errors);
+            return new BatchCheckResult(errors.Code, header, errors);
         }
 
         // Kafka has no specific error code for non-consecutive offsets in a compressed batch, and does not check them in an uncompressed
         // one.
-        return walk.OffsetsSparse
-            ? new BatchVerdict(ErrorCode.UnknownServerError, header)
-            : new BatchVerdict(header, BatchWork.None, walk.MaxTimestamp);
+        return validator.HasOffsetGaps
+            ? new BatchCheckResult(ErrorCode.UnknownServerError, header)
+            : new BatchCheckResult(header, BatchWork.None, validator.MaxTimestamp);
     }
 
-    private static ErrorCode WalkOpened(Inflater inflater, ref RecordWalk walk, int openedBytesMax)
+    private static ErrorCode ValidateDecompressed(Decompressor inflater, ref RecordValidator validator, int maxDecompressedBytes)
     {
         using var window = new ByteWriter(WindowBytes);
-        long opened = 0;
+        long decompressedBytes = 0;
         for (var before = 0; inflater.Read(window); before = window.Length)
         {
-            opened += window.Length - before;
-            var fault = walk.Advance(window.Written, out var taken);
-            if (fault is RecordFault.Malformed or RecordFault.LengthOverlong || (walk.Done && taken != window.Length))
+            decompressedBytes += window.Length - before;
+            var parseError = validator.Advance(window.Written, out var consumed);
+            if (parseError is RecordParseError.Malformed or RecordParseError.LengthOverlong || (validator.Done && consumed != window.Length))
             {
                 return ErrorCode.InvalidRecord;
             }
 
-            window.RemoveFront(taken);
-            if (opened > openedBytesMax || window.Length > RecordBytesMax)
+            window.RemoveFront(consumed);
+            if (decompressedBytes > maxDecompressedBytes || window.Length > MaxRecordBytes)
             {
                 return ErrorCode.MessageTooLarge;
             }
         }
 
-        return walk.Done && window.Length == 0 ? ErrorCode.None : ErrorCode.InvalidRecord;
+        return validator.Done && window.Length == 0 ? ErrorCode.None : ErrorCode.InvalidRecord;
     }
 
-    private static ErrorCode CodeOf(RecordFault fault, CompressionType cameAs) =>
-        fault == RecordFault.LengthOverlong && cameAs == CompressionType.None ? ErrorCode.UnknownServerError : ErrorCode.InvalidRecord;
+    private static ErrorCode ToErrorCode(RecordParseError parseError, CompressionType compression) =>
+        parseError == RecordParseError.LengthOverlong && compression == CompressionType.None ? ErrorCode.UnknownServerError : ErrorCode.InvalidRecord;
 }

@@ -9,7 +9,7 @@ namespace Barnabas.Protocol.Records;
 /// </summary>
 public readonly struct BatchFrame
 {
-    private const int LengthMin = 14, ZstdVersionMin = 7;
+    private const int MinLength = 14, MinZstdVersion = 7;
 
     private BatchFrame(ErrorCode error, string? message, bool failsRequest, int sizeBytes, bool isTransactional)
     {
@@ -40,86 +40,86 @@ public readonly struct BatchFrame
     /// <summary>Frames the records of one partition. Pass null records as an empty span.</summary>
     public static BatchFrame Read(ReadOnlySpan<byte> records, short produceVersion)
     {
-        var found = Find(records, out var sizeBytes);
-        if (found == Found.Length)
+        var state = Find(records, out var sizeBytes);
+        if (state == FrameState.InvalidLength)
         {
             var length = BinaryPrimitives.ReadInt32BigEndian(records[RecordBatchHeader.BatchLengthAt..]);
-            return Failed($"Record size {length} is less than the minimum record overhead ({LengthMin})");
+            return Failed($"Record size {length} is less than the minimum record overhead ({MinLength})");
         }
 
-        if (found == Found.Magic)
+        if (state == FrameState.InvalidMagic)
         {
             return Failed($"Invalid magic found in record: {(sbyte)records[RecordBatchHeader.MagicAt]}");
         }
 
-        if (found == Found.Nothing)
+        if (state == FrameState.Incomplete)
         {
-            return Refused(ErrorCode.InvalidRecord, false);
+            return Rejected(ErrorCode.InvalidRecord, false);
         }
 
         if ((sbyte)records[RecordBatchHeader.MagicAt] != RecordBatchHeader.MagicV2)
         {
-            return Refused(ErrorCode.InvalidRecord, false);
+            return Rejected(ErrorCode.InvalidRecord, false);
         }
 
         var attributes = BinaryPrimitives.ReadInt16BigEndian(records[RecordBatchHeader.AttributesAt..]);
         var transactional = (attributes & RecordBatchHeader.TransactionalBit) != 0;
-        if ((attributes & RecordBatchHeader.CompressionMask) == (int)CompressionType.Zstd && produceVersion < ZstdVersionMin)
+        if ((attributes & RecordBatchHeader.CompressionMask) == (int)CompressionType.Zstd && produceVersion < MinZstdVersion)
         {
-            return Refused(ErrorCode.UnsupportedCompressionType, transactional);
+            return Rejected(ErrorCode.UnsupportedCompressionType, transactional);
         }
 
         return Find(records[sizeBytes..], out _) switch
         {
-            Found.Nothing => new BatchFrame(ErrorCode.None, null, false, sizeBytes, transactional),
-            Found.Whole => Refused(ErrorCode.InvalidRecord, transactional),
-            _ => Refused(ErrorCode.CorruptMessage, transactional),
+            FrameState.Incomplete => new BatchFrame(ErrorCode.None, null, false, sizeBytes, transactional),
+            FrameState.Complete => Rejected(ErrorCode.InvalidRecord, transactional),
+            _ => Rejected(ErrorCode.CorruptMessage, transactional),
         };
     }
 
     private static BatchFrame Failed(string message) => new(ErrorCode.CorruptMessage, message, true, 0, false);
 
-    private static BatchFrame Refused(ErrorCode error, bool transactional) => new(error, null, false, 0, transactional);
+    private static BatchFrame Rejected(ErrorCode error, bool transactional) => new(error, null, false, 0, transactional);
 
     /// <summary>Determines whether a complete batch starts here. A truncated header or batch counts as no batch.</summary>
-    private static Found Find(ReadOnlySpan<byte> bytes, out int sizeBytes)
+    private static FrameState Find(ReadOnlySpan<byte> bytes, out int sizeBytes)
     {
         sizeBytes = 0;
         if (bytes.Length < RecordBatchHeader.LengthPrefixBytes)
         {
-            return Found.Nothing;
+            return FrameState.Incomplete;
         }
 
         var length = BinaryPrimitives.ReadInt32BigEndian(bytes[RecordBatchHeader.BatchLengthAt..]);
-        if (length < LengthMin)
+        if (length < MinLength)
         {
-            return Found.Length;
+            return FrameState.InvalidLength;
         }
 
         if (bytes.Length <= RecordBatchHeader.MagicAt)
         {
-            return Found.Nothing;
+            return FrameState.Incomplete;
         }
 
         if (bytes[RecordBatchHeader.MagicAt] > RecordBatchHeader.MagicV2)
         {
-            return Found.Magic;
+            return FrameState.InvalidMagic;
         }
 
         if (length > bytes.Length - RecordBatchHeader.LengthPrefixBytes)
         {
-            return Found.Nothing;
+            return FrameState.Incomplete;
         }
 
         sizeBytes = RecordBatchHeader.LengthPrefixBytes + length;
-        return Found.Whole;
+        return FrameState.Complete;
     }
 
-    private enum Found
+    private enum FrameState
     {
-        Nothing,
-        Whole,
-        Length,
-        Magic,
+        Incomplete,
+        Complete,
+        InvalidLength,
+        InvalidMagic,
     }
 }

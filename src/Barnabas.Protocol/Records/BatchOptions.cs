@@ -47,5 +47,5 @@ public static class CompressionLevels
     /// <summary>Selects the codec's default level: 6 for gzip, 9 for lz4, and 3 for zstd.</summary>
     public const int Default = int.MinValue;
 
-    public const int GzipMin = 1, GzipMax = 9, Lz4Min = 1, Lz4Max = 17, Lz4Default = 9, ZstdMin = -131072, ZstdMax = 22, ZstdDefault = 3;
+    public const int MinGzip = 1, MaxGzip = 9, MinLz4 = 1, MaxLz4 = 17, Lz4Default = 9, MinZstd = -131072, MaxZstd = 22, ZstdDefault = 3;
 }

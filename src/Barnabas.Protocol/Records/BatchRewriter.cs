@@ -12,7 +12,7 @@ namespace Barnabas.Protocol.Records;
 public static class BatchRewriter
 {
     /// <summary>The maximum decompressed size regardless of the rules, because the whole batch is held in memory.</summary>
-    private const int OpenedBytesMax = 128 * 1024 * 1024;
+    private const int MaxDecompressedBytes = 128 * 1024 * 1024;
 
     /// <summary>Validates and rewrites a batch for which <see cref="BatchCheck.Check"/> returned <see cref="BatchWork.Rewrite"/>.</summary>
     /// <param name="batch">Exactly one batch.</param>
@@ -20,7 +20,7 @@ public static class BatchRewriter
     /// <param name="rules">The codec, compression level and timestamp type.</param>
     /// <param name="output">The writer to append the new batch to. It is unchanged after an error.</param>
     /// <returns>An error, or the header of the new batch, whose timestamps are already final.</returns>
-    public static BatchVerdict Rewrite(ReadOnlySpan<byte> batch, in RecordBatchHeader header, in BatchRules rules, ByteWriter output)
+    public static BatchCheckResult Rewrite(ReadOnlySpan<byte> batch, in RecordBatchHeader header, in BatchRules rules, ByteWriter output)
     {
         var stored = rules.StoredCompression ?? header.Compression;
         var body = batch[RecordBatchHeader.HeaderBytes..];
@@ -29,27 +29,27 @@ public static class BatchRewriter
             return Rewrite(body, header, stored, rules, output);
         }
 
-        using var opened = new ByteWriter(Math.Max(body.Length, 4096));
+        using var decompressed = new ByteWriter(Math.Max(body.Length, 4096));
         try
         {
-            var error = RecordCompression.Decompress(header.Compression, body, opened, Math.Min(rules.OpenedBytesMax, OpenedBytesMax));
+            var error = RecordCompression.Decompress(header.Compression, body, decompressed, Math.Min(rules.MaxDecompressedBytes, MaxDecompressedBytes));
             return error == ErrorCode.None
-                ? Rewrite(opened.Written, header, stored, rules, output)
-                : new BatchVerdict(error, header);
+                ? Rewrite(decompressed.Written, header, stored, rules, output)
+                : new BatchCheckResult(error, header);
         }
         catch (MalformedException)
         {
-            return new BatchVerdict(ErrorCode.UnknownServerError, header);
+            return new BatchCheckResult(ErrorCode.UnknownServerError, header);
         }
     }
 
-    private static BatchVerdict Rewrite(
+    private static BatchCheckResult Rewrite(
         ReadOnlySpan<byte> records, in RecordBatchHeader header, CompressionType stored, in BatchRules rules, ByteWriter output)
     {
-        var verdict = BatchCheck.CheckRecords(records, header, rules);
-        if (verdict.Error != ErrorCode.None)
+        var result = BatchCheck.CheckRecords(records, header, rules);
+        if (result.Error != ErrorCode.None)
         {
-            return verdict;
+            return result;
         }
 
         var start = output.Length;
@@ -73,13 +73,13 @@ public static class BatchRewriter
             builder.Append(builder.Count, timestamp, record.Key, record.Value, record.HeaderCount, record.HeaderBytes);
         }
 
-        if (builder.End() > rules.BatchBytesMax)
+        if (builder.End() > rules.MaxBatchBytes)
         {
             output.Truncate(start);
-            return new BatchVerdict(ErrorCode.MessageTooLarge, header);
+            return new BatchCheckResult(ErrorCode.MessageTooLarge, header);
         }
 
         Check.That(RecordBatchHeader.TryRead(output.Written[start..], out var written));
-        return new BatchVerdict(written, BatchWork.None, written.MaxTimestamp);
+        return new BatchCheckResult(written, BatchWork.None, written.MaxTimestamp);
     }
 }

@@ -28,7 +28,7 @@ public readonly record struct BatchRules()
     public bool KeysRequired { get; init; }
 
     /// <summary><c>max.message.bytes</c>: the maximum size of a batch, including its header.</summary>
-    public int BatchBytesMax { get; init; } = 1_048_588;
+    public int MaxBatchBytes { get; init; } = 1_048_588;
 
     /// <summary><c>compression.type</c>: the codec for stored batches, or null to keep the producer's codec.</summary>
     public CompressionType? StoredCompression { get; init; }
@@ -39,23 +39,23 @@ public readonly record struct BatchRules()
     /// <summary>
     /// <c>barnabas.produce.check=records</c>: whether to decompress every batch. Otherwise only the header's consistency is checked.
     /// </summary>
-    public bool OpensCompressed { get; init; }
+    public bool ValidatesCompressedRecords { get; init; }
 
     /// <summary>The maximum decompressed size of a batch. A larger batch gets <see cref="Base.ErrorCode.MessageTooLarge"/>.</summary>
-    public int OpenedBytesMax { get; init; } = 1 << 30;
+    public int MaxDecompressedBytes { get; init; } = 1 << 30;
 
     /// <summary>
     /// <c>max.decompressed.message.bytes</c>: the maximum size of one record in a compressed batch, excluding its length prefix.
     /// </summary>
-    public int OpenedRecordBytesMax { get; init; } = OpenedRecordBytesHighest;
+    public int MaxDecompressedRecordBytes { get; init; } = DefaultMaxDecompressedRecordBytes;
 
-    /// <summary>The default and highest value of <see cref="OpenedRecordBytesMax"/>.</summary>
-    public const int OpenedRecordBytesHighest = int.MaxValue - 8;
+    /// <summary>The default and highest value of <see cref="MaxDecompressedRecordBytes"/>.</summary>
+    public const int DefaultMaxDecompressedRecordBytes = int.MaxValue - 8;
 
-    internal long TimestampMinMs => NowMs - TimestampBeforeMaxMs;
+    internal long MinTimestampMs => NowMs - TimestampBeforeMaxMs;
 
-    internal long TimestampMaxMs => TimestampAfterMaxMs > long.MaxValue - NowMs ? long.MaxValue : NowMs + TimestampAfterMaxMs;
+    internal long MaxTimestampMs => TimestampAfterMaxMs > long.MaxValue - NowMs ? long.MaxValue : NowMs + TimestampAfterMaxMs;
 
     /// <summary>Returns whether a timestamp is within the limits or is -1, which means no timestamp.</summary>
-    internal bool Allows(long timestampMs) => timestampMs == -1 || (timestampMs >= TimestampMinMs && timestampMs <= TimestampMaxMs);
+    internal bool Allows(long timestampMs) => timestampMs == -1 || (timestampMs >= MinTimestampMs && timestampMs <= MaxTimestampMs);
 }

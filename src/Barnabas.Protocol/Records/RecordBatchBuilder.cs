@@ -11,7 +11,7 @@ namespace Barnabas.Protocol.Records;
 /// </summary>
 public sealed class RecordBatchBuilder(ByteWriter output) : IDisposable
 {
-    private ByteWriter? _plain;
+    private ByteWriter? _uncompressed;
     private bool _compresses;
     private BatchOptions _options;
     private int _start = -1, _count, _nextOffsetDelta;
@@ -21,7 +21,7 @@ public sealed class RecordBatchBuilder(ByteWriter output) : IDisposable
     public int Count => _count;
 
     /// <summary>The size of the current batch so far, before compression.</summary>
-    public int SizeBytes => output.Length - _start + (_compresses ? _plain!.Length : 0);
+    public int SizeBytes => output.Length - _start + (_compresses ? _uncompressed!.Length : 0);
 
     /// <summary>The offset of the next record.</summary>
     public long NextOffset => _options.BaseOffset + _nextOffsetDelta;
@@ -40,7 +40,7 @@ public sealed class RecordBatchBuilder(ByteWriter output) : IDisposable
         _compresses = options.Compression != CompressionType.None;
         if (_compresses)
         {
-            (_plain ??= new ByteWriter(4096)).Reset();
+            (_uncompressed ??= new ByteWriter(4096)).Reset();
         }
     }
 
@@ -64,7 +64,7 @@ public sealed class RecordBatchBuilder(ByteWriter output) : IDisposable
         var delta = timestampMs - _baseTimestamp;
         var size = 1 + VarLongSize(delta) + VarIntSize(offsetDelta) + VarIntSize(key.Length) + key.Span.Length
             + VarIntSize(value.Length) + value.Span.Length + VarIntSize(headerCount) + headers.Length;
-        var records = _compresses ? _plain! : output;
+        var records = _compresses ? _uncompressed! : output;
         records.WriteVarInt(size);
         records.WriteInt8(0);
         records.WriteVarLong(delta);
@@ -89,7 +89,7 @@ public sealed class RecordBatchBuilder(ByteWriter output) : IDisposable
         Check.That(_start >= 0);
         if (_compresses)
         {
-            RecordCompression.Compress(_options.Compression, _options.CompressionLevel, _plain!.Written, output);
+            RecordCompression.Compress(_options.Compression, _options.CompressionLevel, _uncompressed!.Written, output);
         }
 
         var size = output.Length - _start;
@@ -110,13 +110,13 @@ public sealed class RecordBatchBuilder(ByteWriter output) : IDisposable
     }
 
     /// <summary>Releases the scratch buffer. The output writer is not disposed.</summary>
-    public void Dispose() => _plain?.Dispose();
+    public void Dispose() => _uncompressed?.Dispose();
 
-    internal static int VarIntSize(int value) => SizeOf((uint)((value << 1) ^ (value >> 31)));
+    internal static int VarIntSize(int value) => GetEncodedSize((uint)((value << 1) ^ (value >> 31)));
 
-    internal static int VarLongSize(long value) => SizeOf((ulong)((value << 1) ^ (value >> 63)));
+    internal static int VarLongSize(long value) => GetEncodedSize((ulong)((value << 1) ^ (value >> 63)));
 
-    private static int SizeOf(ulong bits) => (BitOperations.Log2(bits | 1) / 7) + 1;
+    private static int GetEncodedSize(ulong bits) => (BitOperations.Log2(bits | 1) / 7) + 1;
 }
 
 /// <summary>Encodes record headers for <see cref="RecordBatchBuilder"/>.</summary>

@@ -33,7 +33,7 @@ public readonly struct RecordBatchHeader
     public const int LengthPrefixBytes = 12;
 
     /// <summary>The <see cref="BatchLength"/> of a batch without records.</summary>
-    public const int BatchLengthMin = HeaderBytes - LengthPrefixBytes;
+    public const int MinBatchLength = HeaderBytes - LengthPrefixBytes;
 
     /// <summary>The only magic that Kafka 4 writes.</summary>
     public const sbyte MagicV2 = 2;
@@ -69,7 +69,7 @@ public readonly struct RecordBatchHeader
     /// <summary>The offset of the batch's original first record, which compaction may have removed.</summary>
     public long BaseOffset { get; }
 
-    /// <summary>The number of bytes after the length field, at least <see cref="BatchLengthMin"/>.</summary>
+    /// <summary>The number of bytes after the length field, at least <see cref="MinBatchLength"/>.</summary>
     public int BatchLength { get; }
 
     /// <summary>The epoch of the leader that appended the batch. Producers send -1. The checksum does not cover it.</summary>
@@ -129,7 +129,7 @@ public readonly struct RecordBatchHeader
 
     /// <summary>
     /// Reads a header. Returns false if there are fewer than <see cref="HeaderBytes"/> bytes, the magic is not 2, or the length is below
-    /// <see cref="BatchLengthMin"/>. The caller checks that all <see cref="SizeBytes"/> are present.
+    /// <see cref="MinBatchLength"/>. The caller checks that all <see cref="SizeBytes"/> are present.
     /// </summary>
     public static bool TryRead(ReadOnlySpan<byte> bytes, out RecordBatchHeader header)
     {
@@ -140,7 +140,7 @@ public readonly struct RecordBatchHeader
         }
 
         header = new RecordBatchHeader(bytes);
-        return header.BatchLength >= BatchLengthMin;
+        return header.BatchLength >= MinBatchLength;
     }
 
     /// <summary>

@@ -13,26 +13,26 @@ public readonly record struct RecordError(int BatchIndex, string Message);
 public sealed class RecordErrors
 {
     /// <summary>The maximum number of errors that are returned. Further errors are only counted.</summary>
-    public const int ErrorsMax = 1_000;
+    public const int MaxErrors = 1_000;
 
     private readonly List<RecordError> _errors = [];
-    private bool _timestamps;
+    private bool _hasTimestampErrors;
 
-    /// <summary>The first <see cref="ErrorsMax"/> errors, in record order.</summary>
+    /// <summary>The first <see cref="MaxErrors"/> errors, in record order.</summary>
     public IReadOnlyList<RecordError> Errors => _errors;
 
     /// <summary>The total number of errors.</summary>
     public int Count { get; private set; }
 
     /// <summary>INVALID_TIMESTAMP if any record was rejected for its timestamp, otherwise INVALID_RECORD.</summary>
-    public ErrorCode Code => _timestamps ? ErrorCode.InvalidTimestamp : ErrorCode.InvalidRecord;
+    public ErrorCode Code => _hasTimestampErrors ? ErrorCode.InvalidTimestamp : ErrorCode.InvalidRecord;
 
     /// <summary>The partition's error message in the response.</summary>
     public string Summary
     {
         get
         {
-            if (_timestamps)
+            if (_hasTimestampErrors)
             {
                 return "One or more records have been rejected due to invalid timestamp";
             }
@@ -51,26 +51,26 @@ public sealed class RecordErrors
 
     internal void AddKeyMissing(int index, in BatchRules rules)
     {
-        if (Counts())
+        if (CountError())
         {
             Add(index, $"Compacted topic cannot accept message without key in topic partition {rules.Topic}-{rules.Partition}");
         }
     }
 
-    internal void AddTimestampOutside(int index, int offset, long timestampMs, in BatchRules rules)
+    internal void AddTimestampOutOfRange(int index, int offset, long timestampMs, in BatchRules rules)
     {
-        _timestamps = true;
-        if (Counts())
+        _hasTimestampErrors = true;
+        if (CountError())
         {
             Add(index, $"Timestamp {timestampMs} of message with offset {offset} is out of range. "
-                + $"The timestamp should be within [{rules.TimestampMinMs}, {rules.TimestampMaxMs}]");
+                + $"The timestamp should be within [{rules.MinTimestampMs}, {rules.MaxTimestampMs}]");
         }
     }
 
     internal void AddTimestampType(int index, in RecordFields record, in RecordBatchHeader header)
     {
-        _timestamps = true;
-        if (Counts())
+        _hasTimestampErrors = true;
+        if (CountError())
         {
             var kind = header.Compression == CompressionType.None ? "DefaultRecord" : "PartialDefaultRecord";
             Add(index, $"Invalid timestamp type in message {kind}(offset={record.OffsetDelta}, timestamp={header.MaxTimestamp}, "
@@ -79,7 +79,7 @@ public sealed class RecordErrors
         }
     }
 
-    private bool Counts() => ++Count <= ErrorsMax;
+    private bool CountError() => ++Count <= MaxErrors;
 
     private void Add(int index, string message) => _errors.Add(new RecordError(index, message));
 }

@@ -4,7 +4,7 @@ using System.Runtime.InteropServices;
 namespace Barnabas.Protocol.Records;
 
 /// <summary>The reason that a record cannot be parsed.</summary>
-internal enum RecordFault : byte
+internal enum RecordParseError : byte
 {
     None,
 
@@ -29,161 +29,161 @@ internal struct RecordFields
     public long TimestampDelta;
 
     /// <summary>
-    /// Parses the record at <paramref name="at"/>, and rejects it if its length exceeds <paramref name="bytesMax"/>. Any negative key or
+    /// Parses the record at <paramref name="position"/>, and rejects it if its length exceeds <paramref name="maxBytes"/>. Any negative key or
     /// value length means null, and is normalized to -1.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public static RecordFault Read(ReadOnlySpan<byte> bytes, int at, int bytesMax, ref RecordFields record)
+    public static RecordParseError Read(ReadOnlySpan<byte> bytes, int position, int maxBytes, ref RecordFields record)
     {
-        var lengthBytes = bytes.Length - at >= 5 ? 5 : bytes.Length - at;
+        var lengthBytes = bytes.Length - position >= 5 ? 5 : bytes.Length - position;
         ref var start = ref MemoryMarshal.GetReference(bytes);
-        if (!TryVarInt(ref start, ref at, at + lengthBytes, out var length))
+        if (!TryVarInt(ref start, ref position, position + lengthBytes, out var length))
         {
-            return lengthBytes < 5 ? RecordFault.Incomplete
-                : Unsafe.Add(ref start, at - 1) < 0x80 ? RecordFault.Malformed : RecordFault.LengthOverlong;
+            return lengthBytes < 5 ? RecordParseError.Incomplete
+                : Unsafe.Add(ref start, position - 1) < 0x80 ? RecordParseError.Malformed : RecordParseError.LengthOverlong;
         }
 
-        if (length < 0 || length > bytesMax)
+        if (length < 0 || length > maxBytes)
         {
-            return RecordFault.Malformed;
+            return RecordParseError.Malformed;
         }
 
-        if (length > bytes.Length - at)
+        if (length > bytes.Length - position)
         {
-            return RecordFault.Incomplete;
+            return RecordParseError.Incomplete;
         }
 
-        var end = at + length;
+        var end = position + length;
         record.End = end;
-        if (at == end)
+        if (position == end)
         {
-            return RecordFault.Malformed;
+            return RecordParseError.Malformed;
         }
 
-        record.Attributes = (sbyte)Unsafe.Add(ref start, at++);
-        if (!TryVarLong(ref start, ref at, end, out record.TimestampDelta)
-            || !TryVarInt(ref start, ref at, end, out record.OffsetDelta)
-            || !TryField(ref start, ref at, end, out record.KeyAt, out record.KeyLength)
-            || !TryField(ref start, ref at, end, out record.ValueAt, out record.ValueLength))
+        record.Attributes = (sbyte)Unsafe.Add(ref start, position++);
+        if (!TryVarLong(ref start, ref position, end, out record.TimestampDelta)
+            || !TryVarInt(ref start, ref position, end, out record.OffsetDelta)
+            || !TryField(ref start, ref position, end, out record.KeyAt, out record.KeyLength)
+            || !TryField(ref start, ref position, end, out record.ValueAt, out record.ValueLength))
         {
-            return RecordFault.Malformed;
+            return RecordParseError.Malformed;
         }
 
         // Most records have no headers, and end with a single zero byte.
-        if (end - at == 1 && Unsafe.Add(ref start, at) == 0)
+        if (end - position == 1 && Unsafe.Add(ref start, position) == 0)
         {
             (record.HeadersAt, record.HeaderCount) = (end, 0);
-            return RecordFault.None;
+            return RecordParseError.None;
         }
 
-        if (!TryVarInt(ref start, ref at, end, out record.HeaderCount))
+        if (!TryVarInt(ref start, ref position, end, out record.HeaderCount))
         {
-            return RecordFault.Malformed;
+            return RecordParseError.Malformed;
         }
 
-        record.HeadersAt = at;
-        return HeadersFill(ref start, at, end, record.HeaderCount) ? RecordFault.None : RecordFault.Malformed;
+        record.HeadersAt = position;
+        return AreHeadersValid(ref start, position, end, record.HeaderCount) ? RecordParseError.None : RecordParseError.Malformed;
     }
 
-    /// <summary>Reads one header of a record that <see cref="Read"/> has validated, and advances <paramref name="at"/> past it.</summary>
-    public static void ReadHeader(ReadOnlySpan<byte> bytes, scoped ref int at, out OptionalBytes key, out OptionalBytes value)
+    /// <summary>Reads one header of a record that <see cref="Read"/> has validated, and advances <paramref name="position"/> past it.</summary>
+    public static void ReadHeader(ReadOnlySpan<byte> bytes, scoped ref int position, out OptionalBytes key, out OptionalBytes value)
     {
         ref var start = ref MemoryMarshal.GetReference(bytes);
-        TryField(ref start, ref at, bytes.Length, out var keyAt, out var keyLength);
-        TryField(ref start, ref at, bytes.Length, out var valueAt, out var valueLength);
+        TryField(ref start, ref position, bytes.Length, out var keyAt, out var keyLength);
+        TryField(ref start, ref position, bytes.Length, out var valueAt, out var valueLength);
         key = Slice(bytes, keyAt, keyLength);
         value = Slice(bytes, valueAt, valueLength);
     }
 
     /// <summary>Returns the bytes of a field, or null for a negative length.</summary>
-    public static OptionalBytes Slice(ReadOnlySpan<byte> bytes, int at, int length) =>
-        length < 0 ? OptionalBytes.Null : bytes.Slice(at, length);
+    public static OptionalBytes Slice(ReadOnlySpan<byte> bytes, int position, int length) =>
+        length < 0 ? OptionalBytes.Null : bytes.Slice(position, length);
 
-    private static bool HeadersFill(ref byte start, int at, int end, int count)
+    private static bool AreHeadersValid(ref byte start, int position, int end, int count)
     {
-        if (count < 0 || count > end - at)
+        if (count < 0 || count > end - position)
         {
             return false;
         }
 
         for (var i = 0; i < count; i++)
         {
-            if (!TryField(ref start, ref at, end, out _, out var keyLength)
+            if (!TryField(ref start, ref position, end, out _, out var keyLength)
                 || keyLength < 0
-                || !TryField(ref start, ref at, end, out _, out _))
+                || !TryField(ref start, ref position, end, out _, out _))
             {
                 return false;
             }
         }
 
-        return at == end;
+        return position == end;
     }
 
     /// <summary>Reads a varint length and skips that many bytes. A negative length has no bytes, and is normalized to -1.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static bool TryField(ref byte start, scoped ref int at, int end, out int fieldAt, out int length)
+    private static bool TryField(ref byte start, scoped ref int position, int end, out int fieldAt, out int length)
     {
-        if (!TryVarInt(ref start, ref at, end, out length))
+        if (!TryVarInt(ref start, ref position, end, out length))
         {
             fieldAt = 0;
             return false;
         }
 
-        fieldAt = at;
+        fieldAt = position;
         if (length < 0)
         {
             length = -1;
             return true;
         }
 
-        if (length > end - at)
+        if (length > end - position)
         {
             return false;
         }
 
-        at += length;
+        position += length;
         return true;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static bool TryVarInt(ref byte start, ref int at, int end, out int value)
+    private static bool TryVarInt(ref byte start, ref int position, int end, out int value)
     {
-        if (TryShort(ref start, ref at, end, out value))
+        if (TryShort(ref start, ref position, end, out value))
         {
             return true;
         }
 
-        var isGood = TryLong(ref start, ref at, end, bitsMax: 32, out var wide);
+        var isValid = TryLong(ref start, ref position, end, maxBits: 32, out var wide);
         value = (int)wide;
-        return isGood;
+        return isValid;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static bool TryVarLong(ref byte start, ref int at, int end, out long value)
+    private static bool TryVarLong(ref byte start, ref int position, int end, out long value)
     {
-        var isShort = TryShort(ref start, ref at, end, out var narrow);
+        var isShort = TryShort(ref start, ref position, end, out var narrow);
         value = narrow;
-        return isShort || TryLong(ref start, ref at, end, bitsMax: 64, out value);
+        return isShort || TryLong(ref start, ref position, end, maxBits: 64, out value);
     }
 
     /// <summary>Reads a varint of one or two bytes, which covers lengths up to 8 KiB and the deltas in a typical batch.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static bool TryShort(ref byte start, ref int at, int end, out int value)
+    private static bool TryShort(ref byte start, ref int position, int end, out int value)
     {
-        if (at + 1 < end)
+        if (position + 1 < end)
         {
-            int bits = Unsafe.Add(ref start, at);
+            int bits = Unsafe.Add(ref start, position);
             if (bits < 0x80)
             {
-                at++;
+                position++;
                 value = (bits >> 1) ^ -(bits & 1);
                 return true;
             }
 
-            int second = Unsafe.Add(ref start, at + 1);
+            int second = Unsafe.Add(ref start, position + 1);
             if (second < 0x80)
             {
-                at += 2;
+                position += 2;
                 value = ((bits & 0x7E) >> 1 | second << 6) ^ -(bits & 1);
                 return true;
             }
@@ -197,17 +197,17 @@ internal struct RecordFields
     /// <remarks>This rare path is inlined because a call that takes the position by reference would keep it out of a register in the whole
     /// caller.</remarks>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static bool TryLong(ref byte start, ref int at, int end, int bitsMax, out long value)
+    private static bool TryLong(ref byte start, ref int position, int end, int maxBits, out long value)
     {
         ulong bits = 0;
-        for (var shift = 0; shift < bitsMax && at < end; shift += 7)
+        for (var shift = 0; shift < maxBits && position < end; shift += 7)
         {
-            var b = Unsafe.Add(ref start, at++);
+            var b = Unsafe.Add(ref start, position++);
             bits |= (ulong)(b & 0x7F) << shift;
             if (b < 0x80)
             {
                 value = (long)(bits >> 1) ^ -(long)(bits & 1);
-                return shift + 7 <= bitsMax || b >> (bitsMax - shift) == 0;
+                return shift + 7 <= maxBits || b >> (maxBits - shift) == 0;
             }
         }
 

@@ -10,7 +10,7 @@ public ref struct RecordReader
 {
     private readonly ReadOnlySpan<byte> _records;
     private readonly int _count;
-    private int _at;
+    private int _position;
 
     /// <summary>Reads <paramref name="count"/> records from <paramref name="records"/>.</summary>
     public RecordReader(ReadOnlySpan<byte> records, int count)
@@ -39,7 +39,7 @@ public ref struct RecordReader
     public int Index { get; private set; }
 
     /// <summary>The number of bytes read so far.</summary>
-    public readonly int Position => _at;
+    public readonly int Position => _position;
 
     /// <summary>
     /// Reads the next record, or returns false after the declared count. Throws <see cref="MalformedException"/> if the record is invalid,
@@ -50,19 +50,19 @@ public ref struct RecordReader
         if (Index >= _count)
         {
             record = default;
-            return _at == _records.Length || Index != _count
+            return _position == _records.Length || Index != _count
                 ? false
-                : throw new MalformedException($"{_records.Length - _at} bytes remain after {_count} records");
+                : throw new MalformedException($"{_records.Length - _position} bytes remain after {_count} records");
         }
 
         var fields = default(RecordFields);
-        if (RecordFields.Read(_records, _at, int.MaxValue, ref fields) is not RecordFault.None and var fault)
+        if (RecordFields.Read(_records, _position, int.MaxValue, ref fields) is not RecordParseError.None and var error)
         {
-            throw new MalformedException($"record {Index} of {_count} at byte {_at} of {_records.Length}: {fault}");
+            throw new MalformedException($"record {Index} of {_count} at byte {_position} of {_records.Length}: {error}");
         }
 
         record = new Record(_records, fields);
-        _at = fields.End;
+        _position = fields.End;
         Index++;
         return true;
     }
@@ -106,13 +106,13 @@ public readonly ref struct Record
 public ref struct RecordHeaderReader
 {
     private readonly ReadOnlySpan<byte> _headers;
-    private int _left;
-    private int _at;
+    private int _remaining;
+    private int _position;
 
     internal RecordHeaderReader(ReadOnlySpan<byte> headers, int count)
     {
         _headers = headers;
-        _left = count;
+        _remaining = count;
     }
 
     /// <summary>
@@ -120,16 +120,16 @@ public ref struct RecordHeaderReader
     /// </summary>
     public bool TryRead(out ReadOnlySpan<byte> key, out OptionalBytes value)
     {
-        if (_left == 0)
+        if (_remaining == 0)
         {
             key = default;
             value = default;
             return false;
         }
 
-        RecordFields.ReadHeader(_headers, ref _at, out var name, out value);
+        RecordFields.ReadHeader(_headers, ref _position, out var name, out value);
         key = name.Span;
-        _left--;
+        _remaining--;
         return true;
     }
 }

@@ -27,13 +27,13 @@ public sealed class BearerMechanism(Func<string> token) : ISaslMechanism
     /// <summary>After rejecting a token, the broker sends the reason and expects one byte before it fails the authentication.</summary>
     private sealed class Conversation(byte[] message) : ISaslConversation
     {
-        private bool _isSaid;
+        private bool _isSent;
 
         public byte[]? Next(ReadOnlySpan<byte> challenge)
         {
-            if (!_isSaid)
+            if (!_isSent)
             {
-                _isSaid = true;
+                _isSent = true;
                 return message;
             }
 

@@ -9,18 +9,18 @@ public sealed class PlainMechanism(string username, string password) : ISaslMech
     public string Name => "PLAIN";
 
     /// <inheritdoc/>
-    public ISaslConversation Begin() => new OneMessage(Encoding.UTF8.GetBytes($"\0{username}\0{password}"));
+    public ISaslConversation Begin() => new SingleMessageConversation(Encoding.UTF8.GetBytes($"\0{username}\0{password}"));
 }
 
 /// <summary>An exchange that consists of a single client message. Owned by the connection.</summary>
-internal sealed class OneMessage(byte[] message) : ISaslConversation
+internal sealed class SingleMessageConversation(byte[] message) : ISaslConversation
 {
-    private bool _isSaid;
+    private bool _isSent;
 
     public byte[]? Next(ReadOnlySpan<byte> challenge)
     {
-        var next = _isSaid ? null : message;
-        _isSaid = true;
+        var next = _isSent ? null : message;
+        _isSent = true;
         return next;
     }
 }

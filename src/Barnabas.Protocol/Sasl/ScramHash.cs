@@ -7,10 +7,10 @@ namespace Barnabas.Protocol.Sasl;
 public sealed class ScramHash
 {
     /// <summary>The minimum iteration count, as in Kafka. Fewer would make password guessing cheap.</summary>
-    public const int IterationsMin = 4096;
+    public const int MinIterations = 4096;
 
     /// <summary>The maximum iteration count, as in Kafka.</summary>
-    public const int IterationsMax = 16_384;
+    public const int MaxIterations = 16_384;
 
     private readonly HashAlgorithmName _hash;
 
@@ -47,7 +47,7 @@ public sealed class ScramHash
     public static ScramHash? Find(sbyte type) => type == Sha256.Type ? Sha256 : type == Sha512.Type ? Sha512 : null;
 
     /// <summary>Derives the salted password. This is deliberately slow: about a millisecond for a few thousand iterations.</summary>
-    public byte[] Salted(string password, byte[] salt, int iterations) =>
+    public byte[] SaltPassword(string password, byte[] salt, int iterations) =>
         Rfc2898DeriveBytes.Pbkdf2(Encoding.UTF8.GetBytes(password), salt, iterations, _hash, Bytes);
 
     /// <summary>Derives the client key, whose possession the client proves.</summary>
@@ -65,14 +65,14 @@ public sealed class ScramHash
     /// <summary>
     /// XORs the client key with the client signature to create the proof, or the proof with the signature to recover the key.
     /// </summary>
-    public static byte[] Cover(byte[] key, byte[] signature)
+    public static byte[] Xor(byte[] key, byte[] signature)
     {
-        var covered = new byte[key.Length];
-        for (var i = 0; i < covered.Length; i++)
+        var result = new byte[key.Length];
+        for (var i = 0; i < result.Length; i++)
         {
-            covered[i] = (byte)(key[i] ^ signature[i]);
+            result[i] = (byte)(key[i] ^ signature[i]);
         }
 
-        return covered;
+        return result;
     }
 }

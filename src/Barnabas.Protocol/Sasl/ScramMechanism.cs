@@ -17,9 +17,9 @@ namespace Barnabas.Protocol.Sasl;
 public sealed class ScramMechanism(ScramHash hash, string username, string password, Func<string> newNonce, bool isToken = false) : ISaslMechanism
 {
     // This limit stops a malicious broker from exhausting the client's CPU.
-    private const int IterationsMax = 1_000_000;
+    private const int MaxIterations = 1_000_000;
 
-    private Salted? _last;
+    private CachedPassword? _last;
 
     /// <inheritdoc/>
     public string Name => hash.Name;
@@ -27,25 +27,25 @@ public sealed class ScramMechanism(ScramHash hash, string username, string passw
     /// <inheritdoc/>
     public ISaslConversation Begin() => new Conversation(this, hash, newNonce());
 
-    private string FirstWords(string nonce) => $"n={ScramText.EscapeName(username)},r={nonce}{(isToken ? ",tokenauth=true" : "")}";
+    private string CreateClientFirstMessage(string nonce) => $"n={ScramText.EscapeName(username)},r={nonce}{(isToken ? ",tokenauth=true" : "")}";
 
     private byte[] Salt(string salt, byte[] bytes, int iterations)
     {
-        var known = Volatile.Read(ref _last);
-        if (known is null || known.Salt != salt || known.Iterations != iterations)
+        var cached = Volatile.Read(ref _last);
+        if (cached is null || cached.Salt != salt || cached.Iterations != iterations)
         {
-            Volatile.Write(ref _last, known = new Salted(salt, iterations, hash.Salted(password, bytes, iterations)));
+            Volatile.Write(ref _last, cached = new CachedPassword(salt, iterations, hash.SaltPassword(password, bytes, iterations)));
         }
 
-        return known.Password;
+        return cached.Password;
     }
 
-    private sealed record Salted(string Salt, int Iterations, byte[] Password);
+    private sealed record CachedPassword(string Salt, int Iterations, byte[] Password);
 
     /// <summary>One SCRAM exchange. Owned by the connection.</summary>
     private sealed class Conversation(ScramMechanism mechanism, ScramHash hash, string nonce) : ISaslConversation
     {
-        private readonly string _first = mechanism.FirstWords(nonce);
+        private readonly string _first = mechanism.CreateClientFirstMessage(nonce);
         private byte[]? _expected;
         private int _step;
 
@@ -53,30 +53,30 @@ public sealed class ScramMechanism(ScramHash hash, string username, string passw
         {
             0 => Encoding.UTF8.GetBytes($"n,,{_first}"),
             1 => Prove(Encoding.UTF8.GetString(challenge)),
-            _ => Check(Encoding.UTF8.GetString(challenge)),
+            _ => VerifyServerSignature(Encoding.UTF8.GetString(challenge)),
         };
 
         private byte[] Prove(string challenge)
         {
-            var (both, salt) = (Field(challenge, "r"), Field(challenge, "s"));
-            if (!both.StartsWith(nonce, StringComparison.Ordinal) || both.Length == nonce.Length || !ScramText.TryDecode(salt, out var bytes)
+            var (combinedNonce, salt) = (Field(challenge, "r"), Field(challenge, "s"));
+            if (!combinedNonce.StartsWith(nonce, StringComparison.Ordinal) || combinedNonce.Length == nonce.Length || !ScramText.TryDecode(salt, out var bytes)
                 || !int.TryParse(Field(challenge, "i"), NumberStyles.None, CultureInfo.InvariantCulture, out var iterations)
-                || iterations is < ScramHash.IterationsMin or > IterationsMax)
+                || iterations is < ScramHash.MinIterations or > MaxIterations)
             {
                 throw new AuthenticationException("the broker's SCRAM challenge is invalid");
             }
 
             var salted = mechanism.Salt(salt, bytes, iterations);
             var clientKey = hash.ClientKey(salted);
-            var withoutProof = $"c=biws,r={both}";
-            var all = $"{_first},{challenge},{withoutProof}";
-            var proof = ScramHash.Cover(clientKey, hash.Sign(hash.StoredKey(clientKey), all));
-            _expected = hash.Sign(hash.ServerKey(salted), all);
+            var withoutProof = $"c=biws,r={combinedNonce}";
+            var authMessage = $"{_first},{challenge},{withoutProof}";
+            var proof = ScramHash.Xor(clientKey, hash.Sign(hash.StoredKey(clientKey), authMessage));
+            _expected = hash.Sign(hash.ServerKey(salted), authMessage);
             return Encoding.UTF8.GetBytes($"{withoutProof},p={Convert.ToBase64String(proof)}");
         }
 
         /// <summary>Verifies the server signature, which completes the exchange.</summary>
-        private byte[]? Check(string last) =>
+        private byte[]? VerifyServerSignature(string last) =>
             ScramText.TryDecode(Field(last, "v"), out var signature) && CryptographicOperations.FixedTimeEquals(_expected, signature)
                 ? null
                 : throw new AuthenticationException("the broker's SCRAM signature is invalid: it does not know the user's password and may be an impostor");

@@ -24,14 +24,14 @@ public sealed class AdminNetworkTests
         Assert.Equal(6, (await admin.Topics.GetEndOffsetsAsync(partitions)).Count);
 
         string[] groups = [.. Enumerable.Range(0, 6).Select(i => $"g{i}")];
-        await Task.WhenAll(groups.Select(group => admin.Groups.SetOffsetsAsync(group, partitions.ToDictionary(at => at, _ => new GroupOffset(0)))));
+        await Task.WhenAll(groups.Select(group => admin.Groups.SetOffsetsAsync(group, partitions.ToDictionary(topicPartition => topicPartition, _ => new GroupOffset(0)))));
         Assert.Equal(groups, (await admin.Groups.ListAsync()).Select(group => group.Id));
         Assert.Equal(3, (await admin.Replicas.ListLogDirsAsync()).Count);
         Assert.Equal("3", (await admin.Configs.DescribeAsync(ConfigResource.Broker(3))).Single(entry => entry.Name == "node.id").Value);
 
         var other = topic.Partitions[0].Leader % 3 + 1;
         await admin.Replicas.ReassignAsync(new Dictionary<TopicPartition, IReadOnlyList<int>?> { [partitions[0]] = [other!.Value] });
-        Patiently.Until(() => admin.Topics.DescribeAsync("t").Result.Partitions[0] is { Replicas: [var only], Leader: var leader } && only == other && leader == other);
+        Polling.Until(() => admin.Topics.DescribeAsync("t").Result.Partitions[0] is { Replicas: [var only], Leader: var leader } && only == other && leader == other);
         Assert.Empty(await admin.Replicas.ListReassignmentsAsync());
         Assert.Equal(0, (await admin.Topics.GetEndOffsetsAsync(partitions))[partitions[0]]);
     }
@@ -55,12 +55,12 @@ public sealed class AdminNetworkTests
         await using var broker = await EmbeddedBroker.StartAsync();
         var admin = Admins.To(broker.Port);
         await admin.Topics.CreateAsync(new NewTopic("t"));
-        const int refusals = 1000;
-        broker.Faults.Add(ApiKey.ListOffsets, new RequestFault { Error = ErrorCode.NotLeaderOrFollower }, refusals);
-        var open = admin.Topics.GetEndOffsetsAsync([new TopicPartition("t", 0)]);
-        Patiently.Until(() => broker.Faults.Pending < refusals);
+        const int rejections = 1000;
+        broker.Faults.Add(ApiKey.ListOffsets, new RequestFault { Error = ErrorCode.NotLeaderOrFollower }, rejections);
+        var pending = admin.Topics.GetEndOffsetsAsync([new TopicPartition("t", 0)]);
+        Polling.Until(() => broker.Faults.Pending < rejections);
         await admin.DisposeAsync();
-        Assert.Contains("disposed", (await Assert.ThrowsAnyAsync<BarnabasException>(() => open)).Message, StringComparison.Ordinal);
+        Assert.Contains("disposed", (await Assert.ThrowsAnyAsync<BarnabasException>(() => pending)).Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -78,13 +78,13 @@ public sealed class AdminNetworkTests
         var errors = await Task.WhenAll(calls.Select(call => Assert.ThrowsAnyAsync<BarnabasException>(call)));
         Assert.All(errors, error => Assert.Contains("refused", error.Message, StringComparison.OrdinalIgnoreCase));
 
-        using var cancel = new CancellationTokenSource();
-        var waiting = admin.Groups.ListAsync(cancel.Token);
-        await cancel.CancelAsync();
+        using var cancellation = new CancellationTokenSource();
+        var waiting = admin.Groups.ListAsync(cancellation.Token);
+        await cancellation.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting);
-        var open = admin.Groups.GetLagAsync("g");
+        var pending = admin.Groups.GetLagAsync("g");
         await admin.DisposeAsync();
-        Assert.Contains("disposed", (await Assert.ThrowsAnyAsync<BarnabasException>(() => open)).Message, StringComparison.Ordinal);
+        Assert.Contains("disposed", (await Assert.ThrowsAnyAsync<BarnabasException>(() => pending)).Message, StringComparison.Ordinal);
         Assert.Contains("disposed", (await Assert.ThrowsAnyAsync<BarnabasException>(() => admin.Groups.ListAsync())).Message, StringComparison.Ordinal);
     }
 }

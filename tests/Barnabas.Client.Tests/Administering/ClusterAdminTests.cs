@@ -29,20 +29,20 @@ public sealed class ClusterAdminTests(BrokersFixture brokers)
         await Change(ConfigResource.Group($"group-{topic}"), "consumer.session.timeout.ms", "50000", ConfigSource.Group, null);
         Assert.Equal("compact", (await admin.Configs.DescribeAsync(ConfigResource.Topic(topic))).Single(entry => entry.Name == "cleanup.policy").Value);
         Assert.Contains(topic, await admin.Configs.ListAsync(ConfigKind.Topic));
-        var refused = await Assert.ThrowsAsync<AdminException>(
+        var rejected = await Assert.ThrowsAsync<AdminException>(
             () => admin.Configs.SetAsync(ConfigResource.Topic(topic), new Dictionary<string, string?> { ["retention.ms"] = "soon" }));
-        Assert.Equal(ErrorCode.InvalidConfig, refused.Error);
+        Assert.Equal(ErrorCode.InvalidConfig, rejected.Error);
 
         async Task Change(ConfigResource resource, string name, string value, ConfigSource source, string? inherited)
         {
             var before = await Find(resource, name);
             await admin.Configs.SetAsync(resource, new Dictionary<string, string?> { [name] = value });
-            Patiently.Until(() => Find(resource, name).Result?.Value == value);
+            Polling.Until(() => Find(resource, name).Result?.Value == value);
             var after = await Find(resource, name);
             Assert.Equal(source, after!.Source);
             Assert.Equal(inherited ?? after.Inherited, after.Inherited);
             await admin.Configs.SetAsync(resource, new Dictionary<string, string?> { [name] = null });
-            Patiently.Until(() => Find(resource, name).Result?.Value == before?.Value);
+            Polling.Until(() => Find(resource, name).Result?.Value == before?.Value);
         }
 
         async Task<ConfigEntry?> Find(ConfigResource resource, string name) =>

@@ -34,19 +34,19 @@ public sealed class GroupAdminTests(BrokersFixture brokers)
                     break;
                 }
 
-                Patiently.Until(() => admin.Groups.DescribeAsync(group).Result is { State: GroupState.Stable, Members: [{ Partitions.Count: 2 }] });
+                Polling.Until(() => admin.Groups.DescribeAsync(group).Result is { State: GroupState.Stable, Members: [{ Partitions.Count: 2 }] });
                 var described = await admin.Groups.DescribeAsync(group);
                 Assert.Equal((protocol, "tests"), (described.Kind, described.Members[0].ClientId));
                 Assert.Equal(brokers.Port(kind), (await admin.Groups.FindCoordinatorAsync(group)).Port);
                 Assert.Contains(new GroupSummary(group, protocol, GroupState.Stable) { ProtocolType = "consumer" }, await admin.Groups.ListAsync());
                 var lag = await admin.Groups.GetLagAsync(group);
-                Assert.Equal([(0, null), (1, 2L)], lag.Select(each => (each.Partition.Partition, each.Partition.Partition == 0 ? null : each.Lag)));
-                Assert.All(lag, each => Assert.Equal(described.Members[0].Id, each.Member!.Id));
-                var refused = await Assert.ThrowsAsync<AdminException>(() => admin.Groups.DeleteAsync(group));
-                Assert.Equal(ErrorCode.NonEmptyGroup, refused.Error);
+                Assert.Equal([(0, null), (1, 2L)], lag.Select(entry => (entry.Partition.Partition, entry.Partition.Partition == 0 ? null : entry.Lag)));
+                Assert.All(lag, entry => Assert.Equal(described.Members[0].Id, entry.Member!.Id));
+                var rejected = await Assert.ThrowsAsync<AdminException>(() => admin.Groups.DeleteAsync(group));
+                Assert.Equal(ErrorCode.NonEmptyGroup, rejected.Error);
             }
 
-            Patiently.Until(() => admin.Groups.DescribeAsync(group).Result.State == GroupState.Empty);
+            Polling.Until(() => admin.Groups.DescribeAsync(group).Result.State == GroupState.Empty);
         }
     }
 
@@ -54,14 +54,14 @@ public sealed class GroupAdminTests(BrokersFixture brokers)
     public async Task Lag_counts_only_readable_records(BrokerKind kind)
     {
         var topic = brokers.NewTopic(kind);
-        var at = new TopicPartition(topic, 0);
+        var partition = new TopicPartition(topic, 0);
         WrittenRecords.Write(brokers.Port(kind), topic, 0, Enumerable.Range(0, 10).Select(n => $"{n}"));
         await using var admin = Admins.To(brokers.Port(kind));
-        await admin.Groups.SetOffsetsAsync(topic, new Dictionary<TopicPartition, GroupOffset> { [at] = new(3) });
+        await admin.Groups.SetOffsetsAsync(topic, new Dictionary<TopicPartition, GroupOffset> { [partition] = new(3) });
         Assert.Equal(7, Assert.Single(await admin.Groups.GetLagAsync(topic)).Lag);
 
         // Delete records that the group has not read, as retention would.
-        await admin.Topics.DeleteRecordsAsync(new Dictionary<TopicPartition, long> { [at] = 8 });
+        await admin.Topics.DeleteRecordsAsync(new Dictionary<TopicPartition, long> { [partition] = 8 });
         Assert.Equal(2, Assert.Single(await admin.Groups.GetLagAsync(topic)).Lag);
 
         // The records of an open transaction are not readable yet.
@@ -85,7 +85,7 @@ public sealed class GroupAdminTests(BrokersFixture brokers)
 
         // Offsets can outlive their topic, and computing the lag must not wait for a leader of the deleted topic.
         await admin.Topics.DeleteAsync(topic);
-        Patiently.Until(() => admin.Groups.GetOffsetsAsync(group).Result.Count == 0 || admin.Groups.GetLagAsync(group).Result is [{ End: null }]);
+        Polling.Until(() => admin.Groups.GetOffsetsAsync(group).Result.Count == 0 || admin.Groups.GetLagAsync(group).Result is [{ End: null }]);
         var missing = await Assert.ThrowsAsync<AdminException>(() => admin.Groups.DeleteAsync([$"no-{group}"]));
         Assert.Equal(ErrorCode.GroupIdNotFound, missing.Error);
     }
@@ -103,7 +103,7 @@ public sealed class GroupAdminTests(BrokersFixture brokers)
         consumer.Subscribe(topic);
         var reading = consumer.ReadAsync().GetAsyncEnumerator();
         var next = reading.MoveNextAsync().AsTask();
-        Patiently.Until(() => consumer.Assignment.Count == 1);
+        Polling.Until(() => consumer.Assignment.Count == 1);
         await consumer.DisposeAsync();
         Assert.False(await next);
 

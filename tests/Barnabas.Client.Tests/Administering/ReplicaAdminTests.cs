@@ -10,26 +10,26 @@ public sealed class ReplicaAdminTests(BrokersFixture brokers)
     [Theory, OnBarnabas, OnKafka]
     public async Task Log_dirs_elections_and_reassignments_work(BrokerKind kind)
     {
-        var at = new TopicPartition(brokers.NewTopic(kind), 0);
-        WrittenRecords.Write(brokers.Port(kind), at.Topic, 0, ["a", "b"]);
+        var partition = new TopicPartition(brokers.NewTopic(kind), 0);
+        WrittenRecords.Write(brokers.Port(kind), partition.Topic, 0, ["a", "b"]);
         await using var admin = Admins.To(brokers.Port(kind));
         var dir = Assert.Single(await admin.Replicas.ListLogDirsAsync());
-        var replica = Assert.Single(dir.Replicas, found => found.Partition == at);
+        var replica = Assert.Single(dir.Replicas, found => found.Partition == partition);
         Assert.True(replica.SizeBytes > 0 && !replica.IsFuture && !dir.IsFailed && dir.TotalBytes > dir.UsableBytes);
-        await admin.Replicas.MoveToLogDirAsync(1, dir.Path, [at]);
+        await admin.Replicas.MoveToLogDirAsync(1, dir.Path, [partition]);
 
-        await admin.Replicas.ElectPreferredLeadersAsync([at]);
-        var unknown = await Assert.ThrowsAsync<AdminException>(() => admin.Replicas.ElectPreferredLeadersAsync([at, at with { Partition = 9 }]));
-        Assert.Equal($"{at.Topic}-9", Assert.Single(unknown.Failures).Item);
+        await admin.Replicas.ElectPreferredLeadersAsync([partition]);
+        var unknown = await Assert.ThrowsAsync<AdminException>(() => admin.Replicas.ElectPreferredLeadersAsync([partition, partition with { Partition = 9 }]));
+        Assert.Equal($"{partition.Topic}-9", Assert.Single(unknown.Failures).Item);
 
-        var successors = Assert.Single(await admin.Replicas.GetEligibleLeadersAsync(at.Topic));
+        var successors = Assert.Single(await admin.Replicas.GetEligibleLeadersAsync(partition.Topic));
         Assert.Equal((0, 0, 0), (successors.Key, successors.Value.Eligible.Count, successors.Value.LastKnown.Count));
 
         Assert.Empty(await admin.Replicas.ListReassignmentsAsync());
-        await admin.Replicas.ReassignAsync(new Dictionary<TopicPartition, IReadOnlyList<int>?> { [at] = [1] });
-        var refused = await Assert.ThrowsAsync<AdminException>(
-            () => admin.Replicas.ReassignAsync(new Dictionary<TopicPartition, IReadOnlyList<int>?> { [at] = [1, 77] }));
-        Assert.Equal(ErrorCode.InvalidReplicaAssignment, refused.Error);
+        await admin.Replicas.ReassignAsync(new Dictionary<TopicPartition, IReadOnlyList<int>?> { [partition] = [1] });
+        var rejected = await Assert.ThrowsAsync<AdminException>(
+            () => admin.Replicas.ReassignAsync(new Dictionary<TopicPartition, IReadOnlyList<int>?> { [partition] = [1, 77] }));
+        Assert.Equal(ErrorCode.InvalidReplicaAssignment, rejected.Error);
     }
 
     [Theory, OnBarnabas, OnKafka]
@@ -45,8 +45,8 @@ public sealed class ReplicaAdminTests(BrokersFixture brokers)
         var feature = Assert.Single(await admin.Cluster.ListFeaturesAsync(), found => found.Name == "transaction.version");
         Assert.True(feature.Level > 0 && feature.MaxLevel >= feature.Level);
         await admin.Cluster.SetFeatureAsync(feature.Name, feature.Level);
-        var refused = await Assert.ThrowsAsync<AdminException>(() => admin.Cluster.SetFeatureAsync(feature.Name, 99));
-        Assert.Equal(ErrorCode.InvalidUpdateVersion, refused.Error);
+        var rejected = await Assert.ThrowsAsync<AdminException>(() => admin.Cluster.SetFeatureAsync(feature.Name, 99));
+        Assert.Equal(ErrorCode.InvalidUpdateVersion, rejected.Error);
         await Assert.ThrowsAsync<AdminException>(() => admin.Cluster.UnregisterBrokerAsync(55));
     }
 }

@@ -10,25 +10,25 @@ public sealed class TopicAdminTests(BrokersFixture brokers)
     [Theory, OnBarnabas, OnKafka]
     public async Task Topics_are_created_expanded_listed_and_deleted(BrokerKind kind)
     {
-        var (one, other) = ($"one-{Guid.NewGuid():N}", $"other-{Guid.NewGuid():N}");
+        var (first, second) = ($"one-{Guid.NewGuid():N}", $"other-{Guid.NewGuid():N}");
         await using var admin = Admins.To(brokers.Port(kind));
-        var refused = await Assert.ThrowsAsync<AdminException>(() => admin.Topics.CreateAsync(
-            [new NewTopic(one, 2, 1), new NewTopic("no/name"), new NewTopic(other) { ReplicaAssignment = [[1], [1], [1]] }]));
-        var failure = Assert.Single(refused.Failures);
+        var rejected = await Assert.ThrowsAsync<AdminException>(() => admin.Topics.CreateAsync(
+            [new NewTopic(first, 2, 1), new NewTopic("no/name"), new NewTopic(second) { ReplicaAssignment = [[1], [1], [1]] }]));
+        var failure = Assert.Single(rejected.Failures);
         Assert.Equal(("no/name", ErrorCode.InvalidTopicException), (failure.Item, failure.Error));
 
         // A created partition has a leader immediately.
-        Assert.Equal(0, (await admin.Topics.GetEndOffsetsAsync([new TopicPartition(other, 2)]))[new TopicPartition(other, 2)]);
-        await admin.Topics.SetPartitionCountAsync(one, 4);
-        var topic = await admin.Topics.DescribeAsync(one);
+        Assert.Equal(0, (await admin.Topics.GetEndOffsetsAsync([new TopicPartition(second, 2)]))[new TopicPartition(second, 2)]);
+        await admin.Topics.SetPartitionCountAsync(first, 4);
+        var topic = await admin.Topics.DescribeAsync(first);
         Assert.Equal([0, 1, 2, 3], topic.Partitions.Select(partition => partition.Partition));
         Assert.All(topic.Partitions, partition => Assert.Equal((1, 1, 1, 0), (partition.Leader, partition.Replicas[0], partition.Isr[0], partition.Offline.Count)));
         var listed = await admin.Topics.ListAsync();
-        Assert.Equal(3, Assert.Single(listed, found => found.Name == other).Partitions.Count);
+        Assert.Equal(3, Assert.Single(listed, found => found.Name == second).Partitions.Count);
 
-        await admin.Topics.DeleteAsync([one, other]);
-        var gone = await Assert.ThrowsAsync<AdminException>(() => admin.Topics.DeleteAsync(one));
-        Assert.Equal(ErrorCode.UnknownTopicOrPartition, gone.Error);
+        await admin.Topics.DeleteAsync([first, second]);
+        var missing = await Assert.ThrowsAsync<AdminException>(() => admin.Topics.DeleteAsync(first));
+        Assert.Equal(ErrorCode.UnknownTopicOrPartition, missing.Error);
     }
 
     [Theory, OnBarnabas, OnKafka]

@@ -12,23 +12,23 @@ public sealed class TransactionAdminTests(BrokersFixture brokers)
     [Theory, OnBarnabas, OnKafka]
     public async Task Open_transaction_is_described_and_fenced(BrokerKind kind)
     {
-        var at = new TopicPartition(brokers.NewTopic(kind), 0);
-        var id = $"writer-of-{at.Topic}";
+        var partition = new TopicPartition(brokers.NewTopic(kind), 0);
+        var id = $"writer-of-{partition.Topic}";
         await using var admin = Admins.To(brokers.Port(kind));
         var producer = Producers.To(brokers.Port(kind), new ProducerSettings { TransactionalId = id });
         var transaction = await producer.BeginTransactionAsync();
-        await producer.SendAsync(at.Topic, "k", "v");
+        await producer.SendAsync(partition.Topic, "k", "v");
 
         var open = await admin.Transactions.DescribeAsync(id);
-        Assert.Equal((TransactionState.Ongoing, at), (open.State, Assert.Single(open.Partitions)));
+        Assert.Equal((TransactionState.Ongoing, partition), (open.State, Assert.Single(open.Partitions)));
         Assert.InRange(open.Started!.Value, DateTimeOffset.UtcNow.AddMinutes(-5), DateTimeOffset.UtcNow.AddMinutes(1));
         Assert.Contains(new TransactionSummary(id, open.ProducerId, TransactionState.Ongoing), await admin.Transactions.ListAsync());
-        var writer = Assert.Single(await admin.Transactions.DescribeProducersAsync(at));
+        var writer = Assert.Single(await admin.Transactions.DescribeProducersAsync(partition));
         Assert.Equal((open.ProducerId, 0L), (writer.ProducerId, writer.TransactionStart));
 
         await admin.Transactions.FenceAsync(id);
-        Patiently.Until(() => admin.Transactions.DescribeProducersAsync(at).Result[0].TransactionStart is null);
-        Assert.Empty(TopicReader.ReadCommitted(brokers.Port(kind), at.Topic));
+        Polling.Until(() => admin.Transactions.DescribeProducersAsync(partition).Result[0].TransactionStart is null);
+        Assert.Empty(TopicReader.ReadCommitted(brokers.Port(kind), partition.Topic));
         await Assert.ThrowsAnyAsync<BarnabasException>(() => transaction.CommitAsync());
         try
         {
@@ -44,14 +44,14 @@ public sealed class TransactionAdminTests(BrokersFixture brokers)
     [Trait("Category", "Slow")]
     public async Task Transaction_is_aborted_on_one_partition(BrokerKind kind)
     {
-        var at = new TopicPartition(brokers.NewTopic(kind), 0);
+        var partition = new TopicPartition(brokers.NewTopic(kind), 0);
         await using var admin = Admins.To(brokers.Port(kind));
-        await using var producer = Producers.To(brokers.Port(kind), new ProducerSettings { TransactionalId = $"hanging-of-{at.Topic}" });
+        await using var producer = Producers.To(brokers.Port(kind), new ProducerSettings { TransactionalId = $"hanging-of-{partition.Topic}" });
         var transaction = await producer.BeginTransactionAsync();
-        await producer.SendAsync(at.Topic, "k", "v");
-        await admin.Transactions.AbortAsync(Assert.Single(await admin.Transactions.DescribeProducersAsync(at)));
-        Assert.Null(Assert.Single(await admin.Transactions.DescribeProducersAsync(at)).TransactionStart);
+        await producer.SendAsync(partition.Topic, "k", "v");
+        await admin.Transactions.AbortAsync(Assert.Single(await admin.Transactions.DescribeProducersAsync(partition)));
+        Assert.Null(Assert.Single(await admin.Transactions.DescribeProducersAsync(partition)).TransactionStart);
         await transaction.AbortAsync();
-        Assert.Empty(TopicReader.ReadCommitted(brokers.Port(kind), at.Topic));
+        Assert.Empty(TopicReader.ReadCommitted(brokers.Port(kind), partition.Topic));
     }
 }

@@ -25,8 +25,8 @@ public sealed class HungBrokerTests
         await using var consumer = new Consumer<string, string>(
             new() { BootstrapServers = proxy.BootstrapServers, RequestTimeoutMs = TimeoutMs, OffsetReset = OffsetReset.Earliest });
         consumer.Assign(new TopicPartition(Topic, 0));
-        using var patience = new CancellationTokenSource(Patiently.Limit);
-        await using var records = consumer.ReadAsync(patience.Token).GetAsyncEnumerator();
+        using var timeout = new CancellationTokenSource(Polling.Limit);
+        await using var records = consumer.ReadAsync(timeout.Token).GetAsyncEnumerator();
         await producer.SendAsync(Topic, "key", "before");
         Assert.True(await records.MoveNextAsync());
         TaskCompletionSource fetchHangs = new(TaskCreationOptions.RunContinuationsAsynchronously), testEnd = new();
@@ -35,14 +35,14 @@ public sealed class HungBrokerTests
             if (exchange.BrokerPort == cluster.GetPort(leader))
             {
                 _ = exchange.Api == Messages.ApiKey.Fetch && fetchHangs.TrySetResult();
-                testEnd.Task.Wait(Patiently.Limit * 3);
+                testEnd.Task.Wait(Polling.Limit * 3);
                 exchange.ClosesConnection = true;
             }
         };
 
         var next = records.MoveNextAsync().AsTask();
-        var sent = producer.SendAsync(Topic, "key", "after", patience.Token).AsTask();
-        await fetchHangs.Task.WaitAsync(patience.Token);
+        var sent = producer.SendAsync(Topic, "key", "after", timeout.Token).AsTask();
+        await fetchHangs.Task.WaitAsync(timeout.Token);
         await cluster.KillAsync(leader);
         await Task.WhenAll(next, sent);
         testEnd.SetResult();

@@ -11,17 +11,17 @@ namespace Barnabas.Client.Tests.Connections;
 /// <summary>Network failures and broker restarts must be invisible to the application.</summary>
 public sealed class NetworkTests : IAsyncLifetime
 {
-    private readonly ConcurrentQueue<string> _notices = new();
+    private readonly ConcurrentQueue<string> _warnings = new();
     private EmbeddedBroker _broker = null!;
 
     [Fact]
     public async Task Unresponsive_bootstrap_server_is_skipped()
     {
-        using var relay = new Relay(_broker.Port) { IsMute = true };
+        using var relay = new Relay(_broker.Port) { IsStalled = true };
         while (relay.Accepted < 3)
         {
             // The client tries the two servers in random order.
-            await using var client = Client(relay.Port, _broker.Port);
+            await using var client = CreateClient(relay.Port, _broker.Port);
             await Describe(client);
         }
     }
@@ -29,40 +29,40 @@ public sealed class NetworkTests : IAsyncLifetime
     [Fact]
     public async Task Idle_connections_are_closed_by_the_client()
     {
-        await using var client = new ClientCore(BrokersFixture.SettingsFor(_broker.Port) with { IdleMsMax = 20, OnWarning = _notices.Enqueue });
+        await using var client = new ClientCore(BrokersFixture.CreateSettings(_broker.Port) with { MaxIdleMs = 20, OnWarning = _warnings.Enqueue });
         for (var i = 0; i < 3; i++)
         {
             await Describe(client);
             UntilClosed(client, _broker.Port);
         }
 
-        Assert.Empty(_notices);
+        Assert.Empty(_warnings);
     }
 
     [Fact]
     public async Task Connection_closed_by_the_broker_is_replaced_without_a_warning()
     {
         using var relay = new Relay(_broker.Port);
-        await using var client = Client(relay.Port);
+        await using var client = CreateClient(relay.Port);
         await Describe(client);
-        relay.Cut();
+        relay.CloseConnections();
         UntilClosed(client, relay.Port);
         await Describe(client);
         Assert.Equal(2, relay.Accepted);
-        Assert.Empty(_notices);
+        Assert.Empty(_warnings);
     }
 
     [Fact]
     public async Task Unresponsive_connection_is_closed_and_the_request_is_retried()
     {
         using var relay = new Relay(_broker.Port);
-        await using var client = new ClientCore(BrokersFixture.SettingsFor(relay.Port) with { RequestTimeoutMs = 200, ConnectTimeoutMs = 200 });
+        await using var client = new ClientCore(BrokersFixture.CreateSettings(relay.Port) with { RequestTimeoutMs = 200, ConnectTimeoutMs = 200 });
         await Describe(client);
-        relay.IsMute = true;
-        var answer = Describe(client);
-        Patiently.Until(() => relay.Accepted > 2);
-        relay.IsMute = false;
-        await answer;
+        relay.IsStalled = true;
+        var pending = Describe(client);
+        Polling.Until(() => relay.Accepted > 2);
+        relay.IsStalled = false;
+        await pending;
     }
 
     [Fact]
@@ -72,12 +72,12 @@ public sealed class NetworkTests : IAsyncLifetime
         var options = new EmbeddedBrokerOptions { DataDirectory = folder.FullName };
         var before = await EmbeddedBroker.StartAsync(options);
         using var relay = new Relay(before.Port);
-        await using var client = Client(relay.Port);
-        BrokersFixture.MakeTopic(before.Port, "here");
-        var target = new Target.Leader("here", 0);
+        await using var client = CreateClient(relay.Port);
+        BrokersFixture.CreateTopic(before.Port, "here");
+        var target = new RequestTarget.Leader("here", 0);
         await Describe(client, target);
         await before.DisposeAsync();
-        relay.Cut();
+        relay.CloseConnections();
         await using (var after = await EmbeddedBroker.StartAsync(options))
         {
             Assert.NotEqual(relay.Target, after.Port);
@@ -113,12 +113,12 @@ public sealed class NetworkTests : IAsyncLifetime
     [Fact]
     public async Task Disposing_logs_no_warning()
     {
-        await using (var client = Client(_broker.Port))
+        await using (var client = CreateClient(_broker.Port))
         {
             await Describe(client);
         }
 
-        Assert.Empty(_notices);
+        Assert.Empty(_warnings);
     }
 
     [Fact]
@@ -126,8 +126,8 @@ public sealed class NetworkTests : IAsyncLifetime
     {
         var port = _broker.Port;
         await _broker.DisposeAsync();
-        await using var client = Client(port);
-        var error = await Assert.ThrowsAsync<BarnabasException>(() => Describe(client, limitMs: 300));
+        await using var client = CreateClient(port);
+        var error = await Assert.ThrowsAsync<BarnabasException>(() => Describe(client, timeoutMs: 300));
         Assert.Contains($"127.0.0.1:{port}", error.Message, StringComparison.Ordinal);
         Assert.Contains("refused", error.Message, StringComparison.OrdinalIgnoreCase);
         Assert.True(error.IsRetriable);
@@ -136,31 +136,31 @@ public sealed class NetworkTests : IAsyncLifetime
     [Fact]
     public async Task Responses_are_delivered_without_the_thread_pool()
     {
-        await using var client = Client(_broker.Port);
+        await using var client = CreateClient(_broker.Port);
         using var done = new ManualResetEventSlim();
-        var isOfPool = true;
-        var asker = new Thread(() => client.Run(() => new Ask<DescribeClusterResponse>
+        var isPoolThread = true;
+        var sender = new Thread(() => client.Run(() => new RetryingRequest<DescribeClusterResponse>
         {
-            Target = Target.Any,
-            Request = _ => new DescribeClusterRequest(),
-            Done = (_, _) =>
+            Target = RequestTarget.Any,
+            CreateRequest = _ => new DescribeClusterRequest(),
+            OnCompleted = (_, _) =>
             {
-                isOfPool = Thread.CurrentThread.IsThreadPoolThread;
+                isPoolThread = Thread.CurrentThread.IsThreadPoolThread;
                 done.Set();
             },
         }.Start(client, 30_000)));
-        asker.Start();
-        asker.Join();
-        Assert.True(done.Wait(Patiently.Limit));
-        Assert.False(isOfPool);
+        sender.Start();
+        sender.Join();
+        Assert.True(done.Wait(Polling.Limit));
+        Assert.False(isPoolThread);
     }
 
     [Fact]
     public async Task Burst_of_metadata_refreshes_sends_at_most_two_requests()
     {
-        await using var client = Client(_broker.Port);
+        await using var client = CreateClient(_broker.Port);
         await Describe(client);
-        var isAnswered = new TaskCompletionSource();
+        var refreshed = new TaskCompletionSource();
         client.Run(() =>
         {
             for (var i = 0; i < 1000; i++)
@@ -168,9 +168,9 @@ public sealed class NetworkTests : IAsyncLifetime
                 client.Metadata.Refresh();
             }
 
-            client.Metadata.WhenNext(_ => isAnswered.SetResult());
+            client.Metadata.OnNextRefresh(_ => refreshed.SetResult());
         });
-        await isAnswered.Task;
+        await refreshed.Task;
         Assert.InRange(client.Metadata.Requests, 1, 2);
     }
 
@@ -178,13 +178,13 @@ public sealed class NetworkTests : IAsyncLifetime
 
     public async Task DisposeAsync() => await _broker.DisposeAsync();
 
-    private static void UntilClosed(ClientCore client, int port) => Patiently.Until(
-        () => client.Look(() => client.Endpoints.Find(new BrokerAddress("127.0.0.1", port)).Connection) is null);
+    private static void UntilClosed(ClientCore client, int port) => Polling.Until(
+        () => client.ReadOnLoop(() => client.Endpoints.GetOrAdd(new BrokerAddress("127.0.0.1", port)).Connection) is null);
 
-    private ClientCore Client(params int[] ports) =>
-        new(BrokersFixture.SettingsFor(ports) with { SilenceMsMax = 50, OnWarning = _notices.Enqueue });
+    private ClientCore CreateClient(params int[] ports) =>
+        new(BrokersFixture.CreateSettings(ports) with { HedgeDelayMs = 50, OnWarning = _warnings.Enqueue });
 
-    private static Task<DescribeClusterResponse> Describe(ClientCore client, Target? target = null, int limitMs = 30_000) =>
-        client.AskAsync<DescribeClusterResponse>(
-            target ?? Target.Any, _ => new DescribeClusterRequest(), response => response.ErrorCode, limitMs, CancellationToken.None);
+    private static Task<DescribeClusterResponse> Describe(ClientCore client, RequestTarget? target = null, int timeoutMs = 30_000) =>
+        client.SendAsync<DescribeClusterResponse>(
+            target ?? RequestTarget.Any, _ => new DescribeClusterRequest(), response => response.ErrorCode, timeoutMs, CancellationToken.None);
 }

@@ -11,12 +11,12 @@ namespace Barnabas.Client.Tests.Connections;
 public sealed class SecurityTests(BrokersFixture brokers)
 {
     [Theory, OnBarnabas, OnKafka]
-    public async Task SASL_PLAIN_works_over_TLS(BrokerKind kind) => await Send(kind, Tls(kind));
+    public async Task SASL_PLAIN_works_over_TLS(BrokerKind kind) => await Send(kind, CreateTlsOptions(kind));
 
     [Theory, OnBarnabas, OnKafka]
     public async Task Broker_certificate_from_an_untrusted_CA_is_rejected(BrokerKind kind)
     {
-        var options = Tls(kind);
+        var options = CreateTlsOptions(kind);
         options.Security.CaFile = null;
         var error = await Assert.ThrowsAsync<BarnabasException>(() => Send(kind, options));
         Assert.Contains("not signed by a trusted CA; set ssl.ca.location", error.Message, StringComparison.Ordinal);
@@ -25,7 +25,7 @@ public sealed class SecurityTests(BrokersFixture brokers)
     [Theory, OnBarnabas, OnKafka]
     public async Task Certificate_for_another_host_is_rejected_unless_verification_is_disabled(BrokerKind kind)
     {
-        var options = Tls(kind);
+        var options = CreateTlsOptions(kind);
         options.BootstrapServers = $"localhost:{brokers.Secure(kind).TlsPort}";
         options.Security.VerifyHostName = false;
         await Send(kind, options);
@@ -39,7 +39,7 @@ public sealed class SecurityTests(BrokersFixture brokers)
     [OnKafka(SaslMechanism.ScramSha256), OnKafka(SaslMechanism.ScramSha512)]
     public async Task SCRAM_accepts_the_right_password_and_rejects_a_wrong_one(BrokerKind kind, SaslMechanism mechanism)
     {
-        var options = Sasl(kind, mechanism);
+        var options = CreateSaslOptions(kind, mechanism);
         await Send(kind, options);
         options.Security.Password = "wrong";
         var error = await Assert.ThrowsAsync<BarnabasException>(() => Send(kind, options));
@@ -50,7 +50,7 @@ public sealed class SecurityTests(BrokersFixture brokers)
     [Theory, OnBarnabas, OnKafka]
     public async Task Unsupported_mechanism_error_lists_the_enabled_mechanisms(BrokerKind kind)
     {
-        var error = await Assert.ThrowsAsync<BarnabasException>(() => Send(kind, Sasl(kind, SaslMechanism.Plain)));
+        var error = await Assert.ThrowsAsync<BarnabasException>(() => Send(kind, CreateSaslOptions(kind, SaslMechanism.Plain)));
         Assert.Contains("SCRAM-SHA-512", error.Message, StringComparison.Ordinal);
     }
 
@@ -60,19 +60,19 @@ public sealed class SecurityTests(BrokersFixture brokers)
     public async Task Security_protocol_mismatch_fails_immediately_with_the_required_setting(BrokerKind kind)
     {
         var plain = new ProducerOptions { BootstrapServers = $"127.0.0.1:{brokers.Secure(kind).SaslPort}" };
-        await Refused(plain, ": set security.protocol=SASL_PLAINTEXT, sasl.mechanism and sasl.jaas.config");
+        await AssertFails(plain, ": set security.protocol=SASL_PLAINTEXT, sasl.mechanism and sasl.jaas.config");
         plain.BootstrapServers = $"127.0.0.1:{brokers.Secure(kind).TlsPort}";
-        await Refused(plain, "requires TLS: set security.protocol=SSL");
-        var noLogin = Tls(kind);
-        noLogin.Security.Sasl = SaslMechanism.None;
-        await Refused(noLogin, "requires SASL authentication with PLAIN: set security.protocol=SASL_SSL");
-        var tls = Tls(kind);
+        await AssertFails(plain, "requires TLS: set security.protocol=SSL");
+        var withoutSasl = CreateTlsOptions(kind);
+        withoutSasl.Security.Sasl = SaslMechanism.None;
+        await AssertFails(withoutSasl, "requires SASL authentication with PLAIN: set security.protocol=SASL_SSL");
+        var tls = CreateTlsOptions(kind);
         tls.BootstrapServers = $"127.0.0.1:{brokers.Port(kind)}";
-        await Refused(tls, "does not use TLS: set security.protocol=PLAINTEXT");
+        await AssertFails(tls, "does not use TLS: set security.protocol=PLAINTEXT");
         tls.Security.UseTls = false;
-        await Refused(tls, "does not use SASL: set security.protocol=PLAINTEXT");
+        await AssertFails(tls, "does not use SASL: set security.protocol=PLAINTEXT");
 
-        async Task Refused(ProducerOptions options, string cause)
+        async Task AssertFails(ProducerOptions options, string cause)
         {
             var error = await Assert.ThrowsAsync<BarnabasException>(() => Send(kind, options));
             Assert.Contains(cause, error.Message, StringComparison.Ordinal);
@@ -85,12 +85,12 @@ public sealed class SecurityTests(BrokersFixture brokers)
     {
         var fetched = 0;
         var topic = brokers.NewTopic(kind);
-        var options = Sasl(kind, SaslMechanism.OAuthBearer);
+        var options = CreateSaslOptions(kind, SaslMechanism.OAuthBearer);
         options.LingerMs = 0;
         options.Security.TokenProvider = () =>
         {
             fetched++;
-            return Token();
+            return CreateToken();
         };
         var sent = 0;
         await using (var producer = new Producer<string?, string?>(options))
@@ -113,8 +113,8 @@ public sealed class SecurityTests(BrokersFixture brokers)
     public async Task Token_provider_failure_fails_one_record_and_the_next_is_sent(BrokerKind kind)
     {
         var isBroken = true;
-        var options = Sasl(kind, SaslMechanism.OAuthBearer);
-        options.Security.TokenProvider = () => isBroken ? throw new InvalidOperationException("the issuer is away") : Token();
+        var options = CreateSaslOptions(kind, SaslMechanism.OAuthBearer);
+        options.Security.TokenProvider = () => isBroken ? throw new InvalidOperationException("the issuer is away") : CreateToken();
         await using var producer = new Producer<string?, string?>(options);
         var topic = brokers.NewTopic(kind);
         var error = await Assert.ThrowsAsync<BarnabasException>(async () => await producer.SendAsync(topic, null, "x"));
@@ -124,7 +124,7 @@ public sealed class SecurityTests(BrokersFixture brokers)
     }
 
     /// <summary>Returns an unsigned token, which Kafka's default validator accepts.</summary>
-    private static string Token()
+    private static string CreateToken()
     {
         var now = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
         return $"{Encode("""{"alg":"none"}""")}.{Encode($$"""{"sub":"me","iat":{{now}},"exp":{{now + 600}}}""")}.";
@@ -132,7 +132,7 @@ public sealed class SecurityTests(BrokersFixture brokers)
         static string Encode(string text) => Base64Url.EncodeToString(Encoding.UTF8.GetBytes(text));
     }
 
-    private ProducerOptions Tls(BrokerKind kind)
+    private ProducerOptions CreateTlsOptions(BrokerKind kind)
     {
         var options = new ProducerOptions { BootstrapServers = $"127.0.0.1:{brokers.Secure(kind).TlsPort}" };
         options.Security.UseTls = true;
@@ -142,7 +142,7 @@ public sealed class SecurityTests(BrokersFixture brokers)
         return options;
     }
 
-    private ProducerOptions Sasl(BrokerKind kind, SaslMechanism mechanism)
+    private ProducerOptions CreateSaslOptions(BrokerKind kind, SaslMechanism mechanism)
     {
         var options = new ProducerOptions { BootstrapServers = $"127.0.0.1:{brokers.Secure(kind).SaslPort}" };
         options.Security.Sasl = mechanism;

@@ -25,7 +25,7 @@ public sealed class ThrottlingTests
         await using var broker = await EmbeddedBroker.StartAsync();
         using var proxy = new ProtocolProxy(broker.Port);
         await using var producer = Producers.To(proxy.Port);
-        await using var client = new ClientCore(BrokersFixture.SettingsFor(proxy.Port));
+        await using var client = new ClientCore(BrokersFixture.CreateSettings(proxy.Port));
         var times = new List<long>();
         proxy.Intercept = exchange =>
         {
@@ -48,10 +48,10 @@ public sealed class ThrottlingTests
         Task SendAsync() => api switch
         {
             ApiKey.Produce => producer.SendAsync("orders", null, "x").AsTask(),
-            ApiKey.DescribeCluster => client.AskAsync<DescribeClusterResponse>(
-                Target.One, _ => new DescribeClusterRequest(), _ => ErrorCode.None, 60_000, default),
-            _ => client.AskAsync<OffsetDeleteResponse>(
-                Target.One, _ => new OffsetDeleteRequest { GroupId = "g" }, _ => ErrorCode.None, 60_000, default),
+            ApiKey.DescribeCluster => client.SendAsync<DescribeClusterResponse>(
+                RequestTarget.AnyWithoutHedging, _ => new DescribeClusterRequest(), _ => ErrorCode.None, 60_000, default),
+            _ => client.SendAsync<OffsetDeleteResponse>(
+                RequestTarget.AnyWithoutHedging, _ => new OffsetDeleteRequest { GroupId = "g" }, _ => ErrorCode.None, 60_000, default),
         };
     }
 
@@ -66,9 +66,9 @@ public sealed class ThrottlingTests
         await using var admin = Admins.To(broker.Port);
         await admin.Quotas.SetAsync(
             new QuotaEntity(null, "tests", null), new Dictionary<string, double?> { ["producer_byte_rate"] = 10_000 });
-        BrokersFixture.MakeTopic(broker.Port, "orders");
+        BrokersFixture.CreateTopic(broker.Port, "orders");
         var warnings = new List<string>();
-        var connections = BrokersFixture.SettingsFor(broker.Port) with { RequestTimeoutMs = 4000, OnWarning = warnings.Add };
+        var connections = BrokersFixture.CreateSettings(broker.Port) with { RequestTimeoutMs = 4000, OnWarning = warnings.Add };
         await using var producer = Producers.To(connections, new ProducerSettings { Acks = 1, IsIdempotent = false, BatchBytes = 1 });
 
         string[] values = [new string('x', 80_000), "second", "third"];

@@ -11,12 +11,12 @@ namespace Barnabas.Client.Tests.Connections;
 public sealed class TlsTests : IAsyncLifetime
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("barnabas-tls-");
-    private readonly TestAuthority _root = new("root");
-    private readonly TestAuthority _intermediate;
+    private readonly TestCertificateAuthority _root = new("root");
+    private readonly TestCertificateAuthority _intermediate;
     private readonly int _port = Ports.Take();
     private EmbeddedBroker _broker = null!;
 
-    public TlsTests() => _intermediate = new TestAuthority("intermediate", _root);
+    public TlsTests() => _intermediate = new TestCertificateAuthority("intermediate", _root);
 
     [Fact]
     public async Task A_truststore_may_hold_the_root_or_only_the_intermediate_CA()
@@ -24,7 +24,7 @@ public sealed class TlsTests : IAsyncLifetime
         await ConnectAsync(("ssl.truststore.certificates", _root.Pem));
         await ConnectAsync(("ssl.truststore.location", Write("ca.pem", _intermediate.Pem) + " "));
 
-        var sibling = new TestAuthority("intermediate", _root);
+        var sibling = new TestCertificateAuthority("intermediate", _root);
         var error = await Assert.ThrowsAsync<BarnabasException>(() => ConnectAsync(("ssl.truststore.certificates", sibling.Pem)));
         Assert.Equal(ErrorCode.SaslAuthenticationFailed, error.Error);
     }
@@ -45,8 +45,8 @@ public sealed class TlsTests : IAsyncLifetime
     [InlineData("ssl.cipher.suites", "TLS_AES_128_GCM_SHA256", SslProtocols.Tls13, "TLS_AES_128_GCM_SHA256")]
     public void Protocol_and_cipher_keys_limit_the_handshake(string key, string value, SslProtocols protocol, string? cipher)
     {
-        var connections = CreateOptions(("ssl.truststore.certificates", _root.Pem), (key, value)).ToConnections();
-        using var transport = new Transport();
+        var connections = CreateOptions(("ssl.truststore.certificates", _root.Pem), (key, value)).ToConnectionSettings();
+        using var transport = new BrokerSocket();
 
         using var stream = (System.Net.Security.SslStream)transport.Open(connections.Bootstrap[0], 0, connections.Tls);
 
@@ -73,7 +73,7 @@ public sealed class TlsTests : IAsyncLifetime
     [Trait("Category", "Slow")]
     public async Task A_slow_handshake_is_not_reported_as_a_broker_that_is_down(int connectTimeoutMs, int callTimeoutMs)
     {
-        using var relay = new Relay(_port) { IsMute = true };
+        using var relay = new Relay(_port) { IsStalled = true };
 
         var error = await Assert.ThrowsAsync<BarnabasException>(() => ConnectAsync(
             ("bootstrap.servers", $"127.0.0.1:{relay.Port}"), ("socket.connection.setup.timeout.ms", $"{connectTimeoutMs}"),
@@ -88,7 +88,7 @@ public sealed class TlsTests : IAsyncLifetime
         {
             ["listeners"] = $"PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0,SSL://127.0.0.1:{_port}", ["ssl.client.auth"] = "required",
             ["ssl.keystore.type"] = "PEM", ["ssl.truststore.type"] = "PEM", ["ssl.truststore.location"] = Write("root.pem", _root.Pem),
-            ["ssl.keystore.location"] = Write("broker.pem", _intermediate.Store(new TestCertificate { Host = "broker.example" })),
+            ["ssl.keystore.location"] = Write("broker.pem", _intermediate.IssueKeystore(new TestCertificateOptions { Host = "broker.example" })),
         },
     });
 
@@ -111,7 +111,7 @@ public sealed class TlsTests : IAsyncLifetime
         var options = new AdminOptions { BootstrapServers = $"127.0.0.1:{_port}" };
         options.Set("security.protocol", "SSL");
         options.Set("ssl.keystore.certificate.chain", certificate.ExportCertificatePem().Replace('\n', ' '));
-        options.Set("ssl.keystore.key", TestAuthority.KeyOf(certificate).ExportPkcs8PrivateKeyPem().Replace('\n', ' '));
+        options.Set("ssl.keystore.key", TestCertificateAuthority.GetPrivateKey(certificate).ExportPkcs8PrivateKeyPem().Replace('\n', ' '));
         options.SetAll(settings.Select(setting => KeyValuePair.Create(setting.Key, setting.Value)));
         return options;
     }

@@ -16,16 +16,16 @@ public sealed class BlockedPoolTests
     public void Heartbeats_continue_while_handlers_block_the_thread_pool()
     {
         const int Handlers = 24, Threads = 4;
-        using var broker = new Held<EmbeddedBroker>(EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions { Config = BrokersFixture.Settings }));
-        BrokersFixture.MakeTopic(broker.Value.Port, "t");
+        using var broker = new Synchronous<EmbeddedBroker>(EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions { Config = BrokersFixture.Settings }));
+        BrokersFixture.CreateTopic(broker.Value.Port, "t");
         for (var i = 0; i < 2 * Handlers; i++)
         {
             WrittenRecords.Write(broker.Value.Port, "t", 0, i.ToString());
         }
 
-        using var goOn = new ManualResetEventSlim();
-        using var consumer = new Held<Consumer<byte[], string>>(Task.FromResult(new Consumer<byte[], string>(
-            new(BrokersFixture.SettingsFor(broker.Value.Port)), Reader.Member("g"))));
+        using var release = new ManualResetEventSlim();
+        using var consumer = new Synchronous<Consumer<byte[], string>>(Task.FromResult(new Consumer<byte[], string>(
+            new(BrokersFixture.CreateSettings(broker.Value.Port)), Reader.Member("g"))));
         consumer.Value.Subscribe("t");
         ThreadPool.GetMaxThreads(out var threads, out var ports);
         var blocked = 0;
@@ -36,33 +36,33 @@ public sealed class BlockedPoolTests
                 (_, _) =>
                 {
                     Interlocked.Increment(ref blocked);
-                    goOn.Wait();
+                    release.Wait();
                     return default;
                 },
                 Handlers);
-            Patiently.Until(() => consumer.Value.Assignment.Count == 1 && Volatile.Read(ref blocked) > 0);
+            Polling.Until(() => consumer.Value.Assignment.Count == 1 && Volatile.Read(ref blocked) > 0);
             for (var i = 0; i < Handlers; i++)
             {
-                ThreadPool.QueueUserWorkItem(_ => goOn.Wait());
+                ThreadPool.QueueUserWorkItem(_ => release.Wait());
             }
 
-            Patiently.Until(() => ThreadPool.PendingWorkItemCount > Threads && ThreadPool.ThreadCount >= Threads);
+            Polling.Until(() => ThreadPool.PendingWorkItemCount > Threads && ThreadPool.ThreadCount >= Threads);
             broker.Value.Faults.Add(ApiKey.Heartbeat, new RequestFault { Delay = TimeSpan.FromMilliseconds(1) }, times: 10);
-            Patiently.Until(() => broker.Value.Faults.Pending == 0);
+            Polling.Until(() => broker.Value.Faults.Pending == 0);
             Assert.Single(consumer.Value.Assignment);
         }
         finally
         {
-            goOn.Set();
+            release.Set();
             ThreadPool.SetMaxThreads(threads, ports);
         }
     }
 
     /// <summary>Creates and disposes an object synchronously, so that the test itself needs no pool thread.</summary>
-    private sealed class Held<T>(Task<T> made) : IDisposable
+    private sealed class Synchronous<T>(Task<T> creation) : IDisposable
         where T : IAsyncDisposable
     {
-        public T Value { get; } = made.GetAwaiter().GetResult();
+        public T Value { get; } = creation.GetAwaiter().GetResult();
 
         public void Dispose() => Value.DisposeAsync().AsTask().GetAwaiter().GetResult();
     }

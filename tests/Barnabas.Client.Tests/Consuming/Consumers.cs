@@ -9,17 +9,17 @@ namespace Barnabas.Client.Tests.Consuming;
 internal static class Consumers
 {
     /// <summary>The upper bound of every wait.</summary>
-    public static readonly TimeSpan Limit = Patiently.Limit;
+    public static readonly TimeSpan Limit = Polling.Limit;
 
     /// <summary>Starts a broker whose groups rebalance immediately.</summary>
     public static Task<EmbeddedBroker> StartBrokerAsync() =>
         EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions { Config = BrokersFixture.Settings });
 
     /// <summary>Creates a consumer that starts at the earliest offset and has short intervals.</summary>
-    public static Consumer<string, string> To(int port, string? group = null, Action<ConsumerOptions>? configure = null) =>
+    public static Consumer<string, string> Create(int port, string? group = null, Action<ConsumerOptions>? configure = null) =>
         new(CreateOptions(port, group, configure));
 
-    /// <inheritdoc cref="To"/>
+    /// <inheritdoc cref="Create"/>
     public static ConsumerOptions CreateOptions(int port, string? group = null, Action<ConsumerOptions>? configure = null)
     {
         var options = new ConsumerOptions
@@ -58,5 +58,5 @@ internal static class Consumers
 
     /// <summary>Waits for a message that contains the text.</summary>
     public static void WaitFor(this ConcurrentQueue<string> messages, string text) =>
-        Patiently.Until(() => messages.Any(message => message.Contains(text, StringComparison.Ordinal)), text, Limit);
+        Polling.Until(() => messages.Any(message => message.Contains(text, StringComparison.Ordinal)), text, Limit);
 }

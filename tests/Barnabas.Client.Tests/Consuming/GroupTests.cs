@@ -11,7 +11,7 @@ namespace Barnabas.Client.Tests.Consuming;
 [Trait("Category", "Slow")]
 public sealed class GroupTests(BrokersFixture brokers)
 {
-    private const int Partitions = 6, Steps = 8, BatchesOfStep = 12, RecordsOfBatch = 5;
+    private const int Partitions = 6, Steps = 8, BatchesPerStep = 12, RecordsPerBatch = 5;
 
     [Theory]
     [OnBarnabas("range"), OnBarnabas("cooperative-sticky"), OnBarnabas("consumer")]
@@ -37,16 +37,16 @@ public sealed class GroupTests(BrokersFixture brokers)
                 members.RemoveAt(i);
             }
 
-            for (var batch = 0; batch < BatchesOfStep; batch++, written += RecordsOfBatch)
+            for (var batch = 0; batch < BatchesPerStep; batch++, written += RecordsPerBatch)
             {
                 WrittenRecords.Write(
-                    brokers.Port(kind), topic, batch % Partitions, Enumerable.Range(written, RecordsOfBatch).Select(value => value.ToString()));
+                    brokers.Port(kind), topic, batch % Partitions, Enumerable.Range(written, RecordsPerBatch).Select(value => value.ToString()));
             }
 
             await Task.Delay(random.Next(100)); // This only varies the timing.
         }
 
-        Patiently.Until(() => done.Count >= written);
+        Polling.Until(() => done.Count >= written);
         await Task.WhenAll(members.Select(member => member.DisposeAsync().AsTask()));
         Assert.True(
             done.Select(int.Parse).Order().SequenceEqual(Enumerable.Range(0, written)),

@@ -29,23 +29,23 @@ public sealed class OlderBrokerTests(BrokersFixture brokers)
         };
         WrittenRecords.Write(port, first, 0, "a", "b");
         WrittenRecords.Write(port, second, 1, "c");
-        await using (var reader = new Reader(Consumers.To(proxy.Port, first)))
+        await using (var reader = new Reader(Consumers.Create(proxy.Port, first)))
         {
             reader.Consumer.SubscribePattern($"{first}|{second}");
-            Patiently.Until(() => reader.Done.Count == 3 || reader.Loop.IsCompleted);
-            Assert.Equal(["a", "b", "c"], reader.Done.Order());
+            Polling.Until(() => reader.Handled.Count == 3 || reader.Loop.IsCompleted);
+            Assert.Equal(["a", "b", "c"], reader.Handled.Order());
 
             // The partition leaves the fetch session and returns.
             reader.Consumer.Pause(new(second, 1));
             WrittenRecords.Write(port, first, 0, "d");
-            reader.Done.WaitFor("d");
+            reader.Handled.WaitFor("d");
             WrittenRecords.Write(port, second, 1, "e");
             reader.Consumer.Resume(new(second, 1));
-            reader.Done.WaitFor("e");
+            reader.Handled.WaitFor("e");
         }
 
         WrittenRecords.Write(port, first, 0, "f");
-        await using var next = Consumers.To(proxy.Port, first);
+        await using var next = Consumers.Create(proxy.Port, first);
         next.Subscribe(first, second);
         Assert.Equal(["f"], await next.TakeAsync(1));
         await next.SeekAsync(new(first, 0), DateTimeOffset.UnixEpoch);
@@ -58,7 +58,7 @@ public sealed class OlderBrokerTests(BrokersFixture brokers)
     public async Task Consumer_protocol_fails_with_the_setting_to_change(string release)
     {
         using var proxy = new ProtocolProxy(brokers.Port(BrokerKind.Barnabas)) { Release = new(release) };
-        await using var consumer = Consumers.To(proxy.Port, "g", options => options.GroupProtocol = GroupProtocol.Consumer);
+        await using var consumer = Consumers.Create(proxy.Port, "g", options => options.GroupProtocol = GroupProtocol.Consumer);
         consumer.Subscribe(brokers.NewTopic(BrokerKind.Barnabas));
         var error = await consumer.FailsAsync();
         Assert.Equal(ErrorCode.UnsupportedVersion, error.Error);
@@ -78,7 +78,7 @@ public sealed class OlderBrokerTests(BrokersFixture brokers)
                     response => response.ApiKeys.Find(api => api.ApiKey == (short)ApiKey.Fetch)!.MaxVersion = 11);
             }
         };
-        await using var consumer = Consumers.To(proxy.Port);
+        await using var consumer = Consumers.Create(proxy.Port);
         consumer.Assign(new TopicPartition(brokers.NewTopic(BrokerKind.Barnabas), 0));
         Assert.Equal(ErrorCode.UnsupportedVersion, (await consumer.FailsAsync()).Error);
     }
@@ -89,7 +89,7 @@ public sealed class OlderBrokerTests(BrokersFixture brokers)
         var (port, topic) = (brokers.Port(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));
         WrittenRecords.Write(port, topic, 0, "a", "b");
         using var proxy = new ProtocolProxy(port) { Release = new("2.8") };
-        await using var consumer = Consumers.To(proxy.Port, configure: options => options.MaxMetadataAgeMs = 100);
+        await using var consumer = Consumers.Create(proxy.Port, configure: options => options.MaxMetadataAgeMs = 100);
         consumer.Assign(new TopicPartition(topic, 0));
         await consumer.TakeAsync(2);
         using var gate = new ManualResetEventSlim();
@@ -99,12 +99,12 @@ public sealed class OlderBrokerTests(BrokersFixture brokers)
             if (exchange.Api == ApiKey.Fetch)
             {
                 Volatile.Write(ref isHeld, true);
-                gate.Wait(Patiently.Limit);
+                gate.Wait(Polling.Limit);
             }
         };
 
         // The held fetch names the topic, so it succeeds on the new topic at the old offset.
-        Patiently.Until(() => Volatile.Read(ref isHeld));
+        Polling.Until(() => Volatile.Read(ref isHeld));
         await using var admin = Admins.To(port);
         await admin.Topics.DeleteAsync(topic);
         await admin.Topics.CreateAsync(new NewTopic(topic, Partitions: 1));

@@ -40,7 +40,7 @@ public sealed class PreferredReplicaTests(BrokersFixture brokers)
 
             AddFollower(exchange);
         };
-        await using var consumer = Consumers.To(
+        await using var consumer = Consumers.Create(
             leader.Port, configure: options => options.MaxMetadataAgeMs = followerError == ErrorCode.None ? 200 : int.MaxValue);
         consumer.Assign(new TopicPartition(topic, 0));
         Assert.Equal(["a"], await consumer.TakeAsync(1));

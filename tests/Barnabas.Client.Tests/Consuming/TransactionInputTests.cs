@@ -30,7 +30,7 @@ public sealed class TransactionInputTests(BrokersFixture brokers) : IAsyncLifeti
             await _producer.SendAsync(_output, "k", record.Value);
 
             // A busy machine can also cause a revocation before this record, so the listener's event does not identify this one.
-            Patiently.Until(() => consumer.Assignment.Count == 0);
+            Polling.Until(() => consumer.Assignment.Count == 0);
             Assert.Equal(ErrorCode.IllegalGeneration, (await Assert.ThrowsAsync<BarnabasException>(() => transaction.CommitAsync())).Error);
             Assert.False(transaction.IsInDoubt);
             break;
@@ -47,7 +47,7 @@ public sealed class TransactionInputTests(BrokersFixture brokers) : IAsyncLifeti
         await using var consumer = Subscribe(options => options.MaxPollIntervalMs = 500);
         await foreach (var _ in consumer.ReadAsync())
         {
-            Patiently.Until(() => consumer.Assignment.Count == 0);
+            Polling.Until(() => consumer.Assignment.Count == 0);
             Assert.Contains($"{_input}", (await Assert.ThrowsAsync<BarnabasException>(() => consumer.CommitAsync())).Message);
             break;
         }
@@ -125,7 +125,7 @@ public sealed class TransactionInputTests(BrokersFixture brokers) : IAsyncLifeti
                 _events.Enqueue("end");
             }
         };
-        await using (var old = Producers.To(proxy.Port, new() { TransactionalId = _output, EndMsMax = 1000 }))
+        await using (var old = Producers.To(proxy.Port, new() { TransactionalId = _output, EndTxnTimeoutMs = 1000 }))
         {
             await using var doubtful = await old.BeginTransactionAsync(consumer);
             await old.SendAsync(_output, "k", (await consumer.TakeAsync(1))[0]);
@@ -185,7 +185,7 @@ public sealed class TransactionInputTests(BrokersFixture brokers) : IAsyncLifeti
 
     private Consumer<string, string> Subscribe(Action<ConsumerOptions>? configure = null)
     {
-        var consumer = Consumers.To(_port, _output, options =>
+        var consumer = Consumers.Create(_port, _output, options =>
         {
             (options.EnableAutoCommit, options.RebalanceListener) = (false, this);
             configure?.Invoke(options);
@@ -206,6 +206,6 @@ public sealed class TransactionInputTests(BrokersFixture brokers) : IAsyncLifeti
         Assert.Equal(count, await consumer.GetCommittedOffsetAsync(_input));
     }
 
-    private IEnumerable<string?> ReadOutput(int count) => Patiently
-        .Ask(() => TopicReader.ReadCommitted(_port, _output), records => records.Count < count).Select(record => record.Value);
+    private IEnumerable<string?> ReadOutput(int count) => Polling
+        .Retry(() => TopicReader.ReadCommitted(_port, _output), records => records.Count < count).Select(record => record.Value);
 }

@@ -58,7 +58,7 @@ public sealed class WarningTests(BrokersFixture brokers)
         _warnings.WaitFor("auto.offset.reset=earliest");
     }
 
-    private Consumer<string, string> Create(Action<ConsumerOptions>? configure = null) => Consumers.To(_port, _topic, options =>
+    private Consumer<string, string> Create(Action<ConsumerOptions>? configure = null) => Consumers.Create(_port, _topic, options =>
     {
         options.OnWarning = _warnings.Enqueue;
         configure?.Invoke(options);

@@ -34,31 +34,31 @@ internal sealed class CopierGroup(Scenario scenario, Random random)
         scenario.Log.Add(new()
         {
             Op = Operation.Committed, Who = Scenario.Observer, Group = _group, From = from,
-            Offsets = committed.ToDictionary(at => $"{at.Key}", at => at.Value.Offset),
+            Offsets = committed.ToDictionary(entry => $"{entry.Key}", entry => entry.Value.Offset),
         });
     }
 
     private async Task RunMemberAsync(int member, Random choices)
     {
         await Task.Delay(choices.Next(member == 0 ? 50 : 600));
-        for (var life = 0; !scenario.Stop.IsCancellationRequested; life++)
+        for (var incarnation = 0; !scenario.Stop.IsCancellationRequested; incarnation++)
         {
-            var who = $"copier{member}/{life}";
-            var options = scenario.CreateConsumerOptions(choices, who);
-            var isImpatient = !scenario.IsHealed && choices.Next(2) == 0;
+            var clientId = $"copier{member}/{incarnation}";
+            var options = scenario.CreateConsumerOptions(choices, clientId);
+            var hasShortPollInterval = !scenario.IsHealed && choices.Next(2) == 0;
             (options.GroupId, options.EnableAutoCommit, options.MaxPollIntervalMs) =
-                (_group, false, isImpatient ? ShortPollIntervalMs : 5000);
+                (_group, false, hasShortPollInterval ? ShortPollIntervalMs : 5000);
             _protocol(options);
-            await using var producer = scenario.CreateProducer(choices, who, $"{_group}.{member}", _group);
+            await using var producer = scenario.CreateProducer(choices, clientId, $"{_group}.{member}", _group);
             await using var consumer = new Consumer<string, string>(options);
             consumer.Subscribe(scenario.Inputs[0].Topic);
-            await new Copier(scenario, choices, who, consumer, producer, isImpatient).RunAsync();
+            await new Copier(scenario, choices, clientId, consumer, producer, hasShortPollInterval).RunAsync();
         }
     }
 
     private sealed class Copier(
-        Scenario scenario, Random choices, string who, Consumer<string, string> consumer, Producer<string, string> producer,
-        bool isImpatient)
+        Scenario scenario, Random choices, string clientId, Consumer<string, string> consumer, Producer<string, string> producer,
+        bool hasShortPollInterval)
     {
         private RecordedTransaction? _transaction;
         // Short timeouts could keep a slow host from ever finishing, so a member that fails after the faults have stopped restarts without
@@ -79,7 +79,7 @@ internal sealed class CopierGroup(Scenario scenario, Random random)
                 }
                 catch (BarnabasException error)
                 {
-                    scenario.Log.Note($"{who} fails: {error.Message}");
+                    scenario.Log.Note($"{clientId} fails: {error.Message}");
                     _mustRestart = choices.Next(2) == 0;
                 }
 
@@ -94,11 +94,11 @@ internal sealed class CopierGroup(Scenario scenario, Random random)
             cancellation.CancelAfter(choices.Next(50, 250));
             await foreach (var record in consumer.ReadAsync(cancellation.Token))
             {
-                _transaction ??= new RecordedTransaction(scenario.Log, producer, who, await producer.BeginTransactionAsync(consumer));
+                _transaction ??= new RecordedTransaction(scenario.Log, producer, clientId, await producer.BeginTransactionAsync(consumer));
                 _ = _transaction.SendAsync(scenario.Output, copyOf: $"{record.Partition}@{record.Offset}");
-                if (isImpatient && !scenario.IsHealed && choices.Next(15) == 0)
+                if (hasShortPollInterval && !scenario.IsHealed && choices.Next(15) == 0)
                 {
-                    scenario.Log.Note($"{who} stalls");
+                    scenario.Log.Note($"{clientId} stalls");
                     await Task.Delay(ShortPollIntervalMs + 100);
                 }
 

@@ -130,7 +130,7 @@ internal sealed class FaultInjector
                 Op = Operation.CommitOffsets, Who = exchange.ClientId, From = from, Group = request.GroupId,
                 Result = isAccepted ? Outcome.Ok : exchange.IsForwarded ? Outcome.Unknown : Outcome.Failed,
                 Offsets = request.Topics.SelectMany(topic => topic.Partitions.Select(
-                    each => KeyValuePair.Create($"{_topic}-{each.PartitionIndex}", each.CommittedOffset))).ToDictionary(),
+                    partition => KeyValuePair.Create($"{_topic}-{partition.PartitionIndex}", partition.CommittedOffset))).ToDictionary(),
             });
         }
         else if (exchange.IsForwarded)
@@ -141,7 +141,7 @@ internal sealed class FaultInjector
                 Op = Operation.Offsets, Who = exchange.ClientId, From = from, Group = request.GroupId, Result = Outcome.Unknown,
                 Txn = _log.Transactions[exchange.ClientId],
                 Offsets = request.Topics.SelectMany(topic => topic.Partitions.Select(
-                    each => KeyValuePair.Create($"{_topic}-{each.PartitionIndex}", each.CommittedOffset))).ToDictionary(),
+                    partition => KeyValuePair.Create($"{_topic}-{partition.PartitionIndex}", partition.CommittedOffset))).ToDictionary(),
             });
         }
     }

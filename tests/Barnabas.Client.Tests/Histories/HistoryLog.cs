@@ -32,15 +32,15 @@ internal sealed class HistoryLog
         send = send with { From = Now(), Partition = send.Partition is "" ? $"{partition}" : send.Partition };
         try
         {
-            var place = await producer.SendAsync(new(partition.Topic, "key", send.Value) { Partition = partition.Partition });
-            Add(send with { Offset = place.Offset });
-            return place.Offset;
+            var result = await producer.SendAsync(new(partition.Topic, "key", send.Value) { Partition = partition.Partition });
+            Add(send with { Offset = result.Offset });
+            return result.Offset;
         }
         catch (BarnabasException error)
         {
             // The checker relies on the client's message: a record that fails without this phrase must not be in the log.
-            var isOpen = error.Message.Contains("may have been written", StringComparison.Ordinal);
-            Add(send with { Result = isOpen ? Outcome.Unknown : Outcome.Failed, Error = error.Message });
+            var isInDoubt = error.Message.Contains("may have been written", StringComparison.Ordinal);
+            Add(send with { Result = isInDoubt ? Outcome.Unknown : Outcome.Failed, Error = error.Message });
             return null;
         }
     }
@@ -66,7 +66,7 @@ internal sealed class HistoryLog
     {
         entry.Who, $"{entry.Op}", $"{entry.Result}", $"from={entry.From}", entry.Txn, entry.Value, entry.CopyOf,
         entry.Partition is "" ? "" : $"{entry.Partition}@{entry.Offset}", string.Join(',', entry.Partitions),
-        string.Join(',', entry.Offsets.Select(at => $"{at.Key}@{at.Value}")),
+        string.Join(',', entry.Offsets.Select(entry => $"{entry.Key}@{entry.Value}")),
         string.Join(',', entry.Records.Select(seen => $"{seen.Partition}@{seen.Offset}={seen.Value}")), entry.Error,
     }.Where(part => part.Length > 0)).ToString();
 }

@@ -8,23 +8,23 @@ namespace Barnabas.Client.Tests.Histories;
 /// </summary>
 internal sealed class IdempotentWriter(Scenario scenario, Random random)
 {
-    private const string Who = "writer";
+    private const string ClientId = "writer";
 
     private readonly List<Task> _sends = [];
 
     public async Task RunAsync()
     {
-        await using var producer = scenario.CreateProducer(random, Who);
-        var hangsAt = random.Next(1, 10);
+        await using var producer = scenario.CreateProducer(random, ClientId);
+        var hangingBurst = random.Next(1, 10);
         for (var burst = 0; burst < 6; burst++)
         {
             var partition = scenario.Inputs[random.Next(scenario.Inputs.Length)];
-            if (burst == hangsAt)
+            if (burst == hangingBurst)
             {
                 await ChangeLeaderDuringRequestAsync(producer, partition);
             }
 
-            for (var left = random.Next(1, 7); left > 0; left--)
+            for (var remaining = random.Next(1, 7); remaining > 0; remaining--)
             {
                 Send(producer, random.Next(4) == 0 ? scenario.Inputs[0] : partition);
             }
@@ -36,7 +36,7 @@ internal sealed class IdempotentWriter(Scenario scenario, Random random)
     }
 
     private void Send(Producer<string, string> producer, TopicPartition partition) =>
-        _sends.Add(scenario.Log.SendAsync(producer, partition, new() { Op = Operation.Send, Who = Who, Value = $"w{_sends.Count}" }));
+        _sends.Add(scenario.Log.SendAsync(producer, partition, new() { Op = Operation.Send, Who = ClientId, Value = $"w{_sends.Count}" }));
 
     private async Task ChangeLeaderDuringRequestAsync(Producer<string, string> producer, TopicPartition partition)
     {
@@ -44,11 +44,11 @@ internal sealed class IdempotentWriter(Scenario scenario, Random random)
         Send(producer, partition);
         await Task.WhenAll(_sends);
         TaskCompletionSource appended = new(TaskCreationOptions.RunContinuationsAsynchronously), released = new();
-        scenario.Faults.OnNextProduce(Who, exchange =>
+        scenario.Faults.OnNextProduce(ClientId, exchange =>
         {
             exchange.Forward();
             appended.SetResult();
-            released.Task.Wait(Patiently.Limit);
+            released.Task.Wait(Polling.Limit);
             exchange.ClosesConnection = true;
         });
         Send(producer, partition);
@@ -58,7 +58,7 @@ internal sealed class IdempotentWriter(Scenario scenario, Random random)
         await Task.Delay(random.Next(150));
 
         // Send more batches than the five that a leader remembers per producer.
-        for (var left = random.Next(5, 9); left > 0; left--)
+        for (var remaining = random.Next(5, 9); remaining > 0; remaining--)
         {
             Send(producer, partition);
             await Task.WhenAny(_sends[^1], Task.Delay(30));

@@ -36,7 +36,7 @@ public sealed class RandomizedFaultTests(ITestOutputHelper output)
         if (count >= DefaultSeeds)
         {
             Assert.InRange(_injected.Count, ApiErrors.ByApi.Values.Sum(errors => errors.Length) * 3 / 4, int.MaxValue);
-            Assert.InRange(_coverage.Count(each => each is { Commits: > 0, Aborts: > 0, Copies: > 10 }), count / 2, count);
+            Assert.InRange(_coverage.Count(coverage => coverage is { Commits: > 0, Aborts: > 0, Copies: > 10 }), count / 2, count);
         }
     }
 
@@ -54,8 +54,8 @@ public sealed class RandomizedFaultTests(ITestOutputHelper output)
         }
 
         output.WriteLine(
-            $"{_coverage.Count} histories: {_coverage.Sum(each => each.Acknowledged)} records, {_coverage.Sum(each => each.Commits)} "
-            + $"commits, {_coverage.Sum(each => each.Aborts)} aborts, {_coverage.Sum(each => each.Clients)} clients, {_injected.Count} of "
+            $"{_coverage.Count} histories: {_coverage.Sum(coverage => coverage.Acknowledged)} records, {_coverage.Sum(coverage => coverage.Commits)} "
+            + $"commits, {_coverage.Sum(coverage => coverage.Aborts)} aborts, {_coverage.Sum(coverage => coverage.Clients)} clients, {_injected.Count} of "
             + $"{ApiErrors.ByApi.Values.Sum(errors => errors.Length)} error codes");
         Assert.True(_failures.IsEmpty, string.Join('\n', _failures));
     }

@@ -10,13 +10,13 @@ internal sealed class RecordedTransaction : IAsyncDisposable
     private readonly HistoryLog _log;
     private readonly Producer<string, string> _producer;
     private readonly Transaction _transaction;
-    private readonly string _who, _name;
+    private readonly string _clientId, _name;
     private readonly List<Task> _sends = [];
 
-    public RecordedTransaction(HistoryLog log, Producer<string, string> producer, string who, Transaction transaction)
+    public RecordedTransaction(HistoryLog log, Producer<string, string> producer, string clientId, Transaction transaction)
     {
-        (_log, _producer, _who, _transaction) = (log, producer, who, transaction);
-        _name = log.Transactions[who] = $"{who}/t{log.Now()}";
+        (_log, _producer, _clientId, _transaction) = (log, producer, clientId, transaction);
+        _name = log.Transactions[clientId] = $"{clientId}/t{log.Now()}";
     }
 
     public bool IsCommitted { get; private set; }
@@ -29,14 +29,14 @@ internal sealed class RecordedTransaction : IAsyncDisposable
     {
         _sends.Add(_log.SendAsync(
             _producer, partition,
-            new() { Op = Operation.Send, Who = _who, Txn = _name, Value = $"{_name}/{_sends.Count}", CopyOf = copyOf }));
+            new() { Op = Operation.Send, Who = _clientId, Txn = _name, Value = $"{_name}/{_sends.Count}", CopyOf = copyOf }));
         return _sends[^1];
     }
 
     /// <summary>Commits, and retries while the outcome is in doubt and the error is retriable.</summary>
     public async Task CommitAsync()
     {
-        var commit = new Entry { Op = Operation.Commit, Who = _who, Txn = _name, From = _log.Now() };
+        var commit = new Entry { Op = Operation.Commit, Who = _clientId, Txn = _name, From = _log.Now() };
         while (true)
         {
             try
@@ -53,21 +53,21 @@ internal sealed class RecordedTransaction : IAsyncDisposable
             }
             catch (BarnabasException error)
             {
-                _log.Note($"{_who} retries its commit: {error.Message}");
+                _log.Note($"{_clientId} retries its commit: {error.Message}");
             }
         }
     }
 
     public async Task AbortAsync()
     {
-        _log.Add(new() { Op = Operation.Abort, Who = _who, Txn = _name });
+        _log.Add(new() { Op = Operation.Abort, Who = _clientId, Txn = _name });
         try
         {
             await _transaction.AbortAsync();
         }
         catch (BarnabasException error)
         {
-            _log.Note($"{_who} cannot abort: {error.Message}");
+            _log.Note($"{_clientId} cannot abort: {error.Message}");
         }
     }
 

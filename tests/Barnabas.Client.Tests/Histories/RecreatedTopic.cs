@@ -31,7 +31,7 @@ internal sealed class RecreatedTopic(Scenario scenario, Random random)
             {
                 await foreach (var record in consumer.ReadAsync(scenario.Stop))
                 {
-                    var seen = new Seen(record.Value.Split('/')[0], record.Offset, record.Value);
+                    var seen = new ConsumedRecord(record.Value.Split('/')[0], record.Offset, record.Value);
                     scenario.Log.Add(new() { Op = Operation.Poll, Who = Reader, Records = [seen] });
                     if (record.Value == last)
                     {

@@ -69,7 +69,7 @@ internal sealed class Scenario : IDisposable
         Dictionary<TopicPartition, long> ends = [];
         try
         {
-            await Task.WhenAll(writing).WaitAsync(Patiently.Limit);
+            await Task.WhenAll(writing).WaitAsync(Polling.Limit);
             await Task.Delay(_random.Next(100, 500));
             _isHealed = true;
             await Faults.StopAsync();
@@ -81,14 +81,14 @@ internal sealed class Scenario : IDisposable
 
             await WaitAsync(reading, () => Task.FromResult(readers.HasFinished), "the readers to reach the end");
             await WaitAsync(reading, () => copiers.HasCommittedAsync(ends), "the copiers to reach the end");
-            await recreating.WaitAsync(Patiently.Limit);
+            await recreating.WaitAsync(Polling.Limit);
         }
         finally
         {
             await _stop.CancelAsync();
         }
 
-        await Task.WhenAll(reading).WaitAsync(Patiently.Limit);
+        await Task.WhenAll(reading).WaitAsync(Polling.Limit);
         await copiers.RecordCommittedAsync();
         ends[Output] = await MarkEndAsync(Output);
         await Task.WhenAll(ends.Select(end => Cluster.ReadFinalAsync(Log, end.Key, $"{end.Key}", end.Value)));
@@ -97,22 +97,22 @@ internal sealed class Scenario : IDisposable
     }
 
     /// <summary>Adds a producer to the history and creates it, with random settings.</summary>
-    public Producer<string, string> CreateProducer(Random random, string who, string? transactionalId = null, string group = "")
+    public Producer<string, string> CreateProducer(Random random, string clientId, string? transactionalId = null, string group = "")
     {
-        Log.Add(new() { Op = Operation.Client, Who = who, Idempotent = true, TransactionalId = transactionalId ?? "", Group = group });
-        var options = Configure(random, who, new ProducerOptions
+        Log.Add(new() { Op = Operation.Client, Who = clientId, Idempotent = true, TransactionalId = transactionalId ?? "", Group = group });
+        var options = Configure(random, clientId, new ProducerOptions
         {
             TransactionalId = transactionalId, TransactionTimeoutMs = 15_000, LingerMs = random.Next(3),
             BatchBytes = random.Next(2) == 0 ? 1 : 200,
             MaxInFlight = random.Next(4) == 0 ? 1 : 5, MaxRetries = random.Next(8) == 0 && !IsHealed ? 2 : int.MaxValue,
             DeliveryTimeoutMs = random.Next(6) == 0 && !IsHealed ? 200 : 30_000,
         });
-        return new(new ProducerCore(options.ToConnections() with { OverdueMs = random.Next(2) == 0 ? 40 : 1000 }, options.ToSettings()),
+        return new(new ProducerCore(options.ToConnectionSettings() with { OverdueMs = random.Next(2) == 0 ? 40 : 1000 }, options.ToSettings()),
             Serdes.Text!, Serdes.Text!);
     }
 
     /// <summary>Returns random options for a consumer that starts at the earliest offset.</summary>
-    public ConsumerOptions CreateConsumerOptions(Random random, string who) => Configure(random, who, new ConsumerOptions
+    public ConsumerOptions CreateConsumerOptions(Random random, string clientId) => Configure(random, clientId, new ConsumerOptions
     {
         OffsetReset = OffsetReset.Earliest, SessionTimeoutMs = SharedCluster.SessionTimeoutMs, HeartbeatIntervalMs = 50,
         AutoCommitIntervalMs = 20,
@@ -133,26 +133,26 @@ internal sealed class Scenario : IDisposable
         _proxy.Dispose();
     }
 
-    private static async Task WaitAsync(Task[] actors, Func<Task<bool>> isDone, string what)
+    private static async Task WaitAsync(Task[] actors, Func<Task<bool>> isDone, string description)
     {
         var done = await isDone();
-        await Patiently.Until(
+        await Polling.Until(
             () => done,
             async () =>
             {
                 await await Task.WhenAny([.. actors, Task.Delay(20)]);
                 done = await isDone();
             },
-            what);
+            description);
     }
 
     private Random NewRandom() => new(_random.Next());
 
-    private T Configure<T>(Random random, string who, T options)
+    private T Configure<T>(Random random, string clientId, T options)
         where T : ClientOptions
     {
         (options.BootstrapServers, options.ClientId, options.OnWarning) =
-            (_proxy.BootstrapServers, who, text => Log.Note($"{who} warns: {text}"));
+            (_proxy.BootstrapServers, clientId, text => Log.Note($"{clientId} warns: {text}"));
         (options.ReconnectBackoffMs, options.RetryBackoffMs, options.MaxBackoffMs) = (2, 5, 50);
         options.MaxMetadataAgeMs = random.Next(2) == 0 ? 60 : 300_000;
         return options;

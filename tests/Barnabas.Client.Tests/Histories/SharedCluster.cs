@@ -54,8 +54,8 @@ internal sealed class SharedCluster(EmbeddedCluster cluster) : IAsyncDisposable
         () =>
         {
             int port = 0;
-            Patiently.Until(
-                () => Ports.Any(each => TopicReader.TryGetEnds(port = each, partition.Topic, partition.Partition) is { } ends
+            Polling.Until(
+                () => Ports.Any(candidate => TopicReader.TryGetEnds(port = candidate, partition.Topic, partition.Partition) is { } ends
                     && ends.End >= end && ends.Stable == ends.End),
                 $"the end of every transaction in {name}");
             foreach (var isCommitted in new[] { true, false })
@@ -66,7 +66,7 @@ internal sealed class SharedCluster(EmbeddedCluster cluster) : IAsyncDisposable
                 log.Add(new()
                 {
                     Op = Operation.Final, Who = Scenario.Observer, Partition = name, Committed = isCommitted, Offset = stable, End = last,
-                    Records = [.. records.Select(record => new Seen(name, record.Offset, record.Value!))],
+                    Records = [.. records.Select(record => new ConsumedRecord(name, record.Offset, record.Value!))],
                 });
             }
         },

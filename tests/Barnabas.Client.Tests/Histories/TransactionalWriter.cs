@@ -9,29 +9,29 @@ internal sealed class TransactionalWriter(Scenario scenario, Random random)
 
     public async Task RunAsync()
     {
-        for (var life = 0; _transactionsLeft > 0; life++)
+        for (var incarnation = 0; _transactionsLeft > 0; incarnation++)
         {
-            var who = $"transactor/{life}";
-            await using var producer = scenario.CreateProducer(random, who, TransactionalId);
+            var clientId = $"transactor/{incarnation}";
+            await using var producer = scenario.CreateProducer(random, clientId, TransactionalId);
             try
             {
-                while (_transactionsLeft-- > 0 && await WriteAsync(producer, who) && random.Next(10) > 0)
+                while (_transactionsLeft-- > 0 && await WriteAsync(producer, clientId) && random.Next(10) > 0)
                 {
                     await Task.Delay(random.Next(20));
                 }
             }
             catch (BarnabasException error)
             {
-                scenario.Log.Note($"{who} cannot begin: {error.Message}");
+                scenario.Log.Note($"{clientId} cannot begin: {error.Message}");
             }
         }
     }
 
     /// <summary>Runs one transaction. Returns false if the producer cannot continue.</summary>
-    private async Task<bool> WriteAsync(Producer<string, string> producer, string who)
+    private async Task<bool> WriteAsync(Producer<string, string> producer, string clientId)
     {
-        await using var transaction = new RecordedTransaction(scenario.Log, producer, who, await producer.BeginTransactionAsync());
-        for (var left = random.Next(1, 6); left > 0; left--)
+        await using var transaction = new RecordedTransaction(scenario.Log, producer, clientId, await producer.BeginTransactionAsync());
+        for (var remaining = random.Next(1, 6); remaining > 0; remaining--)
         {
             var sent = transaction.SendAsync(scenario.Inputs[random.Next(scenario.Inputs.Length)]);
             await (random.Next(2) == 0 ? sent : Task.CompletedTask);

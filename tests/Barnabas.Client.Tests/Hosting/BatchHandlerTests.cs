@@ -28,7 +28,7 @@ public sealed class BatchHandlerTests(BrokersFixture brokers)
         _seen.WaitFor("cd");
         await Hosts.StopAsync(host);
         Assert.Equal(["ab", "cd"], _seen);
-        Assert.Equal(4, await Hosts.CommittedAsync(_port, _topic, _topic));
+        Assert.Equal(4, await Hosts.GetCommittedOffsetAsync(_port, _topic, _topic));
     }
 
     [Fact]
@@ -43,17 +43,17 @@ public sealed class BatchHandlerTests(BrokersFixture brokers)
                 return records[0].Value == "c" ? throw new InvalidOperationException() : default;
             },
             options => (options.MaxBatchSize, options.MaxRetryDelay) = (2, TimeSpan.FromMilliseconds(1))));
-        Patiently.Until(() => _seen.Count > 8);
+        Polling.Until(() => _seen.Count > 8);
         await Hosts.StopAsync(host);
         Assert.Equal(["ab", "cd"], _seen.Distinct());
-        Assert.Equal(2, await Hosts.CommittedAsync(_port, _topic, _topic));
+        Assert.Equal(2, await Hosts.GetCommittedOffsetAsync(_port, _topic, _topic));
     }
 
     [Fact]
     [Trait("Category", "Slow")]
     public async Task Only_failing_and_unreadable_records_of_a_batch_go_to_retry_and_dead_letter_topics()
     {
-        var (retry, dead) = (brokers.NewTopic(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));
+        var (retry, deadLetterTopic) = (brokers.NewTopic(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));
         WrittenRecords.Write(_port, _topic, 0, "1", "x", "2", "-3", "4", "5", "6");
         var host = await Hosts.StartAsync(_port, (_, barnabas) => barnabas.AddSerde(new NumberText()).AddBatchConsumer<string, int>(
             _topic, _topic,
@@ -65,12 +65,12 @@ public sealed class BatchHandlerTests(BrokersFixture brokers)
             },
             options =>
             {
-                (options.MaxBatchSize, options.MaxAttempts, options.MinRetryDelay, options.DeadLetterTopic) = (7, 2, TimeSpan.Zero, dead);
+                (options.MaxBatchSize, options.MaxAttempts, options.MinRetryDelay, options.DeadLetterTopic) = (7, 2, TimeSpan.Zero, deadLetterTopic);
                 options.RetryTopics.Add(new RetryTopic(retry, TimeSpan.FromMilliseconds(1)));
             }));
-        await using var letters = Consumers.To(_port);
-        letters.Assign(new TopicPartition(dead, 0));
-        Assert.Equal(["x", "-3"], await letters.TakeAsync(2));
+        await using var deadLetters = Consumers.Create(_port);
+        deadLetters.Assign(new TopicPartition(deadLetterTopic, 0));
+        Assert.Equal(["x", "-3"], await deadLetters.TakeAsync(2));
         _seen.WaitFor("6");
         await Hosts.StopAsync(host);
         Assert.Equal(["1", "2", "4", "5", "6"], _seen.Distinct());
@@ -94,10 +94,10 @@ public sealed class BatchHandlerTests(BrokersFixture brokers)
                     (options.MaxBatchSize, options.MinRetryDelay, options.MaxRetryDelay) = (1, TimeSpan.FromDays(1), TimeSpan.FromDays(1))),
             ("Consumer:HeartbeatInterval", "00:00:00.1"));
         _seen.WaitFor("failed");
-        await using (var other = new Reader(Consumers.To(_port, _topic)))
+        await using (var other = new Reader(Consumers.Create(_port, _topic)))
         {
             other.Consumer.Subscribe(_topic);
-            Patiently.Until(() => _seen.Count + other.Done.Count > 1);
+            Polling.Until(() => _seen.Count + other.Handled.Count > 1);
         }
 
         await Hosts.StopAsync(host);

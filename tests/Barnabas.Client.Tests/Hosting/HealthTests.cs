@@ -102,7 +102,7 @@ public sealed class HealthTests(BrokersFixture brokers) : ILoggerProvider, ILogg
     private static async Task<string?> WaitForAsync(IHost host, HealthStatus status)
     {
         HealthReportEntry? entry = null;
-        await Patiently.Until(
+        await Polling.Until(
             () => entry?.Status == status,
             async () => entry = (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Entries["barnabas"]);
         return entry!.Value.Description;

@@ -30,10 +30,10 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
             ("Producer:linger:ms", "0"), ("Consumer:enable.auto.commit", "false"));
         await host.Services.GetRequiredService<Producer<string, Order>>().SendAsync(topic, "42", new Order("a book"));
         var seen = host.Services.GetRequiredService<ConcurrentQueue<string>>();
-        Patiently.Until(() => !seen.IsEmpty);
+        Polling.Until(() => !seen.IsEmpty);
         await Hosts.StopAsync(host);
         Assert.Equal("42: a book", Assert.Single(seen));
-        Assert.Equal(1, await Hosts.CommittedAsync(brokers.Port(kind), "billing-" + topic, topic));
+        Assert.Equal(1, await Hosts.GetCommittedOffsetAsync(brokers.Port(kind), "billing-" + topic, topic));
     }
 
     [Fact]
@@ -62,7 +62,7 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
                 return default;
             },
             options => options.MinRetryDelayMs = 1).AddSerde(new NumberText()));
-        Patiently.Until(() => stock.Count == 3);
+        Polling.Until(() => stock.Count == 3);
         await Hosts.StopAsync(host);
         Assert.Equal([0, 1, 0], stock);
     }
@@ -70,7 +70,7 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
     [Theory, OnBarnabas, OnKafka]
     public async Task Dead_letter_keeps_the_original_key_value_and_headers_and_uses_an_existing_partition(BrokerKind kind)
     {
-        var (port, topic, dead) = (brokers.Port(kind), brokers.NewTopic(kind, partitions: 3), brokers.NewTopic(kind));
+        var (port, topic, deadLetterTopic) = (brokers.Port(kind), brokers.NewTopic(kind, partitions: 3), brokers.NewTopic(kind));
         byte[] key = [0xFF, 0, 1], value = [0xFE, 0xC0];
         KeyValuePair<string, byte[]?>[] headers = [new("newrelic", [1]), new("none", null), new("newrelic", [2])];
         await using (var producer = new Producer<byte[], byte[]>(new ProducerOptions { BootstrapServers = $"127.0.0.1:{port}" }))
@@ -81,13 +81,13 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
         var attempts = 0;
         var host = await Hosts.StartAsync(port, (_, barnabas) => barnabas.AddConsumer<string, string>(
             "g-" + topic, topic, (_, _) => throw new InvalidOperationException("number " + ++attempts),
-            options => (options.MinRetryDelayMs, options.MaxAttempts, options.DeadLetterTopic) = (1, 2, dead)));
-        var letter = await Hosts.FirstAsync(port, dead);
+            options => (options.MinRetryDelayMs, options.MaxAttempts, options.DeadLetterTopic) = (1, 2, deadLetterTopic)));
+        var deadLetter = await Hosts.ReadFirstAsync(port, deadLetterTopic);
         await Hosts.StopAsync(host);
-        Assert.Equal(key, letter.Key);
-        Assert.Equal(value, letter.Value);
-        Assert.Equal(headers, letter.Headers[..3], (one, other) => one.Key == other.Key && (one.Value ?? [0]).SequenceEqual(other.Value ?? [0]));
-        var added = letter.Headers[3..].ToDictionary(header => header.Key, header => UTF8.GetString(header.Value!));
+        Assert.Equal(key, deadLetter.Key);
+        Assert.Equal(value, deadLetter.Value);
+        Assert.Equal(headers, deadLetter.Headers[..3], (expected, actual) => expected.Key == actual.Key && (expected.Value ?? [0]).SequenceEqual(actual.Value ?? [0]));
+        var added = deadLetter.Headers[3..].ToDictionary(header => header.Key, header => UTF8.GetString(header.Value!));
         Assert.Equal((topic, "2", "0"), (added["barnabas.failed.topic"], added["barnabas.failed.partition"], added["barnabas.failed.offset"]));
         Assert.Equal(("System.InvalidOperationException: number 2", "2"), (added["barnabas.failed.error"], added["barnabas.failed.attempts"]));
     }
@@ -95,15 +95,15 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
     [Theory]
     [InlineData(int.MaxValue, 1000), InlineData(1, 300_000)]
     [Trait("Category", "Slow")]
-    public async Task Record_whose_handler_always_hangs_is_dead_lettered(int attemptMsMax, int pollIntervalMs)
+    public async Task Record_whose_handler_always_hangs_is_dead_lettered(int attemptTimeoutMs, int pollIntervalMs)
     {
         // More records than one handler prefetches, so that the consumer does not poll while the handler hangs.
         (string?, string?)[] records = [("42", "hangs"), .. Enumerable.Repeat(("42", "good"), 40)];
-        var letter = await FirstLetterAsync(
-            records, (record, cancel) => new(Task.Delay(record.Value == "hangs" ? Timeout.Infinite : 0, cancel)),
-            options => (options.MaxAttempts, options.AttemptTimeoutMs, options.Consumer.MaxPollIntervalMs) = (2, attemptMsMax, pollIntervalMs));
-        Assert.Equal("hangs", letter.Value);
-        Assert.Contains("did not finish within", letter.Error);
+        var deadLetter = await GetFirstDeadLetterAsync(
+            records, (record, cancellationToken) => new(Task.Delay(record.Value == "hangs" ? Timeout.Infinite : 0, cancellationToken)),
+            options => (options.MaxAttempts, options.AttemptTimeoutMs, options.Consumer.MaxPollIntervalMs) = (2, attemptTimeoutMs, pollIntervalMs));
+        Assert.Equal("hangs", deadLetter.Value);
+        Assert.Contains("did not finish within", deadLetter.Error);
     }
 
     [Fact]
@@ -111,10 +111,10 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
     public async Task Attempts_of_hanging_handlers_accumulate_while_the_buffer_is_full()
     {
         var large = new string('x', 10_000);
-        var letter = await FirstLetterAsync(
-            [("1", "small"), ("2", large), ("3", large)], (_, cancel) => new(Task.Delay(Timeout.Infinite, cancel)),
+        var deadLetter = await GetFirstDeadLetterAsync(
+            [("1", "small"), ("2", large), ("3", large)], (_, cancellationToken) => new(Task.Delay(Timeout.Infinite, cancellationToken)),
             options => (options.MaxAttempts, options.AttemptTimeoutMs, options.Consumer.MaxPollIntervalMs, options.Consumer.BufferBytes) = (8, 100, 1000, 32_768));
-        Assert.Contains("did not finish within", letter.Error);
+        Assert.Contains("did not finish within", deadLetter.Error);
     }
 
     [Fact]
@@ -123,7 +123,7 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
         var end = new TaskCompletionSource();
         try
         {
-            var letter = await FirstLetterAsync(
+            var deadLetter = await GetFirstDeadLetterAsync(
                 [("42", "hangs")],
                 (_, _) =>
                 {
@@ -131,7 +131,7 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
                     return default;
                 },
                 options => (options.MaxAttempts, options.AttemptTimeoutMs, options.Consumer.MaxPollIntervalMs) = (int.MaxValue, 1, 2000));
-            Assert.Contains("ignores its cancellation token", letter.Error);
+            Assert.Contains("ignores its cancellation token", deadLetter.Error);
         }
         finally
         {
@@ -144,7 +144,7 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
     {
         await using var broker = await EmbeddedBroker.StartAsync(
             new EmbeddedBrokerOptions { Config = new Dictionary<string, string>(BrokersFixture.Settings) { ["auto.create.topics.enable"] = "false" } });
-        BrokersFixture.MakeTopic(broker.Port, "orders");
+        BrokersFixture.CreateTopic(broker.Port, "orders");
         await Hosts.WriteAsync(broker.Port, "orders", ("42", "a book"));
         var attempts = 0;
         var host = await Hosts.StartAsync(
@@ -158,18 +158,18 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
                 },
                 options => (options.MinRetryDelayMs, options.MaxRetryDelayMs, options.MaxAttempts, options.DeadLetterTopic) = (1, 1, 1, "dead")),
             ("Producer:max.block.ms", "50"), ("Consumer:auto.commit.interval.ms", "1"));
-        Patiently.Until(() => Volatile.Read(ref attempts) > 2);
-        Assert.Equal(0, await Hosts.CommittedAsync(broker.Port, "billing", "orders") ?? 0);
-        BrokersFixture.MakeTopic(broker.Port, "dead");
-        Assert.Equal("a book", UTF8.GetString((await Hosts.FirstAsync(broker.Port, "dead")).Value!));
+        Polling.Until(() => Volatile.Read(ref attempts) > 2);
+        Assert.Equal(0, await Hosts.GetCommittedOffsetAsync(broker.Port, "billing", "orders") ?? 0);
+        BrokersFixture.CreateTopic(broker.Port, "dead");
+        Assert.Equal("a book", UTF8.GetString((await Hosts.ReadFirstAsync(broker.Port, "dead")).Value!));
         await Hosts.StopAsync(host);
-        Assert.Equal(1, await Hosts.CommittedAsync(broker.Port, "billing", "orders"));
+        Assert.Equal(1, await Hosts.GetCommittedOffsetAsync(broker.Port, "billing", "orders"));
     }
 
     [Fact]
     public async Task Undeserializable_record_is_dead_lettered_and_the_next_is_handled()
     {
-        var (port, topic, dead) = (brokers.Port(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));
+        var (port, topic, deadLetterTopic) = (brokers.Port(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));
         await Hosts.WriteAsync(port, topic, ("42", "{"), ("42", """{"Name":"a book"}"""));
         var seen = new ConcurrentQueue<string>();
         var host = await Hosts.StartAsync(port, (_, barnabas) => barnabas.AddSerde(Serdes.Json(OrderJson.Default.Order)).AddConsumer<string, Order>(
@@ -179,11 +179,11 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
                 seen.Enqueue(record.Value.Name);
                 return default;
             },
-            options => options.DeadLetterTopic = dead));
-        Patiently.Until(() => !seen.IsEmpty);
+            options => options.DeadLetterTopic = deadLetterTopic));
+        Polling.Until(() => !seen.IsEmpty);
         await Hosts.StopAsync(host);
         Assert.Equal("a book", Assert.Single(seen));
-        Assert.Equal("{", UTF8.GetString((await Hosts.FirstAsync(port, dead)).Value!));
+        Assert.Equal("{", UTF8.GetString((await Hosts.ReadFirstAsync(port, deadLetterTopic)).Value!));
     }
 
     [Fact]
@@ -207,11 +207,11 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
                 options.RetryTopics.Add(new RetryTopic(topics[1], TimeSpan.FromMilliseconds(200)));
                 options.RetryTopics.Add(new RetryTopic(topics[2], TimeSpan.FromMilliseconds(1)));
             }));
-        var letter = await Hosts.FirstAsync(port, topics[3]);
-        Patiently.Until(() => seen.Count == 4);
+        var deadLetter = await Hosts.ReadFirstAsync(port, topics[3]);
+        Polling.Until(() => seen.Count == 4);
         await Hosts.StopAsync(host);
         Assert.Equal([topics[0], topics[1], topics[2]], seen.Where(record => record.Value == "bad").Select(record => record.Topic));
-        Assert.Equal(topics[0], UTF8.GetString(letter.Headers.Single(header => header.Key == "barnabas.failed.topic").Value!));
+        Assert.Equal(topics[0], UTF8.GetString(deadLetter.Headers.Single(header => header.Key == "barnabas.failed.topic").Value!));
     }
 
     [Fact]
@@ -219,18 +219,18 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
     {
         var (port, topic) = (brokers.Port(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));
         await Hosts.WriteAsync(port, topic, ("42", "1"), ("42", "2"));
-        var (begun, goOn) = (new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), new TaskCompletionSource());
-        var host = await Hosts.StartAsync(port, (_, barnabas) => barnabas.AddConsumer<string, string>("g-" + topic, topic, async (_, cancel) =>
+        var (started, resume) = (new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), new TaskCompletionSource());
+        var host = await Hosts.StartAsync(port, (_, barnabas) => barnabas.AddConsumer<string, string>("g-" + topic, topic, async (_, cancellationToken) =>
         {
-            begun.TrySetResult();
-            await goOn.Task.WaitAsync(cancel);
+            started.TrySetResult();
+            await resume.Task.WaitAsync(cancellationToken);
         }));
-        await begun.Task;
+        await started.Task;
         var stopping = Hosts.StopAsync(host);
         Assert.False(stopping.IsCompleted);
-        goOn.SetResult();
+        resume.SetResult();
         await stopping;
-        Assert.Equal(1, await Hosts.CommittedAsync(port, "g-" + topic, topic));
+        Assert.Equal(1, await Hosts.GetCommittedOffsetAsync(port, "g-" + topic, topic));
     }
 
     [Fact]
@@ -239,17 +239,17 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
         var (port, topic) = (brokers.Port(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));
         await Hosts.WriteAsync(port, topic, ("42", "1"), ("42", "2"));
         var hangs = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var host = await Hosts.StartAsync(port, (_, barnabas) => barnabas.AddConsumer<string, string>("g-" + topic, topic, async (record, cancel) =>
+        var host = await Hosts.StartAsync(port, (_, barnabas) => barnabas.AddConsumer<string, string>("g-" + topic, topic, async (record, cancellationToken) =>
         {
             if (record.Value == "2")
             {
                 hangs.SetResult();
-                await Task.Delay(Timeout.Infinite, cancel);
+                await Task.Delay(Timeout.Infinite, cancellationToken);
             }
         }));
         await hangs.Task;
         await Hosts.StopAsync(host, new CancellationToken(canceled: true));
-        Assert.Equal(1, await Hosts.CommittedAsync(port, "g-" + topic, topic));
+        Assert.Equal(1, await Hosts.GetCommittedOffsetAsync(port, "g-" + topic, topic));
     }
 
     [Fact]
@@ -257,7 +257,7 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
     {
         var (port, topic) = (brokers.Port(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));
         await Hosts.WriteAsync(port, topic, ("42", "a book"));
-        var isIn = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var hasJoined = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         Task<IHost> Start() => Hosts.StartAsync(
             port,
             (services, barnabas) =>
@@ -265,7 +265,7 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
                 services.AddHealthChecks().AddCheck<BarnabasHealthCheck>("barnabas");
                 barnabas.AddConsumer<string, string>("g-" + topic, topic, (_, _) =>
                 {
-                    isIn.TrySetResult();
+                    hasJoined.TrySetResult();
                     return default;
                 });
             },
@@ -273,29 +273,29 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
         var first = await Start();
         var health = first.Services.GetRequiredService<HealthCheckService>();
         Assert.Equal(HealthStatus.Healthy, (await health.CheckHealthAsync()).Status);
-        await isIn.Task;
+        await hasJoined.Task;
         var second = await Start();
-        await Patiently.Until(() => health.CheckHealthAsync().Result.Status == HealthStatus.Unhealthy, () => Task.Delay(10));
+        await Polling.Until(() => health.CheckHealthAsync().Result.Status == HealthStatus.Unhealthy, () => Task.Delay(10));
         Assert.Contains(topic, (await health.CheckHealthAsync()).Entries["barnabas"].Description);
         await Hosts.StopAsync(first);
         await Hosts.StopAsync(second);
     }
 
     /// <summary>Handles the records one at a time, and returns the first dead letter.</summary>
-    private async Task<(string Value, string Error)> FirstLetterAsync(
+    private async Task<(string Value, string Error)> GetFirstDeadLetterAsync(
         (string?, string?)[] records, Func<ConsumeRecord<string, string>, CancellationToken, ValueTask> handle, Action<HandlingOptions> change)
     {
-        var (port, topic, dead) = (brokers.Port(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));
+        var (port, topic, deadLetterTopic) = (brokers.Port(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));
         await Hosts.WriteAsync(port, topic, records);
         var host = await Hosts.StartAsync(port, (_, barnabas) => barnabas.AddConsumer("g-" + topic, topic, handle, options =>
         {
-            (options.Concurrency, options.MinRetryDelayMs, options.MaxRetryDelayMs, options.DeadLetterTopic) = (1, 1, 1, dead);
+            (options.Concurrency, options.MinRetryDelayMs, options.MaxRetryDelayMs, options.DeadLetterTopic) = (1, 1, 1, deadLetterTopic);
             change(options);
         }));
         try
         {
-            var letter = await Hosts.FirstAsync(port, dead).WaitAsync(Patiently.Limit);
-            return (UTF8.GetString(letter.Value!), UTF8.GetString(letter.Headers.Single(header => header.Key == "barnabas.failed.error").Value!));
+            var deadLetter = await Hosts.ReadFirstAsync(port, deadLetterTopic).WaitAsync(Polling.Limit);
+            return (UTF8.GetString(deadLetter.Value!), UTF8.GetString(deadLetter.Headers.Single(header => header.Key == "barnabas.failed.error").Value!));
         }
         finally
         {

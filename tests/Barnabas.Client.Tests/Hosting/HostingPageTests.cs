@@ -48,15 +48,15 @@ public sealed class HostingPageTests
             builder.Configuration.AddJsonStream(new MemoryStream(Encoding.UTF8.GetBytes(json.Replace("localhost:9092", broker.BootstrapServers))));
         }
 
-        (ProducerOptions Producer, HandlingOptions Handling) got = (null!, null!);
-        builder.Services.AddBarnabas(builder.Configuration.GetSection("Kafka")).AddProducer<string, string>(options => got.Producer = options)
-            .AddConsumer<string, string>("ledger", "orders", (_, _) => default, options => builder.Configuration.GetSection("Ledger").Bind(got.Handling = options));
+        (ProducerOptions Producer, HandlingOptions Handling) bound = (null!, null!);
+        builder.Services.AddBarnabas(builder.Configuration.GetSection("Kafka")).AddProducer<string, string>(options => bound.Producer = options)
+            .AddConsumer<string, string>("ledger", "orders", (_, _) => default, options => builder.Configuration.GetSection("Ledger").Bind(bound.Handling = options));
         var host = builder.Build();
         await host.StartAsync();
         await host.Services.GetRequiredService<Producer<string, string>>().SendAsync("orders", "42", "a book");
         await Hosts.StopAsync(host);
-        Assert.Equal((5, OffsetReset.Earliest), (got.Producer.LingerMs, got.Handling.Consumer.OffsetReset));
-        Assert.Equal((4, "orders.dead", 5), (got.Handling.Concurrency, got.Handling.DeadLetterTopic, got.Handling.MaxAttempts));
-        Assert.Equal([new RetryTopic("orders.ledger.1m", TimeSpan.FromMinutes(1))], got.Handling.RetryTopics);
+        Assert.Equal((5, OffsetReset.Earliest), (bound.Producer.LingerMs, bound.Handling.Consumer.OffsetReset));
+        Assert.Equal((4, "orders.dead", 5), (bound.Handling.Concurrency, bound.Handling.DeadLetterTopic, bound.Handling.MaxAttempts));
+        Assert.Equal([new RetryTopic("orders.ledger.1m", TimeSpan.FromMinutes(1))], bound.Handling.RetryTopics);
     }
 }

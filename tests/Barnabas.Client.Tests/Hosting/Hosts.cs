@@ -24,10 +24,10 @@ internal static class Hosts
         return host;
     }
 
-    /// <summary>Stops and disposes a host. <paramref name="limit"/> signals the shutdown timeout.</summary>
-    public static async Task StopAsync(IHost host, CancellationToken limit = default)
+    /// <summary>Stops and disposes a host. <paramref name="cancellationToken"/> signals the shutdown timeout.</summary>
+    public static async Task StopAsync(IHost host, CancellationToken cancellationToken = default)
     {
-        await host.StopAsync(limit);
+        await host.StopAsync(cancellationToken);
         await ((IAsyncDisposable)host).DisposeAsync();
     }
 
@@ -42,14 +42,14 @@ internal static class Hosts
     }
 
     /// <summary>Returns the group's committed offset for the topic's partition 0.</summary>
-    public static async Task<long?> CommittedAsync(int port, string group, string topic)
+    public static async Task<long?> GetCommittedOffsetAsync(int port, string group, string topic)
     {
         await using var consumer = new Consumer<string, string>(new ConsumerOptions { BootstrapServers = $"127.0.0.1:{port}", GroupId = group });
         return await consumer.GetCommittedOffsetAsync(new TopicPartition(topic, 0));
     }
 
     /// <summary>Returns the raw first record of the topic's partition 0.</summary>
-    public static async Task<(byte[]? Key, byte[]? Value, KeyValuePair<string, byte[]?>[] Headers)> FirstAsync(int port, string topic)
+    public static async Task<(byte[]? Key, byte[]? Value, KeyValuePair<string, byte[]?>[] Headers)> ReadFirstAsync(int port, string topic)
     {
         await using var consumer = new Consumer<byte[]?, byte[]?>(
             new ConsumerOptions { BootstrapServers = $"127.0.0.1:{port}", OffsetReset = OffsetReset.Earliest });

@@ -72,7 +72,7 @@ public sealed class ServicesTests(BrokersFixture brokers)
             await consumer.ReadAsync().FirstAsync(record => record.Value == "b");
         }
 
-        Assert.Equal(1, await Hosts.CommittedAsync(port, topic, topic));
+        Assert.Equal(1, await Hosts.GetCommittedOffsetAsync(port, topic, topic));
     }
 
     [Fact]
@@ -91,7 +91,7 @@ public sealed class ServicesTests(BrokersFixture brokers)
             ("Consumer:enable.auto.offset.store", "false"), ("Consumer:AutoCommitInterval", "1.00:00:00"));
         seen.WaitFor("b");
         host.Dispose();
-        Assert.Equal(1, await Hosts.CommittedAsync(port, topic, topic));
+        Assert.Equal(1, await Hosts.GetCommittedOffsetAsync(port, topic, topic));
         await using var admin = Admins.To(port);
         Assert.Empty((await admin.Groups.DescribeAsync(topic)).Members);
     }

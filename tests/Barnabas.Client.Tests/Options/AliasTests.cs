@@ -66,10 +66,10 @@ public sealed class AliasTests
     [Fact]
     public void Both_names_bind_from_configuration()
     {
-        AssertBinds(typeof(ClientOptions), "", (settings, _) => settings.NewProducer(NullLogger.Instance));
-        AssertBinds(typeof(ProducerOptions), "Producer:", (settings, _) => settings.NewProducer(NullLogger.Instance));
-        AssertBinds(typeof(ConsumerOptions), "Consumer:", (settings, _) => settings.NewConsumer(NullLogger.Instance));
-        AssertBinds(typeof(ClientSecurity), "Security:", (settings, _) => settings.NewConsumer(NullLogger.Instance).Security);
+        AssertBinds(typeof(ClientOptions), "", (settings, _) => settings.CreateProducerOptions(NullLogger.Instance));
+        AssertBinds(typeof(ProducerOptions), "Producer:", (settings, _) => settings.CreateProducerOptions(NullLogger.Instance));
+        AssertBinds(typeof(ConsumerOptions), "Consumer:", (settings, _) => settings.CreateConsumerOptions(NullLogger.Instance));
+        AssertBinds(typeof(ClientSecurity), "Security:", (settings, _) => settings.CreateConsumerOptions(NullLogger.Instance).Security);
         AssertBinds(typeof(ClientOptions), "", (_, section) => section.Get<AdminOptions>()!);
         AssertBinds(typeof(ProducerOptions), "", (_, section) => section.Get<ProducerOptions>()!);
         AssertBinds(typeof(ConsumerOptions), "", (_, section) => section.Get<ConsumerOptions>()!);
@@ -88,7 +88,7 @@ public sealed class AliasTests
     [InlineData("ISOLATIONLEVEL", "read_uncommitted")]
     public void Isolation_level_binds_in_every_form(string name, string value)
     {
-        var options = new ClientSettings([new(name, value)]).NewConsumer(NullLogger.Instance);
+        var options = new HostedClientSettings([new(name, value)]).CreateConsumerOptions(NullLogger.Instance);
         Assert.Equal((ConsumerIsolationLevel.ReadUncommitted, false), (options.IsolationLevel, options.ReadsCommitted));
         Assert.False(options.ToSettings().ReadsCommitted);
     }
@@ -96,8 +96,8 @@ public sealed class AliasTests
     [Fact]
     public void Current_name_overrides_its_alias_in_configuration()
     {
-        var settings = new ClientSettings([new("MaxInFlight", "2"), new("InFlightMax", "3")]);
-        Assert.Equal(2, settings.NewProducer(NullLogger.Instance).MaxInFlight);
+        var settings = new HostedClientSettings([new("MaxInFlight", "2"), new("InFlightMax", "3")]);
+        Assert.Equal(2, settings.CreateProducerOptions(NullLogger.Instance).MaxInFlight);
     }
 
     [Theory]
@@ -174,9 +174,9 @@ public sealed class AliasTests
     private static IConfiguration CreateSection(string name, string? value) =>
         new ConfigurationBuilder().AddInMemoryCollection([new(name, value)]).Build();
 
-    private static void AssertBinds(Type type, string prefix, Func<ClientSettings, IConfiguration, object> bind)
+    private static void AssertBinds(Type type, string prefix, Func<HostedClientSettings, IConfiguration, object> bind)
     {
-        var defaults = bind(new ClientSettings([]), CreateSection("ClientId", "test"));
+        var defaults = bind(new HostedClientSettings([]), CreateSection("ClientId", "test"));
         foreach (var (alias, current) in GetPairs(type).Where(pair => !pair.Alias.PropertyType.IsSubclassOf(typeof(Delegate))))
         {
             // Environment variables are conventionally upper case.
@@ -184,7 +184,7 @@ public sealed class AliasTests
             {
                 var value = CreateOtherValue(current, defaults);
                 var section = CreateSection(prefix + name, $"{value}");
-                Assert.Equal((name, value), (name, current.GetValue(bind(new ClientSettings(section.AsEnumerable()), section))));
+                Assert.Equal((name, value), (name, current.GetValue(bind(new HostedClientSettings(section.AsEnumerable()), section))));
             }
         }
     }

@@ -9,11 +9,11 @@ public sealed class ConsumerOptionsTests(BrokersFixture brokers)
     [Fact]
     public void Java_and_librdkafka_keys_produce_the_same_settings()
     {
-        var java = Of(
+        var java = CreateOptions(
             ("group.id", "g"), ("fetch.max.wait.ms", "7"), ("max.partition.fetch.bytes", "1000"), ("auto.offset.reset", "earliest"),
             ("partition.assignment.strategy", "org.apache.kafka.clients.consumer.RangeAssignor, org.apache.kafka.clients.consumer.CooperativeStickyAssignor"),
             ("key.deserializer", "x"), ("enable.auto.commit", "false"), ("isolation.level", "read_uncommitted"));
-        var librdkafka = Of(
+        var librdkafka = CreateOptions(
             ("group.id", "g"), ("fetch.wait.max.ms", "7"), ("fetch.message.max.bytes", "1000"), ("auto.offset.reset", "smallest"),
             ("partition.assignment.strategy", "range,cooperative-sticky"), ("auto.commit.interval.ms", "0"), ("isolation.level", "read_uncommitted"));
         Assert.Empty(java.UnknownKeys.Concat(librdkafka.UnknownKeys));
@@ -34,12 +34,12 @@ public sealed class ConsumerOptionsTests(BrokersFixture brokers)
     [InlineData("group.protocol.type", "connect", "consumer")]
     [InlineData("max.poll.records", "0", "from 1")]
     public void Invalid_value_is_rejected_with_the_valid_values(string key, string value, string part) =>
-        Assert.Contains(part, Assert.Throws<ArgumentException>(() => Of((key, value))).Message, StringComparison.Ordinal);
+        Assert.Contains(part, Assert.Throws<ArgumentException>(() => CreateOptions((key, value))).Message, StringComparison.Ordinal);
 
     [Fact]
     public void Manual_offset_store_is_rejected_only_with_automatic_commits()
     {
-        var options = Of(("group.id", "g"), ("enable.auto.offset.store", "false"));
+        var options = CreateOptions(("group.id", "g"), ("enable.auto.offset.store", "false"));
         Assert.Contains("CommitAsync", Assert.Throws<ArgumentException>(options.ToSettings).Message, StringComparison.Ordinal);
         options.EnableAutoCommit = false;
         Assert.Equal(0, options.ToSettings().AutoCommitIntervalMs);
@@ -50,33 +50,33 @@ public sealed class ConsumerOptionsTests(BrokersFixture brokers)
     {
         var topic = brokers.NewTopic(BrokerKind.Barnabas) + "-created";
         await using var reader = new Reader(
-            Consuming.Consumers.To(brokers.Port(BrokerKind.Barnabas), topic, options => options.Set("allow.auto.create.topics", "true")));
+            Consuming.Consumers.Create(brokers.Port(BrokerKind.Barnabas), topic, options => options.Set("allow.auto.create.topics", "true")));
         reader.Consumer.Subscribe(topic);
-        Barnabas.Shared.Patiently.Until(() => reader.Consumer.Assignment.Count > 0);
+        Barnabas.Shared.Polling.Until(() => reader.Consumer.Assignment.Count > 0);
     }
 
     [Fact]
     public async Task Pattern_matches_internal_topics_on_request_with_an_infinite_poll_interval()
     {
         var group = brokers.NewTopic(BrokerKind.Barnabas);
-        await using var reader = new Reader(Consuming.Consumers.To(brokers.Port(BrokerKind.Barnabas), group, options =>
+        await using var reader = new Reader(Consuming.Consumers.Create(brokers.Port(BrokerKind.Barnabas), group, options =>
         {
             options.Set("exclude.internal.topics", "false");
             (options.MaxPollInterval, options.OffsetReset) = (Timeout.InfiniteTimeSpan, OffsetReset.Latest);
         }));
         await reader.Consumer.GetCommittedOffsetAsync(new(group, 0));
         reader.Consumer.SubscribePattern("__consumer.*");
-        Barnabas.Shared.Patiently.Until(() => reader.Consumer.Assignment.Count > 0);
+        Barnabas.Shared.Polling.Until(() => reader.Consumer.Assignment.Count > 0);
     }
 
     [Fact]
     public void Reset_duration_is_parsed_in_Java_format() =>
-        Assert.Equal(5_400_000, Of(("auto.offset.reset", "by_duration:PT1H30M")).ToSettings().ResetDurationMs);
+        Assert.Equal(5_400_000, CreateOptions(("auto.offset.reset", "by_duration:PT1H30M")).ToSettings().ResetDurationMs);
 
     [Fact]
     public void Session_timeout_not_above_the_heartbeat_interval_is_rejected() => Assert.Contains(
         "session.timeout.ms",
-        Assert.Throws<ArgumentException>(() => Of(("session.timeout.ms", "3000")).ToSettings()).Message, StringComparison.Ordinal);
+        Assert.Throws<ArgumentException>(() => CreateOptions(("session.timeout.ms", "3000")).ToSettings()).Message, StringComparison.Ordinal);
 
     [Theory, OnBarnabas, OnKafka]
     public async Task Producer_and_consumer_created_from_options_round_trip_records(BrokerKind kind)
@@ -86,7 +86,7 @@ public sealed class ConsumerOptionsTests(BrokersFixture brokers)
         await using var producer = new Producer<Guid, long?>(new ProducerOptions { BootstrapServers = servers });
         var key = Guid.NewGuid();
         KeyValuePair<string, byte[]?>[] headers = [new("trace", [1]), new("trace", null), new("other", [])];
-        var place = await producer.SendAsync(new ProduceRecord<Guid, long?>(topic, key, 42) { Headers = headers });
+        var metadata = await producer.SendAsync(new ProduceRecord<Guid, long?>(topic, key, 42) { Headers = headers });
         await producer.SendAsync(topic, key, null);
         await using var consumer = new Consumer<Guid, long?>(
             new ConsumerOptions { BootstrapServers = servers, GroupId = "g-" + topic, OffsetReset = OffsetReset.Earliest });
@@ -102,7 +102,7 @@ public sealed class ConsumerOptionsTests(BrokersFixture brokers)
                 break;
             }
 
-            Assert.Equal(place.Offset, record.Offset);
+            Assert.Equal(metadata.Offset, record.Offset);
             Assert.Equal(headers, record.Headers.ToArray());
             Assert.True(record.Headers.TryGetLast("trace", out var last));
             Assert.False(last.HasValue);
@@ -111,6 +111,6 @@ public sealed class ConsumerOptionsTests(BrokersFixture brokers)
         Assert.Equal([42, null], values);
     }
 
-    private static ConsumerOptions Of(params (string Key, string Value)[] settings) =>
+    private static ConsumerOptions CreateOptions(params (string Key, string Value)[] settings) =>
         ConsumerOptions.FromProperties(settings.Select(setting => KeyValuePair.Create(setting.Key, setting.Value)));
 }

@@ -11,14 +11,14 @@ public sealed class OptionsTests
     [Fact]
     public void Java_and_librdkafka_keys_produce_the_same_settings()
     {
-        var java = Of(
+        var java = CreateOptions(
             ("bootstrap.servers", "a:1,b:2"), ("linger.ms", "20"), ("batch.size", "1000"), ("compression.type", "zstd"),
             ("delivery.timeout.ms", "5000"), ("max.in.flight.requests.per.connection", "3"), ("key.serializer", "org.apache…StringSerializer"));
-        var librdkafka = Of(
+        var librdkafka = CreateOptions(
             ("metadata.broker.list", "a:1,b:2"), ("queue.buffering.max.ms", "20"), ("batch.size", "1000"), ("compression.codec", "zstd"),
             ("message.timeout.ms", "5000"), ("max.in.flight", "3"), ("statistics.interval.ms", "0"));
         Assert.Equal(java.ToSettings(), librdkafka.ToSettings());
-        Assert.Equal(java.ToConnections().Bootstrap, librdkafka.ToConnections().Bootstrap);
+        Assert.Equal(java.ToConnectionSettings().Bootstrap, librdkafka.ToConnectionSettings().Bootstrap);
         Assert.Equal((20, 1000, CompressionType.Zstd, 5000L, 3), Seen(java.ToSettings()));
         Assert.Empty(java.UnknownKeys.Concat(librdkafka.UnknownKeys));
 
@@ -29,16 +29,16 @@ public sealed class OptionsTests
     [Theory]
     [InlineData("consistent_random", KeyHash.Crc32)]
     [InlineData("murmur2_random", KeyHash.Murmur2)]
-    public void Partitioner_accepts_librdkafka_names(string name, KeyHash hash) => Assert.Equal(hash, Of(("partitioner", name)).ToSettings().KeyHash);
+    public void Partitioner_accepts_librdkafka_names(string name, KeyHash hash) => Assert.Equal(hash, CreateOptions(("partitioner", name)).ToSettings().KeyHash);
 
     [Fact]
     public void Unknown_key_is_reported_once_with_a_suggestion()
     {
-        var notices = new List<string>();
-        var options = Of(("bootstrap.servers", "localhost"), ("linger.sm", "5"), ("colour", "red"));
-        options.OnWarning = notices.Add;
-        options.ToConnections();
-        Assert.Equal(["the setting linger.sm is unknown: do you mean linger.ms?", "the setting colour is unknown and has no effect"], notices);
+        var warnings = new List<string>();
+        var options = CreateOptions(("bootstrap.servers", "localhost"), ("linger.sm", "5"), ("colour", "red"));
+        options.OnWarning = warnings.Add;
+        options.ToConnectionSettings();
+        Assert.Equal(["the setting linger.sm is unknown: do you mean linger.ms?", "the setting colour is unknown and has no effect"], warnings);
     }
 
     [Theory]
@@ -52,7 +52,7 @@ public sealed class OptionsTests
     [InlineData("ssl.cipher.suites", "HIGH:!aNULL")]
     [InlineData("enable.gapless.guarantee", "true")]
     public void Unsupported_security_or_delivery_setting_is_rejected(string key, string value) =>
-        Assert.Contains(key, Assert.Throws<ArgumentException>(() => Of((key, value))).Message, StringComparison.Ordinal);
+        Assert.Contains(key, Assert.Throws<ArgumentException>(() => CreateOptions((key, value))).Message, StringComparison.Ordinal);
 
     /// <summary>Otherwise, a warning for each unknown line would reveal the key.</summary>
     [Fact]
@@ -77,15 +77,15 @@ public sealed class OptionsTests
     [InlineData("acks", "2", "acks: '2' is not one of all, -1, 1, 0")]
     [InlineData("request.timeout.ms", "0", "request.timeout.ms: '0' is not a whole number from 1 to 2147483647")]
     public void Invalid_value_is_rejected_with_the_valid_values(string key, string value, string message) =>
-        Assert.Equal(message, Assert.Throws<ArgumentException>(() => Of((key, value))).Message);
+        Assert.Equal(message, Assert.Throws<ArgumentException>(() => CreateOptions((key, value))).Message);
 
     [Fact]
     public void Acks_other_than_all_disables_idempotence_as_in_Java()
     {
-        Assert.False(Of(("acks", "1")).ToSettings().IsIdempotent);
+        Assert.False(CreateOptions(("acks", "1")).ToSettings().IsIdempotent);
         Assert.Contains(
             "enable.idempotence",
-            Assert.Throws<ArgumentException>(() => Of(("acks", "1"), ("enable.idempotence", "true")).ToSettings()).Message,
+            Assert.Throws<ArgumentException>(() => CreateOptions(("acks", "1"), ("enable.idempotence", "true")).ToSettings()).Message,
             StringComparison.Ordinal);
     }
 
@@ -93,18 +93,18 @@ public sealed class OptionsTests
     public void Idempotence_follows_acks_and_retries_unless_it_is_set()
     {
         Assert.False(new ProducerOptions { Acks = Acks.Leader }.ToSettings().IsIdempotent);
-        Assert.False(Of(("retries", "0")).ToSettings().IsIdempotent);
-        Assert.True(Of(("acks", "1"), ("acks", "all")).ToSettings().IsIdempotent);
-        Assert.Throws<ArgumentException>(() => Of(("enable.idempotence", "true"), ("acks", "1")).ToSettings());
-        Assert.Throws<ArgumentException>(() => Of(("enable.idempotence", "true"), ("retries", "0")).ToSettings());
-        Assert.Throws<ArgumentException>(() => Of(("transactional.id", "t"), ("retries", "0")).ToSettings());
+        Assert.False(CreateOptions(("retries", "0")).ToSettings().IsIdempotent);
+        Assert.True(CreateOptions(("acks", "1"), ("acks", "all")).ToSettings().IsIdempotent);
+        Assert.Throws<ArgumentException>(() => CreateOptions(("enable.idempotence", "true"), ("acks", "1")).ToSettings());
+        Assert.Throws<ArgumentException>(() => CreateOptions(("enable.idempotence", "true"), ("retries", "0")).ToSettings());
+        Assert.Throws<ArgumentException>(() => CreateOptions(("transactional.id", "t"), ("retries", "0")).ToSettings());
     }
 
     [Fact]
     public void Values_that_Kafka_accepts_are_accepted_and_only_those_without_effect_are_reported()
     {
-        var notices = new List<string>();
-        var options = Of(
+        var warnings = new List<string>();
+        var options = CreateOptions(
             ("bootstrap.servers", "localhost"), ("client.id", "billing \t"), ("security.protocol", "PLAINTEXT "),
             ("sasl.mechanism", "GSSAPI"),
             ("sasl.kerberos.service.name", "kafka"), ("sasl.jaas.config", "com.sun.security.auth.module.Krb5LoginModule required;"),
@@ -113,12 +113,12 @@ public sealed class OptionsTests
             ("partitioner.class", ""), ("max.block.ms", "9223372036854775807"), ("metadata.max.age.ms", "0"),
             ("client.dns.lookup", "use_all_dns_ips"), ("value.serializer", "org.apache.kafka.common.serialization.StringSerializer"),
             ("compression.type", "zstd"), ("compression.zstd.level", "7"), ("compression.gzip.level", "9"), ("send.buffer.bytes", "65536"));
-        options.OnWarning = notices.Add;
+        options.OnWarning = warnings.Add;
 
-        var connections = options.ToConnections();
+        var connections = options.ToConnectionSettings();
 
         Assert.Equal(("billing", null, 7), (connections.ClientId, connections.Sasl, options.ToSettings().CompressionLevel));
-        Assert.Equal(["the setting send.buffer.bytes has no effect in this client"], notices);
+        Assert.Equal(["the setting send.buffer.bytes has no effect in this client"], warnings);
     }
 
     [Theory]
@@ -127,12 +127,12 @@ public sealed class OptionsTests
     [InlineData("sasl.jaas.config", "com.sun.security.auth.module.Krb5LoginModule required;")]
     public void Unsupported_SASL_setting_fails_only_when_SASL_is_used(string key, string value)
     {
-        var options = Of(("bootstrap.servers", "a"), ("sasl.mechanism", "PLAIN"), (key, value), ("security.protocol", "PLAINTEXT"));
-        Assert.Null(options.ToConnections().Sasl);
+        var options = CreateOptions(("bootstrap.servers", "a"), ("sasl.mechanism", "PLAIN"), (key, value), ("security.protocol", "PLAINTEXT"));
+        Assert.Null(options.ToConnectionSettings().Sasl);
 
         options.Set("security.protocol", "SASL_PLAINTEXT");
 
-        Assert.StartsWith(key, Assert.Throws<ArgumentException>(options.ToConnections).Message, StringComparison.Ordinal);
+        Assert.StartsWith(key, Assert.Throws<ArgumentException>(options.ToConnectionSettings).Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -172,7 +172,7 @@ public sealed class OptionsTests
     [Fact]
     public void Username_and_password_are_read_from_sasl_jaas_config()
     {
-        var options = Of(
+        var options = CreateOptions(
             ("security.protocol", "SASL_SSL"), ("sasl.mechanism", "SCRAM-SHA-512"),
             ("sasl.jaas.config", """org.apache.kafka.common.security.scram.ScramLoginModule required username="me" password="a \"b\"; c";"""));
         Assert.Equal((true, SaslMechanism.ScramSha512, "me", """a "b"; c"""), (
@@ -182,19 +182,19 @@ public sealed class OptionsTests
 
     [Fact]
     public void Http_token_endpoint_is_rejected_with_the_supported_alternative() => Assert.Contains(
-        "file:///", Assert.Throws<ArgumentException>(() => Of(("sasl.oauthbearer.token.endpoint.url", "https://id.example.org/token"))).Message, StringComparison.Ordinal);
+        "file:///", Assert.Throws<ArgumentException>(() => CreateOptions(("sasl.oauthbearer.token.endpoint.url", "https://id.example.org/token"))).Message, StringComparison.Ordinal);
 
     [Fact]
     public void SASL_without_a_mechanism_is_rejected() =>
-        Assert.Throws<ArgumentException>(() => Of(("bootstrap.servers", "a"), ("security.protocol", "SASL_SSL")).ToConnections());
+        Assert.Throws<ArgumentException>(() => CreateOptions(("bootstrap.servers", "a"), ("security.protocol", "SASL_SSL")).ToConnectionSettings());
 
     [Theory]
     [InlineData("")]
     [InlineData("a:0")]
     [InlineData("a:1,b:x")]
     public void Invalid_bootstrap_servers_are_rejected(string servers) =>
-        Assert.Contains("BootstrapServers", Assert.Throws<ArgumentException>(() => Of(("bootstrap.servers", servers)).ToConnections()).Message, StringComparison.Ordinal);
+        Assert.Contains("BootstrapServers", Assert.Throws<ArgumentException>(() => CreateOptions(("bootstrap.servers", servers)).ToConnectionSettings()).Message, StringComparison.Ordinal);
 
-    private static ProducerOptions Of(params (string Key, string Value)[] settings) =>
+    private static ProducerOptions CreateOptions(params (string Key, string Value)[] settings) =>
         ProducerOptions.FromProperties(settings.Select(setting => new KeyValuePair<string, string>(setting.Key, setting.Value)));
 }

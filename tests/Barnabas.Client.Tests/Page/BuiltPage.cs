@@ -36,7 +36,7 @@ public partial class BuiltPage : IDisposable
         // Programs that reference packages are run by the package tests.
         _snippets = [.. snippets.Where(snippet => !snippet.StartsWith("#:package", StringComparison.Ordinal))];
         Assert.NotEmpty(_snippets);
-        var classes = _snippets.Select((snippet, i) => ClassOf(adapt?.Invoke(snippet) ?? snippet, i, usings));
+        var classes = _snippets.Select((snippet, i) => WrapInClass(adapt?.Invoke(snippet) ?? snippet, i, usings));
         var main = $"Func<Task>[] snippets = [{string.Join(", ", _snippets.Select((_, i) => $"Snippet{i}.Run"))}]; await snippets[int.Parse(args[0])]();";
         var compilation = CSharpCompilation.Create(
             "page",
@@ -77,12 +77,12 @@ public partial class BuiltPage : IDisposable
     [GeneratedRegex("^using [A-Za-z.]+;\n", RegexOptions.Multiline)]
     private static partial Regex Using();
 
-    private static string ClassOf(string snippet, int number, string usingsOfPage)
+    private static string WrapInClass(string snippet, int number, string pageUsings)
     {
         var text = snippet.Replace("\"localhost:9092\"", "Given.Server");
         var usings = string.Concat(Using().Matches(text).Select(match => match.Value));
         return $$"""
-            {{(usings.Length > 0 ? usings : usingsOfPage)}}
+            {{(usings.Length > 0 ? usings : pageUsings)}}
             class Snippet{{number}} : Reader
             {
                 public static async Task Run()

@@ -17,9 +17,9 @@ public sealed class FirstProgramTests
         using var embedded = page.Run("EmbeddedBroker", broker.Port);
         try
         {
-            Assert.Equal("key: hello", await client.StandardOutput.ReadLineAsync().WaitAsync(Patiently.Limit));
-            Assert.Matches(@"^127\.0\.0\.1:\d+$", await embedded.StandardOutput.ReadLineAsync().WaitAsync(Patiently.Limit));
-            await embedded.WaitForExitAsync().WaitAsync(Patiently.Limit);
+            Assert.Equal("key: hello", await client.StandardOutput.ReadLineAsync().WaitAsync(Polling.Limit));
+            Assert.Matches(@"^127\.0\.0\.1:\d+$", await embedded.StandardOutput.ReadLineAsync().WaitAsync(Polling.Limit));
+            await embedded.WaitForExitAsync().WaitAsync(Polling.Limit);
             Assert.Equal(0, embedded.ExitCode);
         }
         finally

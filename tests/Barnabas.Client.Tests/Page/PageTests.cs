@@ -14,9 +14,9 @@ namespace Barnabas.Client.Tests.Page;
 [Trait("Category", "Slow")]
 public sealed class PageTests(ClientPage page) : IClassFixture<ClientPage>, IAsyncLifetime
 {
-    private const int Kills = 3, OrdersOfRound = 200;
+    private const int Kills = 3, OrdersPerRound = 200;
 
-    private readonly ConcurrentQueue<string> _said = new();
+    private readonly ConcurrentQueue<string> _output = new();
     private readonly Randomness _random = new((ulong)Environment.TickCount64);
     private EmbeddedBroker _broker = null!;
     private int _orders;
@@ -27,23 +27,23 @@ public sealed class PageTests(ClientPage page) : IClassFixture<ClientPage>, IAsy
     [Fact]
     public void At_most_once_program_never_duplicates_and_loses_at_most_one_record_per_kill()
     {
-        KillAgainAndAgain("GroupId = \"mails\"", () => _said.Count, () => _said.Contains($"mail for {_orders - 1}"));
-        Assert.Equal(_said.Distinct().Count(), _said.Count);
-        Assert.InRange(_said.Count, _orders - Kills, _orders);
+        RunWithKills("GroupId = \"mails\"", () => _output.Count, () => _output.Contains($"mail for {_orders - 1}"));
+        Assert.Equal(_output.Distinct().Count(), _output.Count);
+        Assert.InRange(_output.Count, _orders - Kills, _orders);
     }
 
     [Fact]
     public void At_least_once_program_loses_no_record()
     {
-        KillAgainAndAgain("GroupId = \"stock\"", () => _said.Count, () => _said.Contains($"one less of {_orders - 1}"));
-        Assert.Equal(Enumerable.Range(0, _orders).Select(order => $"one less of {order}"), _said.Distinct());
+        RunWithKills("GroupId = \"stock\"", () => _output.Count, () => _output.Contains($"one less of {_orders - 1}"));
+        Assert.Equal(Enumerable.Range(0, _orders).Select(order => $"one less of {order}"), _output.Distinct());
     }
 
     [Fact]
     public void Handlers_that_finish_out_of_order_lose_no_record()
     {
-        KillAgainAndAgain("GroupId = \"parcels\"", () => _said.Count, () => _said.Distinct().Count() >= _orders);
-        int[] shipped = [.. _said.Distinct().Select(int.Parse)];
+        RunWithKills("GroupId = \"parcels\"", () => _output.Count, () => _output.Distinct().Count() >= _orders);
+        int[] shipped = [.. _output.Distinct().Select(int.Parse)];
         Assert.Equal(Enumerable.Range(0, _orders), shipped.Order());
         Assert.NotEqual(shipped.Order(), shipped);
     }
@@ -51,28 +51,28 @@ public sealed class PageTests(ClientPage page) : IClassFixture<ClientPage>, IAsy
     [Fact]
     public void Exactly_once_program_writes_one_output_per_input()
     {
-        BrokersFixture.MakeTopic(_broker.Port, "invoices");
-        KillAgainAndAgain("GroupId = \"billing\", Gr", () => Invoices().Count, () => Invoices().Count >= _orders);
+        BrokersFixture.CreateTopic(_broker.Port, "invoices");
+        RunWithKills("GroupId = \"billing\", Gr", () => Invoices().Count, () => Invoices().Count >= _orders);
         Assert.Equal(Enumerable.Range(0, _orders).Select(order => $"invoice for {order}"), Invoices());
     }
 
     public async Task InitializeAsync()
     {
         _broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions { Config = BrokersFixture.Settings });
-        BrokersFixture.MakeTopic(_broker.Port, "orders");
+        BrokersFixture.CreateTopic(_broker.Port, "orders");
     }
 
     public async Task DisposeAsync() => await _broker.DisposeAsync();
 
     /// <summary>Produces orders and runs the program, killing it at random points. The last run processes all remaining orders.</summary>
-    private void KillAgainAndAgain(string program, Func<int> countDone, Func<bool> isOver)
+    private void RunWithKills(string program, Func<int> countDone, Func<bool> isDone)
     {
         for (var kill = 0; kill <= Kills; kill++)
         {
             // Use several batches, so that a kill leaves only some of them processed.
-            for (var end = _orders + OrdersOfRound; _orders < end; _orders += OrdersOfRound / 10)
+            for (var end = _orders + OrdersPerRound; _orders < end; _orders += OrdersPerRound / 10)
             {
-                var orders = Enumerable.Range(_orders, OrdersOfRound / 10).Select(order => order.ToString());
+                var orders = Enumerable.Range(_orders, OrdersPerRound / 10).Select(order => order.ToString());
                 WrittenRecords.Write(_broker.Port, "orders", 0, new BatchOptions(), orders, hasOwnKeys: true);
             }
 
@@ -81,14 +81,14 @@ public sealed class PageTests(ClientPage page) : IClassFixture<ClientPage>, IAsy
             {
                 if (line.Data is not null)
                 {
-                    _said.Enqueue(line.Data);
+                    _output.Enqueue(line.Data);
                 }
             };
             running.BeginOutputReadLine();
-            var enough = countDone() + 1 + _random.Next(OrdersOfRound);
+            var enough = countDone() + 1 + _random.Next(OrdersPerRound);
             try
             {
-                Patiently.Until(() => running.HasExited || (kill < Kills ? countDone() >= enough : isOver()));
+                Polling.Until(() => running.HasExited || (kill < Kills ? countDone() >= enough : isDone()));
                 Assert.False(running.HasExited);
             }
             finally

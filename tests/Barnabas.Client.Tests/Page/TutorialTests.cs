@@ -27,7 +27,7 @@ public sealed partial class TutorialTests
             string? line;
             do
             {
-                line = await service.StandardOutput.ReadLineAsync().WaitAsync(Patiently.Limit);
+                line = await service.StandardOutput.ReadLineAsync().WaitAsync(Polling.Limit);
             }
             while (line?.StartsWith("Billed", StringComparison.Ordinal) == false);
 
@@ -35,7 +35,7 @@ public sealed partial class TutorialTests
             Assert.Equal(
                 Snippets.In("docs/get-started/tutorial-dotnet.md", "json"),
                 TopicReader.ReadAll(broker.Port, "invoices").Select(record => $"{record.Value}\n"));
-            await test.WaitForExitAsync().WaitAsync(Patiently.Limit);
+            await test.WaitForExitAsync().WaitAsync(Polling.Limit);
             Assert.Equal(0, test.ExitCode);
         }
         finally

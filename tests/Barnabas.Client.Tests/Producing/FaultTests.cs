@@ -17,7 +17,7 @@ public sealed class FaultTests : IAsyncLifetime
     private const string Topic = "orders";
 
     // The partition that the first member keeps. The sticky assignor moves the other partition.
-    private const int StaysWithTheFirst = 0;
+    private const int RetainedPartition = 0;
     private static readonly ProducerSettings Small = new() { BatchBytes = 1000, LingerMs = 0 };
     private EmbeddedBroker _broker = null!;
 
@@ -32,7 +32,7 @@ public sealed class FaultTests : IAsyncLifetime
             new() { Error = ErrorCode.NotLeaderOrFollower }, new() { Error = ErrorCode.RequestTimedOut },
             new() { Error = ErrorCode.NotEnoughReplicas }, new() { Delay = TimeSpan.FromMilliseconds(5) },
         ];
-        var connections = BrokersFixture.SettingsFor(_broker.Port) with { BackoffMs = 1, RetryBackoffMs = 1, MaxBackoffMs = 10 };
+        var connections = BrokersFixture.CreateSettings(_broker.Port) with { ReconnectBackoffMs = 1, RetryBackoffMs = 1, MaxBackoffMs = 10 };
         await using (var producer = Producers.To(connections, Small))
         {
             for (var i = 0; i < count; i++)
@@ -57,7 +57,7 @@ public sealed class FaultTests : IAsyncLifetime
         for (var round = 0; round < 5; round++)
         {
             var topic = $"first-{round}";
-            BrokersFixture.MakeTopic(_broker.Port, topic);
+            BrokersFixture.CreateTopic(_broker.Port, topic);
             _broker.Faults.Add(ApiKey.Produce, new RequestFault { Error = ErrorCode.NotEnoughReplicas });
             await using (var producer = Producers.To(_broker.Port, Small))
             {
@@ -91,10 +91,10 @@ public sealed class FaultTests : IAsyncLifetime
         await using var producer = Producers.To(_broker.Port, Small);
         await producer.SendAsync(Topic, null, "0");
         _broker.Faults.Add(ApiKey.Produce, new RequestFault { LosesResponse = true, Delay = TimeSpan.FromMilliseconds(50) });
-        using var cancel = new CancellationTokenSource();
-        var cancelled = producer.SendAsync(Topic, null, "1", cancel.Token);
-        Patiently.Until(() => _broker.Faults.Pending == 0);
-        await cancel.CancelAsync();
+        using var cancellation = new CancellationTokenSource();
+        var cancelled = producer.SendAsync(Topic, null, "1", cancellation.Token);
+        Polling.Until(() => _broker.Faults.Pending == 0);
+        await cancellation.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(async () => await cancelled);
         Assert.Equal(2, (await producer.SendAsync(Topic, null, "2")).Offset);
         Assert.Equal(["0", "1", "2"], Values(Topic));
@@ -115,7 +115,7 @@ public sealed class FaultTests : IAsyncLifetime
     public async Task Producer_writes_to_a_topic_recreated_with_fewer_partitions()
     {
         const string topic = "anew";
-        BrokersFixture.MakeTopic(_broker.Port, topic, partitions: 8);
+        BrokersFixture.CreateTopic(_broker.Port, topic, partitions: 8);
         await using var producer = Producers.To(_broker.Port, new ProducerSettings { DeliveryTimeoutMs = 3000 });
         await Task.WhenAll(Enumerable.Range(0, 50).Select(i => producer.SendAsync(topic, $"{i}", "before").AsTask()));
         using (var client = new WireClient(_broker.Port))
@@ -124,8 +124,8 @@ public sealed class FaultTests : IAsyncLifetime
                 new DeleteTopicsRequest { Topics = [new() { Name = topic }], TimeoutMs = 30_000 }, 6).Responses![0].ErrorCode);
         }
 
-        BrokersFixture.MakeTopic(_broker.Port, topic, partitions: 1);
-        await Known(producer, topic);
+        BrokersFixture.CreateTopic(_broker.Port, topic, partitions: 1);
+        await SendUntilAcknowledged(producer, topic);
         await Task.WhenAll(Enumerable.Range(0, 50).Select(i => producer.SendAsync(topic, $"{i}", "after").AsTask()));
         Assert.Equal(50, Values(topic).Count(value => value == "after"));
     }
@@ -133,16 +133,16 @@ public sealed class FaultTests : IAsyncLifetime
     [Fact]
     public async Task Callers_that_block_the_thread_pool_get_their_results()
     {
-        const int callers = 32, each = 50;
+        const int callers = 32, perCaller = 50;
         await using var producer = Producers.To(_broker.Port, new ProducerSettings { LingerMs = 1e9 });
         await Task.WhenAll(Enumerable.Range(0, callers).Select(caller => Task.Run(() =>
         {
-            for (var i = 0; i < each; i++)
+            for (var i = 0; i < perCaller; i++)
             {
                 Assert.True(producer.SendAsync(Topic, null, $"{caller}-{i}").GetAwaiter().GetResult().Offset >= 0);
             }
         })));
-        Assert.Equal(callers * each, Values(Topic).Count);
+        Assert.Equal(callers * perCaller, Values(Topic).Count);
     }
 
     [Fact]
@@ -203,16 +203,16 @@ public sealed class FaultTests : IAsyncLifetime
     [Trait("Category", "Slow")]
     public async Task Full_buffer_blocks_the_sender_until_max_block_ms()
     {
-        using var relay = await BehindARelay();
+        using var relay = await RestartBehindRelay();
         var settings = new ProducerSettings { MemoryBytes = 200_000, BatchBytes = 16_000, MaxBlockMs = 2000, DisposeTimeoutMs = 30_000 };
-        await using var producer = Producers.To(BrokersFixture.SettingsFor(relay.Port), settings);
+        await using var producer = Producers.To(BrokersFixture.CreateSettings(relay.Port), settings);
         await producer.SendAsync(Topic, null, "first");
-        relay.IsMute = true;
+        relay.IsStalled = true;
         var sent = 0;
         var error = Assert.Throws<BarnabasException>((Action)Fill);
-        using var cancel = new CancellationTokenSource(10);
-        var cancelled = Record.Exception(() => { _ = producer.SendAsync(Topic, null, new string('x', 1000), cancel.Token); });
-        relay.IsMute = false;
+        using var cancellation = new CancellationTokenSource(10);
+        var cancelled = Record.Exception(() => { _ = producer.SendAsync(Topic, null, new string('x', 1000), cancellation.Token); });
+        relay.IsStalled = false;
         Assert.IsAssignableFrom<OperationCanceledException>(cancelled);
         Assert.Contains("no buffer space for a record", error.Message, StringComparison.Ordinal);
         Assert.InRange(sent, 100, 200);
@@ -235,22 +235,22 @@ public sealed class FaultTests : IAsyncLifetime
     {
         const int size = 20_000;
         string[] topics = ["one", "other"];
-        Array.ForEach(topics, topic => BrokersFixture.MakeTopic(_broker.Port, topic));
-        using var relay = await BehindARelay();
+        Array.ForEach(topics, topic => BrokersFixture.CreateTopic(_broker.Port, topic));
+        using var relay = await RestartBehindRelay();
         var settings = new ProducerSettings { DeliveryTimeoutMs = 300, BatchBytes = 1 << 20, RequestBytes = 1, MaxInFlight = 50, IsIdempotent = false };
-        await using (var producer = Producers.To(BrokersFixture.SettingsFor(relay.Port), settings))
+        await using (var producer = Producers.To(BrokersFixture.CreateSettings(relay.Port), settings))
         {
             foreach (var topic in topics)
             {
-                await Known(producer, topic);
+                await SendUntilAcknowledged(producer, topic);
             }
 
-            relay.IsMute = true;
+            relay.IsStalled = true;
             var expired = Enumerable.Range(0, 1000).Select(_ => producer.SendAsync("one", "one", new string('1', size)).AsTask()).ToArray();
             await Task.WhenAll(expired).ContinueWith(_ => { }, TaskScheduler.Default);
             Assert.All(expired, task => Assert.True(task.IsFaulted));
             var others = Enumerable.Range(0, 1000).Select(_ => producer.SendAsync("other", "other", new string('2', size)).AsTask()).ToArray();
-            relay.IsMute = false;
+            relay.IsStalled = false;
             await Task.WhenAll(others).ContinueWith(_ => { }, TaskScheduler.Default);
         }
 
@@ -293,8 +293,8 @@ public sealed class FaultTests : IAsyncLifetime
         await _broker.DisposeAsync();
         await Start(BrokersFixture.Settings);
         const string input = "input";
-        BrokersFixture.MakeTopic(_broker.Port, input, partitions: 2);
-        WrittenRecords.Write(_broker.Port, input, StaysWithTheFirst, "a");
+        BrokersFixture.CreateTopic(_broker.Port, input, partitions: 2);
+        WrittenRecords.Write(_broker.Port, input, RetainedPartition, "a");
         await using var consumer = Member();
         await using var producer = new Producer<string?, string?>(
             new ProducerOptions { BootstrapServers = $"127.0.0.1:{_broker.Port}", TransactionalId = "t" });
@@ -308,10 +308,10 @@ public sealed class FaultTests : IAsyncLifetime
             var committing = transaction.CommitAsync();
             await using var other = Member();
             var reading = Reader.Take(other, 1);
-            Patiently.Until(() => committing.IsCompleted || other.Assignment.Count > 0);
+            Polling.Until(() => committing.IsCompleted || other.Assignment.Count > 0);
             _broker.Faults.Clear();
             await committing;
-            WrittenRecords.Write(_broker.Port, input, 1 - StaysWithTheFirst, "b");
+            WrittenRecords.Write(_broker.Port, input, 1 - RetainedPartition, "b");
             Assert.Equal(["b"], await reading);
             break;
         }
@@ -321,7 +321,7 @@ public sealed class FaultTests : IAsyncLifetime
         Consumer<string, string> Member()
         {
             var member = new Consumer<string, string>(
-                new ClientCore(BrokersFixture.SettingsFor(_broker.Port)),
+                new ClientCore(BrokersFixture.CreateSettings(_broker.Port)),
                 Reader.Member("g", change: member => member with { Assignors = [new CooperativeStickyAssignor()] }) with { AutoCommitIntervalMs = 0 });
             member.Subscribe(input);
             return member;
@@ -335,7 +335,7 @@ public sealed class FaultTests : IAsyncLifetime
     /// <summary>
     /// Sends a record until it is acknowledged. On a busy host, the first attempt can exceed the test's short delivery timeout.
     /// </summary>
-    private static async Task Known(Producer<string?, string?> producer, string topic)
+    private static async Task SendUntilAcknowledged(Producer<string?, string?> producer, string topic)
     {
         for (var isKnown = false; !isKnown;)
         {
@@ -348,11 +348,11 @@ public sealed class FaultTests : IAsyncLifetime
     private async Task Start(Dictionary<string, string> config)
     {
         _broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions { Config = config });
-        BrokersFixture.MakeTopic(_broker.Port, Topic);
+        BrokersFixture.CreateTopic(_broker.Port, Topic);
     }
 
     /// <summary>Restarts the broker so that clients can reach it only through a relay.</summary>
-    private async Task<Relay> BehindARelay()
+    private async Task<Relay> RestartBehindRelay()
     {
         await _broker.DisposeAsync();
         var relay = new Relay(Ports.Take());

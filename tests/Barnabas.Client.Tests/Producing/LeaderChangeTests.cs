@@ -26,9 +26,9 @@ public sealed class LeaderChangeTests
         await using var admin = Admins.To(cluster.GetPort(1));
         await admin.Topics.CreateAsync(new NewTopic(Topic, Partitions: 1));
         using var proxy = new ProtocolProxy(cluster.GetPort(1), cluster.GetPort(2), cluster.GetPort(3));
-        var connections = BrokersFixture.SettingsFor(proxy.Port) with
+        var connections = BrokersFixture.CreateSettings(proxy.Port) with
         {
-            RequestTimeoutMs = 600_000, MaxMetadataAgeMs = metadataAgeMs, SilenceMsMax = 50,
+            RequestTimeoutMs = 600_000, MaxMetadataAgeMs = metadataAgeMs, HedgeDelayMs = 50,
         };
         await using var core = new ProducerCore(connections, new ProducerSettings { BatchBytes = 1, LingerMs = 0 });
         await using var producer = new Producer<string?, string?>(core, Serdes.Text, Serdes.Text);
@@ -41,7 +41,7 @@ public sealed class LeaderChangeTests
             {
                 exchange.Forward();
                 appended.TrySetResult();
-                testEnd.Task.Wait(Patiently.Limit * 3);
+                testEnd.Task.Wait(Polling.Limit * 3);
                 exchange.ClosesConnection = true;
             }
         };
@@ -49,9 +49,9 @@ public sealed class LeaderChangeTests
         var hanging = producer.SendAsync(Topic, null, "b").AsTask();
         await appended.Task;
         Assert.True(await Leaders.TryMoveAsync(admin, new TopicPartition(Topic, 0)));
-        Patiently.Until(() => GetLeader() != oldLeader);
+        Polling.Until(() => GetLeader() != oldLeader);
         var later = "cdefgh".Select(value => producer.SendAsync(Topic, null, $"{value}").AsTask()).ToArray();
-        await Task.WhenAll(later).WaitAsync(Patiently.Limit / 2);
+        await Task.WhenAll(later).WaitAsync(Polling.Limit / 2);
         testEnd.SetResult();
 
         Assert.Equal(1, (await hanging).Offset);

@@ -17,7 +17,7 @@ public sealed class LeaderTests
         await using var cluster = await EmbeddedCluster.StartAsync(3);
         var ports = cluster.BootstrapServers.Split(',').Select(server => int.Parse(server.Split(':')[1], null)).ToArray();
         var settings = new ProducerSettings { LingerMs = 1, BatchBytes = 2000 };
-        await using var core = new ProducerCore(BrokersFixture.SettingsFor(ports), settings);
+        await using var core = new ProducerCore(BrokersFixture.CreateSettings(ports), settings);
         await using var producer = new Producer<string?, string?>(core, Client.Serialization.Serdes.Text, Client.Serialization.Serdes.Text);
         await producer.SendAsync(topic, null, "0");
         var leader = core.Client.Metadata.View.Topics[topic].Partitions[0].Leader;
@@ -31,13 +31,13 @@ public sealed class LeaderTests
         await producer.FlushAsync();
         var next = core.Client.Metadata.View.Topics[topic].Partitions[0];
         Assert.NotEqual(leader, next.Leader);
-        var asked = core.Client.Metadata.Requests;
+        var metadataRequests = core.Client.Metadata.Requests;
         for (var i = 0; i < 500; i++)
         {
             await producer.SendAsync(topic, null, $"{sent++}");
         }
 
-        Assert.InRange(core.Client.Metadata.Requests, asked, asked + 1);
+        Assert.InRange(core.Client.Metadata.Requests, metadataRequests, metadataRequests + 1);
         var port = core.Client.Metadata.View.Brokers[next.Leader].Port;
         Assert.Equal(Enumerable.Range(0, sent).Select(i => $"{i}"), TopicReader.ReadAll(port, topic).Select(record => record.Value));
     }

@@ -15,17 +15,17 @@ public sealed class ProducerApiTests
     {
         await using var broker = await EmbeddedBroker.StartAsync();
         broker.Faults.Add(ApiKey.Produce, new RequestFault { Error = ErrorCode.InvalidRecord });
-        var notices = new List<string>();
+        var warnings = new List<string>();
 
         await Assert.ThrowsAsync<FormatException>(async () =>
         {
             await using var producer =
-                new Producer<string, string>(new() { BootstrapServers = broker.BootstrapServers, OnWarning = notices.Add });
+                new Producer<string, string>(new() { BootstrapServers = broker.BootstrapServers, OnWarning = warnings.Add });
             _ = producer.SendAsync("orders", "key", "lost");
             throw new FormatException();
         });
 
-        Assert.Contains(notices, notice => notice.Contains("1 records that were not awaited were not written", StringComparison.Ordinal));
+        Assert.Contains(warnings, warning => warning.Contains("1 records that were not awaited were not written", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -53,10 +53,10 @@ public sealed class ProducerApiTests
             new Producer<string, string>(new() { BootstrapServers = broker.BootstrapServers, TransactionalId = "t" });
 
         await using var transaction = await producer.BeginTransactionAsync();
-        var place = await producer.SendAsync("orders", "key", "value");
+        var metadata = await producer.SendAsync("orders", "key", "value");
         await transaction.CommitAsync();
 
-        Assert.Equal("orders-0@0", $"{place}");
+        Assert.Equal("orders-0@0", $"{metadata}");
         Assert.Single(TopicReader.ReadCommitted(broker.Port, "orders"));
     }
 

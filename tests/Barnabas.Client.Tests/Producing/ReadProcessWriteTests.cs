@@ -35,11 +35,11 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
         await CopyWithAbortsAsync(cluster.GetPort(1), "input", "output", async round =>
         {
             IReadOnlyList<int> replicas = [.. Enumerable.Range(round, 3).Select(node => (node % 3) + 1)];
-            await admin.Replicas.ReassignAsync(all.ToDictionary(at => at, IReadOnlyList<int>? (_) => replicas));
+            await admin.Replicas.ReassignAsync(all.ToDictionary(partition => partition, IReadOnlyList<int>? (_) => replicas));
 
             // On a slow host, a replica may be out of sync for a while.
             var isMoved = false;
-            await Patiently.Until(() => isMoved, async () =>
+            await Polling.Until(() => isMoved, async () =>
                 isMoved = await Record.ExceptionAsync(() => admin.Replicas.ElectPreferredLeadersAsync(all)) is null && await LeaderAsync() == replicas[0]);
         });
         AssertCopiedOnce(cluster.GetPort((await LeaderAsync())!.Value), "output");
@@ -57,15 +57,15 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
             BootstrapServers = $"127.0.0.1:{brokers.Port(kind)}", TransactionalId = topic, TransactionTimeoutMs = 600_000,
         };
         await using var killed = new Producer<string?, string?>(options);
-        var left = await killed.BeginTransactionAsync();
-        await left.SendOffsetsAsync(new ConsumerGroup(topic), [new(new TopicPartition(topic, 0), 1)]);
+        var abandoned = await killed.BeginTransactionAsync();
+        await abandoned.SendOffsetsAsync(new ConsumerGroup(topic), [new(new TopicPartition(topic, 0), 1)]);
 
         await using var producer = new Producer<string?, string?>(options);
         var settings = Reader.Member(topic) with { AutoCommitIntervalMs = 0 };
         await using var consumer = new Consumer<string, string>(brokers.Connect(kind), settings);
         consumer.Subscribe(topic);
-        using var patience = new CancellationTokenSource(Patiently.Limit);
-        await foreach (var record in consumer.ReadAsync(patience.Token))
+        using var timeout = new CancellationTokenSource(Polling.Limit);
+        await foreach (var record in consumer.ReadAsync(timeout.Token))
         {
             Assert.Equal("a", record.Value);
             break;
@@ -78,7 +78,7 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
     [Trait("Category", "Slow")]
     public async Task Members_joining_and_leaving_fail_no_transaction(BrokerKind kind, string protocol)
     {
-        const int Partitions = 3, Steps = 10, Each = 10;
+        const int Partitions = 3, Steps = 10, PerPartition = 10;
         var (input, output) = (brokers.NewTopic(kind, Partitions), brokers.NewTopic(kind));
         var members = new Queue<(Consumer<string, string> Consumer, Task Work)>();
         var random = new Random();
@@ -86,8 +86,8 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
         {
             for (var partition = 0; partition < Partitions; partition++)
             {
-                var first = ((step * Partitions) + partition) * Each;
-                WrittenRecords.Write(brokers.Port(kind), input, partition, Enumerable.Range(first, Each).Select(value => value.ToString()));
+                var first = ((step * Partitions) + partition) * PerPartition;
+                WrittenRecords.Write(brokers.Port(kind), input, partition, Enumerable.Range(first, PerPartition).Select(value => value.ToString()));
             }
 
             if (members.Count < 2 || (members.Count < 4 && random.Next(2) == 0))
@@ -108,8 +108,8 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
         }
 
         // If a member failed, awaiting it below reports the error.
-        Patiently.Until(() => members.Any(member => member.Work.IsFaulted)
-            || TopicReader.ReadCommitted(brokers.Port(kind), output).Count >= Steps * Partitions * Each);
+        Polling.Until(() => members.Any(member => member.Work.IsFaulted)
+            || TopicReader.ReadCommitted(brokers.Port(kind), output).Count >= Steps * Partitions * PerPartition);
         foreach (var (consumer, work) in members)
         {
             await consumer.DisposeAsync();
@@ -117,7 +117,7 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
         }
 
         Assert.Equal(
-            Enumerable.Range(0, Steps * Partitions * Each), TopicReader.ReadCommitted(brokers.Port(kind), output).Select(record => int.Parse(record.Value!)).Order());
+            Enumerable.Range(0, Steps * Partitions * PerPartition), TopicReader.ReadCommitted(brokers.Port(kind), output).Select(record => int.Parse(record.Value!)).Order());
 
         async Task WorkAsync(Consumer<string, string> consumer, string name)
         {
@@ -150,7 +150,7 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
     /// <summary>The coordinator confirms a commit before it writes the markers that make the records visible.</summary>
     private static void AssertCopiedOnce(int port, string output) => Assert.Equal(
         Enumerable.Range(0, Count),
-        Patiently.Ask(() => TopicReader.ReadCommitted(port, output), records => records.Count < Count)
+        Polling.Retry(() => TopicReader.ReadCommitted(port, output), records => records.Count < Count)
             .Select(record => int.Parse(record.Value!, null)).Order());
 
     /// <summary>Produces records and copies them in transactions, aborting every third.</summary>
@@ -168,13 +168,13 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
             Member = new MemberSettings { GroupId = output }, Reset = OffsetReset.Earliest, AutoCommitIntervalMs = 0,
         };
         var (written, round) = (0, 0);
-        using var patience = new CancellationTokenSource(Patiently.Limit);
+        using var timeout = new CancellationTokenSource(Polling.Limit);
         while (written < Count)
         {
             // A new consumer resumes from the last committed offset.
-            await using var consumer = new Consumer<string?, string?>(new ClientCore(BrokersFixture.SettingsFor(port)), settings);
+            await using var consumer = new Consumer<string?, string?>(new ClientCore(BrokersFixture.CreateSettings(port)), settings);
             consumer.Subscribe(input);
-            await foreach (var records in consumer.ReadBatchesAsync(countMax: 40, patience.Token))
+            await foreach (var records in consumer.ReadBatchesAsync(countMax: 40, timeout.Token))
             {
                 await using var transaction = await producer.BeginTransactionAsync(consumer);
                 foreach (var record in records)
@@ -183,7 +183,7 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
                 }
 
                 await inTransaction(round);
-                patience.CancelAfter(Patiently.Limit);
+                timeout.CancelAfter(Polling.Limit);
                 if (++round % 3 != 0)
                 {
                     await transaction.CommitAsync();

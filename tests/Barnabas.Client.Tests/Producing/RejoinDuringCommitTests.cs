@@ -21,7 +21,7 @@ public sealed class RejoinDuringCommitTests(BrokersFixture brokers)
         {
             if (exchange.Api == ApiKey.TxnOffsetCommit && sending.TrySetResult())
             {
-                Assert.True(fetched.Task.Wait(Patiently.Limit));
+                Assert.True(fetched.Task.Wait(Polling.Limit));
             }
             else if (exchange.Api == ApiKey.ConsumerGroupHeartbeat && sending.Task.IsCompleted && fenced.TrySetResult())
             {
@@ -42,8 +42,8 @@ public sealed class RejoinDuringCommitTests(BrokersFixture brokers)
         });
         consumer.Subscribe(input);
 
-        using var patience = new CancellationTokenSource(Patiently.Limit * 2);
-        await foreach (var record in consumer.ReadAsync(patience.Token))
+        using var timeout = new CancellationTokenSource(Polling.Limit * 2);
+        await foreach (var record in consumer.ReadAsync(timeout.Token))
         {
             await using var transaction = await producer.BeginTransactionAsync(consumer);
             await producer.SendAsync(output, "key", record.Value);

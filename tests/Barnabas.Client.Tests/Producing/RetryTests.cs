@@ -69,7 +69,7 @@ public sealed class RetryTests : IAsyncLifetime
         var producer = Create(("delivery.timeout.ms", "100"));
         await Assert.ThrowsAsync<BarnabasException>(async () => await producer.SendAsync(Topic, null, "never"));
 
-        await Task.Run(producer.CloseAsync).WaitAsync(Patiently.Limit);
+        await Task.Run(producer.CloseAsync).WaitAsync(Polling.Limit);
     }
 
     [Fact]
@@ -165,7 +165,7 @@ public sealed class RetryTests : IAsyncLifetime
             begun.IsCompletedSuccessfully ? begun.Result.DisposeAsync().AsTask() : Task.CompletedTask, TaskScheduler.Default).Unwrap();
 
         var hasBegun = false;
-        await Patiently.Until(
+        await Polling.Until(
             () => hasBegun, async () => hasBegun = await Record.ExceptionAsync(() => CommitAsync(producer, "second")) is null);
         Assert.Equal(["first", "second"], ReadCommitted());
     }
@@ -176,7 +176,7 @@ public sealed class RetryTests : IAsyncLifetime
         {
             Config = new Dictionary<string, string> { ["transaction.abort.timed.out.transaction.cleanup.interval.ms"] = "100" },
         });
-        BrokersFixture.MakeTopic(_broker.Port, Topic);
+        BrokersFixture.CreateTopic(_broker.Port, Topic);
     }
 
     public async Task DisposeAsync() => await _broker.DisposeAsync();

@@ -25,13 +25,13 @@ public sealed class SendTests(BrokersFixture brokers)
     [Theory, OnBarnabas, OnKafka]
     public async Task Records_from_many_threads_arrive_once_and_in_order_per_thread(BrokerKind kind)
     {
-        const int threads = 4, each = 20_000;
+        const int threads = 4, perThread = 20_000;
         var topic = brokers.NewTopic(kind, partitions: 3);
         await using (var producer = Producers.To(brokers.Port(kind), new ProducerSettings { BatchBytes = 20_000, LingerMs = 1 }))
         {
             await Task.WhenAll(Enumerable.Range(0, threads).Select(thread => Task.Run(() =>
             {
-                for (var i = 0; i < each; i++)
+                for (var i = 0; i < perThread; i++)
                 {
                     _ = producer.SendAsync(topic, $"{thread}", $"{i}");
                 }
@@ -40,10 +40,10 @@ public sealed class SendTests(BrokersFixture brokers)
         }
 
         var records = Enumerable.Range(0, 3).SelectMany(partition => TopicReader.ReadAll(brokers.Port(kind), topic, partition)).ToList();
-        Assert.Equal(threads * each, records.Count);
+        Assert.Equal(threads * perThread, records.Count);
         foreach (var thread in records.GroupBy(record => record.Key))
         {
-            Assert.Equal(Enumerable.Range(0, each).Select(i => $"{i}"), thread.Select(record => record.Value));
+            Assert.Equal(Enumerable.Range(0, perThread).Select(i => $"{i}"), thread.Select(record => record.Value));
         }
     }
 
@@ -53,8 +53,8 @@ public sealed class SendTests(BrokersFixture brokers)
         var topic = $"new-{Guid.NewGuid():N}";
         await using var producer = Producers.To(brokers.Port(kind));
         var sent = Enumerable.Range(0, 100).Select(i => producer.SendAsync(topic, null, $"{i}").AsTask()).ToArray();
-        var places = await Task.WhenAll(sent);
-        Assert.Equal(Enumerable.Range(0, 100).Select(i => (long)i), places.Select(place => place.Offset));
+        var results = await Task.WhenAll(sent);
+        Assert.Equal(Enumerable.Range(0, 100).Select(i => (long)i), results.Select(result => result.Offset));
     }
 
     [Theory, OnBarnabas, OnKafka]
@@ -94,9 +94,9 @@ public sealed class SendTests(BrokersFixture brokers)
     {
         var topic = brokers.NewTopic(kind);
         var value = new string('A', 1_500_000);
-        await using (var packed = Producers.To(brokers.Port(kind), new ProducerSettings { Compression = CompressionType.Lz4 }))
+        await using (var compressing = Producers.To(brokers.Port(kind), new ProducerSettings { Compression = CompressionType.Lz4 }))
         {
-            await packed.SendAsync(topic, null, value);
+            await compressing.SendAsync(topic, null, value);
         }
 
         await using var plain = Producers.To(brokers.Port(kind));

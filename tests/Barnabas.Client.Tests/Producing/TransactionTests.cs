@@ -22,7 +22,7 @@ public sealed class TransactionTests(BrokersFixture brokers)
     {
         await using var broker = await EmbeddedBroker.StartAsync();
         SetTransactionVersion(broker.Port, 1);
-        BrokersFixture.MakeTopic(broker.Port, "orders", partitions: 2);
+        BrokersFixture.CreateTopic(broker.Port, "orders", partitions: 2);
         await CommitAndAbort(broker.Port, "orders");
     }
 
@@ -37,7 +37,7 @@ public sealed class TransactionTests(BrokersFixture brokers)
             await aborted.SendOffsetsAsync(group, [new(new TopicPartition(topic, 0), 7)]);
         }
 
-        Assert.Equal(-1, Committed(kind, group.GroupId, topic));
+        Assert.Equal(-1, GetCommittedOffset(kind, group.GroupId, topic));
         await using (var transaction = await producer.BeginTransactionAsync())
         {
             _ = producer.SendAsync(topic, null, "x");
@@ -45,7 +45,7 @@ public sealed class TransactionTests(BrokersFixture brokers)
             await transaction.CommitAsync();
         }
 
-        Assert.Equal(8, Committed(kind, group.GroupId, topic));
+        Assert.Equal(8, GetCommittedOffset(kind, group.GroupId, topic));
     }
 
     [Theory, OnBarnabas, OnKafka]
@@ -65,7 +65,7 @@ public sealed class TransactionTests(BrokersFixture brokers)
         var error = await Assert.ThrowsAsync<BarnabasException>(async () => await first.SendAsync(topic, null, "late"));
         Assert.Contains($"another producer with the transactional.id {topic} has fenced this one", error.Message, StringComparison.Ordinal);
         await Assert.ThrowsAsync<BarnabasException>(() => transaction.CommitAsync());
-        Assert.Equal(["second"], Seen(brokers.Port(kind), topic));
+        Assert.Equal(["second"], ReadCommitted(brokers.Port(kind), topic));
     }
 
     [Fact]
@@ -88,7 +88,7 @@ public sealed class TransactionTests(BrokersFixture brokers)
     public async Task Commit_without_a_response_is_in_doubt_and_can_only_be_retried()
     {
         await using var broker = await EmbeddedBroker.StartAsync();
-        await using var producer = Producers.To(broker.Port, Settings with { EndMsMax = 300 });
+        await using var producer = Producers.To(broker.Port, Settings with { EndTxnTimeoutMs = 300 });
         var transaction = await producer.BeginTransactionAsync();
         await producer.SendAsync("orders", null, "1");
         broker.Faults.Add(ApiKey.EndTxn, new RequestFault { Delay = TimeSpan.FromSeconds(1), LosesResponse = true });
@@ -98,12 +98,12 @@ public sealed class TransactionTests(BrokersFixture brokers)
         await Assert.ThrowsAsync<InvalidOperationException>(() => transaction.AbortAsync());
         await Assert.ThrowsAsync<InvalidOperationException>(() => producer.BeginTransactionAsync());
         await transaction.DisposeAsync();
-        await Repeat(transaction);
+        await RetryCommit(transaction);
         await using var next = await producer.BeginTransactionAsync();
         await producer.SendAsync("orders", null, "2");
         await next.CommitAsync().ContinueWith(_ => { }, TaskScheduler.Default);
-        await Repeat(next);
-        Assert.Equal(["1", "2"], Seen(broker.Port, "orders"));
+        await RetryCommit(next);
+        Assert.Equal(["1", "2"], ReadCommitted(broker.Port, "orders"));
     }
 
     [Fact]
@@ -127,7 +127,7 @@ public sealed class TransactionTests(BrokersFixture brokers)
             await transaction.CommitAsync();
         }
 
-        Assert.Equal(["2"], Seen(broker.Port, "orders"));
+        Assert.Equal(["2"], ReadCommitted(broker.Port, "orders"));
         await producer.FlushAsync(); // the transactions have already reported the failures
     }
 
@@ -146,8 +146,8 @@ public sealed class TransactionTests(BrokersFixture brokers)
         ];
         await using var broker = await EmbeddedBroker.StartAsync();
         SetTransactionVersion(broker.Port, version);
-        BrokersFixture.MakeTopic(broker.Port, "orders");
-        var connections = BrokersFixture.SettingsFor(broker.Port) with { BackoffMs = 1, RetryBackoffMs = 1, MaxBackoffMs = 10 };
+        BrokersFixture.CreateTopic(broker.Port, "orders");
+        var connections = BrokersFixture.CreateSettings(broker.Port) with { ReconnectBackoffMs = 1, RetryBackoffMs = 1, MaxBackoffMs = 10 };
         var expected = new List<string>();
         await using (var producer = Producers.To(connections, Settings with { BatchBytes = 200 }))
         {
@@ -170,7 +170,7 @@ public sealed class TransactionTests(BrokersFixture brokers)
                 }
                 catch (BarnabasException)
                 {
-                    await Repeat(transaction);
+                    await RetryCommit(transaction);
                 }
 
                 expected.AddRange(Enumerable.Range(0, records).Select(i => $"{number}-{i}"));
@@ -178,7 +178,7 @@ public sealed class TransactionTests(BrokersFixture brokers)
         }
 
         Assert.InRange(expected.Count, transactions * records / 2, (transactions * records) - 1);
-        Assert.Equal(expected, Seen(broker.Port, "orders"));
+        Assert.Equal(expected, ReadCommitted(broker.Port, "orders"));
     }
 
     [Fact]
@@ -203,7 +203,7 @@ public sealed class TransactionTests(BrokersFixture brokers)
         Assert.Equal(ErrorCode.None, set.ErrorCode);
 
         // Clients read the feature level when they connect, and the broker applies it shortly after the controller commits it.
-        Patiently.Until(() => client.Call<ApiVersionsResponse>(new ApiVersionsRequest { ClientSoftwareName = "tests", ClientSoftwareVersion = "1" }, 3)
+        Polling.Until(() => client.Call<ApiVersionsResponse>(new ApiVersionsRequest { ClientSoftwareName = "tests", ClientSoftwareVersion = "1" }, 3)
             .FinalizedFeatures!.Exists(feature => feature.Name == "transaction.version" && feature.MaxVersionLevel == version));
     }
 
@@ -223,7 +223,7 @@ public sealed class TransactionTests(BrokersFixture brokers)
         }
     }
 
-    private static async Task Repeat(Transaction transaction)
+    private static async Task RetryCommit(Transaction transaction)
     {
         while (transaction.IsInDoubt)
         {
@@ -255,20 +255,20 @@ public sealed class TransactionTests(BrokersFixture brokers)
 
         await producer.FlushAsync(); // the transactions have already reported the failures
         var expected = new[] { 0, 3 }.SelectMany(round => Enumerable.Range(0, 200).Select(i => $"{round}-{i}"));
-        Assert.Equal(expected.Order(StringComparer.Ordinal), Seen(port, topic, 0).Concat(Seen(port, topic, 1)).Order(StringComparer.Ordinal));
+        Assert.Equal(expected.Order(StringComparer.Ordinal), ReadCommitted(port, topic, 0).Concat(ReadCommitted(port, topic, 1)).Order(StringComparer.Ordinal));
     }
 
     /// <summary>Returns the values that a read_committed consumer sees.</summary>
-    private static IEnumerable<string?> Seen(int port, string topic, int partition = 0) => TopicReader.ReadCommitted(port, topic, partition).Select(record => record.Value);
+    private static IEnumerable<string?> ReadCommitted(int port, string topic, int partition = 0) => TopicReader.ReadCommitted(port, topic, partition).Select(record => record.Value);
 
-    private long Committed(BrokerKind kind, string group, string topic)
+    private long GetCommittedOffset(BrokerKind kind, string group, string topic)
     {
         using var client = new WireClient(brokers.Port(kind));
-        var answer = Patiently.Ask(
+        var response = Polling.Retry(
             () => client.Call<OffsetFetchResponse>(
                 new OffsetFetchRequest { RequireStable = true, Groups = [new() { GroupId = group, Topics = [new() { Name = topic, PartitionIndexes = [0] }] }] }, 8)
                 .Groups![0],
             found => found.ErrorCode != ErrorCode.None || found.Topics![0].Partitions![0].ErrorCode != ErrorCode.None);
-        return answer.Topics![0].Partitions![0].CommittedOffset;
+        return response.Topics![0].Partitions![0].CommittedOffset;
     }
 }

@@ -24,25 +24,25 @@ public sealed partial class SerdeTests
     {
         switch (value)
         {
-            case string text: Assert.Equal((hex, text), BothWays(text)); break;
-            case short number: Assert.Equal((hex, number), BothWays(number)); break;
-            case int number: Assert.Equal((hex, number), BothWays(number)); break;
-            case long number: Assert.Equal((hex, number), BothWays(number)); break;
-            case float number: Assert.Equal((hex, number), BothWays(number)); break;
-            case double number: Assert.Equal((hex, number), BothWays(number)); break;
-            default: Assert.Equal((hex, (Guid)value), BothWays((Guid)value)); break;
+            case string text: Assert.Equal((hex, text), RoundTrip(text)); break;
+            case short number: Assert.Equal((hex, number), RoundTrip(number)); break;
+            case int number: Assert.Equal((hex, number), RoundTrip(number)); break;
+            case long number: Assert.Equal((hex, number), RoundTrip(number)); break;
+            case float number: Assert.Equal((hex, number), RoundTrip(number)); break;
+            case double number: Assert.Equal((hex, number), RoundTrip(number)); break;
+            default: Assert.Equal((hex, (Guid)value), RoundTrip((Guid)value)); break;
         }
     }
 
     [Fact]
     public void Null_and_empty_values_are_distinct()
     {
-        Assert.Equal((null, null), BothWays<string?>(null));
-        Assert.Equal(("", ""), BothWays<string?>(""));
-        Assert.Equal((null, null), BothWays<byte[]?>(null));
-        Assert.Equal(("", []), BothWays<byte[]?>([]));
-        Assert.Equal((null, null), BothWays<long?>(null));
-        Assert.Equal(("0000000000000007", 7L), BothWays<long?>(7));
+        Assert.Equal((null, null), RoundTrip<string?>(null));
+        Assert.Equal(("", ""), RoundTrip<string?>(""));
+        Assert.Equal((null, null), RoundTrip<byte[]?>(null));
+        Assert.Equal(("", []), RoundTrip<byte[]?>([]));
+        Assert.Equal((null, null), RoundTrip<long?>(null));
+        Assert.Equal(("0000000000000007", 7L), RoundTrip<long?>(7));
     }
 
     [Fact]
@@ -97,12 +97,12 @@ public sealed partial class SerdeTests
     public void Type_without_a_serde_is_rejected_with_a_suggestion() =>
         Assert.Contains("Serdes.Json(MyContext.Default.Order)", Assert.Throws<NotSupportedException>(() => Serdes.For<Order>()).Message);
 
-    private static (string? Hex, T Value) BothWays<T>(T value)
+    private static (string? Hex, T Value) RoundTrip<T>(T value)
     {
         var serde = Serdes.For<T>();
         using var output = new ByteWriter();
-        var there = serde.Serialize(value, output);
-        return (there ? Convert.ToHexStringLower(output.Written) : null, serde.Deserialize(output.Written, !there));
+        var hasValue = serde.Serialize(value, output);
+        return (hasValue ? Convert.ToHexStringLower(output.Written) : null, serde.Deserialize(output.Written, !hasValue));
     }
 
     internal sealed record Order(string Item, int Count);

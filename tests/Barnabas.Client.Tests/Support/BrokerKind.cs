@@ -12,21 +12,21 @@ public enum BrokerKind
 }
 
 /// <summary>Runs a theory against an in-process Barnabas broker.</summary>
-/// <param name="more">The theory's arguments after the broker kind.</param>
+/// <param name="arguments">The theory's arguments after the broker kind.</param>
 [AttributeUsage(AttributeTargets.Method, AllowMultiple = true)]
-public sealed class OnBarnabasAttribute(params object[] more) : DataAttribute
+public sealed class OnBarnabasAttribute(params object[] arguments) : DataAttribute
 {
-    public override IEnumerable<object[]> GetData(MethodInfo testMethod) => [[BrokerKind.Barnabas, .. more]];
+    public override IEnumerable<object[]> GetData(MethodInfo testMethod) => [[BrokerKind.Barnabas, .. arguments]];
 }
 
 /// <summary>Runs a theory against an Apache Kafka process that all tests share. Skipped if Kafka is not installed.</summary>
 [AttributeUsage(AttributeTargets.Method, AllowMultiple = true)]
 public sealed class OnKafkaAttribute : DataAttribute
 {
-    private readonly object[] _more;
+    private readonly object[] _arguments;
 
     /// <inheritdoc cref="OnBarnabasAttribute(object[])"/>
-    public OnKafkaAttribute(params object[] more) => (_more, Skip) = (more, Needs.Missing([Need.Peer])!);
+    public OnKafkaAttribute(params object[] arguments) => (_arguments, Skip) = (arguments, Needs.GetSkipReason([Need.Kafka])!);
 
-    public override IEnumerable<object[]> GetData(MethodInfo testMethod) => [[BrokerKind.Kafka, .. _more]];
+    public override IEnumerable<object[]> GetData(MethodInfo testMethod) => [[BrokerKind.Kafka, .. _arguments]];
 }

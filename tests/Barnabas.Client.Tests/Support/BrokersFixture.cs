@@ -22,7 +22,7 @@ public sealed class BrokersFixture : IAsyncLifetime
     private readonly Lazy<KafkaProcess> _kafka = new(() => new KafkaProcess());
     private readonly SecureListeners _secure = new();
     private EmbeddedBroker _barnabas = null!;
-    private int _names;
+    private int _topicCount;
 
     /// <summary>Returns the broker's plaintext port.</summary>
     public int Port(BrokerKind kind) => kind == BrokerKind.Kafka ? _kafka.Value.Port : _barnabas.Port;
@@ -33,16 +33,16 @@ public sealed class BrokersFixture : IAsyncLifetime
     /// <summary>Creates a topic with a unique name.</summary>
     public string NewTopic(BrokerKind kind, int partitions = 1, Dictionary<string, string>? config = null)
     {
-        var name = $"topic-{Interlocked.Increment(ref _names)}";
-        MakeTopic(Port(kind), name, partitions, config);
+        var name = $"topic-{Interlocked.Increment(ref _topicCount)}";
+        CreateTopic(Port(kind), name, partitions, config);
         return name;
     }
 
     /// <summary>Creates a topic and waits until all its partitions have a leader.</summary>
-    public static void MakeTopic(int port, string name, int partitions = 1, Dictionary<string, string>? config = null, short replicas = 1)
+    public static void CreateTopic(int port, string name, int partitions = 1, Dictionary<string, string>? config = null, short replicas = 1)
     {
         using var client = new WireClient(port);
-        var made = client.Call<CreateTopicsResponse>(
+        var created = client.Call<CreateTopicsResponse>(
             new CreateTopicsRequest
             {
                 TimeoutMs = 30_000,
@@ -56,16 +56,16 @@ public sealed class BrokersFixture : IAsyncLifetime
                 ],
             },
             7);
-        Assert.Equal(ErrorCode.None, made.Topics![0].ErrorCode);
-        Patiently.Until(() => client.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = name }] }, 12)
+        Assert.Equal(ErrorCode.None, created.Topics![0].ErrorCode);
+        Polling.Until(() => client.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = name }] }, 12)
             .Topics![0] is { ErrorCode: ErrorCode.None, Partitions: var found } && found!.All(partition => partition.LeaderId >= 0));
     }
 
     /// <summary>Creates a client for the broker.</summary>
-    internal ClientCore Connect(BrokerKind kind) => new(SettingsFor(Port(kind)));
+    internal ClientCore Connect(BrokerKind kind) => new(CreateSettings(Port(kind)));
 
     /// <summary>Returns the connection settings for brokers on these loopback ports.</summary>
-    internal static ConnectionSettings SettingsFor(params int[] ports) => new()
+    internal static ConnectionSettings CreateSettings(params int[] ports) => new()
     {
         Bootstrap = [.. ports.Select(port => new BrokerAddress("127.0.0.1", port))], ClientId = "tests",
     };
@@ -74,7 +74,7 @@ public sealed class BrokersFixture : IAsyncLifetime
     {
         _barnabas = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
         {
-            Config = Settings.Concat(_secure.SettingsWith(port: 0, controllerPort: 0)).ToDictionary(StringComparer.Ordinal),
+            Config = Settings.Concat(_secure.CreateBrokerConfig(port: 0, controllerPort: 0)).ToDictionary(StringComparer.Ordinal),
         });
         await using var admin = Admins.To(_barnabas.Port);
         await admin.Users.SetPasswordAsync(SecureListeners.User, SecureListeners.Password);

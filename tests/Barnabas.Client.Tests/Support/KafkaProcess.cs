@@ -23,7 +23,7 @@ internal sealed class KafkaProcess : IDisposable
         [
             "process.roles=broker,controller", "node.id=1", "controller.listener.names=CONTROLLER",
             $"controller.quorum.bootstrap.servers=127.0.0.1:{controller}",
-            .. Secure.SettingsWith(Port, controller).Select(setting => $"{setting.Key}={setting.Value}"),
+            .. Secure.CreateBrokerConfig(Port, controller).Select(setting => $"{setting.Key}={setting.Value}"),
             $"log.dirs={Path.Combine(_folder, "data")}",
             "offsets.topic.replication.factor=1", "offsets.topic.num.partitions=5", "transaction.state.log.replication.factor=1",
             "transaction.state.log.min.isr=1", "transaction.state.log.num.partitions=5",
@@ -38,7 +38,7 @@ internal sealed class KafkaProcess : IDisposable
 
         _process = Start("server", properties);
         AppDomain.CurrentDomain.ProcessExit += (_, _) => Dispose();
-        Patiently.Until(IsReady);
+        Polling.Until(IsReady);
     }
 
     public int Port { get; }
@@ -68,14 +68,14 @@ internal sealed class KafkaProcess : IDisposable
         };
         start.Environment["KAFKA_VERSION"] = "4.3.1";
         var process = Programs.Start(start);
-        process.OutputDataReceived += (_, line) => Keep(line.Data);
-        process.ErrorDataReceived += (_, line) => Keep(line.Data);
+        process.OutputDataReceived += (_, line) => RecordOutput(line.Data);
+        process.ErrorDataReceived += (_, line) => RecordOutput(line.Data);
         process.BeginOutputReadLine();
         process.BeginErrorReadLine();
         return process;
     }
 
-    private void Keep(string? line)
+    private void RecordOutput(string? line)
     {
         _output.Enqueue(line ?? "");
         if (_output.Count > 50)

@@ -7,11 +7,11 @@ namespace Barnabas.Client.Tests.Support;
 internal static class OnLoop
 {
     /// <summary>Runs a function on the client's loop and returns its result.</summary>
-    public static T Look<T>(this ClientCore client, Func<T> look)
+    public static T ReadOnLoop<T>(this ClientCore client, Func<T> read)
     {
-        var seen = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
-        client.Run(() => seen.SetResult(look()));
-        Assert.True(seen.Task.Wait(Patiently.Limit));
-        return seen.Task.Result;
+        var result = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
+        client.Run(() => result.SetResult(read()));
+        Assert.True(result.Task.Wait(Polling.Limit));
+        return result.Task.Result;
     }
 }

@@ -11,7 +11,7 @@ namespace Barnabas.Client.Tests.Support;
 internal sealed class ProxyExchange
 {
     private readonly byte[] _frame;
-    private readonly int _bodyAt, _correlationId;
+    private readonly int _bodyOffset, _correlationId;
     private readonly Func<ProxyExchange, byte[]?> _forward;
 
     /// <summary>Parses the header of a request frame without its length prefix.</summary>
@@ -24,7 +24,7 @@ internal sealed class ProxyExchange
         ClientId = Encoding.UTF8.GetString(frame, reader.Position, length);
 
         // The client sends no tagged fields in headers, so their count takes one byte.
-        _bodyAt = reader.Position + length + (ApiTable.Get(Api).RequestHeaderVersion(Version) >= 2 ? 1 : 0);
+        _bodyOffset = reader.Position + length + (ApiTable.Get(Api).RequestHeaderVersion(Version) >= 2 ? 1 : 0);
     }
 
     public ApiKey Api { get; }
@@ -47,7 +47,7 @@ internal sealed class ProxyExchange
     public bool ClosesConnection { get; set; }
 
     public T GetRequest<T>()
-        where T : IMessage<T> => MessageCodec.Decode<T>(_frame.AsSpan(_bodyAt), Version);
+        where T : IMessage<T> => MessageCodec.Decode<T>(_frame.AsSpan(_bodyOffset), Version);
 
     /// <summary>Forwards the request to the broker, at most once, and waits for its response.</summary>
     public void Forward()
@@ -89,7 +89,7 @@ internal sealed class ProxyExchange
     }
 
     /// <summary>Responds with the same error for every item in the request.</summary>
-    public void Fail(ErrorCode error) => Respond(ErrorAnswers.Make(Api, Version, _frame.AsSpan(_bodyAt), error));
+    public void Fail(ErrorCode error) => Respond(InjectedErrorResponses.Create(Api, Version, _frame.AsSpan(_bodyOffset), error));
 
     /// <summary>
     /// Forwards the request, and sets the throttle time of a Produce response or of a response that starts with that field.

@@ -9,7 +9,7 @@ internal sealed class Reader : IAsyncDisposable
 {
     private readonly Func<ConsumeRecord<string, string>, ValueTask> _handle;
 
-    /// <summary>Starts reading. Handled values are added to <see cref="Done"/>.</summary>
+    /// <summary>Starts reading. Handled values are added to <see cref="Handled"/>.</summary>
     public Reader(Consumer<string, string> consumer, Func<ConsumeRecord<string, string>, ValueTask>? handle = null)
     {
         Consumer = consumer;
@@ -20,7 +20,7 @@ internal sealed class Reader : IAsyncDisposable
     public Consumer<string, string> Consumer { get; }
 
     /// <summary>The handled values, in order of completion.</summary>
-    public ConcurrentQueue<string> Done { get; } = new();
+    public ConcurrentQueue<string> Handled { get; } = new();
 
     /// <summary>Completes when the consumer is disposed, or fails with the loop's exception.</summary>
     public Task Loop { get; }
@@ -58,7 +58,7 @@ internal sealed class Reader : IAsyncDisposable
         await foreach (var record in Consumer.ReadAsync())
         {
             await _handle(record);
-            Done.Enqueue(record.Value);
+            Handled.Enqueue(record.Value);
         }
     }
 }

@@ -27,7 +27,7 @@ internal sealed class Relay : IDisposable
     public int Accepted { get; private set; }
 
     /// <summary>Whether the relay holds back all data in both directions, while it still accepts connections.</summary>
-    public bool IsMute
+    public bool IsStalled
     {
         get => !_flows.IsSet;
         set
@@ -44,7 +44,7 @@ internal sealed class Relay : IDisposable
     }
 
     /// <summary>Closes all connections.</summary>
-    public void Cut()
+    public void CloseConnections()
     {
         lock (_sockets)
         {
@@ -56,7 +56,7 @@ internal sealed class Relay : IDisposable
     public void Dispose()
     {
         _listener.Dispose();
-        Cut();
+        CloseConnections();
         _flows.Set();
     }
 
@@ -75,7 +75,7 @@ internal sealed class Relay : IDisposable
                 }
 
                 Accepted++;
-                new Thread(() => Pass(client, broker, connects: true)) { IsBackground = true }.Start();
+                new Thread(() => Pump(client, broker, connects: true)) { IsBackground = true }.Start();
             }
         }
         catch (Exception error) when (error is SocketException or ObjectDisposedException)
@@ -84,7 +84,7 @@ internal sealed class Relay : IDisposable
         }
     }
 
-    private void Pass(Socket from, Socket to, bool connects)
+    private void Pump(Socket from, Socket to, bool connects)
     {
         var buffer = new byte[16 * 1024];
         try
@@ -92,7 +92,7 @@ internal sealed class Relay : IDisposable
             if (connects)
             {
                 to.Connect(IPAddress.Loopback, Target);
-                new Thread(() => Pass(to, from, connects: false)) { IsBackground = true }.Start();
+                new Thread(() => Pump(to, from, connects: false)) { IsBackground = true }.Start();
             }
 
             for (int read; (read = from.Receive(buffer)) > 0;)

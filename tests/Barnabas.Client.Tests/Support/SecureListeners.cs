@@ -14,7 +14,7 @@ internal sealed class SecureListeners : IDisposable
 
     private readonly string _folder = Directory.CreateTempSubdirectory("barnabas-certificates-").FullName;
 
-    public SecureListeners() => CaFile = Certificates.WriteAuthority(_folder);
+    public SecureListeners() => CaFile = Certificates.WriteKeystoreAndCa(_folder);
 
     public int TlsPort { get; } = Ports.Take();
 
@@ -24,7 +24,7 @@ internal sealed class SecureListeners : IDisposable
     public string CaFile { get; }
 
     /// <summary>Returns the broker configuration for these listeners, a PLAINTEXT listener and a controller listener.</summary>
-    public Dictionary<string, string> SettingsWith(int port, int controllerPort) => new()
+    public Dictionary<string, string> CreateBrokerConfig(int port, int controllerPort) => new()
     {
         ["listeners"] = $"PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controllerPort},TLS://127.0.0.1:{TlsPort},SASL://127.0.0.1:{SaslPort}",
         ["listener.security.protocol.map"] = "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,TLS:SASL_SSL,SASL:SASL_PLAINTEXT",

@@ -22,7 +22,7 @@ internal static class TopicReader
     {
         using (var client = new WireClient(port))
         {
-            Patiently.Until(() => Fetch(client, topic, partition, 0, committedOnly: true) is var data && data.LastStableOffset == data.HighWatermark);
+            Polling.Until(() => Fetch(client, topic, partition, 0, committedOnly: true) is var data && data.LastStableOffset == data.HighWatermark);
         }
 
         return Read(port, topic, partition, committedOnly: true);
@@ -46,21 +46,21 @@ internal static class TopicReader
             var data = Fetch(client, topic, partition, offset, committedOnly);
             var aborted = (data.AbortedTransactions ?? []).ToList();
             var before = offset;
-            for (ReadOnlySpan<byte> left = data.Records; RecordBatchHeader.TryRead(left, out var header) && header.SizeBytes <= left.Length;)
+            for (ReadOnlySpan<byte> remaining = data.Records; RecordBatchHeader.TryRead(remaining, out var header) && header.SizeBytes <= remaining.Length;)
             {
                 // An aborted transaction extends from its first offset to its producer's next marker.
-                var open = aborted.Find(one => one.ProducerId == header.ProducerId && one.FirstOffset <= header.BaseOffset);
+                var open = aborted.Find(transaction => transaction.ProducerId == header.ProducerId && transaction.FirstOffset <= header.BaseOffset);
                 if (header.IsControl && open is not null)
                 {
                     aborted.Remove(open);
                 }
                 else if (!header.IsControl && open is null)
                 {
-                    Read(left[..(int)header.SizeBytes], header, records);
+                    Read(remaining[..(int)header.SizeBytes], header, records);
                 }
 
                 offset = header.NextOffset;
-                left = left[(int)header.SizeBytes..];
+                remaining = remaining[(int)header.SizeBytes..];
             }
 
             if (offset == before)
@@ -80,10 +80,10 @@ internal static class TopicReader
 
     private static FetchResponse.PartitionData TryFetch(WireClient client, string topic, int partition, long offset, bool committedOnly)
     {
-        var asked = new FetchRequest.FetchPartition { Partition = partition, FetchOffset = offset, PartitionMaxBytes = 1 << 20 };
+        var fetchPartition = new FetchRequest.FetchPartition { Partition = partition, FetchOffset = offset, PartitionMaxBytes = 1 << 20 };
         var request = new FetchRequest
         {
-            MaxWaitMs = 0, MinBytes = 0, IsolationLevel = committedOnly ? (sbyte)1 : (sbyte)0, Topics = [new() { Topic = topic, Partitions = [asked] }],
+            MaxWaitMs = 0, MinBytes = 0, IsolationLevel = committedOnly ? (sbyte)1 : (sbyte)0, Topics = [new() { Topic = topic, Partitions = [fetchPartition] }],
         };
         return client.Call<FetchResponse>(request, 12).Responses![0].Partitions![0];
     }

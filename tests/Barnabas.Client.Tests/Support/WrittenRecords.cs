@@ -40,9 +40,9 @@ internal static class WrittenRecords
         };
 
         // The metadata can name a leader before that broker has become the leader.
-        var written = Patiently.Ask(
+        var written = Polling.Retry(
             () => client.Call<ProduceResponse>(request, 9).Responses[0].PartitionResponses[0],
-            answer => answer.ErrorCode is ErrorCode.NotLeaderOrFollower or ErrorCode.UnknownTopicOrPartition);
+            response => response.ErrorCode is ErrorCode.NotLeaderOrFollower or ErrorCode.UnknownTopicOrPartition);
         Assert.Equal(ErrorCode.None, written.ErrorCode);
         return written.BaseOffset;
     }

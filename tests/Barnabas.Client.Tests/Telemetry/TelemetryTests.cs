@@ -31,7 +31,7 @@ public sealed class TelemetryTests(BrokersFixture brokers)
                 return default;
             },
             concurrency: 1);
-        Patiently.Until(() => listener.Spans.Count == 2);
+        Polling.Until(() => listener.Spans.Count == 2);
         await consumer.DisposeAsync();
         await handling;
         var (sent, processed) = (listener.Spans.First(), listener.Spans.Last());
@@ -87,11 +87,11 @@ public sealed class TelemetryTests(BrokersFixture brokers)
         await using var consumer = Subscribed(topic);
         var times = 0;
         var handling = consumer.HandleAsync((_, _) => ++times < 3 ? throw new PostponeException(TimeSpan.FromMilliseconds(1)) : default, concurrency: 1);
-        Patiently.Until(() => listener.Spans.Count == 3);
+        Polling.Until(() => listener.Spans.Count == 3);
         await consumer.DisposeAsync();
         await handling;
         Assert.Equal([false, false, true], listener.Spans.Select(span => span.Recorded));
-        Assert.Null(Assert.Single(listener.Measured, each => each.Name == "messaging.process.duration").Error);
+        Assert.Null(Assert.Single(listener.Measured, measurement => measurement.Name == "messaging.process.duration").Error);
     }
 
     [Fact]
@@ -106,12 +106,12 @@ public sealed class TelemetryTests(BrokersFixture brokers)
                 (record, _) => record.Value == "bad" ? throw new InvalidOperationException() : default, concurrency: 1));
         }
 
-        double Sum(string name) => listener.Measured.Where(each => each.Name == name).Sum(each => each.Value);
+        double Sum(string name) => listener.Measured.Where(measurement => measurement.Name == name).Sum(measurement => measurement.Value);
         Assert.Equal((2, 2), (Sum("messaging.client.sent.messages"), Sum("messaging.client.consumed.messages")));
-        Assert.InRange(Sum("messaging.client.operation.duration"), 1e-6, Patiently.Limit.TotalSeconds);
+        Assert.InRange(Sum("messaging.client.operation.duration"), 1e-6, Polling.Limit.TotalSeconds);
         Assert.Equal(
             [null, "System.InvalidOperationException"],
-            listener.Measured.Where(each => each.Name == "messaging.process.duration").Select(each => each.Error));
+            listener.Measured.Where(measurement => measurement.Name == "messaging.process.duration").Select(measurement => measurement.Error));
     }
 
     private Consumer<string, string> Subscribed(string topic)

@@ -21,7 +21,7 @@ public sealed class LibraryTests(BrokerFixture fixture)
     public void Kafka_python_administers_produces_and_consumes() => Run(DebianPython, "python/kafka_python.py", "None gzip snappy lz4 zstd");
 
     [BrokerFact(Need.Node, Apis = [Api.Fetch, Api.ListOffsets, Api.JoinGroup, Api.CreatePartitions, Api.DeleteRecords])]
-    public void Kafkajs() => Run("node", "node/kafkajs.mjs", "none gzip snappy lz4");
+    public void Kafkajs_administers_produces_and_consumes() => Run("node", "node/kafkajs.mjs", "none gzip snappy lz4");
 
     [BrokerFact(Need.Node, Apis = [Api.Fetch, Api.ListOffsets, Api.JoinGroup, Api.CreatePartitions, Api.DeleteRecords])]
     public void Platformatic_kafka_administers_produces_and_consumes() => Run("node", "node/platformatic.mjs", "none gzip snappy lz4");

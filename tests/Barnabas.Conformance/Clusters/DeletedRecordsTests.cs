@@ -8,20 +8,20 @@ namespace Barnabas.Conformance.Clusters;
 /// <summary>Verifies that deleted records are gone from every replica when DeleteRecords returns, as in Apache Kafka 4.3.1.</summary>
 public sealed class DeletedRecordsTests : IDisposable
 {
-    private const int Stop = 19, GoOn = 18;
+    private const int SigStop = 19, SigCont = 18;
     private readonly List<BrokerProcess> _brokers = [];
 
     public void Dispose() => _brokers.ForEach(broker => broker.Dispose());
 
     [BrokerFact(Need.Kcat, Apis = [Api.DeleteRecords])]
-    public void DeleteRecords_response_waits_for_every_replica() => Play(BrokerKind.Barnabas);
+    public void DeleteRecords_response_waits_for_every_replica() => RunScenario(BrokerKind.Barnabas);
 
-    [BrokerFact(Need.Peer, Need.Kcat, Apis = [Api.DeleteRecords])]
-    public void Kafka_returns_the_same_responses() => Play(BrokerKind.Kafka);
+    [BrokerFact(Need.Kafka, Need.Kcat, Apis = [Api.DeleteRecords])]
+    public void Kafka_returns_the_same_responses() => RunScenario(BrokerKind.Kafka);
 
-    private void Play(BrokerKind kind)
+    private void RunScenario(BrokerKind kind)
     {
-        _brokers.Add(BrokerProcess.Start(kind, peerFeatures:
+        _brokers.Add(BrokerProcess.Start(kind, kafkaFormatArguments:
             ["--feature", "eligible.leader.replicas.version=0", "--feature", "share.version=0", "--feature", "streams.version=0"]));
         _brokers.Add(BrokerProcess.Join(_brokers[0], 2, kind));
         _brokers.Add(BrokerProcess.Join(_brokers[0], 3));
@@ -34,25 +34,25 @@ public sealed class DeletedRecordsTests : IDisposable
         Kcat.Produce(_brokers[0], "t", "a\nb\nc\n"u8.ToArray(), "-X", "acks=all").Succeeded();
 
         Assert.Equal((ErrorCode.None, 2), Delete(leader, 2, 30_000));
-        Assert.Equal([2, 2], _brokers[1..].Select(StartOf));
+        Assert.Equal([2, 2], _brokers[1..].Select(GetLogStartOffset));
 
-        _brokers[2].Process.Signal(Stop);
-        var answer = Delete(leader, 3, 1_500);
-        _brokers[2].Process.Signal(GoOn);
-        Assert.Equal((ErrorCode.RequestTimedOut, 2), answer);
+        _brokers[2].Process.Signal(SigStop);
+        var response = Delete(leader, 3, 1_500);
+        _brokers[2].Process.Signal(SigCont);
+        Assert.Equal((ErrorCode.RequestTimedOut, 2), response);
         Assert.Equal((ErrorCode.None, 3), Delete(leader, -1, 30_000));
     }
 
     private static (ErrorCode, long) Delete(MessageConnection leader, long offset, int timeoutMs)
     {
-        var answer = leader.Call<DeleteRecordsResponse>(new DeleteRecordsRequest
+        var response = leader.Call<DeleteRecordsResponse>(new DeleteRecordsRequest
         {
             TimeoutMs = timeoutMs, Topics = [new() { Name = "t", Partitions = [new() { PartitionIndex = 0, Offset = offset }] }],
         }, 2).Topics[0].Partitions[0];
-        return (answer.ErrorCode, answer.LowWatermark);
+        return (response.ErrorCode, response.LowWatermark);
     }
 
-    private static long StartOf(BrokerProcess broker)
+    private static long GetLogStartOffset(BrokerProcess broker)
     {
         using var follower = new MessageConnection(broker.Port);
         return follower.Call<FetchResponse>(new FetchRequest

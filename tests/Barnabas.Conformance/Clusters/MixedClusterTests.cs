@@ -9,20 +9,20 @@ public sealed class MixedClusterTests
 {
     private static readonly byte[] Lines = Encoding.ASCII.GetBytes(string.Concat(Enumerable.Range(0, 20_000).Select(i => $"record {i}\n")));
 
-    [BrokerFact(Need.Peer, Need.Kcat, Apis = [Api.CreateTopics])]
+    [BrokerFact(Need.Kafka, Need.Kcat, Apis = [Api.CreateTopics])]
     public void Barnabas_broker_joins_a_Kafka_cluster()
     {
         using var kafka = BrokerProcess.Start(BrokerKind.Kafka);
-        using var ours = BrokerProcess.Join(kafka, 2);
-        CheckReplication(kafka, ours);
+        using var barnabas = BrokerProcess.Join(kafka, 2);
+        CheckReplication(kafka, barnabas);
     }
 
-    [BrokerFact(Need.Peer, Need.Kcat, Apis = [Api.CreateTopics])]
+    [BrokerFact(Need.Kafka, Need.Kcat, Apis = [Api.CreateTopics])]
     public void Kafka_broker_joins_a_Barnabas_cluster()
     {
-        using var ours = BrokerProcess.Start(BrokerKind.Barnabas);
-        using var kafka = BrokerProcess.Join(ours, 2, BrokerKind.Kafka);
-        CheckReplication(ours, kafka);
+        using var barnabas = BrokerProcess.Start(BrokerKind.Barnabas);
+        using var kafka = BrokerProcess.Join(barnabas, 2, BrokerKind.Kafka);
+        CheckReplication(barnabas, kafka);
     }
 
     private static void CheckReplication(BrokerProcess first, BrokerProcess second)
@@ -30,26 +30,26 @@ public sealed class MixedClusterTests
         using var tools = new KafkaTools();
         tools.Run("topics", "--bootstrap-server", first.Bootstrap, "--create", "--topic", "both", "--partitions", "4",
             "--replication-factor", "2", "--config", "min.insync.replicas=2");
-        var shown = Patiently.Ask(() => Kcat.List(first).Text, text => !text.Contains("leader 1", StringComparison.Ordinal)
+        var metadata = Polling.Retry(() => Kcat.List(first).Text, text => !text.Contains("leader 1", StringComparison.Ordinal)
             || !text.Contains("leader 2", StringComparison.Ordinal));
-        Assert.Contains("leader 1", shown);
-        Assert.Contains("leader 2", shown);
+        Assert.Contains("leader 1", metadata);
+        Assert.Contains("leader 2", metadata);
 
         // Disable sticky partitioning. By default kcat uses one partition for 10 ms, which may leave the others empty.
-        string[] safely = ["-X", "acks=all", "-X", "enable.idempotence=true", "-X", "sticky.partitioning.linger.ms=0"];
-        Kcat.Produce(first, "both", Lines, safely).Succeeded();
-        Kcat.Produce(second, "both", Lines, [.. safely, "-z", "lz4"]).Succeeded();
+        string[] producerOptions = ["-X", "acks=all", "-X", "enable.idempotence=true", "-X", "sticky.partitioning.linger.ms=0"];
+        Kcat.Produce(first, "both", Lines, producerOptions).Succeeded();
+        Kcat.Produce(second, "both", Lines, [.. producerOptions, "-z", "lz4"]).Succeeded();
         var read = Kcat.Consume(second, "both").Succeeded().Text.Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.Equal(Enumerable.Repeat(2, 20_000), read.CountBy(line => line).Select(line => line.Value));
 
         // With acks=all every replica has the records, even if the followers have not learned the high watermark yet.
-        foreach (var (one, other) in first.PartitionFolders("both").Zip(second.PartitionFolders("both")))
+        foreach (var (firstDirectory, secondDirectory) in first.PartitionFolders("both").Zip(second.PartitionFolders("both")))
         {
-            Assert.Equal(LogOf(one), LogOf(other));
+            Assert.Equal(ReadFirstSegment(firstDirectory), ReadFirstSegment(secondDirectory));
         }
     }
 
-    private static byte[] LogOf(string folder)
+    private static byte[] ReadFirstSegment(string folder)
     {
         var bytes = File.ReadAllBytes(Path.Combine(folder, "00000000000000000000.log"));
         Assert.NotEmpty(bytes);

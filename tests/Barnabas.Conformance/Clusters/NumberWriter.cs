@@ -32,7 +32,7 @@ internal sealed class NumberWriter(string bootstrap, string topic) : IDisposable
     public void Write(int records)
     {
         Send(records);
-        Assert.Equal(0, _producer.Flush(Patiently.Limit));
+        Assert.Equal(0, _producer.Flush(Polling.Limit));
     }
 
     public void Dispose() => _producer.Dispose();

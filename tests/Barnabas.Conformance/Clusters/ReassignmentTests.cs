@@ -7,7 +7,7 @@ namespace Barnabas.Conformance.Clusters;
 /// <summary>Tests that Kafka's reassignment tool moves replicas among three nodes while clients keep running.</summary>
 public sealed class ReassignmentTests : IDisposable
 {
-    private const int PerRound = 20_000;
+    private const int RecordsPerRound = 20_000;
     private readonly BrokerProcess[] _nodes = BrokerProcess.StartQuorum(3);
     private readonly KafkaTools _tools = new();
     private readonly TemporaryFolder _folder = new();
@@ -19,7 +19,7 @@ public sealed class ReassignmentTests : IDisposable
         _folder.Dispose();
     }
 
-    [BrokerFact(Need.Peer, Need.Kcat, Apis = [Api.CreateTopics])]
+    [BrokerFact(Need.Kafka, Need.Kcat, Apis = [Api.CreateTopics])]
     public void Reassignment_under_load_loses_no_records()
     {
         Create("moved", "1:2,2:1,1:2,2:1");
@@ -28,46 +28,46 @@ public sealed class ReassignmentTests : IDisposable
         var plan = Write("plan.json", proposed[(proposed.IndexOf("Proposed partition reassignment configuration", StringComparison.Ordinal) + 46)..]);
 
         using var writer = new NumberWriter(_nodes[2].Bootstrap, "moved");
-        var writing = Task.Run(() => Enumerable.Range(0, 5).ToList().ForEach(_ => writer.Write(PerRound)));
+        var writing = Task.Run(() => Enumerable.Range(0, 5).ToList().ForEach(_ => writer.Write(RecordsPerRound)));
         Assert.Contains("Successfully started partition reassignments for moved-0,moved-1,moved-2,moved-3", Reassign(
             "--reassignment-json-file", plan, "--execute"));
-        var verified = Patiently.Ask(() => Reassign("--reassignment-json-file", plan, "--verify"), text => text.Contains("still in progress"));
+        var verified = Polling.Retry(() => Reassign("--reassignment-json-file", plan, "--verify"), text => text.Contains("still in progress"));
         Assert.Equal(4, verified.Split("is completed").Length - 1);
         writing.Wait();
 
         Assert.Equal("No partition reassignments found.", Reassign("--list").Trim());
         Assert.Matches(@"Replicas: (1,3|3,1)\s", Describe("moved"));
         Assert.DoesNotMatch(@"Replicas: \S*2", Describe("moved"));
-        Patiently.Until(() => !_nodes[1].PartitionFolders("moved").Any());
+        Polling.Until(() => !_nodes[1].PartitionFolders("moved").Any());
         var read = Kcat.Consume(_nodes[1], "moved").Succeeded().Text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(int.Parse);
-        Assert.Equal(Enumerable.Range(0, 5 * PerRound), read.Order());
+        Assert.Equal(Enumerable.Range(0, 5 * RecordsPerRound), read.Order());
     }
 
-    [BrokerFact(Need.Peer, Apis = [Api.CreateTopics])]
+    [BrokerFact(Need.Kafka, Apis = [Api.CreateTopics])]
     public void Stalled_reassignment_can_be_cancelled_and_does_not_block_others()
     {
         Create("kept", "1,1");
-        var waiting = Plan("waiting.json", 0, 3);
+        var stalledPlan = WritePlan("waiting.json", 0, 3);
 
         // The tool rejects a broker that is known to be down. A frozen broker still counts as alive for a while.
         _nodes[2].Freeze();
-        Reassign("--reassignment-json-file", waiting, "--execute");
+        Reassign("--reassignment-json-file", stalledPlan, "--execute");
         Assert.Matches(@"kept-0: replicas: 3,1\. adding: 3\. removing: 1\.", Reassign("--list"));
 
-        var second = Plan("second.json", 1, 2);
-        Assert.Contains("Cannot execute because there is an existing partition assignment", Refused("--reassignment-json-file", second, "--execute"));
+        var second = WritePlan("second.json", 1, 2);
+        Assert.Contains("Cannot execute because there is an existing partition assignment", ReassignExpectingFailure("--reassignment-json-file", second, "--execute"));
         Reassign("--reassignment-json-file", second, "--execute", "--additional");
-        Patiently.Until(() => Describe("kept").Contains("Partition: 1\tLeader: 2\tReplicas: 2\tIsr: 2"));
+        Polling.Until(() => Describe("kept").Contains("Partition: 1\tLeader: 2\tReplicas: 2\tIsr: 2"));
 
         Assert.Contains("Successfully cancelled partition reassignment for: kept-0", Reassign(
-            "--reassignment-json-file", waiting, "--cancel", "--preserve-throttles"));
+            "--reassignment-json-file", stalledPlan, "--cancel", "--preserve-throttles"));
         Assert.Contains("Partition: 0\tLeader: 1\tReplicas: 1\tIsr: 1", Describe("kept"));
         Assert.Equal("No partition reassignments found.", Reassign("--list").Trim());
     }
 
     [ConfigKey("leader.replication.throttled.rate"), ConfigKey("leader.replication.throttled.replicas")]
     [ConfigKey("follower.replication.throttled.rate"), ConfigKey("follower.replication.throttled.replicas")]
-    [BrokerFact(Need.Peer, Need.Kcat, Apis = [Api.CreateTopics])]
+    [BrokerFact(Need.Kafka, Need.Kcat, Apis = [Api.CreateTopics])]
     public void Throttled_reassignment_completes_and_verify_removes_the_throttle()
     {
         // ReassignmentThrottleTests checks the rate in the simulator.
@@ -78,7 +78,7 @@ public sealed class ReassignmentTests : IDisposable
         Assert.Contains("leader.replication.throttled.replicas=0:1", Describe("slow"));
         Assert.Contains("follower.replication.throttled.replicas=0:2", Describe("slow"));
 
-        Patiently.Until(() => Reassign("--reassignment-json-file", plan, "--verify").Contains("is completed"));
+        Polling.Until(() => Reassign("--reassignment-json-file", plan, "--verify").Contains("is completed"));
         Assert.DoesNotContain("throttled", Describe("slow"));
         Assert.Contains("Leader: 2", Describe("slow"));
     }
@@ -90,14 +90,14 @@ public sealed class ReassignmentTests : IDisposable
 
     private string Reassign(params string[] arguments) => _tools.Run("reassign-partitions", ["--bootstrap-server", _nodes[0].Bootstrap, .. arguments]);
 
-    private string Refused(params string[] arguments)
+    private string ReassignExpectingFailure(params string[] arguments)
     {
         var result = _tools.RunWithInput("", "reassign-partitions", ["--bootstrap-server", _nodes[0].Bootstrap, .. arguments]);
         Assert.NotEqual(0, result.ExitCode);
         return result.Text + result.Errors;
     }
 
-    private string Plan(string name, int partition, int broker) => Write(
+    private string WritePlan(string name, int partition, int broker) => Write(
         name, $$"""{"version": 1, "partitions": [{"topic": "kept", "partition": {{partition}}, "replicas": [{{broker}}]}]}""");
 
     private string Write(string name, string text)

@@ -8,11 +8,11 @@ namespace Barnabas.Conformance.Clusters;
 /// <summary>Verifies that any of three combined nodes can be killed without losing acknowledged records.</summary>
 public sealed class ThreeNodesTests
 {
-    private const int Rounds = 3, PerRound = 20_000, Keys = 100;
+    private const int Rounds = 3, RecordsPerRound = 20_000, Keys = 100;
 
     private static string Kbench => SharedTools.At("kbench/kbench");
 
-    private static readonly Dictionary<string, string> Changes = new()
+    private static readonly Dictionary<string, string> ConfigOverrides = new()
     {
         ["offsets.topic.replication.factor"] = "3",
         ["transaction.state.log.replication.factor"] = "3",
@@ -24,10 +24,10 @@ public sealed class ThreeNodesTests
 
     [ConfigKey("broker.session.timeout.ms")]
     [ConfigKey("broker.heartbeat.interval.ms")]
-    [BrokerFact(Need.Peer, Need.Kcat, Need.Node, Need.Tools, Apis = [Api.CreateTopics])]
+    [BrokerFact(Need.Kafka, Need.Kcat, Need.Node, Need.Tools, Apis = [Api.CreateTopics])]
     public void Killing_each_node_under_load_loses_no_acknowledged_record()
     {
-        var nodes = BrokerProcess.StartQuorum(3, Changes);
+        var nodes = BrokerProcess.StartQuorum(3, ConfigOverrides);
         using var tools = new KafkaTools();
         try
         {
@@ -37,47 +37,47 @@ public sealed class ThreeNodesTests
                     "--replication-factor", "3", "--config", "min.insync.replicas=2");
             }
 
-            var all = string.Join(',', nodes.Select(node => node.Bootstrap));
-            using var writer = new NumberWriter(all, "kept");
-            using var script = Child.Start("node", [Checkout.At("tests/Barnabas.Conformance/clients/node/kafkajs_steady.mjs"), all, "kept-js"]);
+            var bootstrapServers = string.Join(',', nodes.Select(node => node.Bootstrap));
+            using var writer = new NumberWriter(bootstrapServers, "kept");
+            using var script = ChildProcess.Start("node", [Checkout.At("tests/Barnabas.Conformance/clients/node/kafkajs_steady.mjs"), bootstrapServers, "kept-js"]);
 
             // kbench numbers its records only in latency mode. The records have no keys.
-            using var goWriter = Child.Start(
-                Kbench, ["latency", "-brokers", all, "-topic", "kept-go", "-keep", "-idempotent", "-size", "8", "-rate", "50", "-seconds", "3600"]);
-            Patiently.Until(() => WrittenByGo(nodes[0]).Count > 0);
+            using var goWriter = ChildProcess.Start(
+                Kbench, ["latency", "-brokers", bootstrapServers, "-topic", "kept-go", "-keep", "-idempotent", "-size", "8", "-rate", "50", "-seconds", "3600"]);
+            Polling.Until(() => ReadGoRecords(nodes[0]).Count > 0);
             for (var round = 0; round < Rounds; round++)
             {
                 var before = script.Output.Length;
-                Patiently.Until(() => script.HasExited || script.Output.Length > before);
-                var (victim, other, count) = (nodes[round], nodes[(round + 1) % nodes.Length], (round + 1) * PerRound);
-                using var goReader = Child.Start(Kbench, ["consume", "-brokers", all, "-topic", "kept", "-records", $"{count}"]);
+                Polling.Until(() => script.HasExited || script.Output.Length > before);
+                var (victim, survivor, count) = (nodes[round], nodes[(round + 1) % nodes.Length], (round + 1) * RecordsPerRound);
+                using var goReader = ChildProcess.Start(Kbench, ["consume", "-brokers", bootstrapServers, "-topic", "kept", "-records", $"{count}"]);
                 var killing = Task.Run(victim.Kill);
-                writer.Write(PerRound);
+                writer.Write(RecordsPerRound);
                 killing.Wait();
                 victim.Start();
-                Patiently.Until(() => !tools.Run("topics", "--bootstrap-server", other.Bootstrap, "--describe", "--under-replicated-partitions")
+                Polling.Until(() => !tools.Run("topics", "--bootstrap-server", survivor.Bootstrap, "--describe", "--under-replicated-partitions")
                     .Contains("kept", StringComparison.Ordinal));
                 Assert.True(goReader.WaitForExit() == 0, goReader.Errors);
                 Assert.Contains($"\"records\":{count},", goReader.Output);
             }
 
-            script.EndInput();
+            script.CloseInput();
             Assert.True(script.WaitForExit() == 0, script.Errors);
 
             // The Go producer is still running. Wait for one more record, and check that every earlier record arrived.
-            var sent = WrittenByGo(nodes[0]).Max(record => record.Number) + 2;
-            AssertOnceAndInOrder(sent, Patiently.Ask(() => WrittenByGo(nodes[0]).FindAll(record => record.Number < sent), found => found.Count < sent));
-            goWriter.Signal(Child.SigKill);
+            var sent = ReadGoRecords(nodes[0]).Max(record => record.Number) + 2;
+            AssertOnceAndInOrder(sent, Polling.Retry(() => ReadGoRecords(nodes[0]).FindAll(record => record.Number < sent), found => found.Count < sent));
+            goWriter.Signal(ChildProcess.SigKill);
 
             // The partitions, the transaction coordinator and the group coordinator are on different nodes.
-            Kcat.Produce(nodes[0], "kept", Lines(Rounds), "-K:", "-X", "acks=all", "-X", "transactional.id=last").Succeeded();
+            Kcat.Produce(nodes[0], "kept", CreateLines(Rounds), "-K:", "-X", "acks=all", "-X", "transactional.id=last").Succeeded();
             foreach (var node in nodes)
             {
-                AssertOnceAndInOrder((Rounds + 1) * PerRound, ReadInGroup(node));
+                AssertOnceAndInOrder((Rounds + 1) * RecordsPerRound, ConsumeInGroup(node));
             }
 
-            GiveLeadsBack(tools, nodes[0]);
-            RemoveLast(tools, nodes);
+            ElectPreferredLeaders(tools, nodes[0]);
+            UnregisterLastNode(tools, nodes);
         }
         finally
         {
@@ -87,18 +87,18 @@ public sealed class ThreeNodesTests
 
     // The node that was killed last leads no partition. On a busy host a node may be fenced during the election, so retry until every
     // partition has its preferred leader.
-    private static void GiveLeadsBack(KafkaTools tools, BrokerProcess node)
+    private static void ElectPreferredLeaders(KafkaTools tools, BrokerProcess node)
     {
-        var said = "";
-        Patiently.Until(() =>
+        var output = "";
+        Polling.Until(() =>
         {
-            said += tools.RunWithInput("", "leader-election", "--bootstrap-server", node.Bootstrap, "--election-type", "preferred", "--all-topic-partitions").Text;
+            output += tools.RunWithInput("", "leader-election", "--bootstrap-server", node.Bootstrap, "--election-type", "preferred", "--all-topic-partitions").Text;
             return Regex.Count(tools.Run("topics", "--bootstrap-server", node.Bootstrap, "--describe", "--topic", "kept"), @"Leader: (\d)\sReplicas: \1,") == 6;
         });
-        Assert.Contains("Successfully completed leader election (PREFERRED)", said);
+        Assert.Contains("Successfully completed leader election (PREFERRED)", output);
     }
 
-    private static void RemoveLast(KafkaTools tools, BrokerProcess[] nodes)
+    private static void UnregisterLastNode(KafkaTools tools, BrokerProcess[] nodes)
     {
         bool IsListed() => tools.Run("cluster", "list-endpoints", "--bootstrap-server", nodes[0].Bootstrap, "--include-fenced-brokers")
             .Contains($"{nodes[2].Port}", StringComparison.Ordinal);
@@ -106,7 +106,7 @@ public sealed class ThreeNodesTests
         Assert.Equal(0, nodes[2].Terminate());
         Assert.True(IsListed());
         Assert.Contains("Broker 3 is no longer registered", tools.Run("cluster", "unregister", "--bootstrap-server", nodes[0].Bootstrap, "--id", "3"));
-        Patiently.Until(() => !IsListed());
+        Polling.Until(() => !IsListed());
     }
 
     private static void AssertOnceAndInOrder(int count, List<(string Key, int Number)> read)
@@ -115,16 +115,16 @@ public sealed class ThreeNodesTests
         Assert.All(read.GroupBy(record => record.Key, record => record.Number), numbers => Assert.Equal(numbers.Order(), numbers.AsEnumerable()));
     }
 
-    private static List<(string Key, int Number)> ReadInGroup(BrokerProcess node) => Records(
+    private static List<(string Key, int Number)> ConsumeInGroup(BrokerProcess node) => ParseRecords(
         Command.Run("kcat", ["-b", node.Bootstrap, "-G", $"readers-{node.Port}", "-X", "auto.offset.reset=earliest", "-e", "-q", "-K:", "kept"]).Succeeded());
 
     // The partition serves as the key. kcat exits after an empty fetch, so the fetch must not wait for the producer's next record.
-    private static List<(string Key, int Number)> WrittenByGo(BrokerProcess node) =>
-        Records(Kcat.Consume(node, "kept-go", "-X", "fetch.wait.max.ms=5", "-s", "value=>q", "-f", @"%p:%s\n"));
+    private static List<(string Key, int Number)> ReadGoRecords(BrokerProcess node) =>
+        ParseRecords(Kcat.Consume(node, "kept-go", "-X", "fetch.wait.max.ms=5", "-s", "value=>q", "-f", @"%p:%s\n"));
 
-    private static List<(string Key, int Number)> Records(CommandResult read) =>
+    private static List<(string Key, int Number)> ParseRecords(CommandResult read) =>
         [.. read.Text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => line.Split(':')).Select(parts => (parts[0], int.Parse(parts[1])))];
 
-    private static byte[] Lines(int round) =>
-        Encoding.ASCII.GetBytes(string.Concat(Enumerable.Range(round * PerRound, PerRound).Select(i => $"{i % Keys}:{i}\n")));
+    private static byte[] CreateLines(int round) =>
+        Encoding.ASCII.GetBytes(string.Concat(Enumerable.Range(round * RecordsPerRound, RecordsPerRound).Select(i => $"{i % Keys}:{i}\n")));
 }

@@ -16,11 +16,11 @@ internal sealed class AckingProducer
     /// <summary>The length of a record value, which is the zero-padded record number.</summary>
     public const int ValueLength = 12;
 
-    private const int Window = 200;
+    private const int MaxInFlightRequests = 200;
     private const int BatchBytes = 61 + 7 + ValueLength;
 
     private readonly byte[] request;
-    private readonly int answerBytes;
+    private readonly int responseBytes;
     private readonly int port;
     private long sent;
     private long acknowledged;
@@ -29,12 +29,12 @@ internal sealed class AckingProducer
     public AckingProducer(int port, string topic, int partition, long first)
     {
         this.port = port;
-        First = first;
-        request = Request(topic, partition);
-        answerBytes = 4 + 4 + 4 + 2 + topic.Length + 4 + 4 + 2 + 8 + 8 + 8 + 4;
+        FirstNumber = first;
+        request = BuildRequest(topic, partition);
+        responseBytes = 4 + 4 + 4 + 2 + topic.Length + 4 + 4 + 2 + 8 + 8 + 8 + 4;
     }
 
-    public long First { get; }
+    public long FirstNumber { get; }
 
     public long Sent => Volatile.Read(ref sent);
 
@@ -50,15 +50,15 @@ internal sealed class AckingProducer
     public void Run()
     {
         using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-        var outgoing = new byte[Window * request.Length];
-        var incoming = new byte[Window * answerBytes];
-        var held = 0;
+        var outgoing = new byte[MaxInFlightRequests * request.Length];
+        var incoming = new byte[MaxInFlightRequests * responseBytes];
+        var buffered = 0;
         try
         {
             socket.Connect(IPAddress.Loopback, port);
             while (Failure is null)
             {
-                var count = Window - (int)(Sent - Acknowledged);
+                var count = MaxInFlightRequests - (int)(Sent - Acknowledged);
                 for (var i = 0; i < count; i++)
                 {
                     Write(outgoing.AsSpan(i * request.Length), Sent + i);
@@ -66,13 +66,13 @@ internal sealed class AckingProducer
 
                 Volatile.Write(ref sent, Sent + count);
                 socket.Send(outgoing.AsSpan(0, count * request.Length));
-                var got = socket.Receive(incoming.AsSpan(held));
-                if (got == 0)
+                var received = socket.Receive(incoming.AsSpan(buffered));
+                if (received == 0)
                 {
                     return;
                 }
 
-                held = Take(incoming, held + got);
+                buffered = ProcessResponses(incoming, buffered + received);
             }
         }
         catch (SocketException)
@@ -82,44 +82,44 @@ internal sealed class AckingProducer
     }
 
     /// <summary>Processes the complete responses in the buffer, moves the remaining bytes to its start and returns their count.</summary>
-    private int Take(byte[] bytes, int held)
+    private int ProcessResponses(byte[] bytes, int buffered)
     {
-        var at = 0;
-        for (; held - at >= answerBytes; at += answerBytes)
+        var position = 0;
+        for (; buffered - position >= responseBytes; position += responseBytes)
         {
-            var answer = bytes.AsSpan(at, answerBytes);
-            var error = BinaryPrimitives.ReadInt16BigEndian(answer[^30..]);
-            if (error != 0 || BinaryPrimitives.ReadInt32BigEndian(answer) != answerBytes - 4
-                || BinaryPrimitives.ReadInt32BigEndian(answer[4..]) != (int)Acknowledged)
+            var response = bytes.AsSpan(position, responseBytes);
+            var error = BinaryPrimitives.ReadInt16BigEndian(response[^30..]);
+            if (error != 0 || BinaryPrimitives.ReadInt32BigEndian(response) != responseBytes - 4
+                || BinaryPrimitives.ReadInt32BigEndian(response[4..]) != (int)Acknowledged)
             {
-                Failure = $"response {Acknowledged}: {Convert.ToHexString(answer)}";
+                Failure = $"response {Acknowledged}: {Convert.ToHexString(response)}";
                 return 0;
             }
 
-            Offsets.Add(BinaryPrimitives.ReadInt64BigEndian(answer[^28..]));
+            Offsets.Add(BinaryPrimitives.ReadInt64BigEndian(response[^28..]));
             Volatile.Write(ref acknowledged, Acknowledged + 1);
         }
 
-        bytes.AsSpan(at, held - at).CopyTo(bytes);
-        return held - at;
+        bytes.AsSpan(position, buffered - position).CopyTo(bytes);
+        return buffered - position;
     }
 
-    private void Write(Span<byte> to, long index)
+    private void Write(Span<byte> destination, long index)
     {
-        request.CopyTo(to);
-        BinaryPrimitives.WriteInt32BigEndian(to[8..], (int)index);
-        var batch = to.Slice(request.Length - BatchBytes, BatchBytes);
-        Encoding.ASCII.GetBytes((First + index).ToString($"D{ValueLength}"), batch[^(ValueLength + 1)..]);
+        request.CopyTo(destination);
+        BinaryPrimitives.WriteInt32BigEndian(destination[8..], (int)index);
+        var batch = destination.Slice(request.Length - BatchBytes, BatchBytes);
+        Encoding.ASCII.GetBytes((FirstNumber + index).ToString($"D{ValueLength}"), batch[^(ValueLength + 1)..]);
         BinaryPrimitives.WriteUInt32BigEndian(batch[17..], Crc32C.Compute(batch[21..]));
     }
 
     /// <summary>
     /// Builds a Produce v7 request with one record. The correlation id, value and checksum are filled in for each request.
     /// </summary>
-    private static byte[] Request(string topic, int partition)
+    private static byte[] BuildRequest(string topic, int partition)
     {
         var bytes = new List<byte>();
-        void Number(long value, int size)
+        void WriteInteger(long value, int size)
         {
             for (var shift = (size - 1) * 8; shift >= 0; shift -= 8)
             {
@@ -127,33 +127,33 @@ internal sealed class AckingProducer
             }
         }
 
-        Number(0, 4); // size, set below
-        Number(0, 2); // Produce
-        Number(7, 2);
-        Number(0, 4); // correlation id
-        Number(-1, 2); // client id
-        Number(-1, 2); // transactional id
-        Number(-1, 2); // acks
-        Number(30_000, 4); // timeout
-        Number(1, 4);
-        Number(topic.Length, 2);
+        WriteInteger(0, 4); // size, set below
+        WriteInteger(0, 2); // Produce
+        WriteInteger(7, 2);
+        WriteInteger(0, 4); // correlation id
+        WriteInteger(-1, 2); // client id
+        WriteInteger(-1, 2); // transactional id
+        WriteInteger(-1, 2); // acks
+        WriteInteger(30_000, 4); // timeout
+        WriteInteger(1, 4);
+        WriteInteger(topic.Length, 2);
         bytes.AddRange(Encoding.ASCII.GetBytes(topic));
-        Number(1, 4);
-        Number(partition, 4);
-        Number(BatchBytes, 4);
-        Number(0, 8); // base offset
-        Number(BatchBytes - 12, 4);
-        Number(-1, 4); // leader epoch
-        Number(2, 1); // magic
-        Number(0, 4); // checksum
-        Number(0, 2); // attributes
-        Number(0, 4); // last offset delta
-        Number(1_700_000_000_000, 8);
-        Number(1_700_000_000_000, 8);
-        Number(-1, 8); // producer id
-        Number(-1, 2);
-        Number(-1, 4);
-        Number(1, 4); // record count
+        WriteInteger(1, 4);
+        WriteInteger(partition, 4);
+        WriteInteger(BatchBytes, 4);
+        WriteInteger(0, 8); // base offset
+        WriteInteger(BatchBytes - 12, 4);
+        WriteInteger(-1, 4); // leader epoch
+        WriteInteger(2, 1); // magic
+        WriteInteger(0, 4); // checksum
+        WriteInteger(0, 2); // attributes
+        WriteInteger(0, 4); // last offset delta
+        WriteInteger(1_700_000_000_000, 8);
+        WriteInteger(1_700_000_000_000, 8);
+        WriteInteger(-1, 8); // producer id
+        WriteInteger(-1, 2);
+        WriteInteger(-1, 4);
+        WriteInteger(1, 4); // record count
         bytes.AddRange([(6 + ValueLength) << 1, 0, 0, 0, 1, ValueLength << 1]); // length, attributes, deltas, null key, value length
         bytes.AddRange(new byte[ValueLength + 1]); // value and header count
         var request = bytes.ToArray();

@@ -15,13 +15,13 @@ public sealed class CopierKillTests
     private static readonly int Seconds =
         int.Parse(Environment.GetEnvironmentVariable("BARNABAS_COPY_SECONDS") ?? "40", CultureInfo.InvariantCulture);
 
-    [BrokerFact(Need.Peer, Need.Kcat, Apis = [Api.EndTxn, Api.TxnOffsetCommit])]
+    [BrokerFact(Need.Kafka, Need.Kcat, Apis = [Api.EndTxn, Api.TxnOffsetCommit])]
     public void Committed_output_is_a_prefix_of_the_source()
     {
         using var broker = BrokerProcess.Start();
         var source = string.Concat(Enumerable.Range(0, Seconds * RecordsPerSecond).Select(i => $"{i}\n"));
         Kcat.Produce(broker, "source", System.Text.Encoding.ASCII.GetBytes(source)).Succeeded();
-        using var copier = Child.Start(ApacheKafka.Launcher, ["transactional-message-copier", "--transactional-id", "copier",
+        using var copier = ChildProcess.Start(ApacheKafka.Launcher, ["transactional-message-copier", "--transactional-id", "copier",
             "--broker-list", broker.Bootstrap, "--input-topic", "source", "--input-partition", "0", "--output-topic", "target",
             "--consumer-group", "copiers", "--transaction-size", "50", "--enable-random-aborts"]);
         var watch = System.Diagnostics.Stopwatch.StartNew();
@@ -36,7 +36,7 @@ public sealed class CopierKillTests
         }
 
         // The copier's last transaction stays open, so read_committed consumers stop before it.
-        copier.Signal(Child.SigKill);
+        copier.Signal(ChildProcess.SigKill);
         copier.WaitForExit();
         Assert.True(kills > Seconds / 6, $"only {kills} kills");
         var copy = Kcat.Consume(broker, "target", "-X", "isolation.level=read_committed").Succeeded().Text;

@@ -15,15 +15,15 @@ public sealed class IdempotenceTests
     [Trait("Category", "Slow")]
     public void Million_records_arrive_once_and_in_order_despite_lost_responses()
     {
-        var answers = 0;
+        var responses = 0;
         var lost = 0;
         using var proxy = new Proxy
         {
             OnResponse = (api, _) =>
             {
-                var number = api == (int)Api.Produce ? Interlocked.Increment(ref answers) : 1;
-                var passage = number % SwallowEvery == 0 ? Passage.Swallow : number % CutEvery == 0 ? Passage.Cut : Passage.Forward;
-                Interlocked.Add(ref lost, passage == Passage.Forward ? 0 : 1);
+                var number = api == (int)Api.Produce ? Interlocked.Increment(ref responses) : 1;
+                var passage = number % SwallowEvery == 0 ? ProxyAction.Drop : number % CutEvery == 0 ? ProxyAction.Disconnect : ProxyAction.Forward;
+                Interlocked.Add(ref lost, passage == ProxyAction.Forward ? 0 : 1);
                 return passage;
             },
         };
@@ -38,21 +38,21 @@ public sealed class IdempotenceTests
         Kcat.Produce(broker, "once", lines, "-X", "enable.idempotence=true", "-X", "batch.num.messages=1000", "-X", "linger.ms=1",
             "-X", "socket.timeout.ms=2000", "-X", "request.timeout.ms=1500", "-X", "retry.backoff.ms=5", "-X", "reconnect.backoff.ms=1",
             "-X", "reconnect.backoff.max.ms=20", "-X", "message.send.max.retries=1000").Succeeded();
-        Assert.True(Volatile.Read(ref lost) >= 20, $"only {lost} of {answers} responses were dropped");
+        Assert.True(Volatile.Read(ref lost) >= 20, $"only {lost} of {responses} responses were dropped");
 
-        proxy.OnResponse = (_, _) => Passage.Forward;
+        proxy.OnResponse = (_, _) => ProxyAction.Forward;
         AssertSameLines(lines, Kcat.Consume(broker, "once").Succeeded().Output);
-        var batches = Batch.InFolder(broker.PartitionFolders("once").Single());
+        var batches = Batch.ReadFromFolder(broker.PartitionFolders("once").Single());
         Assert.Equal(Records, batches.Sum(batch => batch.Records));
     }
 
     private static void AssertSameLines(byte[] expected, byte[] actual)
     {
-        var at = expected.AsSpan().CommonPrefixLength(actual);
-        Assert.True(at == expected.Length && at == actual.Length,
-            $"reordered, missing or duplicate record: sent …{Around(expected, at)}…, got …{Around(actual, at)}…");
+        var position = expected.AsSpan().CommonPrefixLength(actual);
+        Assert.True(position == expected.Length && position == actual.Length,
+            $"reordered, missing or duplicate record: sent …{GetExcerpt(expected, position)}…, got …{GetExcerpt(actual, position)}…");
     }
 
-    private static string Around(byte[] bytes, int at) => Encoding.ASCII.GetString(bytes, Math.Max(0, at - 20),
-        Math.Min(40, bytes.Length - Math.Max(0, at - 20))).Replace('\n', ' ');
+    private static string GetExcerpt(byte[] bytes, int position) => Encoding.ASCII.GetString(bytes, Math.Max(0, position - 20),
+        Math.Min(40, bytes.Length - Math.Max(0, position - 20))).Replace('\n', ' ');
 }

@@ -20,50 +20,50 @@ public sealed class KillLoopTests
     public void Random_kills_neither_lose_nor_duplicate_acknowledged_records()
     {
         var rounds = int.Parse(Environment.GetEnvironmentVariable("BARNABAS_KILLS") ?? "20", CultureInfo.InvariantCulture);
-        KeptFolder.Run("kill", (folder, seed) =>
+        SeededTestFolder.Run("kill", (folder, seed) =>
         {
             var random = new Randomness(seed);
             var load = new MixedLoad(random.Split());
             using var broker = BrokerProcess.Start(MixedLoad.BrokerSettings, folder);
-            load.Create(broker.Port);
+            load.CreateTopics(broker.Port);
             for (var round = 1; round <= rounds; round++)
             {
-                load.Begin(broker.Port);
-                var answers = 200 + random.Next(4_000);
-                var (watch, leastMs) = (Stopwatch.StartNew(), random.Next(400)); // lets timer-driven work run too
+                load.Start(broker.Port);
+                var minResponses = 200 + random.Next(4_000);
+                var (watch, minDurationMs) = (Stopwatch.StartNew(), random.Next(400)); // lets timer-driven work run too
                 SpinWait.SpinUntil(
-                    () => (load.Answered >= answers && watch.ElapsedMilliseconds >= leastMs) || load.HasEnded, Limit);
-                var isStop = End(broker, random);
-                load.End();
-                LossException.Unless(load.Answered >= answers, $"round {round}: only {load.Answered} responses");
-                LossException.Unless(load.Unanswered > 0, $"round {round}: no request was in flight");
-                if (isStop)
+                    () => (load.ResponseCount >= minResponses && watch.ElapsedMilliseconds >= minDurationMs) || load.HasEnded, Limit);
+                var isCleanShutdown = KillBroker(broker, random);
+                load.Stop();
+                DataLossException.ThrowUnless(load.ResponseCount >= minResponses, $"round {round}: only {load.ResponseCount} responses");
+                DataLossException.ThrowUnless(load.InFlightCount > 0, $"round {round}: no request was in flight");
+                if (isCleanShutdown)
                 {
-                    load.StopBegun();
+                    load.OnCleanShutdownStarted();
                 }
 
                 broker.Start();
-                load.Verify(broker.Port, Promise.All, isWhole: round == rounds);
+                load.Verify(broker.Port, DurabilityGuarantee.All, readAll: round == rounds);
             }
 
             var end = Stopwatch.StartNew();
-            while (!load.HasDoneEnough && end.Elapsed < Limit)
+            while (!load.HasSufficientCoverage && end.Elapsed < Limit)
             {
-                load.Verify(broker.Port, Promise.All, isWhole: false);
+                load.Verify(broker.Port, DurabilityGuarantee.All, readAll: false);
             }
 
-            load.CheckFloor();
+            load.AssertSufficientCoverage();
         });
     }
 
     /// <summary>Kills the broker. Returns whether a clean shutdown was started first.</summary>
-    private static bool End(BrokerProcess broker, Randomness random)
+    private static bool KillBroker(BrokerProcess broker, Randomness random)
     {
-        var isStop = random.Chance(0.2);
-        if (isStop)
+        var isCleanShutdown = random.Chance(0.2);
+        if (isCleanShutdown)
         {
             // Start a clean shutdown and interrupt it.
-            broker.Process.Signal(Child.SigTerm);
+            broker.Process.Signal(ChildProcess.SigTerm);
             Thread.Sleep(random.Next(80));
         }
 
@@ -73,6 +73,6 @@ public sealed class KillLoopTests
             broker.StartAndKill(TimeSpan.FromMilliseconds(random.Next(600)));
         }
 
-        return isStop;
+        return isCleanShutdown;
     }
 }

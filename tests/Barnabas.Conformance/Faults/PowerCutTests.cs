@@ -21,9 +21,9 @@ public sealed class PowerCutTests
     public void Flush_before_acknowledgement_loses_no_acknowledged_record(string key, string value) =>
         Run(new Dictionary<string, string>(MixedLoad.BrokerSettings) { [key] = value }, 100, _ => true, (load, disk, broker) =>
         {
-            Cut(load, disk, broker);
+            CutPower(load, disk, broker);
             broker.Start();
-            load.Verify(broker.Port, Promise.All, isWhole: false);
+            load.Verify(broker.Port, DurabilityGuarantee.All, readAll: false);
         });
 
     [PowerCutFact]
@@ -32,29 +32,29 @@ public sealed class PowerCutTests
     {
         using var writeback = new Writeback(centiseconds: 360_000);
         var lost = 0;
-        var safe = 0L;
-        Run(MixedLoad.BrokerSettings, 3000, broker => SafeEnd(Promise.FromCheckpoint(broker.DataFolder)) > safe, (load, disk, broker) =>
+        var recoveryPoint = 0L;
+        Run(MixedLoad.BrokerSettings, 3000, broker => GetMaxRecoveryPoint(DurabilityGuarantee.FromCheckpoint(broker.DataFolder)) > recoveryPoint, (load, disk, broker) =>
         {
-            Cut(load, disk, broker);
-            var promise = Promise.FromCheckpoint(broker.DataFolder);
+            CutPower(load, disk, broker);
+            var promise = DurabilityGuarantee.FromCheckpoint(broker.DataFolder);
             broker.Start();
-            load.Verify(broker.Port, promise, isWhole: false);
-            lost = load.Lost;
-            safe = Math.Max(safe, SafeEnd(promise));
+            load.Verify(broker.Port, promise, readAll: false);
+            lost = load.LostBatchCount;
+            recoveryPoint = Math.Max(recoveryPoint, GetMaxRecoveryPoint(promise));
         });
-        Assert.True(safe > 0, "no recovery point was ever written");
+        Assert.True(recoveryPoint > 0, "no recovery point was ever written");
         Assert.True(lost > 0, "no unflushed record was lost, so the simulated power loss had no effect");
     }
 
-    private static long SafeEnd(Promise promise) => promise.RecoveryPoints!.Values.DefaultIfEmpty().Max();
+    private static long GetMaxRecoveryPoint(DurabilityGuarantee promise) => promise.RecoveryPoints!.Values.DefaultIfEmpty().Max();
 
     // Each power loss happens after a random number of responses, once the broker meets the precondition.
     private static void Run(
-        Dictionary<string, string> settings, int answersMin, Func<BrokerProcess, bool> isReady,
+        Dictionary<string, string> settings, int minResponses, Func<BrokerProcess, bool> isReady,
         Action<MixedLoad, LoopFileSystem, BrokerProcess> round)
     {
         var rounds = PowerCuts.Count;
-        KeptFolder.Run("power", (folder, seed) =>
+        SeededTestFolder.Run("power", (folder, seed) =>
         {
             var random = new Randomness(seed);
             var load = new MixedLoad(random.Split());
@@ -62,14 +62,14 @@ public sealed class PowerCutTests
             using var broker = BrokerProcess.Start(settings, Path.Combine(disk.Path, "data"));
             try
             {
-                load.Create(broker.Port);
+                load.CreateTopics(broker.Port);
                 for (var i = 0; i < rounds; i++)
                 {
-                    load.Begin(broker.Port);
-                    var answers = answersMin + random.Next(answersMin * 2);
-                    SpinWait.SpinUntil(() => (load.Answered >= answers && isReady(broker)) || load.HasEnded, Limit);
-                    LossException.Unless(
-                        load.Answered >= answers && isReady(broker), $"round {i}: {load.Answered} of {answers} responses, or nothing was flushed");
+                    load.Start(broker.Port);
+                    var responses = minResponses + random.Next(minResponses * 2);
+                    SpinWait.SpinUntil(() => (load.ResponseCount >= responses && isReady(broker)) || load.HasEnded, Limit);
+                    DataLossException.ThrowUnless(
+                        load.ResponseCount >= responses && isReady(broker), $"round {i}: {load.ResponseCount} of {responses} responses, or nothing was flushed");
                     round(load, disk, broker);
                 }
             }
@@ -84,12 +84,12 @@ public sealed class PowerCutTests
         });
     }
 
-    private static void Cut(MixedLoad load, LoopFileSystem disk, BrokerProcess broker)
+    private static void CutPower(MixedLoad load, LoopFileSystem disk, BrokerProcess broker)
     {
-        load.PowerGoesOff();
-        disk.Cut();
+        load.OnPowerLoss();
+        disk.CutPower();
         broker.Kill();
-        load.End();
+        load.Stop();
         disk.Remount();
     }
 

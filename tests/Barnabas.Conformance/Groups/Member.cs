@@ -7,37 +7,37 @@ namespace Barnabas.Conformance.Groups;
 /// <summary>A consumer in a separate process (clients/python/member.py) and its output so far. Owned by the test.</summary>
 internal sealed class Member : IDisposable
 {
-    private readonly Child child;
+    private readonly ChildProcess child;
 
     public Member(string bootstrap, string topic, string group, string strategy, string? instance = null)
     {
         string[] arguments = [Checkout.At("tests/Barnabas.Conformance/clients/python/member.py"), bootstrap, topic, group, strategy];
-        child = Child.Start("/usr/bin/python3", instance is null ? arguments : [.. arguments, instance]);
+        child = ChildProcess.Start("/usr/bin/python3", instance is null ? arguments : [.. arguments, instance]);
     }
 
     /// <summary>The assigned partitions, or null before the first rebalance.</summary>
-    public int[]? Owned => Said("owned").Select(line => line.Deserialize<int[]>()).LastOrDefault();
+    public int[]? Owned => ReadOutput("owned").Select(line => line.Deserialize<int[]>()).LastOrDefault();
 
     /// <summary>The number of assignment changes.</summary>
-    public int Rebalances => Said("owned").Count();
+    public int Rebalances => ReadOutput("owned").Count();
 
     /// <summary>All consumed values.</summary>
-    public IEnumerable<int> Values => Said("values").SelectMany(line => line.Deserialize<int[]>()!);
+    public IEnumerable<int> Values => ReadOutput("values").SelectMany(line => line.Deserialize<int[]>()!);
 
     public void Kill()
     {
-        child.Signal(Child.SigKill);
+        child.Signal(ChildProcess.SigKill);
         child.WaitForExit();
     }
 
-    public void Freeze() => child.Signal(Child.SigStop);
+    public void Freeze() => child.Signal(ChildProcess.SigStop);
 
-    public void Thaw() => child.Signal(Child.SigContinue);
+    public void Thaw() => child.Signal(ChildProcess.SigContinue);
 
     /// <summary>Makes the consumer leave the group gracefully.</summary>
     public void Leave()
     {
-        child.EndInput();
+        child.CloseInput();
         Assert.Equal(0, child.WaitForExit());
     }
 
@@ -45,11 +45,11 @@ internal sealed class Member : IDisposable
 
     public void Dispose() => child.Dispose();
 
-    private IEnumerable<JsonElement> Said(string what)
+    private IEnumerable<JsonElement> ReadOutput(string property)
     {
         foreach (var line in child.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries))
         {
-            if (JsonDocument.Parse(line).RootElement.TryGetProperty(what, out var value))
+            if (JsonDocument.Parse(line).RootElement.TryGetProperty(property, out var value))
             {
                 yield return value;
             }

@@ -22,37 +22,37 @@ public sealed class RebalanceTests
     {
         using var broker = StartBroker();
         var load = new Load(broker, "six");
-        using var watch = Watch(broker, "six", "group");
+        using var watch = StartOffsetWatcher(broker, "six", "group");
         Member Join() => new(broker.Bootstrap, "six", "group", strategy);
 
         using var first = Join();
-        Until(() => Owned(first) == 6, first);
+        Until(() => CountOwned(first) == 6, first);
         using var second = Join();
-        Until(() => Owned(first) == 3 && Owned(second) == 3, first, second);
+        Until(() => CountOwned(first) == 3 && CountOwned(second) == 3, first, second);
         using var third = Join();
-        Until(() => Owned(first) == 2 && Owned(second) == 2 && Owned(third) == 2, first, second, third);
+        Until(() => CountOwned(first) == 2 && CountOwned(second) == 2 && CountOwned(third) == 2, first, second, third);
         AssertDisjoint(first, second, third);
         load.Send(1000);
 
         second.Kill();
         load.Send(1000);
-        Until(() => Owned(first) == 3 && Owned(third) == 3, first, third);
-        using var again = Join();
-        Until(() => Owned(first) == 2 && Owned(again) == 2 && Owned(third) == 2, first, again, third);
+        Until(() => CountOwned(first) == 3 && CountOwned(third) == 3, first, third);
+        using var restarted = Join();
+        Until(() => CountOwned(first) == 2 && CountOwned(restarted) == 2 && CountOwned(third) == 2, first, restarted, third);
 
         third.Freeze();
-        Until(() => Owned(first) == 3 && Owned(again) == 3, first, again);
+        Until(() => CountOwned(first) == 3 && CountOwned(restarted) == 3, first, restarted);
         load.Send(1000);
         third.Thaw();
-        Until(() => Owned(first) == 2 && Owned(again) == 2 && Owned(third) == 2, first, again, third);
+        Until(() => CountOwned(first) == 2 && CountOwned(restarted) == 2 && CountOwned(third) == 2, first, restarted, third);
 
         load.Send(1000);
-        Until(() => Seen(first, second, third, again).Count == load.Sent, first, second, third, again);
-        Assert.Equal(Enumerable.Range(0, load.Sent), Seen(first, second, third, again).Order());
+        Until(() => GetConsumedValues(first, second, third, restarted).Count == load.Sent, first, second, third, restarted);
+        Assert.Equal(Enumerable.Range(0, load.Sent), GetConsumedValues(first, second, third, restarted).Order());
         first.Leave();
-        again.Leave();
+        restarted.Leave();
         third.Leave();
-        AssertNeverWentBack(watch, load.Sent);
+        AssertOffsetsNeverDecreased(watch, load.Sent);
     }
 
     [BrokerTheory(Need.ConfluentPython, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets, Api.JoinGroup])]
@@ -62,28 +62,28 @@ public sealed class RebalanceTests
     {
         using var broker = StartBroker();
         var load = new Load(broker, "six");
-        using var watch = Watch(broker, "six", "group");
+        using var watch = StartOffsetWatcher(broker, "six", "group");
         Member Join(string instance) => new(broker.Bootstrap, "six", "group", strategy, instance);
 
         using var first = Join("a");
         using var second = Join("b");
         using var third = Join("c");
-        Until(() => Owned(first) == 2 && Owned(second) == 2 && Owned(third) == 2, first, second, third);
+        Until(() => CountOwned(first) == 2 && CountOwned(second) == 2 && CountOwned(third) == 2, first, second, third);
         load.Send(1000);
         var before = (first.Rebalances, third.Rebalances);
         var owned = second.Owned;
 
         second.Kill();
-        using var again = Join("b");
-        Until(() => Owned(again) == 2, first, again, third);
-        Assert.Equal(owned, again.Owned);
+        using var restarted = Join("b");
+        Until(() => CountOwned(restarted) == 2, first, restarted, third);
+        Assert.Equal(owned, restarted.Owned);
         load.Send(1000);
-        Until(() => Seen(first, second, third, again).Count == load.Sent, first, second, third, again);
+        Until(() => GetConsumedValues(first, second, third, restarted).Count == load.Sent, first, second, third, restarted);
         Assert.Equal(before, (first.Rebalances, third.Rebalances));
         first.Leave();
-        again.Leave();
+        restarted.Leave();
         third.Leave();
-        AssertNeverWentBack(watch, load.Sent);
+        AssertOffsetsNeverDecreased(watch, load.Sent);
     }
 
     [BrokerFact(Need.ConfluentPython, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets, Api.JoinGroup])]
@@ -91,25 +91,25 @@ public sealed class RebalanceTests
     {
         using var broker = StartBroker();
         var load = new Load(broker, "six");
-        using var watch = Watch(broker, "six", "group");
+        using var watch = StartOffsetWatcher(broker, "six", "group");
         using var first = new Member(broker.Bootstrap, "six", "group", "range");
         using var second = new Member(broker.Bootstrap, "six", "group", "range");
-        Until(() => Owned(first) == 3 && Owned(second) == 3, first, second);
+        Until(() => CountOwned(first) == 3 && CountOwned(second) == 3, first, second);
         load.Send(1000);
-        Until(() => Seen(first, second).Count == load.Sent, first, second);
+        Until(() => GetConsumedValues(first, second).Count == load.Sent, first, second);
 
         for (var kill = 0; kill < 2; kill++)
         {
             broker.Kill();
             broker.Start();
             load.Send(1000);
-            Until(() => Seen(first, second).Count == load.Sent, first, second);
+            Until(() => GetConsumedValues(first, second).Count == load.Sent, first, second);
         }
 
-        Until(() => Owned(first) == 3 && Owned(second) == 3, first, second);
+        Until(() => CountOwned(first) == 3 && CountOwned(second) == 3, first, second);
         first.Leave();
         second.Leave();
-        AssertNeverWentBack(watch, load.Sent);
+        AssertOffsetsNeverDecreased(watch, load.Sent);
     }
 
     private static BrokerProcess StartBroker() => BrokerProcess.Start(new Dictionary<string, string>
@@ -118,36 +118,36 @@ public sealed class RebalanceTests
         ["group.min.session.timeout.ms"] = "1000",
     });
 
-    private static Child Watch(BrokerProcess broker, string topic, string group)
+    private static ChildProcess StartOffsetWatcher(BrokerProcess broker, string topic, string group)
     {
-        var watch = Child.Start("/usr/bin/python3",
+        var watch = ChildProcess.Start("/usr/bin/python3",
             [Checkout.At("tests/Barnabas.Conformance/clients/python/watch_offsets.py"), broker.Bootstrap, topic, group, $"{Partitions}"]);
         Until(() => watch.Output.Contains("watching", StringComparison.Ordinal) || watch.HasExited);
         return watch;
     }
 
-    private static int Owned(Member member) => member.Owned?.Length ?? 0;
+    private static int CountOwned(Member member) => member.Owned?.Length ?? 0;
 
-    private static HashSet<int> Seen(params Member[] members) => [.. members.SelectMany(member => member.Values)];
+    private static HashSet<int> GetConsumedValues(params Member[] members) => [.. members.SelectMany(member => member.Values)];
 
     private static void AssertDisjoint(params Member[] members) =>
         Assert.Equal(Enumerable.Range(0, Partitions), members.SelectMany(member => member.Owned!).Order());
 
-    private static void AssertNeverWentBack(Child watch, int sent)
+    private static void AssertOffsetsNeverDecreased(ChildProcess watch, int sent)
     {
         Until(() => watch.Output.Contains("watched", StringComparison.Ordinal) || watch.HasExited);
-        watch.EndInput();
+        watch.CloseInput();
         Assert.True(watch.WaitForExit() == 0, watch.Errors);
         var numbers = watch.Output.Trim().Split('\n')[^1].Split(' ').Select(int.Parse).ToArray();
         Assert.True(numbers[0] > 10, $"the offsets were polled only {numbers[0]} times");
         Assert.Equal(sent, numbers[1..].Sum());
     }
 
-    private static void Until(Func<bool> seen, params Member[] members)
+    private static void Until(Func<bool> condition, params Member[] members)
     {
         try
         {
-            Patiently.Until(seen);
+            Polling.Until(condition);
         }
         catch (TimeoutException)
         {

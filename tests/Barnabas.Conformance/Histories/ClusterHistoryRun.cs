@@ -14,23 +14,23 @@ internal static class ClusterHistoryRun
     {
         var file = Path.Combine(folder, "history.jsonl");
         var random = new Randomness(seed);
-        using var machines = new Machines(Nodes);
-        using var disk = LoopFileSystem.Missing is null ? new LoopFileSystem(DiskMegabytes) : null;
+        using var machines = new VirtualHosts(Nodes);
+        using var disk = LoopFileSystem.SkipReason is null ? new LoopFileSystem(DiskMegabytes) : null;
         var nodes = BrokerProcess.StartQuorum(
-            Nodes, Settings(seed), machines: machines, dataFolderOf: id => id == Nodes && disk is not null ? Path.Combine(disk.Path, "data") : Path.Combine(folder, $"data{id}"));
+            Nodes, CreateSettings(seed), hosts: machines, getDataFolder: id => id == Nodes && disk is not null ? Path.Combine(disk.Path, "data") : Path.Combine(folder, $"data{id}"));
         try
         {
-            using var writing = clients.Start(string.Join(',', nodes.Select(node => node.Bootstrap)), "all", file, seed);
-            HistoryRun.AwaitWork(writing);
+            using var clientProcess = clients.Start(string.Join(',', nodes.Select(node => node.Bootstrap)), "all", file, seed);
+            HistoryRun.WaitUntilReady(clientProcess);
             var faults = 0;
-            for (var watch = Stopwatch.StartNew(); watch.Elapsed < TimeSpan.FromSeconds(seconds) && !writing.HasExited; faults++)
+            for (var watch = Stopwatch.StartNew(); watch.Elapsed < TimeSpan.FromSeconds(seconds) && !clientProcess.HasExited; faults++)
             {
                 // The delay between faults is a test input. It does not wait for a condition.
                 Thread.Sleep(1_000 + random.Next(4_000));
-                Strike(random, nodes, machines, disk);
+                InjectFault(random, nodes, machines, disk);
             }
 
-            HistoryRun.End(writing, folder);
+            HistoryRun.StopClients(clientProcess, folder);
             return (file, faults);
         }
         finally
@@ -44,46 +44,46 @@ internal static class ClusterHistoryRun
         }
     }
 
-    private static void Strike(Randomness random, BrokerProcess[] nodes, Machines machines, LoopFileSystem? disk)
+    private static void InjectFault(Randomness random, BrokerProcess[] nodes, VirtualHosts machines, LoopFileSystem? disk)
     {
-        var at = random.Next(nodes.Length);
-        var lastsMs = random.Next(random.Chance(0.5) ? 1_000 : 6_000);
+        var index = random.Next(nodes.Length);
+        var durationMs = random.Next(random.Chance(0.5) ? 1_000 : 6_000);
         switch (random.Next(disk is null ? 4 : 6))
         {
             case 0:
-                nodes[at].Kill();
-                Thread.Sleep(lastsMs);
-                nodes[at].Start();
+                nodes[index].Kill();
+                Thread.Sleep(durationMs);
+                nodes[index].Start();
                 break;
             case 1:
-                nodes[at].Freeze();
-                Thread.Sleep(lastsMs);
-                nodes[at].Process.Signal(Child.SigContinue);
+                nodes[index].Freeze();
+                Thread.Sleep(durationMs);
+                nodes[index].Process.Signal(ChildProcess.SigContinue);
                 break;
             case 2:
-                machines.Isolate(at + 1);
-                Thread.Sleep(lastsMs);
+                machines.Isolate(index + 1);
+                Thread.Sleep(durationMs);
                 machines.Heal();
                 break;
             case 3:
-                machines.Cut(at + 1, 1 + ((at + 1 + random.Next(nodes.Length - 1)) % nodes.Length));
-                Thread.Sleep(lastsMs);
+                machines.Block(index + 1, 1 + ((index + 1 + random.Next(nodes.Length - 1)) % nodes.Length));
+                Thread.Sleep(durationMs);
                 machines.Heal();
                 break;
             case 4:
-                disk!.Freeze(lastsMs);
+                disk!.Freeze(durationMs);
                 break;
             default:
                 var filler = Path.Combine(disk!.Path, "filler");
                 Command.Run("fallocate", ["-l", $"{new DriveInfo(disk.Path).AvailableFreeSpace}", filler]);
-                Thread.Sleep(lastsMs);
+                Thread.Sleep(durationMs);
                 File.Delete(filler);
                 break;
         }
     }
 
     // Use short timeouts, so that unresponsive nodes are fenced within seconds.
-    private static Dictionary<string, string> Settings(ulong seed) => new(HistoryRun.Settings(seed, BrokerKind.Barnabas))
+    private static Dictionary<string, string> CreateSettings(ulong seed) => new(HistoryRun.CreateSettings(seed, BrokerKind.Barnabas))
     {
         ["default.replication.factor"] = "3",
         ["min.insync.replicas"] = "2",

@@ -11,7 +11,7 @@ public sealed class HistoryClients : IDisposable
     /// <summary>Compiles the clients through the compiler module, because a Java runtime may not include the javac executable.</summary>
     public HistoryClients()
     {
-        if (Needs.Missing([Need.Peer]) is null)
+        if (Needs.GetSkipReason([Need.Kafka]) is null)
         {
             var library = Directory.GetFiles(Path.GetDirectoryName(ApacheKafka.ClassPath)!, "kafka-clients-*.jar").Single();
             Command.Run("java", ["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-m", "jdk.compiler/com.sun.tools.javac.Main", "-proc:none",
@@ -25,7 +25,7 @@ public sealed class HistoryClients : IDisposable
     /// <param name="acks">The acks setting that prevents data loss for the non-idempotent producer.</param>
     /// <param name="file">The path of the history file.</param>
     /// <param name="seed">The seed that determines the clients' operations.</param>
-    internal Child Start(string bootstrap, string acks, string file, ulong seed) => Child.Start("java",
+    internal ChildProcess Start(string bootstrap, string acks, string file, ulong seed) => ChildProcess.Start("java",
     [
         // The clients can log the same error a thousand times per second indefinitely.
         "-Dorg.apache.logging.log4j.level=FATAL", "-Xmx384m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp",

@@ -12,7 +12,7 @@ namespace Barnabas.Conformance.Histories;
 internal sealed class ClusterHistoryFactAttribute : FactAttribute
 {
     public ClusterHistoryFactAttribute() =>
-        Skip = Target.Kind != BrokerKind.Barnabas ? "applies only to Barnabas" : Target.Missing([Need.Peer], []) ?? Machines.Missing;
+        Skip = Target.Kind != BrokerKind.Barnabas ? "applies only to Barnabas" : Target.GetSkipReason([Need.Kafka], []) ?? VirtualHosts.SkipReason;
 }
 
 /// <summary>
@@ -22,32 +22,32 @@ internal sealed class ClusterHistoryFactAttribute : FactAttribute
 /// </summary>
 public sealed class HistoryTests(HistoryClients clients, ITestOutputHelper output) : IClassFixture<HistoryClients>
 {
-    private const int Kinds = 6;
+    private const int VariantCount = 6;
 
     /// <summary>
     /// Known anomalies of Apache Kafka 4.3.1 after a kill. A transaction that has timed out when its coordinator restarts is reported as
     /// aborted although its partitions have no marker, which blocks read_committed consumers indefinitely.
     /// </summary>
-    private static readonly string[] Known = Target.Kind == BrokerKind.Kafka ? ["HangingTransactions"] : [];
+    private static readonly string[] KnownAnomalies = Target.Kind == BrokerKind.Kafka ? ["HangingTransactions"] : [];
 
-    private static readonly int Count = Option("BARNABAS_HISTORIES", 3);
-    private static readonly int Seconds = Option("BARNABAS_HISTORY_SECONDS", 60);
-    private static readonly int AtOnce = Option("BARNABAS_HISTORIES_AT_ONCE", 3);
+    private static readonly int Count = GetEnvironmentInt("BARNABAS_HISTORIES", 3);
+    private static readonly int Seconds = GetEnvironmentInt("BARNABAS_HISTORY_SECONDS", 60);
+    private static readonly int MaxConcurrency = GetEnvironmentInt("BARNABAS_HISTORIES_AT_ONCE", 3);
 
-    private readonly List<(int Faults, Coverage Of)> totals = [];
+    private readonly List<(int Faults, Coverage Coverage)> totals = [];
 
-    [BrokerFact(Need.Peer, Apis = [Api.EndTxn, Api.TxnOffsetCommit, Api.ConsumerGroupHeartbeat])]
+    [BrokerFact(Need.Kafka, Apis = [Api.EndTxn, Api.TxnOffsetCommit, Api.ConsumerGroupHeartbeat])]
     [Trait("Category", "Slow")]
     public void Single_node_histories_contain_no_anomalies() =>
-        WriteAll(Count, (folder, seed) => HistoryRun.Write(clients, folder, seed, Seconds, Target.Kind));
+        RunHistories(Count, (folder, seed) => HistoryRun.Write(clients, folder, seed, Seconds, Target.Kind));
 
     /// <summary>
     /// Runs the same clients against three nodes, one of which is killed, frozen, partitioned, or has a full or stalled disk.
     /// </summary>
     [ClusterHistoryFact]
     [Trait("Category", "Slow")]
-    public void Cluster_histories_contain_no_anomalies() => WriteAll(
-        Option("BARNABAS_CLUSTER_HISTORIES", 6),
+    public void Cluster_histories_contain_no_anomalies() => RunHistories(
+        GetEnvironmentInt("BARNABAS_CLUSTER_HISTORIES", 6),
         (folder, seed) => ClusterHistoryRun.Write(clients, folder, seed, Seconds),
         IsAllowedInClusters);
 
@@ -60,15 +60,15 @@ public sealed class HistoryTests(HistoryClients clients, ITestOutputHelper outpu
         _ => false,
     };
 
-    private void WriteAll(int count, Func<string, ulong, (string File, int Faults)> write, Func<Anomaly, bool>? isAllowed = null)
+    private void RunHistories(int count, Func<string, ulong, (string File, int Faults)> write, Func<Anomaly, bool>? isAllowed = null)
     {
         var failures = new System.Collections.Concurrent.ConcurrentBag<string>();
-        Parallel.For(0, count, new ParallelOptions { MaxDegreeOfParallelism = AtOnce }, number =>
+        Parallel.For(0, count, new ParallelOptions { MaxDegreeOfParallelism = MaxConcurrency }, number =>
         {
             try
             {
-                KeptFolder.Run("history", (folder, seed) =>
-                    WriteAndJudge(write, isAllowed ?? (_ => false), folder, (seed % uint.MaxValue * Kinds) + (ulong)(number % Kinds), number));
+                SeededTestFolder.Run("history", (folder, seed) =>
+                    RecordAndCheck(write, isAllowed ?? (_ => false), folder, (seed % uint.MaxValue * VariantCount) + (ulong)(number % VariantCount), number));
             }
             catch (Exception error)
             {
@@ -76,13 +76,13 @@ public sealed class HistoryTests(HistoryClients clients, ITestOutputHelper outpu
             }
         });
         Assert.True(failures.IsEmpty, string.Join("\n\n", failures));
-        AssertEnough(count);
+        AssertSufficientCoverage(count);
     }
 
-    private static int Option(string name, int otherwise) =>
-        int.Parse(Environment.GetEnvironmentVariable(name) ?? $"{otherwise}", CultureInfo.InvariantCulture);
+    private static int GetEnvironmentInt(string name, int defaultValue) =>
+        int.Parse(Environment.GetEnvironmentVariable(name) ?? $"{defaultValue}", CultureInfo.InvariantCulture);
 
-    private void WriteAndJudge(Func<string, ulong, (string File, int Faults)> write, Func<Anomaly, bool> isAllowed, string folder, ulong seed, int number)
+    private void RecordAndCheck(Func<string, ulong, (string File, int Faults)> write, Func<Anomaly, bool> isAllowed, string folder, ulong seed, int number)
     {
         var (file, faults) = write(folder, seed);
         var history = HistoryReader.Read(File.ReadLines(file));
@@ -92,7 +92,7 @@ public sealed class HistoryTests(HistoryClients clients, ITestOutputHelper outpu
             output.WriteLine($"history {number}: {faults} faults; {coverage}");
         }
 
-        var anomalies = Checker.Find(history).Where(anomaly => !Known.Contains(anomaly.Kind) && !isAllowed(anomaly)).ToList();
+        var anomalies = Checker.Find(history).Where(anomaly => !KnownAnomalies.Contains(anomaly.Kind) && !isAllowed(anomaly)).ToList();
         Assert.True(anomalies.Count == 0, $"{anomalies.Count} anomalies\n{string.Join('\n', anomalies.Take(40))}\n{coverage}");
         lock (totals)
         {
@@ -101,19 +101,19 @@ public sealed class HistoryTests(HistoryClients clients, ITestOutputHelper outpu
     }
 
     /// <summary>Fails if the histories contain too few operations to be meaningful. Even a busy host far exceeds these minimums.</summary>
-    private void AssertEnough(int count)
+    private void AssertSufficientCoverage(int count)
     {
         double seconds = Seconds * count;
-        void AtLeast(double perSecond, string what, Func<(int Faults, Coverage Of), int> count) =>
-            Assert.True(totals.Sum(count) >= perSecond * seconds, $"insufficient coverage in {seconds} s: {totals.Sum(count)} {what}");
+        void AtLeast(double perSecond, string description, Func<(int Faults, Coverage Coverage), int> count) =>
+            Assert.True(totals.Sum(count) >= perSecond * seconds, $"insufficient coverage in {seconds} s: {totals.Sum(count)} {description}");
 
         AtLeast(0.01, "faults", total => total.Faults);
-        AtLeast(1, "records acknowledged", total => total.Of.Acknowledged);
-        AtLeast(0.1, "commits", total => total.Of.Commits);
-        AtLeast(0.02, "aborts", total => total.Of.Aborts);
-        AtLeast(0.05, "copies", total => total.Of.Copies);
-        AtLeast(2, "records read", total => total.Of.Read);
-        AtLeast(0.03, "offset commits", total => total.Of.OffsetCommits);
-        AtLeast(0.03, "holdings", total => total.Of.Holdings);
+        AtLeast(1, "records acknowledged", total => total.Coverage.Acknowledged);
+        AtLeast(0.1, "commits", total => total.Coverage.Commits);
+        AtLeast(0.02, "aborts", total => total.Coverage.Aborts);
+        AtLeast(0.05, "copies", total => total.Coverage.Copies);
+        AtLeast(2, "records read", total => total.Coverage.Read);
+        AtLeast(0.03, "offset commits", total => total.Coverage.OffsetCommits);
+        AtLeast(0.03, "holdings", total => total.Coverage.Ownerships);
     }
 }

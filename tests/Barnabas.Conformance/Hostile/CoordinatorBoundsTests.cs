@@ -43,13 +43,13 @@ public sealed class CoordinatorBoundsTests : IDisposable
         {
             using var raw = new RawConnection(broker.Port);
             using var writer = new ByteWriter();
-            FrameCodec.WriteRequest(writer, Join("long"), version, 1, new string('c', short.MaxValue));
+            FrameCodec.WriteRequest(writer, CreateJoinRequest("long"), version, 1, new string('c', short.MaxValue));
             raw.SendFrame(writer.Written);
-            var answer = FrameCodec.DecodeResponse<JoinGroupResponse>(raw.ReceiveFrame(), version, out _);
-            Assert.Equal((ErrorCode.UnknownServerError, ""), (answer.ErrorCode, answer.MemberId));
+            var response = FrameCodec.DecodeResponse<JoinGroupResponse>(raw.ReceiveFrame(), version, out _);
+            Assert.Equal((ErrorCode.UnknownServerError, ""), (response.ErrorCode, response.MemberId));
         }
 
-        Assert.Equal(ErrorCode.None, connection.Call<JoinGroupResponse>(Join("long"), 3).ErrorCode);
+        Assert.Equal(ErrorCode.None, connection.Call<JoinGroupResponse>(CreateJoinRequest("long"), 3).ErrorCode);
     }
 
     [ProgramFact(Api.JoinGroup)]
@@ -58,7 +58,7 @@ public sealed class CoordinatorBoundsTests : IDisposable
         using var silent = Connect();
         for (var i = 0; i < 500; i++)
         {
-            silent.Send(Join("silent"), 3);
+            silent.Send(CreateJoinRequest("silent"), 3);
         }
 
         // A well-behaved member joins the same group.
@@ -66,7 +66,7 @@ public sealed class CoordinatorBoundsTests : IDisposable
         var member = "";
         Until(() =>
         {
-            var joined = connection.Call<JoinGroupResponse>(Join("silent", member), 3);
+            var joined = connection.Call<JoinGroupResponse>(CreateJoinRequest("silent", member), 3);
             member = joined.ErrorCode == ErrorCode.UnknownMemberId ? "" : joined.MemberId;
             return joined.ErrorCode == ErrorCode.None && joined.Leader == member && joined.Members.Count == 1
                 && Sync(connection, "silent", joined) == ErrorCode.None;
@@ -78,11 +78,11 @@ public sealed class CoordinatorBoundsTests : IDisposable
     {
         const int groups = 100_000;
         using var connection = Connect();
-        var before = ResidentMiB();
+        var before = GetResidentMiB();
         Commit(connection, groups, i => $"empty-{i}", -1);
         var listed = connection.Call<ListGroupsResponse>(new ListGroupsRequest(), 5);
         Assert.Equal((ErrorCode.None, groups), (listed.ErrorCode, listed.Groups.Count));
-        Assert.InRange(ResidentMiB() - before, 0, 400);
+        Assert.InRange(GetResidentMiB() - before, 0, 400);
 
         Commit(connection, groups, i => $"empty-{i}", 1);
         using var bystander = Connect();
@@ -95,7 +95,7 @@ public sealed class CoordinatorBoundsTests : IDisposable
     {
         using var connection = Connect();
         Commit(connection, 1_000_000, i => $"busy-{i % 1000}", -1);
-        Until(() => OffsetsBytes() < 64 << 20);
+        Until(() => GetOffsetsTopicBytes() < 64 << 20);
         var fetch = new OffsetFetchRequest { Groups = [new() { GroupId = "busy-7", Topics = null }] };
         var fetched = connection.Call<OffsetFetchResponse>(fetch, 9);
         Assert.Equal(999_007, fetched.Groups[0].Topics[0].Partitions[0].CommittedOffset);
@@ -111,13 +111,13 @@ public sealed class CoordinatorBoundsTests : IDisposable
             new TransactionProducer(connection).Begin($"first-{i}"); // waits for the coordinators; the ids cover all of them
         }
 
-        Each<InitProducerIdResponse>(connection, producers, 4,
-            i => new InitProducerIdRequest { TransactionalId = $"id-{i}", TransactionTimeoutMs = 1000 }, answer => answer.ErrorCode);
-        Each<ProduceResponse>(connection, producers, 9, i => Produce(1_000_000 + i), answer =>
-            answer.Responses[0].PartitionResponses[0].ErrorCode);
+        SendPipelined<InitProducerIdResponse>(connection, producers, 4,
+            i => new InitProducerIdRequest { TransactionalId = $"id-{i}", TransactionTimeoutMs = 1000 }, response => response.ErrorCode);
+        SendPipelined<ProduceResponse>(connection, producers, 9, i => CreateProduceRequest(1_000_000 + i), response =>
+            response.Responses[0].PartitionResponses[0].ErrorCode);
         Until(() => connection.Call<ListTransactionsResponse>(new ListTransactionsRequest(), 1).TransactionStates.Count == 0);
-        var asked = new DescribeProducersRequest { Topics = [new() { Name = Topic, PartitionIndexes = [0] }] };
-        Until(() => connection.Call<DescribeProducersResponse>(asked, 0).Topics[0].Partitions[0].ActiveProducers.Count == 0);
+        var request = new DescribeProducersRequest { Topics = [new() { Name = Topic, PartitionIndexes = [0] }] };
+        Until(() => connection.Call<DescribeProducersResponse>(request, 0).Topics[0].Partitions[0].ActiveProducers.Count == 0);
         Assert.Equal(ErrorCode.None, new TransactionProducer(connection).Begin("id-7").ErrorCode);
     }
 
@@ -138,13 +138,13 @@ public sealed class CoordinatorBoundsTests : IDisposable
         Assert.Equal(partitions, added.Count(result => result.PartitionErrorCode == ErrorCode.None));
 
         Assert.Equal(ErrorCode.None, producer.End("wide", begun, commit: true).ErrorCode);
-        Assert.Equal("CompleteCommit", producer.Settled("wide").TransactionState);
+        Assert.Equal("CompleteCommit", producer.WaitUntilSettled("wide").TransactionState);
         var next = producer.Begin("next");
         Assert.Equal(ErrorCode.None, producer.Produce("next", next, 0, 0).ErrorCode);
         Assert.Equal(ErrorCode.None, producer.End("next", next, commit: true).ErrorCode);
     }
 
-    private static JoinGroupRequest Join(string group, string member = "") => new()
+    private static JoinGroupRequest CreateJoinRequest(string group, string member = "") => new()
     {
         GroupId = group,
         MemberId = member,
@@ -168,11 +168,11 @@ public sealed class CoordinatorBoundsTests : IDisposable
     // The first connection creates the topic and starts the coordinators.
     private MessageConnection Connect()
     {
-        var connection = new MessageConnection(broker.Port, (int)Patiently.Limit.TotalMilliseconds);
+        var connection = new MessageConnection(broker.Port, (int)Polling.Limit.TotalMilliseconds);
         var topic = new CreateTopicsRequest.CreatableTopic { Name = Topic, NumPartitions = 1, ReplicationFactor = 1 };
         connection.Call<CreateTopicsResponse>(new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [topic] }, 7);
-        var found = new FindCoordinatorRequest { KeyType = 0, CoordinatorKeys = ["g"] };
-        Until(() => connection.Call<FindCoordinatorResponse>(found, 4).Coordinators[0].ErrorCode == ErrorCode.None);
+        var request = new FindCoordinatorRequest { KeyType = 0, CoordinatorKeys = ["g"] };
+        Until(() => connection.Call<FindCoordinatorResponse>(request, 4).Coordinators[0].ErrorCode == ErrorCode.None);
 
         // The coordinators load one at a time. These group ids cover all of them.
         var fetch = new OffsetFetchRequest();
@@ -187,35 +187,35 @@ public sealed class CoordinatorBoundsTests : IDisposable
 
     // OffsetCommit v4 has a retention time. A value of -1 selects the broker's default.
     private static void Commit(MessageConnection connection, int count, Func<int, string> group, long retentionMs) =>
-        Each<OffsetCommitResponse>(
+        SendPipelined<OffsetCommitResponse>(
             connection, count, 4,
             i => new OffsetCommitRequest
             {
                 GroupId = group(i), GenerationIdOrMemberEpoch = -1, RetentionTimeMs = retentionMs,
                 Topics = [new() { Name = Topic, Partitions = [new() { PartitionIndex = 0, CommittedOffset = i }] }],
             },
-            answer => answer.Topics[0].Partitions[0].ErrorCode);
+            response => response.Topics[0].Partitions[0].ErrorCode);
 
     // Sends many pipelined requests and asserts that each succeeds.
-    private static void Each<T>(MessageConnection connection, int count, short version, Func<int, IMessage> ask, Func<T, ErrorCode> errorOf)
+    private static void SendPipelined<T>(MessageConnection connection, int count, short version, Func<int, IMessage> createRequest, Func<T, ErrorCode> getError)
         where T : IMessage<T>
     {
-        const int onTheirWay = 500;
-        for (var i = 0; i < count + onTheirWay; i++)
+        const int inFlight = 500;
+        for (var i = 0; i < count + inFlight; i++)
         {
             if (i < count)
             {
-                connection.Send(ask(i), version);
+                connection.Send(createRequest(i), version);
             }
 
-            if (i >= onTheirWay)
+            if (i >= inFlight)
             {
-                Assert.Equal(ErrorCode.None, errorOf(connection.Receive<T>(version)));
+                Assert.Equal(ErrorCode.None, getError(connection.Receive<T>(version)));
             }
         }
     }
 
-    private static ProduceRequest Produce(long producerId)
+    private static ProduceRequest CreateProduceRequest(long producerId)
     {
         using var bytes = new ByteWriter();
         using var batch = new RecordBatchBuilder(bytes);
@@ -230,15 +230,15 @@ public sealed class CoordinatorBoundsTests : IDisposable
     }
 
     // A segment may be deleted during the enumeration.
-    private long OffsetsBytes() => broker.PartitionFolders("__consumer_offsets")
+    private long GetOffsetsTopicBytes() => broker.PartitionFolders("__consumer_offsets")
         .SelectMany(folder => new DirectoryInfo(folder).EnumerateFiles("*.log")).Sum(file => file.Exists ? file.Length : 0);
 
-    private long ResidentMiB()
+    private long GetResidentMiB()
     {
         using var process = Process.GetProcessById(broker.Process.Id);
         return process.WorkingSet64 >> 20;
     }
 
-    private static void Until(Func<bool> isSo, [CallerArgumentExpression(nameof(isSo))] string what = "") =>
-        Patiently.Until(isSo, what);
+    private static void Until(Func<bool> condition, [CallerArgumentExpression(nameof(condition))] string description = "") =>
+        Polling.Until(condition, description);
 }

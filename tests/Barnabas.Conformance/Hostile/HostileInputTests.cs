@@ -7,7 +7,7 @@ namespace Barnabas.Conformance.Hostile;
 [Collection(ClientsCollection.Name)]
 public sealed class HostileInputTests(BrokerFixture fixture)
 {
-    public static TheoryData<string, byte[]> Garbage => new()
+    public static TheoryData<string, byte[]> MalformedInputs => new()
     {
         { "a negative length", [0xff, 0xff, 0xff, 0xff, 0, 18, 0, 0] },
         { "a length of 2 GiB", [0x7f, 0xff, 0xff, 0xff, 0, 18, 0, 0] },
@@ -25,17 +25,17 @@ public sealed class HostileInputTests(BrokerFixture fixture)
     };
 
     [BrokerTheory(Apis = [Api.ApiVersions])]
-    [MemberData(nameof(Garbage))]
-    public void Malformed_input_closes_only_its_own_connection(string what, byte[] bytes)
+    [MemberData(nameof(MalformedInputs))]
+    public void Malformed_input_closes_only_its_own_connection(string description, byte[] bytes)
     {
         using var bystander = new RawConnection(fixture.Broker.Port);
         using (var connection = new RawConnection(fixture.Broker.Port))
         {
             connection.Send(bytes);
-            Assert.True(connection.IsClosedByBroker(), $"{what} got a response or left the connection open");
+            Assert.True(connection.IsClosedByBroker(), $"{description} got a response or left the connection open");
         }
 
-        AssertAnswers(bystander);
+        AssertResponds(bystander);
         RawConnection.ApiVersions(fixture.Broker.Port);
     }
 
@@ -83,7 +83,7 @@ public sealed class HostileInputTests(BrokerFixture fixture)
         Assert.False(fixture.Broker.Process.HasExited);
     }
 
-    private static void AssertAnswers(RawConnection connection)
+    private static void AssertResponds(RawConnection connection)
     {
         connection.SendFrame([0, 18, 0, 0, 0, 0, 0, 7, 0, 1, (byte)'c']);
         Assert.Equal(7, connection.ReceiveFrame()[3]);

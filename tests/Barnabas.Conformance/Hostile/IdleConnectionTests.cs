@@ -8,25 +8,25 @@ namespace Barnabas.Conformance.Hostile;
 public sealed class IdleConnectionTests
 {
     private const int Connections = 2000;
-    private const long BytesEachMax = 16 * 1024;
+    private const long MaxBytesPerConnection = 16 * 1024;
 
     [ProgramTheory]
     [InlineData(false), InlineData(true)]
-    public void Two_thousand_idle_connections_use_little_memory_and_CPU(bool wantsLogin)
+    public void Two_thousand_idle_connections_use_little_memory_and_CPU(bool useSasl)
     {
-        using var broker = BrokerProcess.Start(BrokerKind.Barnabas, wantsLogin ? SaslSettings.Broker() : null);
+        using var broker = BrokerProcess.Start(BrokerKind.Barnabas, useSasl ? SaslSettings.Broker() : null);
         var connections = new List<RawConnection>();
         try
         {
             Open(connections, broker, 200);
-            var before = ResidentBytes(broker);
+            var before = GetResidentBytes(broker);
             Open(connections, broker, Connections);
-            var each = (ResidentBytes(broker) - before) / (Connections - 200);
-            Assert.True(each <= BytesEachMax, $"{each} bytes per idle connection");
+            var bytesPerConnection = (GetResidentBytes(broker) - before) / (Connections - 200);
+            Assert.True(bytesPerConnection <= MaxBytesPerConnection, $"{bytesPerConnection} bytes per idle connection");
 
-            var used = broker.ProcessorSeconds();
+            var used = broker.GetCpuSeconds();
             Thread.Sleep(3000); // the idle period being measured
-            Assert.True(broker.ProcessorSeconds() - used < 0.3, $"{broker.ProcessorSeconds() - used} s of CPU time in 3 s of idle time");
+            Assert.True(broker.GetCpuSeconds() - used < 0.3, $"{broker.GetCpuSeconds() - used} s of CPU time in 3 s of idle time");
             RawConnection.ApiVersions(broker.Port);
         }
         finally
@@ -47,9 +47,9 @@ public sealed class IdleConnectionTests
         }
     }
 
-    private static long ResidentBytes(BrokerProcess broker)
+    private static long GetResidentBytes(BrokerProcess broker)
     {
-        using var seen = Process.GetProcessById(broker.Process.Id);
-        return seen.WorkingSet64;
+        using var process = Process.GetProcessById(broker.Process.Id);
+        return process.WorkingSet64;
     }
 }

@@ -30,7 +30,7 @@ internal sealed partial class Transcript
         using var folder = new TemporaryFolder();
         using var broker = BrokerProcess.Start(lines.Where(line => line.StartsWith("% ", StringComparison.Ordinal)).SelectMany(line => Words(line[2..]))
             .Select(setting => setting.Split('=', 2)).ToDictionary(parts => parts[0], parts => parts[1]));
-        var members = new List<Child>();
+        var members = new List<ChildProcess>();
         var (text, input, key) = (new StringBuilder(), new StringBuilder(), "");
         try
         {
@@ -56,12 +56,12 @@ internal sealed partial class Transcript
                     string[] words = [.. Words(call[2..]).Select(word => word.Replace("localhost:9092", broker.Bootstrap, StringComparison.Ordinal)
                         .Replace("DIR", folder.Path, StringComparison.Ordinal).Replace("HMAC", key, StringComparison.Ordinal))];
                     var result = run(words[0], $"{input}", words[1..]);
-                    key = Keys().Match(result.Text) is { Success: true } made ? made.Value : key;
+                    key = Hmacs().Match(result.Text) is { Success: true } match ? match.Value : key;
                     input.Clear();
-                    var answer = Same(result.Text.Replace(broker.Bootstrap, "localhost:9092", StringComparison.Ordinal).Replace(folder.Path, "DIR", StringComparison.Ordinal));
-                    foreach (var each in call == line ? answer : answer.Order(StringComparer.Ordinal))
+                    var output = Normalize(result.Text.Replace(broker.Bootstrap, "localhost:9092", StringComparison.Ordinal).Replace(folder.Path, "DIR", StringComparison.Ordinal));
+                    foreach (var outputLine in call == line ? output : output.Order(StringComparer.Ordinal))
                     {
-                        text.Append($"| {each}".TrimEnd()).Append('\n');
+                        text.Append($"| {outputLine}".TrimEnd()).Append('\n');
                     }
 
                     text.Append(result.ExitCode == 0 ? "" : $"exit {result.ExitCode}\n");
@@ -80,21 +80,21 @@ internal sealed partial class Transcript
     public void Write(string played) => File.WriteAllText(path, played);
 
     /// <summary>Fails at the first line that differs from the transcript.</summary>
-    public void Judge(string played)
+    public void AssertMatches(string played)
     {
-        var now = played.TrimEnd('\n').Split('\n');
-        var at = lines.Zip(now).TakeWhile(pair => pair.First == pair.Second).Count();
-        var call = Array.FindLastIndex(lines, Math.Min(at, lines.Length - 1), line => line.StartsWith("$ ", StringComparison.Ordinal));
-        Assert.True(at == lines.Length && at == now.Length,
-            $"{Path.GetFileName(path)}:{at + 1}, {lines[call]}\nexpected: {lines.ElementAtOrDefault(at)}\nactual:   {now.ElementAtOrDefault(at)}");
+        var actual = played.TrimEnd('\n').Split('\n');
+        var index = lines.Zip(actual).TakeWhile(pair => pair.First == pair.Second).Count();
+        var call = Array.FindLastIndex(lines, Math.Min(index, lines.Length - 1), line => line.StartsWith("$ ", StringComparison.Ordinal));
+        Assert.True(index == lines.Length && index == actual.Length,
+            $"{Path.GetFileName(path)}:{index + 1}, {lines[call]}\nexpected: {lines.ElementAtOrDefault(index)}\nactual:   {actual.ElementAtOrDefault(index)}");
     }
 
     /// <summary>
     /// Removes column widths and everything that differs between runs. The first ACL of a set has an extra space, whichever ACL that is.
     /// </summary>
-    private static IEnumerable<string> Same(string output)
+    private static IEnumerable<string> Normalize(string output)
     {
-        var text = Keys().Replace(output, "HMAC"); // This comes first, because part of an HMAC can look like an ID.
+        var text = Hmacs().Replace(output, "HMAC"); // This comes first, because part of an HMAC can look like an ID.
         text = Ids().Replace(text, "ID");
         text = Dates().Replace(text, "DATE");
         text = Times().Replace(text, "TIME");
@@ -105,16 +105,16 @@ internal sealed partial class Transcript
 
         // Drop Kafka's deprecation notices, which it prints among the records, and the APIs that only its tools know.
         return text.Length == 0 ? [] : (text.EndsWith('\n') ? text[..^1] : text).Split('\n').Select(line => line.TrimEnd())
-            .Where(line => !Other().IsMatch(line));
+            .Where(line => !IgnoredLines().IsMatch(line));
     }
 
     private static IEnumerable<string> Words(string line) => Word().Matches(line).Select(word => Quote().Replace(word.Value, ""));
 
-    private static Child Join(BrokerProcess broker, string[] arguments)
+    private static ChildProcess Join(BrokerProcess broker, string[] arguments)
     {
-        var member = Child.Start(Checkout.Program, [.. arguments, "--brokers", broker.Bootstrap, "-X", "auto.commit.interval.ms=100"]);
+        var member = ChildProcess.Start(Checkout.Program, [.. arguments, "--brokers", broker.Bootstrap, "-X", "auto.commit.interval.ms=100"]);
         var group = arguments[Array.IndexOf(arguments, "--group") + 1];
-        Patiently.Until(() => Command.Run(Checkout.Program, ["group", "lag", group, "-o", "jsonl", "--brokers", broker.Bootstrap]).Text is var lag
+        Polling.Until(() => Command.Run(Checkout.Program, ["group", "lag", group, "-o", "jsonl", "--brokers", broker.Bootstrap]).Text is var lag
             && lag.Length > 0 && !lag.Contains(":null", StringComparison.Ordinal));
         return member;
     }
@@ -129,7 +129,7 @@ internal sealed partial class Transcript
     private static partial Regex Ids();
 
     [GeneratedRegex("[0-9A-Za-z+/]{86}==")]
-    private static partial Regex Keys();
+    private static partial Regex Hmacs();
 
     [GeneratedRegex(@"\d{4}-\d\d-\d\dT\d\d:\d\d")]
     private static partial Regex Dates();
@@ -145,7 +145,7 @@ internal sealed partial class Transcript
     private static partial Regex Usable();
 
     [GeneratedRegex(@"is deprecated and will be removed|^Bootstrap metadata: |\(\d+\): UNSUPPORTED|\t\w+\(9[3-9]\): ")]
-    private static partial Regex Other();
+    private static partial Regex IgnoredLines();
 
     [GeneratedRegex(" +")]
     private static partial Regex Blanks();

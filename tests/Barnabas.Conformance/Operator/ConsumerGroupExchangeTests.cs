@@ -15,7 +15,7 @@ public sealed class ConsumerGroupExchangeTests
 {
     private static readonly Dictionary<string, string> Settings = new() { ["offsets.topic.num.partitions"] = "2" };
 
-    [BrokerTheory(Need.Program, Need.Peer, Apis = [Api.ConsumerGroupHeartbeat, Api.ConsumerGroupDescribe])]
+    [BrokerTheory(Need.Program, Need.Kafka, Apis = [Api.ConsumerGroupHeartbeat, Api.ConsumerGroupDescribe])]
     [InlineData("Barnabas", "Kafka")]
     [InlineData("Kafka", "Barnabas")]
     [Trait("Category", "Slow")]
@@ -27,16 +27,16 @@ public sealed class ConsumerGroupExchangeTests
         using (var connection = new MessageConnection(writer.Port))
         {
             CreateTopic(connection);
-            owned["m1"] = Follow(connection, "m1", 0, []);
-            owned["m2"] = Follow(connection, "m2", 0, []);
-            Patiently.Until(() =>
+            owned["m1"] = Reconcile(connection, "m1", 0, []);
+            owned["m2"] = Reconcile(connection, "m2", 0, []);
+            Polling.Until(() =>
             {
                 foreach (var (member, (epoch, partitions)) in owned.ToList())
                 {
-                    owned[member] = Follow(connection, member, epoch, partitions);
+                    owned[member] = Reconcile(connection, member, epoch, partitions);
                 }
 
-                return Describe(connection).GroupState == "Stable" && owned.Values.All(each => each.Epoch == 3);
+                return Describe(connection).GroupState == "Stable" && owned.Values.All(state => state.Epoch == 3);
             });
             Assert.Equal(ErrorCode.None, Commit(connection, "m1", owned["m1"], 41));
             before = Text(Describe(connection));
@@ -55,20 +55,20 @@ public sealed class ConsumerGroupExchangeTests
         using var reader = BrokerProcess.Start(Enum.Parse<BrokerKind>(second), Settings, writer.DataFolder, writer.ControllerPort);
         using (var connection = new MessageConnection(reader.Port))
         {
-            Patiently.Until(() => IsCoordinated(connection) && Describe(connection).ErrorCode == ErrorCode.None);
+            Polling.Until(() => HasCoordinator(connection) && Describe(connection).ErrorCode == ErrorCode.None);
             Assert.Equal(before, Text(Describe(connection)));
             foreach (var (member, (epoch, partitions)) in owned)
             {
-                var (after, still) = Follow(connection, member, epoch, partitions);
-                Assert.Equal((epoch, partitions.Count), (after, still.Count));
+                var (after, assigned) = Reconcile(connection, member, epoch, partitions);
+                Assert.Equal((epoch, partitions.Count), (after, assigned.Count));
             }
 
             Assert.Equal(before, Text(Describe(connection)));
             Assert.Equal(ErrorCode.None, Commit(connection, "m1", owned["m1"], 42));
-            Beat(connection, "m2", -1, null);
-            Patiently.Until(() =>
+            Heartbeat(connection, "m2", -1, null);
+            Polling.Until(() =>
             {
-                owned["m1"] = Follow(connection, "m1", owned["m1"].Epoch, owned["m1"].Partitions);
+                owned["m1"] = Reconcile(connection, "m1", owned["m1"].Epoch, owned["m1"].Partitions);
                 return owned["m1"].Partitions.Sum(topic => topic.Partitions.Count) == 4;
             });
         }
@@ -76,7 +76,7 @@ public sealed class ConsumerGroupExchangeTests
         reader.Terminate();
     }
 
-    [BrokerTheory(Need.Program, Need.Peer, Apis = [Api.ConsumerGroupHeartbeat, Api.ConsumerGroupDescribe, Api.JoinGroup])]
+    [BrokerTheory(Need.Program, Need.Kafka, Apis = [Api.ConsumerGroupHeartbeat, Api.ConsumerGroupDescribe, Api.JoinGroup])]
     [InlineData("Barnabas", "Kafka")]
     [InlineData("Kafka", "Barnabas")]
     [Trait("Category", "Slow")]
@@ -89,12 +89,12 @@ public sealed class ConsumerGroupExchangeTests
         using (var connection = new MessageConnection(writer.Port))
         {
             CreateTopic(connection);
-            other = Follow(connection, "m1", 0, []);
+            other = Reconcile(connection, "m1", 0, []);
             classic.Join(connection);
-            Patiently.Until(() =>
+            Polling.Until(() =>
             {
-                other = Follow(connection, "m1", other.Epoch, other.Partitions);
-                classic.Follow(connection);
+                other = Reconcile(connection, "m1", other.Epoch, other.Partitions);
+                classic.Poll(connection);
                 return Describe(connection).GroupState == "Stable" && classic.Partitions.Count == 2;
             });
             before = Text(Describe(connection));
@@ -104,16 +104,16 @@ public sealed class ConsumerGroupExchangeTests
         using var reader = BrokerProcess.Start(Enum.Parse<BrokerKind>(second), Settings, writer.DataFolder, writer.ControllerPort);
         using (var connection = new MessageConnection(reader.Port))
         {
-            Patiently.Until(() => IsCoordinated(connection) && Describe(connection).ErrorCode == ErrorCode.None);
+            Polling.Until(() => HasCoordinator(connection) && Describe(connection).ErrorCode == ErrorCode.None);
             Assert.Equal(before, Text(Describe(connection)));
             Assert.Equal(ErrorCode.None, classic.Heartbeat(connection));
-            Assert.Equal((other.Epoch, 1), (Follow(connection, "m1", other.Epoch, other.Partitions).Epoch, other.Partitions.Count));
+            Assert.Equal((other.Epoch, 1), (Reconcile(connection, "m1", other.Epoch, other.Partitions).Epoch, other.Partitions.Count));
 
             // When the last consumer-protocol member leaves, the group is downgraded to classic, and the remaining member rejoins.
-            Beat(connection, "m1", -1, null);
-            Patiently.Until(() => classic.Heartbeat(connection) == ErrorCode.RebalanceInProgress);
+            Heartbeat(connection, "m1", -1, null);
+            Polling.Until(() => classic.Heartbeat(connection) == ErrorCode.RebalanceInProgress);
             classic.Join(connection);
-            Assert.True(classic.Leads);
+            Assert.True(classic.IsLeader);
             Assert.Equal(ErrorCode.GroupIdNotFound, Describe(connection).ErrorCode);
         }
 

@@ -17,7 +17,7 @@ internal sealed class ExchangedDirectory(string path, int controllerPort) : IDis
     public int Port => _broker!.Port;
 
     /// <summary>The first warnings and errors that the broker logged.</summary>
-    public string Complaints => string.Join('\n', $"{_broker?.Process.Output}\n{_broker?.Process.Errors}".Split('\n')
+    public string Warnings => string.Join('\n', $"{_broker?.Process.Output}\n{_broker?.Process.Errors}".Split('\n')
         .Where(line => line.Contains(" WARN ", StringComparison.Ordinal) || line.Contains(" ERROR ", StringComparison.Ordinal)).Take(20));
 
     public void Start(BrokerKind kind, IReadOnlyDictionary<string, string> settings)
@@ -28,7 +28,7 @@ internal sealed class ExchangedDirectory(string path, int controllerPort) : IDis
     }
 
     /// <summary>Captures everything that the broker serves.</summary>
-    public List<string> Picture() => BrokerPicture.Take(Port);
+    public List<string> Capture() => BrokerDump.Capture(Port);
 
     /// <summary>Stops the broker with SIGTERM or SIGKILL.</summary>
     public void Stop(bool isKilled)

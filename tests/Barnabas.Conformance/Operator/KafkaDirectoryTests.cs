@@ -13,7 +13,7 @@ public sealed class KafkaDirectoryTests
 {
     private const int Steps = 150;
 
-    [BrokerTheory(Need.Program, Need.Peer, Apis = [Api.Fetch, Api.ListOffsets, Api.DescribeProducers])]
+    [BrokerTheory(Need.Program, Need.Kafka, Apis = [Api.Fetch, Api.ListOffsets, Api.DescribeProducers])]
     [InlineData(nameof(BrokerKind.Kafka), true)]
     [InlineData(nameof(BrokerKind.Kafka44), false)]
     [InlineData(nameof(BrokerKind.Kafka44), true)]
@@ -21,7 +21,7 @@ public sealed class KafkaDirectoryTests
     {
         using var folder = new TemporaryFolder();
         using var directory = new ExchangedDirectory(folder.At("data"), Ports.Take());
-        var compacting = new Dictionary<string, string>(HistorySettings.OfBroker)
+        var compacting = new Dictionary<string, string>(HistorySettings.BrokerSettings)
         {
             ["log.cleaner.enable"] = "true",
             ["log.cleaner.backoff.ms"] = "200",
@@ -32,14 +32,14 @@ public sealed class KafkaDirectoryTests
         var start = DateTimeOffset.UtcNow.AddMinutes(-50).ToUnixTimeMilliseconds();
         var history = new BrokerHistory(new HistoryOptions(7, start, HasTransactions: true));
         history.Run(Steps, directory.Port);
-        using (var more = new KafkaOnlyHistory(directory.Port))
+        using (var kafkaOnly = new KafkaOnlyHistory(directory.Port))
         {
-            more.Run();
+            kafkaOnly.Run();
         }
 
-        history.AwaitLogStarts(directory.Path);
-        var picture = Settled(directory);
-        AssertIsOfEveryKind(picture);
+        history.WaitForLogStartCheckpoint(directory.Path);
+        var picture = CaptureWhenStable(directory);
+        AssertCoversAllFeatures(picture);
         var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         directory.Stop(isKilled);
         if (Environment.GetEnvironmentVariable("BARNABAS_MAKE_CORPUS") is { } name)
@@ -47,32 +47,32 @@ public sealed class KafkaDirectoryTests
             Corpus.Pack($"{name}-{kafka}-{(isKilled ? "killed" : "clean")}", directory.Path, nowMs, picture);
         }
 
-        directory.Start(BrokerKind.Barnabas, HistorySettings.OfBroker);
-        var difference = PictureDifference.AfterRestart(picture, directory.Picture());
-        Assert.True(difference.Length == 0, $"{difference}\n{directory.Complaints}");
+        directory.Start(BrokerKind.Barnabas, HistorySettings.BrokerSettings);
+        var difference = DumpComparison.AfterRestart(picture, directory.Capture());
+        Assert.True(difference.Length == 0, $"{difference}\n{directory.Warnings}");
         Assert.True(history.Retry(directory.Port) > 3, "too few producers to retry");
     }
 
     /// <summary>Waits until the served data stops changing, because the cleaner and retention run in the background.</summary>
-    private static List<string> Settled(ExchangedDirectory directory)
+    private static List<string> CaptureWhenStable(ExchangedDirectory directory)
     {
         var watch = System.Diagnostics.Stopwatch.StartNew();
-        var before = directory.Picture();
+        var before = directory.Capture();
         while (true)
         {
             Thread.Sleep(1000); // Five rounds of the cleaner.
-            var after = directory.Picture();
+            var after = directory.Capture();
             if (after.SequenceEqual(before))
             {
                 return after;
             }
 
-            Assert.True(watch.Elapsed < Patiently.Limit, "the directory keeps changing");
+            Assert.True(watch.Elapsed < Polling.Limit, "the directory keeps changing");
             before = after;
         }
     }
 
-    private static void AssertIsOfEveryKind(List<string> picture)
+    private static void AssertCoversAllFeatures(List<string> picture)
     {
         Assert.Contains(picture, line => line.StartsWith("aborted ", StringComparison.Ordinal) && line.Contains('@'));
         var producers = picture.Where(line => line.StartsWith("producer ", StringComparison.Ordinal));

@@ -15,7 +15,7 @@ internal sealed class MovedClassicMember
     public List<int> Partitions { get; private set; } = [];
 
     /// <summary>Whether the last join made this member the group leader.</summary>
-    public bool Leads { get; private set; }
+    public bool IsLeader { get; private set; }
 
     /// <summary>Joins the group and, unless this member is the leader, fetches its assignment.</summary>
     public void Join(MessageConnection connection)
@@ -39,8 +39,8 @@ internal sealed class MovedClassicMember
         while (joined.ErrorCode == ErrorCode.MemberIdRequired);
 
         Assert.Equal(ErrorCode.None, joined.ErrorCode);
-        (_generation, Leads) = (joined.GenerationId, joined.Leader == _id);
-        if (Leads)
+        (_generation, IsLeader) = (joined.GenerationId, joined.Leader == _id);
+        if (IsLeader)
         {
             return;
         }
@@ -58,7 +58,7 @@ internal sealed class MovedClassicMember
     }
 
     /// <summary>Sends a heartbeat, and rejoins if the group is rebalancing.</summary>
-    public void Follow(MessageConnection connection)
+    public void Poll(MessageConnection connection)
     {
         if (Heartbeat(connection) == ErrorCode.RebalanceInProgress)
         {

@@ -17,27 +17,27 @@ internal static class MovedGroup
         var request = new CreateTopicsRequest { TimeoutMs = 10_000 };
         request.Topics.Add(new() { Name = "moved", NumPartitions = 4, ReplicationFactor = 1 });
         Assert.Equal(ErrorCode.None, connection.Call<CreateTopicsResponse>(request, 7).Topics[0].ErrorCode);
-        Patiently.Until(() => IsCoordinated(connection) && Describe(connection).ErrorCode == ErrorCode.GroupIdNotFound);
+        Polling.Until(() => HasCoordinator(connection) && Describe(connection).ErrorCode == ErrorCode.GroupIdNotFound);
     }
 
     /// <summary>Returns whether the group has a coordinator. The request also creates the offsets topic.</summary>
-    public static bool IsCoordinated(MessageConnection connection) =>
+    public static bool HasCoordinator(MessageConnection connection) =>
         connection.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { CoordinatorKeys = ["moved-group"] }, 6)
             .Coordinators[0].ErrorCode == ErrorCode.None;
 
     /// <summary>Sends a heartbeat, and returns the member's state after immediately accepting any new assignment.</summary>
-    public static (int Epoch, Owned Partitions) Follow(MessageConnection connection, string member, int epoch, Owned owned)
+    public static (int Epoch, Owned Partitions) Reconcile(MessageConnection connection, string member, int epoch, Owned owned)
     {
-        var answer = Beat(connection, member, epoch, owned);
-        Assert.True(answer.ErrorCode == ErrorCode.None, $"{member} {epoch}: {answer.ErrorCode} {answer.ErrorMessage}");
-        var has = answer.Assignment?.TopicPartitions.ConvertAll(topic => new ConsumerGroupHeartbeatRequest.TopicPartitionsData
+        var response = Heartbeat(connection, member, epoch, owned);
+        Assert.True(response.ErrorCode == ErrorCode.None, $"{member} {epoch}: {response.ErrorCode} {response.ErrorMessage}");
+        var assigned = response.Assignment?.TopicPartitions.ConvertAll(topic => new ConsumerGroupHeartbeatRequest.TopicPartitionsData
         {
             TopicId = topic.TopicId, Partitions = topic.Partitions,
         });
-        return (answer.MemberEpoch, has ?? owned);
+        return (response.MemberEpoch, assigned ?? owned);
     }
 
-    public static ConsumerGroupHeartbeatResponse Beat(MessageConnection connection, string member, int epoch, Owned? owned) =>
+    public static ConsumerGroupHeartbeatResponse Heartbeat(MessageConnection connection, string member, int epoch, Owned? owned) =>
         connection.Call<ConsumerGroupHeartbeatResponse>(
             new ConsumerGroupHeartbeatRequest
             {

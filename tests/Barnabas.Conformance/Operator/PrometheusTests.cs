@@ -38,7 +38,7 @@ public sealed class PrometheusTests
     ];
 
     /// <summary>A promtool lint warning about metric names that must match Kafka's.</summary>
-    private const string Habit = "non-histogram and non-summary metrics should not have";
+    private const string AllowedLintWarning = "non-histogram and non-summary metrics should not have";
 
     [BrokerFact(Need.Program, Need.Prometheus, Need.Kcat, Apis = [Api.Produce, Api.Fetch, Api.OffsetCommit])]
     public void Every_series_of_the_dashboards_is_scraped()
@@ -58,38 +58,38 @@ public sealed class PrometheusTests
               scrape_timeout: 500ms
             {Snippets.With("docs/operate/monitoring.md", "scrape_configs").Replace(":9080", $":{httpPort}")}
             """);
-        using var prometheus = Child.Start("prometheus", [$"--config.file={folder.At("prometheus.yml")}",
+        using var prometheus = ChildProcess.Start("prometheus", [$"--config.file={folder.At("prometheus.yml")}",
             $"--storage.tsdb.path={folder.At("tsdb")}", $"--web.listen-address=127.0.0.1:{prometheusPort}"], folder.Path);
         foreach (var query in KafkaDashboard.Concat(ExporterDashboard))
         {
-            var has = SpinWait.SpinUntil(() => prometheus.HasExited || Ask(prometheusPort, query).Count > 0, Patiently.Limit);
-            Assert.True(has && !prometheus.HasExited, $"no value for {query}\n{prometheus.Errors}");
+            var hasValue = SpinWait.SpinUntil(() => prometheus.HasExited || Query(prometheusPort, query).Count > 0, Polling.Limit);
+            Assert.True(hasValue && !prometheus.HasExited, $"no value for {query}\n{prometheus.Errors}");
         }
 
-        Assert.Equal([60], Ask(prometheusPort, "sum(kafka_consumergroup_lag) by (consumergroup, topic)"));
+        Assert.Equal([60], Query(prometheusPort, "sum(kafka_consumergroup_lag) by (consumergroup, topic)"));
         Kcat.Produce(broker, "t", lines).Succeeded();
         Assert.True(SpinWait.SpinUntil(
-            () => Ask(prometheusPort, "sum(increase(kafka_server_brokertopicmetrics_messagesin_total{topic=\"t\"}[1m]))") is [> 0], Patiently.Limit));
-        prometheus.Signal(Child.SigTerm);
+            () => Query(prometheusPort, "sum(increase(kafka_server_brokertopicmetrics_messagesin_total{topic=\"t\"}[1m]))") is [> 0], Polling.Limit));
+        prometheus.Signal(ChildProcess.SigTerm);
         prometheus.WaitForExit();
     }
 
     // Exit code 1 means that the text cannot be parsed, and 3 means lint warnings.
     private static void Check(string text)
     {
-        var judged = Command.Run("promtool", ["check", "metrics"], Encoding.UTF8.GetBytes(text));
-        var complaints = judged.Errors.Split('\n', StringSplitOptions.RemoveEmptyEntries);
-        Assert.True(judged.ExitCode is 0 or 3, judged.Errors);
-        Assert.All(complaints, complaint => Assert.Contains(Habit, complaint));
+        var result = Command.Run("promtool", ["check", "metrics"], Encoding.UTF8.GetBytes(text));
+        var warnings = result.Errors.Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        Assert.True(result.ExitCode is 0 or 3, result.Errors);
+        Assert.All(warnings, warning => Assert.Contains(AllowedLintWarning, warning));
     }
 
     // Returns the values of all series of the query; empty while Prometheus is starting or has not scraped yet.
-    private static List<double> Ask(int port, string query)
+    private static List<double> Query(int port, string query)
     {
         try
         {
-            var answer = Http.GetStringAsync(new Uri($"http://127.0.0.1:{port}/api/v1/query?query={Uri.EscapeDataString(query)}"));
-            using var json = JsonDocument.Parse(answer.GetAwaiter().GetResult());
+            var response = Http.GetStringAsync(new Uri($"http://127.0.0.1:{port}/api/v1/query?query={Uri.EscapeDataString(query)}"));
+            using var json = JsonDocument.Parse(response.GetAwaiter().GetResult());
             return [.. json.RootElement.GetProperty("data").GetProperty("result").EnumerateArray().Select(series =>
                 double.Parse(series.GetProperty("value")[1].GetString()!, CultureInfo.InvariantCulture))];
         }

@@ -13,7 +13,7 @@ public sealed class QuotaExchangeTests
 {
     private const int ValueBytes = 200_000, PerSecond = 10_000;
 
-    [BrokerTheory(Need.Program, Need.Peer, Apis = [Api.Produce, Api.CreateTopics])]
+    [BrokerTheory(Need.Program, Need.Kafka, Apis = [Api.Produce, Api.CreateTopics])]
     [InlineData(nameof(BrokerKind.Kafka), nameof(BrokerKind.Barnabas))]
     [InlineData(nameof(BrokerKind.Barnabas), nameof(BrokerKind.Kafka))]
     public void Quotas_apply_on_the_other_implementation(string first, string second)
@@ -37,8 +37,8 @@ public sealed class QuotaExchangeTests
 
         directory.Stop(isKilled: false);
         directory.Start(Enum.Parse<BrokerKind>(second), new Dictionary<string, string>());
-        using var again = new MessageConnection(directory.Port);
-        var produced = again.Call<ProduceResponse>(
+        using var reopened = new MessageConnection(directory.Port);
+        var produced = reopened.Call<ProduceResponse>(
             new ProduceRequest { Acks = 1, TimeoutMs = 30_000, TopicData = [new() { Name = "t", PartitionData = [new() { Records = Records() }] }] }, 9);
 
         // These bytes take 20 s at the quota's rate, of which 10 s are burst allowance.

@@ -29,12 +29,12 @@ public sealed class RunTests
     {
         using var folder = new TemporaryFolder();
         var port = Ports.Take();
-        using var child = Child.Start(Checkout.Program, ["start", "--data", folder.At("data"), "--listen", $"127.0.0.1:{port}",
+        using var child = ChildProcess.Start(Checkout.Program, ["start", "--data", folder.At("data"), "--listen", $"127.0.0.1:{port}",
             "--config", $"controller.quorum.bootstrap.servers=127.0.0.1:{Ports.Take()}"], folder.Path);
-        SpinWait.SpinUntil(() => child.HasExited || child.Output.Contains($"127.0.0.1:{port}"), Patiently.Limit);
+        SpinWait.SpinUntil(() => child.HasExited || child.Output.Contains($"127.0.0.1:{port}"), Polling.Limit);
         RawConnection.ApiVersions(port);
         Assert.Contains(folder.At("data"), child.Output + child.Errors);
-        child.Signal(Child.SigTerm);
+        child.Signal(ChildProcess.SigTerm);
         Assert.Equal(0, child.WaitForExit());
     }
 
@@ -43,15 +43,15 @@ public sealed class RunTests
     {
         using var folder = new TemporaryFolder();
         var port = Ports.Take();
-        using var child = Child.Start("qemu-x86_64", ["-cpu", "Nehalem", Checkout.Program, "start", "--data", folder.At("data"),
+        using var child = ChildProcess.Start("qemu-x86_64", ["-cpu", "Nehalem", Checkout.Program, "start", "--data", folder.At("data"),
             "--listen", $"127.0.0.1:{port}"], folder.Path);
-        SpinWait.SpinUntil(() => child.HasExited || child.Output.Contains("\"ready\""), Patiently.Limit);
+        SpinWait.SpinUntil(() => child.HasExited || child.Output.Contains("\"ready\""), Polling.Limit);
         Assert.False(child.HasExited, child.Output + child.Errors);
         var lines = Encoding.ASCII.GetBytes(string.Concat(Enumerable.Range(0, 20_000).Select(number => $"{number}\n")));
-        string[] at = ["-b", $"127.0.0.1:{port}", "-t", "old"];
-        Command.Run("kcat", [.. at, "-P", "-z", "lz4"], lines).Succeeded();
-        Assert.Equal(lines, Command.Run("kcat", [.. at, "-C", "-e", "-q"]).Succeeded().Output);
-        child.Signal(Child.SigTerm);
+        string[] target = ["-b", $"127.0.0.1:{port}", "-t", "old"];
+        Command.Run("kcat", [.. target, "-P", "-z", "lz4"], lines).Succeeded();
+        Assert.Equal(lines, Command.Run("kcat", [.. target, "-C", "-e", "-q"]).Succeeded().Output);
+        child.Signal(ChildProcess.SigTerm);
         Assert.Equal(0, child.WaitForExit());
     }
 
@@ -86,11 +86,11 @@ public sealed class RunTests
             log.segment.bytes=1073741824
             log.retention.check.interval.ms=300000
             """);
-        using var child = Child.Start(Checkout.Program, ["start", folder.At("server.properties")], folder.Path);
-        SpinWait.SpinUntil(() => child.HasExited || child.Output.Contains("ready"), Patiently.Limit);
+        using var child = ChildProcess.Start(Checkout.Program, ["start", folder.At("server.properties")], folder.Path);
+        SpinWait.SpinUntil(() => child.HasExited || child.Output.Contains("ready"), Polling.Limit);
         RawConnection.ApiVersions(controllerPort);
-        var seen = Command.Run("kcat", ["-b", $"127.0.0.1:{port}", "-L"]).Succeeded().Text;
-        Assert.Contains($"broker 1 at localhost:{port} (controller)", seen);
+        var metadata = Command.Run("kcat", ["-b", $"127.0.0.1:{port}", "-L"]).Succeeded().Text;
+        Assert.Contains($"broker 1 at localhost:{port} (controller)", metadata);
     }
 
     [ProgramFact]
@@ -98,9 +98,9 @@ public sealed class RunTests
     {
         using var broker = BrokerProcess.Start(BrokerKind.Barnabas);
         Thread.Sleep(2000); // Let the startup work finish before measuring.
-        var (before, printed) = (broker.ProcessorSeconds(), broker.Process.Output.Length + broker.Process.Errors.Length);
+        var (before, printed) = (broker.GetCpuSeconds(), broker.Process.Output.Length + broker.Process.Errors.Length);
         Thread.Sleep(3000);
         Assert.Equal(printed, broker.Process.Output.Length + broker.Process.Errors.Length);
-        Assert.True(broker.ProcessorSeconds() - before < 0.6, $"{broker.ProcessorSeconds() - before} CPU s in 3 s of idleness");
+        Assert.True(broker.GetCpuSeconds() - before < 0.6, $"{broker.GetCpuSeconds() - before} CPU s in 3 s of idleness");
     }
 }

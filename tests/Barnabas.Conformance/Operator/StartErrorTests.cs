@@ -17,14 +17,14 @@ public sealed class StartErrorTests : IDisposable
         var port = Ports.Take();
         holder.Bind(new IPEndPoint(IPAddress.Loopback, port));
         holder.Listen();
-        Assert.Contains($"{port}", Refusal(["--data", folder.At("data"), .. ListenAt(port)]));
+        Assert.Contains($"{port}", AssertStartFails(["--data", folder.At("data"), .. ListenAt(port)]));
     }
 
     [ProgramFact(Api.Metadata)]
     public void Unwritable_data_directory_is_reported()
     {
         // No user can create a directory in /proc, whereas root ignores file permissions.
-        var text = Refusal(["--data", "/proc/barnabas", .. Listen()]);
+        var text = AssertStartFails(["--data", "/proc/barnabas", .. Listen()]);
         Assert.Contains("/proc/barnabas", text);
         Assert.Contains("choose another directory with --data", text);
     }
@@ -38,7 +38,7 @@ public sealed class StartErrorTests : IDisposable
         try
         {
             File.WriteAllBytes(Path.Combine(disk, "filler"), new byte[60 * 1024]);
-            Assert.Contains("full", Refusal(["--data", Path.Combine(disk, "data"), .. Listen()]));
+            Assert.Contains("full", AssertStartFails(["--data", Path.Combine(disk, "data"), .. Listen()]));
         }
         finally
         {
@@ -50,7 +50,7 @@ public sealed class StartErrorTests : IDisposable
     public void Data_directory_of_a_running_broker_is_not_touched()
     {
         using var broker = BrokerProcess.Start(BrokerKind.Barnabas);
-        var text = Refusal(["--data", broker.DataFolder, .. Listen()]);
+        var text = AssertStartFails(["--data", broker.DataFolder, .. Listen()]);
         Assert.Contains(broker.DataFolder, text);
         RawConnection.ApiVersions(broker.Port);
     }
@@ -64,8 +64,8 @@ public sealed class StartErrorTests : IDisposable
         using var broker = BrokerProcess.Start(BrokerKind.Barnabas);
         broker.Terminate();
         var properties = Path.Combine(broker.DataFolder, "meta.properties");
-        File.WriteAllLines(properties, [.. File.ReadAllLines(properties).Where(each => !each.StartsWith(key)), line]);
-        Assert.Contains(key, Refusal(["--data", broker.DataFolder, .. Listen()]));
+        File.WriteAllLines(properties, [.. File.ReadAllLines(properties).Where(existing => !existing.StartsWith(key)), line]);
+        Assert.Contains(key, AssertStartFails(["--data", broker.DataFolder, .. Listen()]));
     }
 
     [ProgramFact(Api.Metadata)]
@@ -82,7 +82,7 @@ public sealed class StartErrorTests : IDisposable
             _ => line,
         });
         File.WriteAllLines(Path.Combine(second, "meta.properties"), lines);
-        Refusal(["--config", $"log.dirs={broker.DataFolder},{second}", .. Listen()]);
+        AssertStartFails(["--config", $"log.dirs={broker.DataFolder},{second}", .. Listen()]);
     }
 
     [ProgramFact(Api.Metadata)]
@@ -90,7 +90,7 @@ public sealed class StartErrorTests : IDisposable
     {
         using var broker = BrokerProcess.Start(BrokerKind.Barnabas);
         broker.Terminate();
-        var text = Refusal(["--data", broker.DataFolder, "--config", "node.id=7", .. Listen()]);
+        var text = AssertStartFails(["--data", broker.DataFolder, "--config", "node.id=7", .. Listen()]);
         Assert.Contains("node", text);
     }
 
@@ -100,7 +100,7 @@ public sealed class StartErrorTests : IDisposable
         var data = folder.At("photos");
         Directory.CreateDirectory(data);
         File.WriteAllText(Path.Combine(data, "holiday.jpg"), "picture");
-        Assert.Contains(data, Refusal(["--data", data, .. Listen()]));
+        Assert.Contains(data, AssertStartFails(["--data", data, .. Listen()]));
         Assert.Equal(["holiday.jpg"], Directory.EnumerateFileSystemEntries(data).Select(Path.GetFileName));
     }
 
@@ -109,7 +109,7 @@ public sealed class StartErrorTests : IDisposable
     {
         var file = folder.At("server.properties");
         File.WriteAllText(file, "# settings\nnum.partitions=3\nlog.retention.hour=5\n");
-        var text = Refusal([file, "--strict", "--data", folder.At("data"), .. Listen()]);
+        var text = AssertStartFails([file, "--strict", "--data", folder.At("data"), .. Listen()]);
         Assert.Contains("server.properties", text);
         Assert.Contains("3", text);
         Assert.Contains("log.retention.hour", text);
@@ -120,21 +120,21 @@ public sealed class StartErrorTests : IDisposable
     [InlineData("num.partitions=many", "num.partitions")]
     [InlineData("num.partitions=0", "num.partitions")]
     [InlineData("log.cleanup.policy=shred", "log.cleanup.policy")]
-    public void Invalid_value_is_reported_with_its_key(string setting, string named) =>
-        Assert.Contains(named, Refusal(["--data", folder.At("data"), "--config", setting, .. Listen()]));
+    public void Invalid_value_is_reported_with_its_key(string setting, string expectedKey) =>
+        Assert.Contains(expectedKey, AssertStartFails(["--data", folder.At("data"), "--config", setting, .. Listen()]));
 
     [ProgramFact]
     public void Non_loopback_listener_is_rejected_and_the_override_flag_is_named()
     {
-        var text = Refusal(["--data", folder.At("data"), "--listen", $"0.0.0.0:{Ports.Take()}"]);
+        var text = AssertStartFails(["--data", folder.At("data"), "--listen", $"0.0.0.0:{Ports.Take()}"]);
         Assert.Contains("--insecure-allow-public", text);
     }
 
     [ProgramFact]
     public void Missing_file_and_unknown_option_are_reported()
     {
-        Assert.Contains("missing.properties", Refusal([folder.At("missing.properties"), .. Listen()]));
-        using var child = Child.Start(Checkout.Program, ["start", "--no-such-option"], folder.Path);
+        Assert.Contains("missing.properties", AssertStartFails([folder.At("missing.properties"), .. Listen()]));
+        using var child = ChildProcess.Start(Checkout.Program, ["start", "--no-such-option"], folder.Path);
         Assert.NotEqual(0, child.WaitForExit());
         Assert.Contains("--no-such-option", child.Output + child.Errors);
     }
@@ -148,9 +148,9 @@ public sealed class StartErrorTests : IDisposable
     /// <summary>
     /// Asserts that <c>barnabas start</c> exits with code 1 and prints one line without a stack trace, and returns that line.
     /// </summary>
-    private string Refusal(string[] arguments)
+    private string AssertStartFails(string[] arguments)
     {
-        using var child = Child.Start(Checkout.Program, ["start", .. arguments], folder.Path);
+        using var child = ChildProcess.Start(Checkout.Program, ["start", .. arguments], folder.Path);
         var code = child.WaitForExit();
         var text = child.Errors.Trim();
         Assert.True(code == 1, $"exited with {code}\n{child.Output}\n{text}");

@@ -13,7 +13,7 @@ namespace Barnabas.Conformance.Operator;
 [Trait("Category", "Slow")]
 public sealed class TransactionExchangeTests
 {
-    [BrokerTheory(Need.Program, Need.Peer, Need.ConfluentPython, Apis = [Api.EndTxn])]
+    [BrokerTheory(Need.Program, Need.Kafka, Need.ConfluentPython, Apis = [Api.EndTxn])]
     [InlineData("Barnabas", "Kafka")]
     [InlineData("Kafka", "Barnabas")]
     public void Other_implementation_continues_the_transactions(string first, string second)
@@ -29,7 +29,7 @@ public sealed class TransactionExchangeTests
                 var begun = producers.Begin(id);
                 Assert.Equal(ErrorCode.None, producers.Produce(id, begun, 0, partition: 0).ErrorCode);
                 Assert.Equal(ErrorCode.None, producers.End(id, begun, commit: id == "committed").ErrorCode);
-                producers.Settled(id);
+                producers.WaitUntilSettled(id);
             }
 
             open = producers.Begin("open");
@@ -41,9 +41,9 @@ public sealed class TransactionExchangeTests
         using var reader = BrokerProcess.Start(Enum.Parse<BrokerKind>(second), null, writer.DataFolder, writer.ControllerPort);
         using var client = new MessageConnection(reader.Port);
         var after = new TransactionProducer(client);
-        Assert.Equal("CompleteCommit", after.Settled("committed").TransactionState);
-        Assert.Equal("CompleteAbort", after.Settled("aborted").TransactionState);
-        var known = after.Settled("open");
+        Assert.Equal("CompleteCommit", after.WaitUntilSettled("committed").TransactionState);
+        Assert.Equal("CompleteAbort", after.WaitUntilSettled("aborted").TransactionState);
+        var known = after.WaitUntilSettled("open");
         Assert.Equal(("Ongoing", open.ProducerId, open.ProducerEpoch), (known.TransactionState, known.ProducerId, known.ProducerEpoch));
         Assert.Equal([0, 1], known.Topics.Single().Partitions.Order());
         Assert.Equal(["committed-0"], after.ReadCommitted("t", 0));
@@ -51,11 +51,11 @@ public sealed class TransactionExchangeTests
 
         Assert.Equal(ErrorCode.None, after.Produce("open", open, 1, partition: 1).ErrorCode);
         Assert.Equal(ErrorCode.None, after.End("open", open, commit: true).ErrorCode);
-        Assert.Equal("CompleteCommit", after.Settled("open").TransactionState);
+        Assert.Equal("CompleteCommit", after.WaitUntilSettled("open").TransactionState);
         Assert.Equal(["committed-0", "open-0"], after.ReadCommitted("t", 0));
         Assert.Equal(["open-0", "open-1"], after.ReadCommitted("t", 1));
-        var begunAnew = after.Begin("committed");
-        Assert.Equal(ErrorCode.None, after.Produce("committed", begunAnew, 0, partition: 1).ErrorCode);
-        Assert.Equal(ErrorCode.None, after.End("committed", begunAnew, commit: true).ErrorCode);
+        var reinitialized = after.Begin("committed");
+        Assert.Equal(ErrorCode.None, after.Produce("committed", reinitialized, 0, partition: 1).ErrorCode);
+        Assert.Equal(ErrorCode.None, after.End("committed", reinitialized, commit: true).ErrorCode);
     }
 }

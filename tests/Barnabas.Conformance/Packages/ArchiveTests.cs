@@ -10,60 +10,60 @@ namespace Barnabas.Conformance.Packages;
 [Trait("Category", "Slow")]
 public sealed class ArchiveTests : IDisposable
 {
-    private readonly TemporaryFolder folder = new();
+    private readonly TemporaryFolder _folder = new();
 
-    public void Dispose() => folder.Dispose();
+    public void Dispose() => _folder.Dispose();
 
     [BrokerFact(Need.Linux)]
     public void X64_archive_runs_as_documented()
     {
-        using var reader = WithArchive();
+        using var runner = CreateRunnerWithArchive();
         var commands = Snippets.Commands(Snippets.With("docs/get-started/install.md", "./barnabas start server.properties"));
-        var broker = reader.Launch($"sh -e -c '{string.Join('\n', commands[..^1])}\nexec {commands[^1]} --listen 9092'");
-        Reader.AwaitReady(broker);
-        reader.Greet();
-        Reader.Stop(broker);
-        Assert.Single(Directory.GetDirectories(reader.At("."), "barnabas-*"), unpacked => Directory.Exists(Path.Join(unpacked, "data", "greetings-0")));
+        var broker = runner.Launch($"sh -e -c '{string.Join('\n', commands[..^1])}\nexec {commands[^1]} --listen 9092'");
+        PageRunner.WaitUntilReady(broker);
+        runner.AssertRoundTrip();
+        PageRunner.Stop(broker);
+        Assert.Single(Directory.GetDirectories(runner.At("."), "barnabas-*"), unpacked => Directory.Exists(Path.Join(unpacked, "data", "greetings-0")));
     }
 
     [BrokerFact(Need.Linux)]
     public void Systemd_unit_finds_the_executable_and_configuration_at_the_documented_paths()
     {
-        using var reader = WithArchive();
+        using var runner = CreateRunnerWithArchive();
         var commands = Snippets.Commands(Snippets.With("docs/deploy/systemd.md", "sudo systemctl enable").Replace("sudo ", ""));
-        reader.Run($"mkdir -p /etc/systemd/system /var/lib/barnabas\n{string.Join('\n', commands[..^1])}");
-        var unit = File.ReadLines(reader.At($"/etc/systemd/system/{commands[^1].Split(' ')[^1]}.service")).Select(line => line.Split('=', 2))
+        runner.Run($"mkdir -p /etc/systemd/system /var/lib/barnabas\n{string.Join('\n', commands[..^1])}");
+        var unit = File.ReadLines(runner.At($"/etc/systemd/system/{commands[^1].Split(' ')[^1]}.service")).Select(line => line.Split('=', 2))
             .ToLookup(line => line[0], line => line[^1]);
-        reader.Start($"env -C {unit["WorkingDirectory"].Single()} {unit["ExecStart"].Single()} --listen 9092");
-        reader.Greet();
-        Assert.True(Directory.Exists(reader.At("/var/lib/barnabas/data/greetings-0")));
+        runner.Start($"env -C {unit["WorkingDirectory"].Single()} {unit["ExecStart"].Single()} --listen 9092");
+        runner.AssertRoundTrip();
+        Assert.True(Directory.Exists(runner.At("/var/lib/barnabas/data/greetings-0")));
     }
 
     [BrokerFact(Need.Linux, Need.Kcat, Need.Arm64)]
     public void Arm64_archive_runs_in_an_emulator() =>
-        Use(Archives.Unpack("linux-arm64", folder.Path), "qemu-aarch64", "-L", "/usr/aarch64-linux-gnu");
+        AssertRoundTrip(Archives.Unpack("linux-arm64", _folder.Path), "qemu-aarch64", "-L", "/usr/aarch64-linux-gnu");
 
-    private static Reader WithArchive()
+    private static PageRunner CreateRunnerWithArchive()
     {
         Archives.Build();
-        var reader = new Reader();
+        var runner = new PageRunner();
         var archive = Directory.GetFiles(Checkout.At("artifacts/packages"), "barnabas-*-linux-x64.tar.gz").Single();
-        File.CreateSymbolicLink(reader.At(Path.GetFileName(archive)), archive);
-        return reader;
+        File.CreateSymbolicLink(runner.At(Path.GetFileName(archive)), archive);
+        return runner;
     }
 
-    private static void Use(string unpacked, params string[] emulator)
+    private static void AssertRoundTrip(string unpacked, params string[] emulator)
     {
         string[] command = [.. emulator, Path.Combine(unpacked, "barnabas"), "start", "server.properties", "--listen", "127.0.0.1:0"];
-        using var broker = Child.Start(command[0], command[1..], unpacked);
-        Patiently.Until(() => broker.HasExited || broker.Output.Contains("\"ready\"", StringComparison.Ordinal));
+        using var broker = ChildProcess.Start(command[0], command[1..], unpacked);
+        Polling.Until(() => broker.HasExited || broker.Output.Contains("\"ready\"", StringComparison.Ordinal));
         Assert.False(broker.HasExited, broker.Errors);
         var ready = broker.Output.Split('\n').Single(line => line.Contains("\"ready\"", StringComparison.Ordinal));
         var address = JsonDocument.Parse(ready).RootElement.GetProperty("clients")[0].GetString()!;
         Command.Run("kcat", ["-b", address, "-P", "-t", "greetings"], Encoding.ASCII.GetBytes("hello\n")).Succeeded();
         Assert.Equal("hello\n", Command.Run("kcat", ["-b", address, "-C", "-t", "greetings", "-e", "-q"]).Succeeded().Text);
         Assert.True(Directory.Exists(Path.Combine(unpacked, "data", "greetings-0")));
-        broker.Signal(Child.SigTerm);
+        broker.Signal(ChildProcess.SigTerm);
         Assert.Equal(0, broker.WaitForExit());
     }
 }

@@ -8,11 +8,11 @@ namespace Barnabas.Conformance.Packages;
 /// </summary>
 internal static class Archives
 {
-    private static readonly Lazy<CommandResult> Built = new(
+    private static readonly Lazy<CommandResult> BuildResult = new(
         () => Command.Run(Checkout.At("package"), ["linux-x64", "nuget"], limit: TimeSpan.FromMinutes(20)));
 
     /// <summary>Builds the packages once, and waits for that build.</summary>
-    public static void Build() => Built.Value.Succeeded();
+    public static void Build() => BuildResult.Value.Succeeded();
 
     /// <summary>Unpacks the archive of a platform into a folder, and returns the directory that contains the executable.</summary>
     public static string Unpack(string platform, string folder)

@@ -21,8 +21,8 @@ internal sealed class Container : IDisposable
         exec env -i PATH=/opt/barnabas:/usr/bin:/usr/sbin "$@"
         """;
 
-    private readonly TemporaryFolder folder = new();
-    private readonly Child process;
+    private readonly TemporaryFolder _folder = new();
+    private readonly ChildProcess _process;
 
     /// <summary>Starts a container. Each environment variable has the form NAME=VALUE.</summary>
     public Container(string[] environment, params string[] command)
@@ -33,43 +33,43 @@ internal sealed class Container : IDisposable
         Command.Run("chmod", ["1777", At("tmp")]).Succeeded();
         File.WriteAllText(At("etc/hosts"), "127.0.0.1 localhost broker\n");
         File.WriteAllText(At("etc/nsswitch.conf"), "hosts: files\n");
-        Directory.Move(Archives.Unpack("linux-x64", folder.Path), At("opt/barnabas"));
+        Directory.Move(Archives.Unpack("linux-x64", _folder.Path), At("opt/barnabas"));
         Command.Run(At("opt/barnabas/container/layout"), [At("")]).Succeeded();
 
-        string[] user = ["chroot", "--userspec=1000:1000", At(""), "sh", "-c", "cd /var/lib/kafka; exec \"$0\" \"$@\""];
-        string[] apart = ["--mount", "--net", "--uts", "--pid", "--fork", "--kill-child", "sh", "-c", Script, "sh", At("")];
-        process = Child.Start("unshare", [.. apart, .. environment, .. user, .. command]);
+        string[] chrootCommand = ["chroot", "--userspec=1000:1000", At(""), "sh", "-c", "cd /var/lib/kafka; exec \"$0\" \"$@\""];
+        string[] unshareArguments = ["--mount", "--net", "--uts", "--pid", "--fork", "--kill-child", "sh", "-c", Script, "sh", At("")];
+        _process = ChildProcess.Start("unshare", [.. unshareArguments, .. environment, .. chrootCommand, .. command]);
     }
 
     /// <summary>The container's standard output so far.</summary>
-    public string Output => process.Output;
+    public string Output => _process.Output;
 
     /// <summary>Returns the host path of a file in the container.</summary>
-    public string At(string path) => folder.At($"root/{path}");
+    public string At(string path) => _folder.At($"root/{path}");
 
     /// <summary>Waits until the output contains the text.</summary>
     public void WaitFor(string text)
     {
-        Patiently.Until(() => process.HasExited || Output.Contains(text, StringComparison.Ordinal));
-        Assert.False(process.HasExited, Output + process.Errors);
+        Polling.Until(() => _process.HasExited || Output.Contains(text, StringComparison.Ordinal));
+        Assert.False(_process.HasExited, Output + _process.Errors);
     }
 
     /// <summary>Runs a command in the container, as <c>docker exec</c> does.</summary>
     public CommandResult Run(ReadOnlyMemory<byte> input, params string[] command) =>
-        Command.Run("nsenter", ["--target", First(), "--mount", "--net", "--uts", "--root", "--wd", "--", .. command], input);
+        Command.Run("nsenter", ["--target", GetInitProcessId(), "--mount", "--net", "--uts", "--root", "--wd", "--", .. command], input);
 
     /// <summary>Sends SIGTERM to PID 1, as <c>docker stop</c> does, and returns its exit code.</summary>
     public int Stop()
     {
-        Command.Run("kill", ["-TERM", First()]).Succeeded();
-        return process.WaitForExit();
+        Command.Run("kill", ["-TERM", GetInitProcessId()]).Succeeded();
+        return _process.WaitForExit();
     }
 
     public void Dispose()
     {
-        process.Dispose();
-        folder.Dispose();
+        _process.Dispose();
+        _folder.Dispose();
     }
 
-    private string First() => File.ReadAllText($"/proc/{process.Id}/task/{process.Id}/children").Trim();
+    private string GetInitProcessId() => File.ReadAllText($"/proc/{_process.Id}/task/{_process.Id}/children").Trim();
 }

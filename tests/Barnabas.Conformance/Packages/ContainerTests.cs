@@ -8,20 +8,20 @@ namespace Barnabas.Conformance.Packages;
 [Trait("Category", "Slow")]
 public sealed class ContainerTests
 {
-    private const string Run = "/etc/kafka/docker/run";
+    private const string EntryPoint = "/etc/kafka/docker/run";
 
-    /// <summary>The log text that Testcontainers waits for. Earlier versions wait for <see cref="Started"/>.</summary>
-    private const string Running = "Transitioning from RECOVERY to RUNNING";
-    private const string Started = "[KafkaServer id=1] started";
+    /// <summary>The log text that Testcontainers waits for. Earlier versions wait for <see cref="StartedMessage"/>.</summary>
+    private const string RunningMessage = "Transitioning from RECOVERY to RUNNING";
+    private const string StartedMessage = "[KafkaServer id=1] started";
 
     [BrokerFact(Need.Linux, Need.Root, Need.Kcat)]
     public void Default_configuration_has_listeners_for_the_host_and_for_other_containers()
     {
-        using var container = new Container([], Run);
-        container.WaitFor(Running);
+        using var container = new Container([], EntryPoint);
+        container.WaitFor(RunningMessage);
         Assert.StartsWith("barnabas: unauthenticated listeners of this container let any client read, write and delete", container.Output);
-        Use(container, "localhost:9092");
-        Use(container, "broker:9093");
+        AssertRoundTrip(container, "localhost:9092");
+        AssertRoundTrip(container, "broker:9093");
         Assert.True(Directory.Exists(container.At("var/lib/kafka/data/greetings-0")));
         Assert.Contains("greetings\n", container.Run(default, "/opt/kafka/bin/kafka-topics.sh", "--bootstrap-server", "localhost:9092", "--list").Succeeded().Text);
         Assert.Equal(0, container.Stop());
@@ -47,10 +47,10 @@ public sealed class ContainerTests
                 "KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR=1",
                 "KAFKA_LOG_DIRS=/tmp/kraft-combined-logs",
             ],
-            Run);
-        container.WaitFor(Running);
-        Use(container, "localhost:9092");
-        Use(container, "broker:19092");
+            EntryPoint);
+        container.WaitFor(RunningMessage);
+        AssertRoundTrip(container, "localhost:9092");
+        AssertRoundTrip(container, "broker:19092");
         Assert.Contains("cluster.id=4L6g3nShT-eMCtK--X86sw", File.ReadAllText(container.At("tmp/kraft-combined-logs/meta.properties")));
         Assert.Equal(0, container.Stop());
     }
@@ -74,9 +74,9 @@ public sealed class ContainerTests
                 "CLUSTER_ID=MkU3OEVBNTcwNTJENDM2Qk",
             ],
             "/etc/confluent/docker/run");
-        container.WaitFor(Running);
-        Use(container, "localhost:9092");
-        Use(container, "broker:29092");
+        container.WaitFor(RunningMessage);
+        AssertRoundTrip(container, "localhost:9092");
+        AssertRoundTrip(container, "broker:29092");
         Assert.Equal(0, container.Stop());
     }
 
@@ -92,22 +92,22 @@ public sealed class ContainerTests
                 "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:29092,PLAINTEXT_HOST://localhost:9092,PLAINTEXT_INTERNAL://broker:9093",
                 "KAFKA_LOG_DIRS=/var/lib/kafka/data",
             ],
-            Run);
-        container.WaitFor(Running);
-        Use(container, "localhost:9092");
-        Use(container, "broker:9093");
+            EntryPoint);
+        container.WaitFor(RunningMessage);
+        AssertRoundTrip(container, "localhost:9092");
+        AssertRoundTrip(container, "broker:9093");
         Assert.Equal(0, container.Stop());
     }
 
     [BrokerFact(Need.Linux, Need.Root, Need.Kcat)]
     public void Mounted_configuration_file_is_used()
     {
-        using var container = new Container([], "sh", "-c", $"until [ -f /tmp/go ]; do sleep 0.1; done; exec {Run}");
+        using var container = new Container([], "sh", "-c", $"until [ -f /tmp/go ]; do sleep 0.1; done; exec {EntryPoint}");
         File.WriteAllText(container.At("mnt/shared/config/server.properties"), "listeners=PLAINTEXT://:9092,CONTROLLER://:9093\n"
             + "advertised.listeners=PLAINTEXT://localhost:9092\nlog.dirs=/tmp/logs\n");
         File.WriteAllText(container.At("tmp/go"), "");
-        container.WaitFor(Running);
-        Use(container, "localhost:9092");
+        container.WaitFor(RunningMessage);
+        AssertRoundTrip(container, "localhost:9092");
         Assert.True(Directory.Exists(container.At("tmp/logs/greetings-0")));
         Assert.Equal(0, container.Stop());
     }
@@ -116,12 +116,12 @@ public sealed class ContainerTests
     /// Testcontainers starts the container with a command that waits for a script, and writes that script once it knows the mapped port.
     /// </summary>
     [BrokerTheory(Need.Linux, Need.Root, Need.Kcat)]
-    [InlineData("Java", Running, "tmp/testcontainers_start.sh", """
+    [InlineData("Java", RunningMessage, "tmp/testcontainers_start.sh", """
         #!/bin/bash
         export KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:9092,BROKER://broker:9093
         /etc/kafka/docker/run
         """)]
-    [InlineData(".NET", Started, "testcontainers.sh", """
+    [InlineData(".NET", StartedMessage, "testcontainers.sh", """
         #!/bin/bash
         echo 'clientPort=2181' > zookeeper.properties
         zookeeper-server-start zookeeper.properties &
@@ -163,10 +163,10 @@ public sealed class ContainerTests
         Command.Run("chmod", ["777", container.At("written")]).Succeeded();
         File.Move(container.At("written"), container.At(path));
         container.WaitFor(ready);
-        Use(container, "localhost:9092");
+        AssertRoundTrip(container, "localhost:9092");
     }
 
-    private static void Use(Container container, string address)
+    private static void AssertRoundTrip(Container container, string address)
     {
         container.Run(Encoding.ASCII.GetBytes("hello\n"), "kcat", "-b", address, "-P", "-t", "greetings").Succeeded();
         Assert.StartsWith("hello\n", container.Run(default, "kcat", "-b", address, "-C", "-t", "greetings", "-e", "-q").Succeeded().Text);

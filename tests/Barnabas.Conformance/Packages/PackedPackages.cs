@@ -27,10 +27,10 @@ public sealed class PackedPackages : IDisposable
     public void Dispose() => _folder.Dispose();
 
     /// <summary>Creates an empty subfolder, which inherits the package source.</summary>
-    internal string Folder(string name) => Directory.CreateDirectory(_folder.At(name)).FullName;
+    internal string CreateFolder(string name) => Directory.CreateDirectory(_folder.At(name)).FullName;
 
     /// <summary>Runs <c>dotnet</c> and returns its output. Fails the test with the complete output if the command fails.</summary>
-    internal string Dotnet(string folder, params string[] arguments)
+    internal string RunDotnet(string folder, params string[] arguments)
     {
         var environment = new Dictionary<string, string>
         {
@@ -41,7 +41,7 @@ public sealed class PackedPackages : IDisposable
             ["MSBUILDDISABLENODEREUSE"] = "1",
             ["UseSharedCompilation"] = "false",
         };
-        using var child = Child.Start("dotnet", arguments, folder, environment);
+        using var child = ChildProcess.Start("dotnet", arguments, folder, environment);
 
         // Compiling to native code takes more than five minutes on a busy machine.
         var code = child.WaitForExit(TimeSpan.FromMinutes(15));
@@ -50,10 +50,10 @@ public sealed class PackedPackages : IDisposable
     }
 
     /// <summary>Returns the C# block of a Markdown page that starts with the given text.</summary>
-    internal static string Program(string page, string beginning)
+    internal static string ReadExample(string page, string prefix)
     {
         const RegexOptions Lines = RegexOptions.Singleline | RegexOptions.Multiline;
         var programs = Regex.Matches(File.ReadAllText(Checkout.At(page)), "^```csharp\n(.*?)^```", Lines);
-        return programs.Select(program => program.Groups[1].Value).Single(text => text.StartsWith(beginning, StringComparison.Ordinal));
+        return programs.Select(program => program.Groups[1].Value).Single(text => text.StartsWith(prefix, StringComparison.Ordinal));
     }
 }

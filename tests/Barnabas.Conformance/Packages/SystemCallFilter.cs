@@ -14,7 +14,7 @@ internal static partial class SystemCallFilter
     {
         var unit = File.ReadLines(unitFile).Select(line => line.Split('=', 2)).ToLookup(line => line[0], line => line[^1]);
         var allowed = unit["SystemCallFilter"].SelectMany(line => line.Split(' ')).Append("@default").SelectMany(Expand).Distinct().ToList();
-        var otherwise = unit["SystemCallErrorNumber"].SingleOrDefault() switch
+        var defaultAction = unit["SystemCallErrorNumber"].SingleOrDefault() switch
         {
             null => KillProcess,
             "EPERM" => ReturnEperm,
@@ -25,7 +25,7 @@ internal static partial class SystemCallFilter
         Task.Factory.StartNew(
             () =>
             {
-                Load(allowed, otherwise);
+                Load(allowed, defaultAction);
                 start();
             },
             CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default).GetAwaiter().GetResult();
@@ -35,9 +35,9 @@ internal static partial class SystemCallFilter
         : Command.Run("systemd-analyze", ["syscall-filter", name]).Succeeded().Text
             .Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Skip(1).Where(line => line[0] != '#').SelectMany(Expand);
 
-    private static void Load(List<string> allowed, uint otherwise)
+    private static void Load(List<string> allowed, uint defaultAction)
     {
-        var filter = Create(otherwise);
+        var filter = Create(defaultAction);
 
         // systemd also ignores names that libseccomp does not know.
         foreach (var number in allowed.Select(Resolve).Where(number => number >= 0))

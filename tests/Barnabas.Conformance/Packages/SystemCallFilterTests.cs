@@ -42,7 +42,7 @@ public sealed class SystemCallFilterTests
         using var http = new HttpClient();
         Assert.Contains("kafka_consumergroup_lag{", await http.GetStringAsync(new Uri($"http://127.0.0.1:{httpPort}/metrics")));
         Run(null, "topic", "delete", "t", "--execute");
-        Patiently.Until(() => Directory.GetDirectories(broker.DataFolder, "t-0*").Length == 0);
+        Polling.Until(() => Directory.GetDirectories(broker.DataFolder, "t-0*").Length == 0);
         Assert.Equal(0, broker.Terminate());
     }
 }

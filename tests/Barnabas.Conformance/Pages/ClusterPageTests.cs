@@ -12,7 +12,7 @@ namespace Barnabas.Conformance.Pages;
 [Trait("Category", "Slow")]
 public sealed partial class ClusterPageTests : IDisposable
 {
-    private readonly Reader _runner = new();
+    private readonly PageRunner _runner = new();
 
     private string AsAdmin => $"--command-config {_runner.At("admin.properties")}";
 
@@ -22,15 +22,15 @@ public sealed partial class ClusterPageTests : IDisposable
     public void Local_cluster_of_three_nodes_can_stop_one()
     {
         var program = _runner.Start($"{Snippets.With("docs/deploy/cluster.md", "--nodes 3").TrimEnd()} --listen 0");
-        _runner.Brokers = JsonDocument.Parse(Reader.ReadyLine(program)!).RootElement.GetProperty("clients")[0].GetString()!;
-        _runner.Greet();
+        _runner.Brokers = JsonDocument.Parse(PageRunner.FindReadyLine(program)!).RootElement.GetProperty("clients")[0].GetString()!;
+        _runner.AssertRoundTrip();
         var command = Snippets.With("docs/operate/brokers.md", "can-stop");
-        Assert.Equal("yes\n", Patiently.Ask(() => _runner.Try(command), result => result.ExitCode != 0).Text);
-        Reader.Stop(program);
+        Assert.Equal("yes\n", Polling.Retry(() => _runner.TryRun(command), result => result.ExitCode != 0).Text);
+        PageRunner.Stop(program);
         Assert.Equal(3, Directory.GetDirectories(_runner.At("data"), "greetings-0", SearchOption.AllDirectories).Length);
     }
 
-    [BrokerFact(Need.Linux, Need.Program, Need.Peer)]
+    [BrokerFact(Need.Linux, Need.Program, Need.Kafka)]
     public void Kafka_tool_reassigns_partitions_across_three_hosts()
     {
         StartCluster(isStatic: false);
@@ -40,7 +40,7 @@ public sealed partial class ClusterPageTests : IDisposable
         var commands = Snippets.Commands(Snippets.With("docs/operate/brokers.md", "kafka-reassign-partitions"));
         _runner.Write("plan.json", Run(commands[0]).TrimEnd().Split('\n')[^1]);
         Run(commands[1]);
-        var verified = Patiently.Ask(() => Run(commands[2]), text => text.Contains("in progress", StringComparison.Ordinal));
+        var verified = Polling.Retry(() => Run(commands[2]), text => text.Contains("in progress", StringComparison.Ordinal));
         Assert.Equal(3, verified.Split("is completed").Length - 1);
         Assert.All(["data-2", "data-3"], data => Assert.Single(Directory.GetDirectories(_runner.At(data), "orders-*")));
         Assert.Equal("hello\n", _runner.Run($"barnabas consume orders --from start -n 1 {AsAdmin}"));
@@ -60,12 +60,12 @@ public sealed partial class ClusterPageTests : IDisposable
         var nodes = StartCluster(isStatic);
 
         // In a dynamic quorum, one controller votes alone until it has added the others.
-        Patiently.Until(() => _runner.Try($"barnabas cluster can-stop 1 {AsAdmin}").ExitCode == 0);
+        Polling.Until(() => _runner.TryRun($"barnabas cluster can-stop 1 {AsAdmin}").ExitCode == 0);
         var doctor = Snippets.With("docs/deploy/cluster.md", "barnabas doctor");
-        Patiently.Until(() => _runner.Try(doctor).ExitCode == 0);
-        Assert.NotEqual(0, _runner.Try("barnabas topic list").ExitCode);
+        Polling.Until(() => _runner.TryRun(doctor).ExitCode == 0);
+        Assert.NotEqual(0, _runner.TryRun("barnabas topic list").ExitCode);
         CreateTopic("greetings", "1");
-        Array.ForEach(nodes, node => node.Signal(Child.SigKill));
+        Array.ForEach(nodes, node => node.Signal(ChildProcess.SigKill));
         Array.ForEach(nodes, node => node.WaitForExit());
 
         var command = Snippets.With("docs/operate/controller-quorum.md", "recover-quorum").Trim();
@@ -90,10 +90,10 @@ public sealed partial class ClusterPageTests : IDisposable
     private void CreateTopic(string topic, string assignment)
     {
         _runner.Run($"barnabas kafka-topics --bootstrap-server 127.0.0.1:9092 {AsAdmin} --create --topic {topic} --replica-assignment {assignment}");
-        _runner.Greet(AsAdmin, topic);
+        _runner.AssertRoundTrip(AsAdmin, topic);
     }
 
-    private Child[] StartCluster(bool isStatic)
+    private ChildProcess[] StartCluster(bool isStatic)
     {
         _runner.Run($"mkdir -p /etc/barnabas\n{MapHosts(Snippets.With("docs/deploy/cluster.md", "cert node"))}mv *.pem /etc/barnabas");
         _runner.Write("admin.properties", MapHosts(Snippets.With("docs/deploy/cluster.md", "security.protocol=SSL")));
@@ -104,7 +104,7 @@ public sealed partial class ClusterPageTests : IDisposable
         }
 
         var sections = file.Split("# The same on all nodes");
-        var nodes = new Child[3];
+        var nodes = new ChildProcess[3];
         for (var node = 1; node <= nodes.Length; node++)
         {
             var path = node == 1 ? "/etc/barnabas/server.properties" : $"server-{node}.properties";
@@ -115,7 +115,7 @@ public sealed partial class ClusterPageTests : IDisposable
             nodes[node - 1] = _runner.Launch($"barnabas start {path} --strict");
         }
 
-        Reader.AwaitReady(nodes);
+        PageRunner.WaitUntilReady(nodes);
         return nodes;
     }
 }

@@ -7,11 +7,11 @@ namespace Barnabas.Conformance.Pages;
 [Trait("Category", "Slow")]
 public sealed class OtherClientsPageTests : IDisposable
 {
-    private readonly Reader _runner = new();
+    private readonly PageRunner _runner = new();
 
     public void Dispose() => _runner.Dispose();
 
-    [BrokerFact(Need.Program, Need.Peer)]
+    [BrokerFact(Need.Program, Need.Kafka)]
     public void Java_example_prints_its_record() => AssertPrintsRecord(
         $"java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 {ApacheKafka.LogOption} -cp '{ApacheKafka.ClassPath}'",
         "Greetings.java",
@@ -35,7 +35,7 @@ public sealed class OtherClientsPageTests : IDisposable
         _runner.Write(file, source);
         var expected = Snippets.In("docs/develop/other-clients.md", "text").Single();
         var example = _runner.Launch($"{interpreter} {file}");
-        Patiently.Until(() => example.HasExited || example.Output.Contains(expected, StringComparison.Ordinal));
+        Polling.Until(() => example.HasExited || example.Output.Contains(expected, StringComparison.Ordinal));
         Assert.False(example.HasExited, example.Output + example.Errors);
     }
 }

@@ -25,7 +25,7 @@ public sealed class SecurityPageTests : IDisposable
         """;
 
     private const string AsBob = "--brokers 127.0.0.1:9094 --command-config bob.properties";
-    private readonly Reader _reader = new();
+    private readonly PageRunner _reader = new();
 
     public SecurityPageTests() =>
         _reader.Write("bob.properties", "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN", "sasl.username=bob", "sasl.password=…");
@@ -41,11 +41,11 @@ public sealed class SecurityPageTests : IDisposable
         _reader.Run(Certificates);
         Start(Snippets.With("docs/secure/tls.md", "ssl.client.auth=required"), Snippets.With("docs/secure/tls.md", "ssl.principal.mapping.rules="), Authorizer);
         _reader.Run("barnabas acl add alice all topic:greetings");
-        _reader.Greet($"{Tls} -X ssl.keystore.location=Alice.pem");
-        Assert.NotEqual(0, _reader.Try($"barnabas topic list {Tls}").ExitCode);
+        _reader.AssertRoundTrip($"{Tls} -X ssl.keystore.location=Alice.pem");
+        Assert.NotEqual(0, _reader.TryRun($"barnabas topic list {Tls}").ExitCode);
     }
 
-    [BrokerFact(Need.Program, Need.Kcat, Need.Peer)]
+    [BrokerFact(Need.Program, Need.Kcat, Need.Kafka)]
     public void Files_that_are_written_by_hand_log_in()
     {
         _reader.Run(Certificates);
@@ -54,7 +54,7 @@ public sealed class SecurityPageTests : IDisposable
         _reader.Write("java.properties", Snippets.With("docs/secure/authentication.md", "ssl.truststore.type=PEM"));
         _reader.Start("barnabas start --user admin --password-file password --tls localhost.pem --listen localhost:9092");
         _reader.Brokers = _reader.Adapt("localhost:9092");
-        _reader.Greet("--command-config admin.properties");
+        _reader.AssertRoundTrip("--command-config admin.properties");
         Assert.Equal("hello\n", _reader.Run("kcat -F admin.properties -b localhost:9092 -C -t greetings -e"));
         using var tools = new KafkaTools();
         Assert.Equal("greetings\n", tools.Run("topics", "--bootstrap-server", _reader.Brokers, "--command-config", _reader.At("java.properties"), "--list"));
@@ -63,7 +63,7 @@ public sealed class SecurityPageTests : IDisposable
     [ProgramFact]
     public void Nodes_log_in_at_each_other_with_passwords()
     {
-        Child[] nodes = [.. Enumerable.Range(0, 2).Select(i =>
+        ChildProcess[] nodes = [.. Enumerable.Range(0, 2).Select(i =>
         {
             _reader.Write($"{i}.properties", Snippets.With("docs/secure/authentication.md", "sasl.mechanism.controller.protocol=PLAIN"), $"""
                 node.id={i + 1}
@@ -75,9 +75,9 @@ public sealed class SecurityPageTests : IDisposable
                 """);
             return _reader.Launch($"barnabas start {i}.properties --strict");
         })];
-        Reader.AwaitReady(nodes);
+        PageRunner.WaitUntilReady(nodes);
         _reader.Run("echo … | barnabas user add node\nbarnabas topic create greetings --replicas 2 --config min.insync.replicas=2");
-        _reader.Greet();
+        _reader.AssertRoundTrip();
     }
 
     [ProgramFact]
@@ -86,14 +86,14 @@ public sealed class SecurityPageTests : IDisposable
         Start(WithBob, Authorizer, "barnabas.audit.file=audit.jsonl");
         var commands = Snippets.Commands(Snippets.With("docs/secure/authorization.md", "barnabas acl explain"));
         _reader.Run(string.Join('\n', commands[..^1]));
-        Assert.StartsWith("denied", _reader.Try($"{commands[^1]} 2>&1").Text);
+        Assert.StartsWith("denied", _reader.TryRun($"{commands[^1]} 2>&1").Text);
         var rules = _reader.Run("barnabas acl list").Split('\n', StringSplitOptions.RemoveEmptyEntries)[1..];
         Assert.Equal(4, rules.Length);
 
         var shown = JsonDocument.Parse(Snippets.With("docs/secure/audit-log.md", "\"outcome\"")).RootElement;
         _reader.Run("barnabas topic create orders");
         DenyBobsRecord();
-        var written = Patiently.Ask(() => File.ReadAllLines(_reader.At("audit.jsonl")).FirstOrDefault(line => line.EndsWith('}') && line.Contains("\"Produce\"")), line => line is null);
+        var written = Polling.Retry(() => File.ReadAllLines(_reader.At("audit.jsonl")).FirstOrDefault(line => line.EndsWith('}') && line.Contains("\"Produce\"")), line => line is null);
         Assert.Equal(Fields(shown), Fields(JsonDocument.Parse(written!).RootElement));
 
         static IEnumerable<string> Fields(JsonElement line) =>
@@ -103,7 +103,7 @@ public sealed class SecurityPageTests : IDisposable
         void DenyBobsRecord()
         {
             _reader.Run("barnabas acl remove bob all 'topic:*' --deny\nbarnabas acl add bob describe topic:orders");
-            Assert.NotEqual(0, _reader.Try($"echo hello | barnabas produce orders {AsBob} -X enable.idempotence=false").ExitCode);
+            Assert.NotEqual(0, _reader.TryRun($"echo hello | barnabas produce orders {AsBob} -X enable.idempotence=false").ExitCode);
         }
     }
 
@@ -111,8 +111,8 @@ public sealed class SecurityPageTests : IDisposable
     public void In_the_shadow_nothing_is_denied_and_the_log_says_what_would_be()
     {
         var broker = Start(WithBob, Authorizer, Snippets.With("docs/secure/authorization.md", "barnabas.authorizer.shadow"));
-        _reader.Greet(AsBob);
-        Patiently.Until(() => broker.Output.Contains("User:bob", StringComparison.Ordinal));
+        _reader.AssertRoundTrip(AsBob);
+        Polling.Until(() => broker.Output.Contains("User:bob", StringComparison.Ordinal));
     }
 
     [ProgramFact]
@@ -122,10 +122,10 @@ public sealed class SecurityPageTests : IDisposable
         Start(WithBob, Authorizer);
         File.AppendAllText(_reader.At("bob.properties"), _reader.Adapt("bootstrap.servers=SASL_PLAINTEXT://127.0.0.1:9094"));
         _reader.Run("barnabas topic create orders\nbarnabas acl add bob describe cluster\nbarnabas acl add bob describe topic:orders");
-        var untold = Patiently.Ask(() => _reader.Try(Ask), answer => answer.Errors.Contains("within", StringComparison.Ordinal));
+        var untold = Polling.Retry(() => _reader.TryRun(Ask), answer => answer.Errors.Contains("within", StringComparison.Ordinal));
         Assert.Equal((2, true), (untold.ExitCode, untold.Errors.Contains("describe-configs", StringComparison.Ordinal)));
         _reader.Run("barnabas acl add bob describe-configs topic:orders");
-        Assert.Contains("orders-0 would lose", Patiently.Ask(() => _reader.Try(Ask), answer => answer.ExitCode == 2).Text);
+        Assert.Contains("orders-0 would lose", Polling.Retry(() => _reader.TryRun(Ask), answer => answer.ExitCode == 2).Text);
     }
 
     [ProgramFact]
@@ -138,7 +138,7 @@ public sealed class SecurityPageTests : IDisposable
         Assert.All(["reports", "producer_byte_rate", "connection_creation_rate"], word => Assert.Contains(word, left));
     }
 
-    private Child Start(params string[] settings)
+    private ChildProcess Start(params string[] settings)
     {
         _reader.Write("server.properties", settings);
         return _reader.Start("barnabas start server.properties");

@@ -8,7 +8,7 @@ namespace Barnabas.Conformance.Pages;
 [Trait("Category", "Slow")]
 public sealed partial class TutorialPageTests : IDisposable
 {
-    private readonly Reader _runner = new();
+    private readonly PageRunner _runner = new();
 
     public void Dispose() => _runner.Dispose();
 
@@ -18,7 +18,7 @@ public sealed partial class TutorialPageTests : IDisposable
         var start = Snippets.Commands(Snippets.With("README.md", "./barnabas start"))[0];
         var broker = _runner.Start(start.Replace("start ", "start --listen 9092"));
         Follow(Snippets.In("README.md", "console"));
-        Reader.Stop(broker);
+        PageRunner.Stop(broker);
         Assert.True(Directory.Exists(_runner.At("data/greetings-0")));
     }
 
@@ -27,14 +27,14 @@ public sealed partial class TutorialPageTests : IDisposable
     {
         _runner.Write("cluster.properties", Snippets.With("docs/get-started/tutorial-cluster.md", "controller.quorum.voters"));
         var starts = Snippets.Commands(Snippets.With("docs/get-started/tutorial-cluster.md", "node.id=1"));
-        Child[] nodes = [.. starts.Select(start => _runner.Launch($"{start} --strict"))];
-        Reader.AwaitReady(nodes);
+        ChildProcess[] nodes = [.. starts.Select(start => _runner.Launch($"{start} --strict"))];
+        PageRunner.WaitUntilReady(nodes);
         Follow(Snippets.Under("docs/get-started/tutorial-cluster.md", "2. Create a topic and produce records"));
         Follow(Snippets.Under("docs/get-started/tutorial-cluster.md", "3. Consume the records"));
 
         var stopping = Snippets.Under("docs/get-started/tutorial-cluster.md", "4. Stop a broker");
         Follow(stopping[..1]);
-        Reader.Stop(nodes[1]);
+        PageRunner.Stop(nodes[1]);
         Follow(stopping[1..]);
 
         _runner.Start(starts[1]);
@@ -62,7 +62,7 @@ public sealed partial class TutorialPageTests : IDisposable
             // A person types more slowly than the cluster converges, so read-only commands are repeated.
             var isReadOnly = command.Contains("describe", StringComparison.Ordinal) || command.Contains("can-stop", StringComparison.Ordinal);
             var expected = Normalize(output);
-            Assert.Equal(expected, Patiently.Ask(() => Normalize(_runner.Try($"{command} 2>&1").Text), actual => isReadOnly && actual != expected));
+            Assert.Equal(expected, Polling.Retry(() => Normalize(_runner.TryRun($"{command} 2>&1").Text), actual => isReadOnly && actual != expected));
         }
     }
 }

@@ -7,7 +7,7 @@ namespace Barnabas.Conformance.RealInput;
 /// <summary>Produces the file lists of all installed Debian packages, with one record per line.</summary>
 public sealed class FileListTests
 {
-    private const int BytesMin = 1_000_000;
+    private const int MinBytes = 1_000_000;
 
     [BrokerFact(Need.Kcat, Need.DpkgQuery, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets])]
     [Trait("Category", "Slow")]
@@ -38,7 +38,7 @@ public sealed class FileListTests
         broker.Terminate();
         for (var bits = 0; bits < Kcat.Codecs.Length; bits++)
         {
-            var batches = Batch.InFolder(broker.PartitionFolders(Kcat.Codecs[bits]).Single());
+            var batches = Batch.ReadFromFolder(broker.PartitionFolders(Kcat.Codecs[bits]).Single());
             Assert.Contains(batches, batch => batch.Codec == bits);
             Assert.Equal(lines.Count(b => b == '\n'), batches.Sum(batch => batch.Records));
             Assert.DoesNotContain(batches, batch => batch.Codec != bits && batch.Codec != 0);
@@ -48,17 +48,17 @@ public sealed class FileListTests
         }
     }
 
-    private static Passage Record(byte[] frame, ConcurrentDictionary<(uint Crc, int Attributes), bool> sent)
+    private static ProxyAction Record(byte[] frame, ConcurrentDictionary<(uint Crc, int Attributes), bool> sent)
     {
         if (frame[0] == 0 && frame[1] == (int)Api.Produce)
         {
-            foreach (var batch in Batch.InFrame(frame))
+            foreach (var batch in Batch.FindInFrame(frame))
             {
                 sent[(batch.Crc, batch.Attributes)] = true;
             }
         }
 
-        return Passage.Forward;
+        return ProxyAction.Forward;
     }
 
     /// <summary>Returns the lines of all file lists, except for empty lines, which kcat drops.</summary>
@@ -68,25 +68,25 @@ public sealed class FileListTests
         var lists = Command.Run("dpkg-query", ["-L", .. packages.Where(name => name.Length > 0)]).Succeeded().Output;
         var lines = new MemoryStream(lists.Length);
         var last = (byte)'\n';
-        foreach (var each in lists)
+        foreach (var current in lists)
         {
-            if (each != '\n' || last != '\n')
+            if (current != '\n' || last != '\n')
             {
-                lines.WriteByte(each);
+                lines.WriteByte(current);
             }
 
-            last = each;
+            last = current;
         }
 
-        Assert.True(lines.Length > BytesMin, $"only {lines.Length} bytes of file lists");
+        Assert.True(lines.Length > MinBytes, $"only {lines.Length} bytes of file lists");
         return lines.ToArray();
     }
 
     /// <summary>Like Assert.Equal, which is too slow at reporting a difference in megabytes of data.</summary>
-    private static void AssertSame(byte[] expected, string what, byte[] actual)
+    private static void AssertSame(byte[] expected, string label, byte[] actual)
     {
         var at = expected.AsSpan().CommonPrefixLength(actual);
         Assert.True(at == expected.Length && at == actual.Length,
-            $"{what}: {actual.Length} of {expected.Length} bytes were consumed, and they match up to byte {at}");
+            $"{label}: {actual.Length} of {expected.Length} bytes were consumed, and they match up to byte {at}");
     }
 }

@@ -21,7 +21,7 @@ public sealed class ReleasedDirectoryTests
         get
         {
             var archives = new TheoryData<string, int, bool>();
-            foreach (var release in Corpus.ClusterNames.Select(name => name[..name.IndexOf(Corpus.ClusterMark, StringComparison.Ordinal)])
+            foreach (var release in Corpus.ClusterNames.Select(name => name[..name.IndexOf(Corpus.ClusterNameMarker, StringComparison.Ordinal)])
                 .Append(Environment.GetEnvironmentVariable("BARNABAS_MAKE_CORPUS")).OfType<string>().Distinct())
             {
                 foreach (var (nodeCount, isKilled) in ((int, bool)[])[(1, false), (1, true), (3, false), (3, true)])
@@ -37,7 +37,7 @@ public sealed class ReleasedDirectoryTests
     [ProgramTheory(Api.CreateTopics), MemberData(nameof(Archives))]
     public async Task Records_offsets_users_ACLs_and_quotas_of_a_release_are_intact(string release, int nodeCount, bool isKilled)
     {
-        var name = $"{release}{Corpus.ClusterMark}{nodeCount}-{(isKilled ? "killed" : "clean")}";
+        var name = $"{release}{Corpus.ClusterNameMarker}{nodeCount}-{(isKilled ? "killed" : "clean")}";
         if (release == Environment.GetEnvironmentVariable("BARNABAS_MAKE_CORPUS") && !Corpus.ClusterNames.Contains(name))
         {
             await CreateArchiveAsync(name, nodeCount, isKilled);
@@ -48,10 +48,10 @@ public sealed class ReleasedDirectoryTests
         var nodes = Start(nodeCount, entry.DataDirectory, Checkout.Program);
         try
         {
-            Assert.Equal(entry.Picture, await DescribeAsync(nodes[0].Bootstrap));
+            Assert.Equal(entry.Dump, await DescribeAsync(nodes[0].Bootstrap));
 
             var ready = nodes[0].Process;
-            Patiently.Until(() => ready.Output.Contains("\"ready\"", StringComparison.Ordinal));
+            Polling.Until(() => ready.Output.Contains("\"ready\"", StringComparison.Ordinal));
             var line = ready.Output.Split('\n').Single(line => line.Contains("\"ready\"", StringComparison.Ordinal));
             await using var alice = new Admin(new AdminOptions
             {
@@ -83,7 +83,7 @@ public sealed class ReleasedDirectoryTests
         ["log.retention.ms"] = "-1",
         ["log.cleaner.backoff.ms"] = $"{int.MaxValue}",
         ["offsets.retention.minutes"] = $"{int.MaxValue}",
-    }, program, dataFolderOf: id => Path.Combine(data, $"node-{id}"), clusterId: ClusterId);
+    }, program, getDataFolder: id => Path.Combine(data, $"node-{id}"), clusterId: ClusterId);
 
     private static async Task CreateArchiveAsync(string name, int nodeCount, bool isKilled)
     {
@@ -92,7 +92,7 @@ public sealed class ReleasedDirectoryTests
         try
         {
             await FillAsync(nodes[0].Bootstrap);
-            var picture = await DescribeAsync(nodes[0].Bootstrap);
+            var dump = await DescribeAsync(nodes[0].Bootstrap);
             if (isKilled)
             {
                 Array.ForEach(nodes, node => node.Freeze());
@@ -103,7 +103,7 @@ public sealed class ReleasedDirectoryTests
                 Assert.All(nodes, node => Assert.Equal(0, node.Terminate()));
             }
 
-            Corpus.Pack(name, folder.Path, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), picture);
+            Corpus.Pack(name, folder.Path, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), dump);
         }
         finally
         {
@@ -170,7 +170,7 @@ public sealed class ReleasedDirectoryTests
         var options = new ConsumerOptions { BootstrapServers = bootstrap, OffsetReset = OffsetReset.Earliest };
         await using var consumer = new Consumer<string, string>(options);
         consumer.Assign(new TopicPartition("orders", 0), new("orders", 1), new("orders", 2), new("orders-private", 0));
-        using var limit = new CancellationTokenSource(Patiently.Limit);
+        using var limit = new CancellationTokenSource(Polling.Limit);
         await foreach (var record in consumer.ReadAsync(limit.Token).Take(100))
         {
             lines.Add($"record {record.Partition} {record.Offset} {record.Key} {record.Value}");

@@ -46,7 +46,7 @@ public sealed class RollingUpgradeTests
                     });
                     writer.Write(RecordsPerRestart);
                     Assert.Equal(0, await restart);
-                    Patiently.Until(() => nodes.All(HasFullIsrs));
+                    Polling.Until(() => nodes.All(HasFullIsrs));
 
                     // The group continues at the offsets that it committed under the previous mix of versions.
                     string[] consume = ["consume", "kept", "--brokers", bootstrap, "--group", "readers", "--from", "start", "-n", $"{RecordsPerRestart}"];

@@ -11,7 +11,7 @@ public sealed class AclDirectoryTests
 {
     private const string Authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 
-    [PeerFact(Need.Peer, Need.Program)]
+    [PeerFact(Need.Kafka, Need.Program)]
     public void Acls_move_between_Kafka_and_Barnabas()
     {
         using var folder = new TemporaryFolder();
@@ -48,13 +48,13 @@ public sealed class AclDirectoryTests
             using var connection = new MessageConnection(kafka.Port);
 
             // Kafka accepts clients before it has loaded its ACLs.
-            Patiently.Until(() => connection.Call<DescribeAclsResponse>(
+            Polling.Until(() => connection.Call<DescribeAclsResponse>(
                 new DescribeAclsRequest
                 {
                     ResourceTypeFilter = 1, ResourceNameFilter = null, PatternTypeFilter = 1, PrincipalFilter = null, HostFilter = null, Operation = 1, PermissionType = 1,
                 },
                 3)
-                .Resources.Select(rule => rule.ResourceName).Order().SequenceEqual(["hidden", "seen"]), "the ACLs of both brokers");
+                .Resources.Select(resource => resource.ResourceName).Order().SequenceEqual(["hidden", "seen"]), "the ACLs of both brokers");
         }
     }
 

@@ -11,7 +11,7 @@ namespace Barnabas.Conformance.Security;
 [Trait("Category", "Slow")]
 public sealed partial class PageTests : IDisposable
 {
-    private const string Starts = "barnabas start ", Refused = "# fails";
+    private const string StartPrefix = "barnabas start ", FailsMarker = "# fails";
     private readonly TemporaryFolder folder = new();
     private readonly Dictionary<string, string> path;
 
@@ -33,27 +33,27 @@ public sealed partial class PageTests : IDisposable
     {
         string[] commands = [.. Snippets.Under("docs/secure/authentication.md", "Quickstart").SelectMany(Snippets.Commands)];
         Assert.InRange(commands.Length, 5, 10);
-        using var machine = new Machines(1);
-        Child? broker = null;
+        using var machine = new VirtualHosts(1);
+        ChildProcess? broker = null;
         try
         {
             foreach (var command in commands.Where(CanRun))
             {
-                var running = machine.Start(1, "sh", ["-c", command.StartsWith(Starts, StringComparison.Ordinal) ? $"exec {command}" : command], folder.At("reader"), path);
-                if (command.StartsWith(Starts, StringComparison.Ordinal))
+                var running = machine.Start(1, "sh", ["-c", command.StartsWith(StartPrefix, StringComparison.Ordinal) ? $"exec {command}" : command], folder.At("reader"), path);
+                if (command.StartsWith(StartPrefix, StringComparison.Ordinal))
                 {
                     broker = running;
-                    Patiently.Until(() => broker.HasExited || broker.Output.Contains("\"ready\"", StringComparison.Ordinal));
+                    Polling.Until(() => broker.HasExited || broker.Output.Contains("\"ready\"", StringComparison.Ordinal));
                     Assert.False(broker.HasExited, broker.Errors);
                     continue;
                 }
 
                 using (running)
                 {
-                    running.EndInput();
+                    running.CloseInput();
                     var code = running.WaitForExit();
-                    Assert.True(code == 0 != command.Contains(Refused, StringComparison.Ordinal), $"{command}\nexited with {code}\n{running.Output}\n{running.Errors}");
-                    Assert.True(!Reads().IsMatch(command) || running.Output.Contains("hello\n", StringComparison.Ordinal), $"{command}\nread {running.Output}");
+                    Assert.True(code == 0 != command.Contains(FailsMarker, StringComparison.Ordinal), $"{command}\nexited with {code}\n{running.Output}\n{running.Errors}");
+                    Assert.True(!ConsumesRecords().IsMatch(command) || running.Output.Contains("hello\n", StringComparison.Ordinal), $"{command}\nread {running.Output}");
                 }
             }
         }
@@ -67,7 +67,7 @@ public sealed partial class PageTests : IDisposable
 
     /// <summary>Commands of Kafka's tools or kcat are skipped if those are not installed.</summary>
     private static bool CanRun(string command) =>
-        Needs.Missing(command.StartsWith("kafka-", StringComparison.Ordinal) ? [Need.Peer] : command.StartsWith("kcat", StringComparison.Ordinal) ? [Need.Kcat] : []) is null;
+        Needs.GetSkipReason(command.StartsWith("kafka-", StringComparison.Ordinal) ? [Need.Kafka] : command.StartsWith("kcat", StringComparison.Ordinal) ? [Need.Kcat] : []) is null;
 
     private void AddProgram(string name, string command)
     {
@@ -79,5 +79,5 @@ public sealed partial class PageTests : IDisposable
     }
 
     [GeneratedRegex(" consume |^kcat .*-C|console-consumer")]
-    private static partial Regex Reads();
+    private static partial Regex ConsumesRecords();
 }

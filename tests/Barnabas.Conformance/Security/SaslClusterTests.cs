@@ -7,16 +7,16 @@ namespace Barnabas.Conformance.Security;
 public sealed class SaslClusterTests : IDisposable
 {
     private readonly TemporaryFolder folder = new();
-    private readonly TestAuthority authority = new();
+    private readonly TestCertificateAuthority authority = new();
 
-    private static readonly string[] Login =
+    private static readonly string[] KcatSaslOptions =
     [
         "-X", "security.protocol=SASL_PLAINTEXT", "-X", "sasl.mechanism=PLAIN", "-X", $"sasl.username={SaslSettings.User}", "-X",
         $"sasl.password={SaslSettings.Password}",
     ];
 
     [ConfigKey("sasl.mechanism.controller.protocol"), ConfigKey("sasl.mechanism.inter.broker.protocol")]
-    [BrokerFact(Need.Peer, Need.Kcat, Apis = [Api.CreateTopics])]
+    [BrokerFact(Need.Kafka, Need.Kcat, Apis = [Api.CreateTopics])]
     public void Three_combined_nodes_authenticate_and_replicate()
     {
         // Sessions expire during the test, so the nodes must reauthenticate.
@@ -31,36 +31,36 @@ public sealed class SaslClusterTests : IDisposable
         }
     }
 
-    [BrokerFact(Need.Peer, Need.Kcat, Apis = [Api.CreateTopics])]
+    [BrokerFact(Need.Kafka, Need.Kcat, Apis = [Api.CreateTopics])]
     public void Barnabas_broker_joins_a_Kafka_cluster_over_TLS()
     {
         using var kafka = BrokerProcess.Start(BrokerKind.Kafka, OverTls());
-        using var ours = BrokerProcess.Join(kafka, 2, changes: OverTls());
-        CheckReplication(kafka, ours);
+        using var barnabas = BrokerProcess.Join(kafka, 2, changes: OverTls());
+        CheckReplication(kafka, barnabas);
     }
 
-    [BrokerFact(Need.Peer, Need.Kcat, Apis = [Api.CreateTopics])]
+    [BrokerFact(Need.Kafka, Need.Kcat, Apis = [Api.CreateTopics])]
     public void Kafka_broker_joins_a_Barnabas_cluster_over_TLS()
     {
-        using var ours = BrokerProcess.Start(BrokerKind.Barnabas, OverTls());
-        using var kafka = BrokerProcess.Join(ours, 2, BrokerKind.Kafka, OverTls());
-        CheckReplication(ours, kafka);
+        using var barnabas = BrokerProcess.Start(BrokerKind.Barnabas, OverTls());
+        using var kafka = BrokerProcess.Join(barnabas, 2, BrokerKind.Kafka, OverTls());
+        CheckReplication(barnabas, kafka);
     }
 
-    [BrokerFact(Need.Peer, Apis = [Api.CreateTopics])]
+    [BrokerFact(Need.Kafka, Apis = [Api.CreateTopics])]
     public void Users_and_tokens_in_a_directory_written_by_Kafka_can_authenticate()
     {
-        using var kafka = BrokerProcess.Start(BrokerKind.Kafka, SaslSettings.Broker(), peerFeatures: ["--add-scram", "SCRAM-SHA-512=[name=carol,password=pw]"]);
+        using var kafka = BrokerProcess.Start(BrokerKind.Kafka, SaslSettings.Broker(), kafkaFormatArguments: ["--add-scram", "SCRAM-SHA-512=[name=carol,password=pw]"]);
         var file = SaslSettings.Write(folder, "carol", SaslSettings.Client("SCRAM-SHA-512", "carol", "pw"));
         using var tools = new KafkaTools();
-        var made = tools.Run("delegation-tokens", "--bootstrap-server", kafka.Bootstrap, "--command-config",
+        var created = tools.Run("delegation-tokens", "--bootstrap-server", kafka.Bootstrap, "--command-config",
             SaslSettings.Write(folder, "admin", SaslSettings.Client("PLAIN")), "--create", "--max-life-time-period", "-1");
-        var row = made.Split('\n', StringSplitOptions.RemoveEmptyEntries)[^1].Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
+        var row = created.Split('\n', StringSplitOptions.RemoveEmptyEntries)[^1].Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
         var token = SaslSettings.Write(folder, "token", SaslSettings.Client("SCRAM-SHA-256", row[0], row[1], " tokenauth=\"true\""));
         kafka.Terminate();
-        using var ours = BrokerProcess.Start(BrokerKind.Barnabas, SaslSettings.Broker(), kafka.DataFolder, kafka.ControllerPort);
-        tools.Run("topics", "--bootstrap-server", ours.Bootstrap, "--command-config", token, "--list");
-        tools.Run("topics", "--bootstrap-server", ours.Bootstrap, "--command-config", file, "--list");
+        using var barnabas = BrokerProcess.Start(BrokerKind.Barnabas, SaslSettings.Broker(), kafka.DataFolder, kafka.ControllerPort);
+        tools.Run("topics", "--bootstrap-server", barnabas.Bootstrap, "--command-config", token, "--list");
+        tools.Run("topics", "--bootstrap-server", barnabas.Bootstrap, "--command-config", file, "--list");
     }
 
     public void Dispose() => folder.Dispose();
@@ -71,7 +71,7 @@ public sealed class SaslClusterTests : IDisposable
     private Dictionary<string, string> OverTls()
     {
         var (port, settings) = (Ports.Take(), SaslSettings.Cluster());
-        File.WriteAllText(folder.At($"{port}.pem"), authority.Store());
+        File.WriteAllText(folder.At($"{port}.pem"), authority.IssueKeystore());
         File.WriteAllText(folder.At($"{port}-trusted.pem"), authority.Pem);
         return new(settings)
         {
@@ -91,8 +91,8 @@ public sealed class SaslClusterTests : IDisposable
         using var tools = new KafkaTools();
         tools.Run("topics", "--bootstrap-server", second.Bootstrap, "--command-config", file, "--create", "--topic", "both", "--partitions", "4",
             "--replication-factor", "2", "--config", "min.insync.replicas=2");
-        Kcat.Produce(first, "both", "one\ntwo\n"u8.ToArray(), [.. Login, "-X", "acks=all"]).Succeeded();
-        Kcat.Produce(second, "both", "three\n"u8.ToArray(), [.. Login, "-X", "acks=all"]).Succeeded();
-        Assert.Equal(["one", "three", "two"], Kcat.Consume(second, "both", Login).Succeeded().Text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Order());
+        Kcat.Produce(first, "both", "one\ntwo\n"u8.ToArray(), [.. KcatSaslOptions, "-X", "acks=all"]).Succeeded();
+        Kcat.Produce(second, "both", "three\n"u8.ToArray(), [.. KcatSaslOptions, "-X", "acks=all"]).Succeeded();
+        Assert.Equal(["one", "three", "two"], Kcat.Consume(second, "both", KcatSaslOptions).Succeeded().Text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Order());
     }
 }

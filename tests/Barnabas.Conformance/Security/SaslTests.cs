@@ -17,7 +17,7 @@ public sealed class SaslTests : IDisposable
 
     private string Bootstrap => broker.Value.Bootstrap;
 
-    [BrokerFact(Need.Peer, Apis = [Api.CreateTopics])]
+    [BrokerFact(Need.Kafka, Apis = [Api.CreateTopics])]
     public void Kafkas_tools_authenticate_with_each_mechanism_and_fail_with_a_wrong_password()
     {
         var admin = SaslSettings.Write(folder, "admin", SaslSettings.Client("PLAIN"));
@@ -32,21 +32,21 @@ public sealed class SaslTests : IDisposable
         foreach (var mechanism in (string[])["SCRAM-SHA-256", "SCRAM-SHA-512"])
         {
             Assert.Equal("t\n", Tool(SaslSettings.Write(folder, mechanism, SaslSettings.Client(mechanism, "carol", "pw")), "topics", "--list"));
-            var refused = Run(SaslSettings.Write(folder, "wrong", SaslSettings.Client(mechanism, "carol", "PW")), "topics", "--list");
-            Assert.Contains($"invalid credentials with SASL mechanism {mechanism}", refused.Text + refused.Errors);
+            var rejected = Run(SaslSettings.Write(folder, "wrong", SaslSettings.Client(mechanism, "carol", "PW")), "topics", "--list");
+            Assert.Contains($"invalid credentials with SASL mechanism {mechanism}", rejected.Text + rejected.Errors);
         }
 
         Tool(admin, "configs", "--alter", "--entity-type", "users", "--entity-name", "carol", "--delete-config", "SCRAM-SHA-256");
-        var gone = Run(SaslSettings.Write(folder, "gone", SaslSettings.Client("SCRAM-SHA-256", "carol", "pw")), "topics", "--list");
-        Assert.Contains("invalid credentials", gone.Text + gone.Errors);
+        var deleted = Run(SaslSettings.Write(folder, "gone", SaslSettings.Client("SCRAM-SHA-256", "carol", "pw")), "topics", "--list");
+        Assert.Contains("invalid credentials", deleted.Text + deleted.Errors);
     }
 
-    [BrokerFact(Need.Peer, Apis = [Api.CreateTopics])]
+    [BrokerFact(Need.Kafka, Apis = [Api.CreateTopics])]
     public void Kafkas_delegation_token_tool_works_unchanged()
     {
         var admin = SaslSettings.Write(folder, "admin", SaslSettings.Client("PLAIN"));
-        var made = Tool(admin, "delegation-tokens", "--create", "--max-life-time-period", "-1", "--renewer-principal", "User:bob");
-        var row = made.Split('\n', StringSplitOptions.RemoveEmptyEntries)[^1].Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
+        var created = Tool(admin, "delegation-tokens", "--create", "--max-life-time-period", "-1", "--renewer-principal", "User:bob");
+        var row = created.Split('\n', StringSplitOptions.RemoveEmptyEntries)[^1].Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
         var (id, hmac) = (row[0], row[1]);
         var program = SaslSettings.Write(folder, "program", SaslSettings.Client("SCRAM-SHA-256", id, hmac, " tokenauth=\"true\""));
         Assert.Contains("ApiVersions", Tool(program, "broker-api-versions"));
@@ -73,12 +73,12 @@ public sealed class SaslTests : IDisposable
         });
         var file = SaslSettings.Write(
             folder, "dave", "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=OAUTHBEARER", $"sasl.oauthbearer.token.endpoint.url={new Uri(folder.At("token")).AbsoluteUri}");
-        var good = new SigningCredentials(new RsaSecurityKey(rsa), "RS256");
-        List(good).Succeeded();
+        var valid = new SigningCredentials(new RsaSecurityKey(rsa), "RS256");
+        List(valid).Succeeded();
         List(new(new ECDsaSecurityKey(curve), "ES256")).Succeeded();
         Assert.All(
-            [List(new(new RsaSecurityKey(forged), "RS256")), List(good, issuer: "https://other.example.org"), List(good, audience: "mail")],
-            refused => Assert.Contains("invalid_token", refused.Errors));
+            [List(new(new RsaSecurityKey(forged), "RS256")), List(valid, issuer: "https://other.example.org"), List(valid, audience: "mail")],
+            rejected => Assert.Contains("invalid_token", rejected.Errors));
 
         CommandResult List(SigningCredentials key, string issuer = Issuer, string audience = "kafka")
         {

@@ -7,7 +7,7 @@ namespace Barnabas.Conformance.Security;
 public sealed class TlsClientTests(TlsFixture fixture) : IClassFixture<TlsFixture>
 {
     /// <summary>Without the TLS alert, the Java client assumes a network failure and retries forever.</summary>
-    [BrokerTheory(Need.Peer)]
+    [BrokerTheory(Need.Kafka)]
     [InlineData("none")]
     [InlineData("expired")]
     [InlineData("stranger")]
@@ -16,8 +16,8 @@ public sealed class TlsClientTests(TlsFixture fixture) : IClassFixture<TlsFixtur
         var client = fixture.JavaClient(kind switch
         {
             "none" => null,
-            "expired" => fixture.Authority.Issue(new TestCertificate { Lasts = TimeSpan.FromDays(-1) }),
-            _ => new TestAuthority().Issue(),
+            "expired" => fixture.Authority.Issue(new TestCertificateOptions { Validity = TimeSpan.FromDays(-1) }),
+            _ => new TestCertificateAuthority().Issue(),
         });
         var result = Command.Run(ApacheKafka.Launcher, ["topics", "--bootstrap-server", fixture.Bootstrap, "--list", "--command-config", client]);
         Assert.NotEqual(0, result.ExitCode);
@@ -25,17 +25,17 @@ public sealed class TlsClientTests(TlsFixture fixture) : IClassFixture<TlsFixtur
     }
 
     /// <summary>The JVM updates a connection's keys after a number of bytes, which this test lowers.</summary>
-    [BrokerFact(Need.Peer)]
+    [BrokerFact(Need.Kafka)]
     public void Frequent_key_updates_lose_no_records()
     {
         using var folder = new TemporaryFolder();
         File.WriteAllText(folder.At("java.security"), "jdk.tls.keyLimits=AES/GCM/NoPadding KeyUpdate 2^20, ChaCha20-Poly1305 KeyUpdate 2^20\n");
         var client = fixture.JavaClient(fixture.Authority.Issue());
         var options = $"KAFKA_JVM_OPTS=-Xmx256m -XX:TieredStopAtLevel=1 -Djava.security.properties={folder.At("java.security")}";
-        string[] at = ["--bootstrap-server", fixture.Bootstrap, "--command-config", client, "--topic", "keys", "--num-records", "60000"];
-        var written = Command.Run("/usr/bin/env", [options, ApacheKafka.Launcher, "producer-perf-test", .. at, "--record-size", "1000", "--throughput", "-1"]).Succeeded();
+        string[] arguments = ["--bootstrap-server", fixture.Bootstrap, "--command-config", client, "--topic", "keys", "--num-records", "60000"];
+        var written = Command.Run("/usr/bin/env", [options, ApacheKafka.Launcher, "producer-perf-test", .. arguments, "--record-size", "1000", "--throughput", "-1"]).Succeeded();
         Assert.Contains("60000 records sent", written.Text);
-        var read = Command.Run("/usr/bin/env", [options, ApacheKafka.Launcher, "consumer-perf-test", .. at, "--timeout", "30000"]).Succeeded();
+        var read = Command.Run("/usr/bin/env", [options, ApacheKafka.Launcher, "consumer-perf-test", .. arguments, "--timeout", "30000"]).Succeeded();
         Assert.Contains(", 60000, ", read.Text);
     }
 }
@@ -51,7 +51,7 @@ public sealed class TlsFixture : IDisposable
     public TlsFixture()
     {
         File.WriteAllText(AuthorityFile, Authority.Pem);
-        File.WriteAllText(_folder.At("broker.pem"), Authority.Store(new TestCertificate { Subject = "CN=broker" }));
+        File.WriteAllText(_folder.At("broker.pem"), Authority.IssueKeystore(new TestCertificateOptions { Subject = "CN=broker" }));
         _broker = new(() => BrokerProcess.Start(new Dictionary<string, string>
         {
             ["listeners"] = $"SSL://127.0.0.1:{_port}",
@@ -62,7 +62,7 @@ public sealed class TlsFixture : IDisposable
         }));
     }
 
-    internal TestAuthority Authority { get; } = new();
+    internal TestCertificateAuthority Authority { get; } = new();
 
     internal BrokerProcess Broker => _broker.Value;
 
@@ -78,7 +78,7 @@ public sealed class TlsFixture : IDisposable
         List<string> lines = ["security.protocol=SSL", "ssl.truststore.type=PEM", $"ssl.truststore.location={AuthorityFile}"];
         if (certificate is not null)
         {
-            File.WriteAllText(store, Authority.StoreOf(certificate));
+            File.WriteAllText(store, Authority.CreateKeystore(certificate));
             lines.AddRange(["ssl.keystore.type=PEM", $"ssl.keystore.location={store}"]);
         }
 

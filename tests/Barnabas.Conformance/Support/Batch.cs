@@ -11,7 +11,7 @@ internal readonly record struct Batch(long BaseOffset, uint Crc, int Attributes,
     public int Codec => Attributes & 7;
 
     /// <summary>Reads the batch headers of all segments of a partition, in order.</summary>
-    public static List<Batch> InFolder(string folder)
+    public static List<Batch> ReadFromFolder(string folder)
     {
         var batches = new List<Batch>();
         foreach (var file in Directory.EnumerateFiles(folder, "*.log").Order())
@@ -19,7 +19,7 @@ internal readonly record struct Batch(long BaseOffset, uint Crc, int Attributes,
             var bytes = File.ReadAllBytes(file);
             for (var at = 0; IsBatch(bytes, at, out var length); at += length)
             {
-                batches.Add(At(bytes, at));
+                batches.Add(ReadHeader(bytes, at));
             }
         }
 
@@ -27,13 +27,13 @@ internal readonly record struct Batch(long BaseOffset, uint Crc, int Attributes,
     }
 
     /// <summary>Returns the headers of everything in a request that looks like a batch. The result can include false positives.</summary>
-    public static IEnumerable<Batch> InFrame(byte[] frame)
+    public static IEnumerable<Batch> FindInFrame(byte[] frame)
     {
         for (var at = 0; at < frame.Length; at++)
         {
             if (IsBatch(frame, at, out _))
             {
-                yield return At(frame, at);
+                yield return ReadHeader(frame, at);
             }
         }
     }
@@ -50,7 +50,7 @@ internal readonly record struct Batch(long BaseOffset, uint Crc, int Attributes,
         return length >= HeaderBytes && length <= bytes.Length - at;
     }
 
-    private static Batch At(byte[] bytes, int at) => new(
+    private static Batch ReadHeader(byte[] bytes, int at) => new(
         BinaryPrimitives.ReadInt64BigEndian(bytes.AsSpan(at)),
         BinaryPrimitives.ReadUInt32BigEndian(bytes.AsSpan(at + 17)),
         BinaryPrimitives.ReadInt16BigEndian(bytes.AsSpan(at + 21)),

@@ -8,13 +8,13 @@ internal sealed class BrokerFactAttribute : FactAttribute
 {
     private readonly Need[] needs;
 
-    public BrokerFactAttribute(params Need[] needs) => Skip = Target.Missing(this.needs = needs, []);
+    public BrokerFactAttribute(params Need[] needs) => Skip = Target.GetSkipReason(this.needs = needs, []);
 
     /// <summary>The APIs that the test requires.</summary>
     public Api[] Apis
     {
         get;
-        set => Skip = Target.Missing(needs, field = value);
+        set => Skip = Target.GetSkipReason(needs, field = value);
     } = [];
 }
 
@@ -24,13 +24,13 @@ internal sealed class BrokerTheoryAttribute : TheoryAttribute
 {
     private readonly Need[] needs;
 
-    public BrokerTheoryAttribute(params Need[] needs) => Skip = Target.Missing(this.needs = needs, []);
+    public BrokerTheoryAttribute(params Need[] needs) => Skip = Target.GetSkipReason(this.needs = needs, []);
 
     /// <summary>The APIs that the test requires.</summary>
     public Api[] Apis
     {
         get;
-        set => Skip = Target.Missing(needs, field = value);
+        set => Skip = Target.GetSkipReason(needs, field = value);
     } = [];
 }
 
@@ -38,12 +38,12 @@ internal sealed class BrokerTheoryAttribute : TheoryAttribute
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class ProgramFactAttribute : FactAttribute
 {
-    public ProgramFactAttribute(params Api[] apis) => Skip = Target.MissingProgram(apis);
+    public ProgramFactAttribute(params Api[] apis) => Skip = Target.GetProgramSkipReason(apis);
 }
 
 /// <summary>A theory about the barnabas executable. Skipped when the target is Kafka.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class ProgramTheoryAttribute : TheoryAttribute
 {
-    public ProgramTheoryAttribute(params Api[] apis) => Skip = Target.MissingProgram(apis);
+    public ProgramTheoryAttribute(params Api[] apis) => Skip = Target.GetProgramSkipReason(apis);
 }

@@ -17,15 +17,15 @@ public class BrokerFixture : IDisposable
     internal string NewName(string stem) => $"{stem}-{Interlocked.Increment(ref names)}";
 
     /// <summary>Runs a tool against this broker.</summary>
-    internal string Tool(string name, params string[] arguments) => Tools.Run(name, ["--bootstrap-server", Broker.Bootstrap, .. arguments]);
+    internal string RunTool(string name, params string[] arguments) => Tools.Run(name, ["--bootstrap-server", Broker.Bootstrap, .. arguments]);
 
     /// <summary>Repeats a tool until its output shows a change, because brokers apply metadata slightly after the controller.</summary>
-    internal string ToolUntil(Func<string, bool> seen, string name, params string[] arguments)
+    internal string RunToolUntil(Func<string, bool> isExpected, string name, params string[] arguments)
     {
         for (var tries = 1; ; tries++)
         {
-            var text = Tool(name, arguments);
-            if (seen(text) || tries == 20)
+            var text = RunTool(name, arguments);
+            if (isExpected(text) || tries == 20)
             {
                 return text;
             }
@@ -33,7 +33,7 @@ public class BrokerFixture : IDisposable
     }
 
     /// <summary>Runs a tool against this broker with the given standard input.</summary>
-    internal string ToolWithInput(string input, string name, params string[] arguments) =>
+    internal string RunToolWithInput(string input, string name, params string[] arguments) =>
         Tools.RunWithInput(input, name, ["--bootstrap-server", Broker.Bootstrap, .. arguments]).Succeeded().Text;
 
     public void Dispose()

@@ -23,36 +23,36 @@ internal enum BrokerKind
 /// </summary>
 internal sealed class BrokerProcess : IDisposable
 {
-    private readonly TemporaryFolder? ownFolder;
-    private readonly Dictionary<string, string> settings;
-    private readonly string moreListeners;
-    private Child? process;
+    private readonly TemporaryFolder? _tempFolder;
+    private readonly Dictionary<string, string> _settings;
+    private readonly string _extraListeners;
+    private ChildProcess? process;
     private BrokerProcess? controller;
 
     // The cluster ID, if several controllers bootstrap the cluster together.
-    private string? quorum;
+    private string? _quorumClusterId;
 
     // The virtual host on which the broker runs, or null for the local host.
-    private (Machines All, int Number)? machine;
+    private (VirtualHosts All, int Number)? _host;
 
     private BrokerProcess(BrokerKind kind, string? dataFolder, int controllerPort, IReadOnlyDictionary<string, string>? changes)
     {
         Kind = kind;
         ControllerPort = controllerPort;
-        ownFolder = new TemporaryFolder();
-        DataFolder = dataFolder ?? ownFolder.At("data");
-        settings = Defaults();
+        _tempFolder = new TemporaryFolder();
+        DataFolder = dataFolder ?? _tempFolder.At("data");
+        _settings = Defaults();
         foreach (var setting in kind == BrokerKind.Barnabas ? Target.Settings : [])
         {
-            settings[setting[0]] = setting[1];
+            _settings[setting[0]] = setting[1];
         }
 
         foreach (var (key, value) in changes ?? new Dictionary<string, string>())
         {
-            settings[key] = value;
+            _settings[key] = value;
         }
 
-        moreListeners = settings.Remove("listeners", out var more) ? "," + more : "";
+        _extraListeners = _settings.Remove("listeners", out var more) ? "," + more : "";
     }
 
     public BrokerKind Kind { get; }
@@ -74,15 +74,15 @@ internal sealed class BrokerProcess : IDisposable
         .First(line => line.StartsWith("cluster.id=", StringComparison.Ordinal))["cluster.id=".Length..];
 
     /// <summary>Additional arguments for formatting a Kafka cluster.</summary>
-    public string[] PeerFeatures { get; private init; } = [];
+    public string[] KafkaFormatArguments { get; private init; } = [];
 
     /// <summary>HOST:PORT of the controller's listener.</summary>
     public string BootstrapController => $"{Address}:{ControllerPort}";
 
     /// <summary>The broker's configuration file, which is written when the broker starts.</summary>
-    public string PropertiesFile => ownFolder!.At("server.properties");
+    public string PropertiesFile => _tempFolder!.At("server.properties");
 
-    public Child Process => process ?? throw new InvalidOperationException("the broker is not running");
+    public ChildProcess Process => process ?? throw new InvalidOperationException("the broker is not running");
 
     /// <summary>Starts the broker under test, on an empty folder or on <paramref name="dataFolder"/>.</summary>
     public static BrokerProcess Start(IReadOnlyDictionary<string, string>? changes = null, string? dataFolder = null) =>
@@ -94,10 +94,10 @@ internal sealed class BrokerProcess : IDisposable
     /// voter set includes it; 0 selects a free port.
     /// </summary>
     public static BrokerProcess Start(BrokerKind kind, IReadOnlyDictionary<string, string>? changes = null, string? dataFolder = null,
-        int controllerPort = 0, string[]? peerFeatures = null)
+        int controllerPort = 0, string[]? kafkaFormatArguments = null)
     {
         var port = controllerPort == 0 ? Ports.Take() : controllerPort;
-        var broker = new BrokerProcess(kind, dataFolder, port, changes) { PeerFeatures = peerFeatures ?? [] };
+        var broker = new BrokerProcess(kind, dataFolder, port, changes) { KafkaFormatArguments = kafkaFormatArguments ?? [] };
         try
         {
             broker.Start();
@@ -112,19 +112,19 @@ internal sealed class BrokerProcess : IDisposable
 
     /// <summary>Starts a cluster of combined nodes, each on a separate virtual host if hosts are given.</summary>
     public static BrokerProcess[] StartQuorum(
-        int count, IReadOnlyDictionary<string, string>? changes = null, string? program = null, Machines? machines = null, Func<int, string>? dataFolderOf = null,
+        int count, IReadOnlyDictionary<string, string>? changes = null, string? program = null, VirtualHosts? hosts = null, Func<int, string>? getDataFolder = null,
         string? clusterId = null)
     {
         var cluster = clusterId ?? NewClusterId();
-        BrokerProcess[] brokers = [.. Enumerable.Range(1, count).Select(id => new BrokerProcess(BrokerKind.Barnabas, dataFolderOf?.Invoke(id), Ports.Take(), changes)
+        BrokerProcess[] brokers = [.. Enumerable.Range(1, count).Select(id => new BrokerProcess(BrokerKind.Barnabas, getDataFolder?.Invoke(id), Ports.Take(), changes)
         {
-            quorum = cluster, Program = program ?? Checkout.Program, machine = machines is null ? null : (machines, id),
+            _quorumClusterId = cluster, Program = program ?? Checkout.Program, _host = hosts is null ? null : (hosts, id),
         })];
         var voters = string.Join(',', brokers.Select((broker, index) => $"{index + 1}@{broker.BootstrapController}"));
         for (var i = 0; i < count; i++)
         {
-            brokers[i].settings["node.id"] = $"{i + 1}";
-            brokers[i].settings["controller.quorum.voters"] = voters;
+            brokers[i]._settings["node.id"] = $"{i + 1}";
+            brokers[i]._settings["controller.quorum.voters"] = voters;
         }
 
         try
@@ -145,8 +145,8 @@ internal sealed class BrokerProcess : IDisposable
         BrokerProcess controller, int nodeId, BrokerKind kind = BrokerKind.Barnabas, IReadOnlyDictionary<string, string>? changes = null)
     {
         var broker = new BrokerProcess(kind, null, controller.ControllerPort, changes) { controller = controller };
-        broker.settings["process.roles"] = "broker";
-        broker.settings["node.id"] = $"{nodeId}";
+        broker._settings["process.roles"] = "broker";
+        broker._settings["node.id"] = $"{nodeId}";
         try
         {
             broker.Start();
@@ -176,27 +176,27 @@ internal sealed class BrokerProcess : IDisposable
 
     private void Launch()
     {
-        settings["listeners"] = $"PLAINTEXT://{Bootstrap}{(controller is null ? $",CONTROLLER://{BootstrapController}" : "")}{moreListeners}";
-        settings.TryAdd("advertised.listeners", $"PLAINTEXT://{Bootstrap}{moreListeners}");
-        if (quorum is null)
+        _settings["listeners"] = $"PLAINTEXT://{Bootstrap}{(controller is null ? $",CONTROLLER://{BootstrapController}" : "")}{_extraListeners}";
+        _settings.TryAdd("advertised.listeners", $"PLAINTEXT://{Bootstrap}{_extraListeners}");
+        if (_quorumClusterId is null)
         {
-            settings["controller.quorum.bootstrap.servers"] = BootstrapController;
+            _settings["controller.quorum.bootstrap.servers"] = BootstrapController;
         }
 
-        settings.TryAdd("log.dirs", DataFolder);
-        File.WriteAllLines(PropertiesFile, settings.Select(setting => $"{setting.Key}={setting.Value}"));
+        _settings.TryAdd("log.dirs", DataFolder);
+        File.WriteAllLines(PropertiesFile, _settings.Select(setting => $"{setting.Key}={setting.Value}"));
         if (Kind != BrokerKind.Barnabas && !File.Exists(Path.Combine(DataFolder, "meta.properties")))
         {
             string[] cluster = controller is null ? ["--standalone", "-t", NewClusterId()] : ["-t", controller.ClusterId];
-            Format(["format", .. cluster, "-c", PropertiesFile, .. PeerFeatures]);
+            Format(["format", .. cluster, "-c", PropertiesFile, .. KafkaFormatArguments]);
         }
 
         process?.Dispose();
         process = Kind != BrokerKind.Barnabas
-            ? Child.Start(ApacheKafka.GetLauncher(PeerVersion), ["server", PropertiesFile], ownFolder!.Path, PeerEnvironment)
-            : machine is { } at
-                ? at.All.Start(at.Number, Program, ["start", PropertiesFile, "--insecure-allow-public", "--verbose"], ownFolder!.Path, QuorumEnvironment)
-                : Child.Start(Program, ["start", PropertiesFile], ownFolder!.Path, QuorumEnvironment);
+            ? ChildProcess.Start(ApacheKafka.GetLauncher(KafkaVersion), ["server", PropertiesFile], _tempFolder!.Path, KafkaEnvironment)
+            : _host is { } at
+                ? at.All.Start(at.Number, Program, ["start", PropertiesFile, "--insecure-allow-public", "--verbose"], _tempFolder!.Path, QuorumEnvironment)
+                : ChildProcess.Start(Program, ["start", PropertiesFile], _tempFolder!.Path, QuorumEnvironment);
     }
 
     private void Format(string[] arguments)
@@ -204,23 +204,23 @@ internal sealed class BrokerProcess : IDisposable
         // The tools in the shared JVM are those of Kafka 4.3.1.
         using var tools = new KafkaTools();
         (Kind == BrokerKind.Kafka ? tools.RunWithInput("", "storage", arguments)
-            : Command.Run("/usr/bin/env", [$"KAFKA_VERSION={PeerVersion}", ApacheKafka.GetLauncher(PeerVersion), "storage", .. arguments])).Succeeded();
+            : Command.Run("/usr/bin/env", [$"KAFKA_VERSION={KafkaVersion}", ApacheKafka.GetLauncher(KafkaVersion), "storage", .. arguments])).Succeeded();
     }
 
     /// <summary>Kills the process with SIGKILL.</summary>
     public void Kill()
     {
-        Process.Signal(Child.SigKill);
+        Process.Signal(ChildProcess.SigKill);
         Process.WaitForExit();
     }
 
     /// <summary>Suspends the process, leaving its connections open.</summary>
-    public void Freeze() => Process.Signal(Child.SigStop);
+    public void Freeze() => Process.Signal(ChildProcess.SigStop);
 
     /// <summary>Sends SIGTERM, and returns the exit code.</summary>
     public int Terminate()
     {
-        Process.Signal(Child.SigTerm);
+        Process.Signal(ChildProcess.SigTerm);
         return Process.WaitForExit();
     }
 
@@ -229,7 +229,7 @@ internal sealed class BrokerProcess : IDisposable
         Directory.EnumerateDirectories(DataFolder, $"{topic}-*").Where(folder => int.TryParse(folder.Split('-')[^1], out _)).Order();
 
     /// <summary>Returns the CPU time that the process has used, in seconds.</summary>
-    public double ProcessorSeconds()
+    public double GetCpuSeconds()
     {
         using var seen = System.Diagnostics.Process.GetProcessById(Process.Id);
         return seen.TotalProcessorTime.TotalSeconds;
@@ -238,19 +238,19 @@ internal sealed class BrokerProcess : IDisposable
     public void Dispose()
     {
         process?.Dispose();
-        ownFolder?.Dispose();
+        _tempFolder?.Dispose();
     }
 
-    private IPAddress Address => machine is { } at ? at.All.AddressOf(at.Number) : IPAddress.Loopback;
+    private IPAddress Address => _host is { } at ? at.All.GetAddress(at.Number) : IPAddress.Loopback;
 
-    private string PeerVersion => Kind == BrokerKind.Kafka44 ? "4.4.0" : "4.3.1";
+    private string KafkaVersion => Kind == BrokerKind.Kafka44 ? "4.4.0" : "4.3.1";
 
-    private Dictionary<string, string> PeerEnvironment => new()
+    private Dictionary<string, string> KafkaEnvironment => new()
     {
-        ["KAFKA_VERSION"] = PeerVersion,
+        ["KAFKA_VERSION"] = KafkaVersion,
     };
 
-    private Dictionary<string, string> QuorumEnvironment => quorum is null ? [] : new() { ["CLUSTER_ID"] = quorum };
+    private Dictionary<string, string> QuorumEnvironment => _quorumClusterId is null ? [] : new() { ["CLUSTER_ID"] = _quorumClusterId };
 
     private static Dictionary<string, string> Defaults() => new()
     {
@@ -293,7 +293,7 @@ internal sealed class BrokerProcess : IDisposable
             }
             catch (Exception error) when (error is SocketException or EndOfStreamException)
             {
-                Assert.True(watch.Elapsed < Patiently.Limit, $"no response within {Patiently.Limit.TotalSeconds} s\n{Process.Output}\n{Process.Errors}");
+                Assert.True(watch.Elapsed < Polling.Limit, $"no response within {Polling.Limit.TotalSeconds} s\n{Process.Output}\n{Process.Errors}");
                 Thread.Sleep(20);
             }
         }

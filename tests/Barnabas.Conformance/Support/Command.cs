@@ -40,8 +40,8 @@ internal static class Command
         var output = new MemoryStream();
         var reading = process.StandardOutput.BaseStream.CopyToAsync(output);
         var errors = process.StandardError.ReadToEndAsync();
-        var writing = Feed(process, input);
-        if (!process.WaitForExit(limit ??= Patiently.Limit))
+        var writing = WriteInputAsync(process, input);
+        if (!process.WaitForExit(limit ??= Polling.Limit))
         {
             process.Kill(entireProcessTree: true);
             throw new TimeoutException($"{program} {string.Join(' ', start.ArgumentList)} did not exit within {limit.Value.TotalSeconds} s\n{errors.Result}");
@@ -52,7 +52,7 @@ internal static class Command
         return new CommandResult(name, process.ExitCode, output.ToArray(), errors.Result);
     }
 
-    private static async Task Feed(Process process, ReadOnlyMemory<byte> input)
+    private static async Task WriteInputAsync(Process process, ReadOnlyMemory<byte> input)
     {
         try
         {

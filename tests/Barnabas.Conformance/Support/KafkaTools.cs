@@ -23,9 +23,9 @@ public sealed class KafkaTools : IDisposable
 
     static KafkaTools() => AppDomain.CurrentDomain.ProcessExit += (_, _) =>
     {
-        while (Idle.TryPop(out var left))
+        while (Idle.TryPop(out var remaining))
         {
-            End(left);
+            KillHost(remaining);
         }
     };
 
@@ -40,15 +40,15 @@ public sealed class KafkaTools : IDisposable
         var inTime = reading.Wait(Limit);
         if (!inTime || reading.Result is null)
         {
-            End(host);
+            KillHost(host);
             host = null; // The next tool starts a new JVM.
-            var what = inTime ? "terminated its JVM" : "timed out";
-            throw new InvalidOperationException($"{name} {string.Join(' ', arguments)} {what}");
+            var failure = inTime ? "terminated its JVM" : "timed out";
+            throw new InvalidOperationException($"{name} {string.Join(' ', arguments)} {failure}");
         }
 
-        var answer = reading.Result.Split(' ');
-        return new CommandResult($"{name} {string.Join(' ', arguments)}", int.Parse(answer[0]), Convert.FromBase64String(answer[1]),
-            Encoding.UTF8.GetString(Convert.FromBase64String(answer[2])));
+        var response = reading.Result.Split(' ');
+        return new CommandResult($"{name} {string.Join(' ', arguments)}", int.Parse(response[0]), Convert.FromBase64String(response[1]),
+            Encoding.UTF8.GetString(Convert.FromBase64String(response[2])));
     }
 
     /// <summary>Runs a tool that must succeed, and returns its output.</summary>
@@ -64,10 +64,10 @@ public sealed class KafkaTools : IDisposable
         host = null;
     }
 
-    private static void End(Process ended)
+    private static void KillHost(Process process)
     {
-        ended.Kill();
-        ended.Dispose();
+        process.Kill();
+        process.Dispose();
     }
 
     private static Process StartHost()

@@ -35,10 +35,10 @@ internal sealed partial class LoopFileSystem : IDisposable
     private string Image => folder.At("image");
 
     /// <summary>The reason why loop file systems are unavailable, or null.</summary>
-    public static string? Missing { get; } = Try();
+    public static string? SkipReason { get; } = Probe();
 
     /// <summary>Simulates a power failure: unflushed data is lost, and all further writes fail.</summary>
-    public void Cut()
+    public void CutPower()
     {
         using var root = Open(Path);
         if (Control(root, Shutdown, NoLogFlush) != 0)
@@ -78,16 +78,16 @@ internal sealed partial class LoopFileSystem : IDisposable
         folder.Dispose();
     }
 
-    private static string? Try()
+    private static string? Probe()
     {
-        if (Needs.Missing([Need.Linux, Need.Root]) is { } reason)
+        if (Needs.GetSkipReason([Need.Linux, Need.Root]) is { } reason)
         {
             return reason;
         }
 
         try
         {
-            using var tried = new LoopFileSystem(16);
+            using var probe = new LoopFileSystem(16);
             return null;
         }
         catch (Exception e)
@@ -130,7 +130,7 @@ internal sealed partial class LoopFileSystem : IDisposable
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class PowerCutFactAttribute : FactAttribute
 {
-    public PowerCutFactAttribute() => Skip = PowerCuts.Missing;
+    public PowerCutFactAttribute() => Skip = PowerCuts.SkipReason;
 }
 
 /// <summary>The settings of the power failure tests. Stateless.</summary>
@@ -142,14 +142,14 @@ internal static class PowerCuts
     public static int Count => int.Parse(Environment.GetEnvironmentVariable(Option) ?? "4", CultureInfo.InvariantCulture);
 
     /// <summary>The reason to skip the tests, or null.</summary>
-    public static string? Missing => Environment.GetEnvironmentVariable(Option) is null
+    public static string? SkipReason => Environment.GetEnvironmentVariable(Option) is null
         ? $"set {Option} to the number of power failures to simulate"
-        : Target.Missing([Need.Root], []) ?? LoopFileSystem.Missing;
+        : Target.GetSkipReason([Need.Root], []) ?? LoopFileSystem.SkipReason;
 }
 
 /// <summary>A theory that simulates power failures. Skipped, with the reason, if that is not possible.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class PowerCutTheoryAttribute : TheoryAttribute
 {
-    public PowerCutTheoryAttribute() => Skip = PowerCuts.Missing;
+    public PowerCutTheoryAttribute() => Skip = PowerCuts.SkipReason;
 }

@@ -28,9 +28,9 @@ internal sealed class MessageConnection(int port, int timeoutMs = 60_000) : IDis
     public T Receive<T>(short version)
         where T : IMessage<T>
     {
-        var answer = FrameCodec.DecodeResponse<T>(connection.ReceiveFrame(), version, out var correlationId);
+        var response = FrameCodec.DecodeResponse<T>(connection.ReceiveFrame(), version, out var correlationId);
         Assert.Equal(received++, correlationId);
-        return answer;
+        return response;
     }
 
     /// <summary>Sends a request and waits for its response.</summary>

@@ -6,16 +6,16 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Support;
 
 /// <summary>What a <see cref="Proxy"/> does with a frame.</summary>
-internal enum Passage
+internal enum ProxyAction
 {
     /// <summary>Forwards the frame.</summary>
     Forward,
 
     /// <summary>Drops the frame, and keeps the connection open.</summary>
-    Swallow,
+    Drop,
 
     /// <summary>Drops the frame, and closes the connection.</summary>
-    Cut,
+    Disconnect,
 }
 
 /// <summary>
@@ -25,13 +25,13 @@ internal sealed class Proxy : IDisposable
 {
     private readonly Socket listener = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
     private readonly List<Socket> open = [];
-    private volatile bool ended;
+    private volatile bool _isDisposed;
 
     /// <summary>Called with each request frame, without its length prefix.</summary>
-    public Func<byte[], Passage> OnRequest { get; set; } = _ => Passage.Forward;
+    public Func<byte[], ProxyAction> OnRequest { get; set; } = _ => ProxyAction.Forward;
 
     /// <summary>Called with the API key and each response frame, without its length prefix.</summary>
-    public Func<int, byte[], Passage> OnResponse { get; set; } = (_, _) => Passage.Forward;
+    public Func<int, byte[], ProxyAction> OnResponse { get; set; } = (_, _) => ProxyAction.Forward;
 
     /// <summary>The port that clients connect to.</summary>
     public int Port { get; } = Ports.Take();
@@ -44,16 +44,16 @@ internal sealed class Proxy : IDisposable
         listener.Listen();
         Run(() =>
         {
-            while (!ended)
+            while (!_isDisposed)
             {
-                Pass(listener.Accept(), brokerPort);
+                ProxyConnection(listener.Accept(), brokerPort);
             }
         });
     }
 
     public void Dispose()
     {
-        ended = true;
+        _isDisposed = true;
         listener.Dispose();
         lock (open)
         {
@@ -78,7 +78,7 @@ internal sealed class Proxy : IDisposable
         thread.Start();
     }
 
-    private void Pass(Socket client, int brokerPort)
+    private void ProxyConnection(Socket client, int brokerPort)
     {
         var broker = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         client.NoDelay = true;
@@ -94,7 +94,7 @@ internal sealed class Proxy : IDisposable
             using (broker)
             {
                 broker.Connect(IPAddress.Loopback, brokerPort);
-                Run(() => Pump(broker, client, frame => OnResponse(ApiOf(apis, frame), frame)));
+                Run(() => Pump(broker, client, frame => OnResponse(TakeApiKey(apis, frame), frame)));
                 Pump(client, broker, frame =>
                 {
                     lock (apis)
@@ -108,7 +108,7 @@ internal sealed class Proxy : IDisposable
         });
     }
 
-    private static int ApiOf(Dictionary<int, int> apis, byte[] response)
+    private static int TakeApiKey(Dictionary<int, int> apis, byte[] response)
     {
         lock (apis)
         {
@@ -116,7 +116,7 @@ internal sealed class Proxy : IDisposable
         }
     }
 
-    private static void Pump(Socket from, Socket to, Func<byte[], Passage> judge)
+    private static void Pump(Socket from, Socket to, Func<byte[], ProxyAction> decide)
     {
         try
         {
@@ -126,13 +126,13 @@ internal sealed class Proxy : IDisposable
                 Receive(from, length);
                 var frame = new byte[BinaryPrimitives.ReadInt32BigEndian(length)];
                 Receive(from, frame);
-                var passage = judge(frame);
-                if (passage == Passage.Cut)
+                var action = decide(frame);
+                if (action == ProxyAction.Disconnect)
                 {
                     return;
                 }
 
-                if (passage == Passage.Forward)
+                if (action == ProxyAction.Forward)
                 {
                     to.Send([length, frame]);
                 }
@@ -149,8 +149,8 @@ internal sealed class Proxy : IDisposable
     {
         for (var at = 0; at < bytes.Length;)
         {
-            var got = from.Receive(bytes.AsSpan(at));
-            at += got > 0 ? got : throw new EndOfStreamException();
+            var received = from.Receive(bytes.AsSpan(at));
+            at += received > 0 ? received : throw new EndOfStreamException();
         }
     }
 }

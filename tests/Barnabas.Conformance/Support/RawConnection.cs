@@ -63,12 +63,12 @@ internal sealed class RawConnection : IDisposable
     {
         using var connection = new RawConnection(port, timeoutMs, address);
         connection.SendFrame([0, 18, 0, 0, 0, 0, 0, 7, 0, 1, (byte)'c']);
-        var answer = connection.ReceiveFrame();
-        var count = BinaryPrimitives.ReadInt32BigEndian(answer.AsSpan(6));
+        var response = connection.ReceiveFrame();
+        var count = BinaryPrimitives.ReadInt32BigEndian(response.AsSpan(6));
         var apis = new Dictionary<int, (int, int)>(count);
         for (var at = 10; at < 10 + (count * 6); at += 6)
         {
-            apis[Int16(answer, at)] = (Int16(answer, at + 2), Int16(answer, at + 4));
+            apis[Int16(response, at)] = (Int16(response, at + 2), Int16(response, at + 4));
         }
 
         return apis;
@@ -83,8 +83,8 @@ internal sealed class RawConnection : IDisposable
         var bytes = new byte[count];
         for (var at = 0; at < count;)
         {
-            var got = socket.Receive(bytes.AsSpan(at));
-            at += got > 0 ? got : throw new EndOfStreamException("the broker closed the connection");
+            var received = socket.Receive(bytes.AsSpan(at));
+            at += received > 0 ? received : throw new EndOfStreamException("the broker closed the connection");
         }
 
         return bytes;

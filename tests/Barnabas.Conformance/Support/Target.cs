@@ -8,7 +8,7 @@ namespace Barnabas.Conformance.Support;
 /// </summary>
 internal static class Target
 {
-    private static readonly Lazy<Dictionary<int, (int Lowest, int Newest)>> Served = new(AskWhatIsServed);
+    private static readonly Lazy<Dictionary<int, (int Lowest, int Newest)>> Served = new(QueryServedApis);
 
     public static BrokerKind Kind { get; } =
         Environment.GetEnvironmentVariable("BARNABAS_CONFORMANCE_TARGET") == "kafka" ? BrokerKind.Kafka : BrokerKind.Barnabas;
@@ -22,13 +22,13 @@ internal static class Target
             .Split(';', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Select(setting => setting.Split('=', 2))];
 
     /// <summary>Returns the reason to skip a test of the barnabas executable, or null.</summary>
-    public static string? MissingProgram(Api[] apis) =>
-        Kind == BrokerKind.Kafka ? "applies only to Barnabas" : Missing([], [Api.ApiVersions, .. apis]);
+    public static string? GetProgramSkipReason(Api[] apis) =>
+        Kind == BrokerKind.Kafka ? "applies only to Barnabas" : GetSkipReason([], [Api.ApiVersions, .. apis]);
 
     /// <summary>Returns the reason to skip a test with these needs, or null.</summary>
-    public static string? Missing(Need[] needs, Api[] apis)
+    public static string? GetSkipReason(Need[] needs, Api[] apis)
     {
-        var reason = Needs.Missing([Kind == BrokerKind.Kafka ? Need.Peer : Need.Program, .. needs]);
+        var reason = Needs.GetSkipReason([Kind == BrokerKind.Kafka ? Need.Kafka : Need.Program, .. needs]);
         if (reason is not null || Kind == BrokerKind.Kafka)
         {
             return reason;
@@ -38,7 +38,7 @@ internal static class Target
         return missing.Count == 0 ? null : $"not advertised yet: {string.Join(", ", missing)}";
     }
 
-    private static Dictionary<int, (int Lowest, int Newest)> AskWhatIsServed()
+    private static Dictionary<int, (int Lowest, int Newest)> QueryServedApis()
     {
         try
         {

@@ -12,17 +12,17 @@ internal static class Surface
     public static IEnumerable<Type> Reachable(params Type[] roots)
     {
         var found = new SortedDictionary<string, Type>(StringComparer.Ordinal);
-        var left = new Stack<Type>(roots);
-        while (left.TryPop(out var type))
+        var pending = new Stack<Type>(roots);
+        while (pending.TryPop(out var type))
         {
-            Array.ForEach(type.GetGenericArguments(), left.Push);
+            Array.ForEach(type.GetGenericArguments(), pending.Push);
             type = type.HasElementType ? type.GetElementType()! : type;
             type = type.IsGenericType ? type.GetGenericTypeDefinition() : type;
             if (type.Assembly.GetName().Name!.StartsWith("Barnabas.", StringComparison.Ordinal) && !type.IsGenericParameter
                 && found.TryAdd(type.FullName!, type) && !type.IsEnum)
             {
-                left.Push(type.BaseType ?? typeof(object));
-                Array.ForEach(type.GetInterfaces(), left.Push);
+                pending.Push(type.BaseType ?? typeof(object));
+                Array.ForEach(type.GetInterfaces(), pending.Push);
                 var named = Members(type).SelectMany(member => member switch
                 {
                     PropertyInfo property => [property.PropertyType],
@@ -31,7 +31,7 @@ internal static class Surface
                     ConstructorInfo constructor => constructor.GetParameters().Select(parameter => parameter.ParameterType),
                     _ => [],
                 });
-                named.ToList().ForEach(left.Push);
+                named.ToList().ForEach(pending.Push);
             }
         }
 

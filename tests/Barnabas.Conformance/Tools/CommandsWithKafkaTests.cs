@@ -8,7 +8,7 @@ namespace Barnabas.Conformance.Tools;
 /// <summary>Checks that the barnabas commands also work against Apache Kafka.</summary>
 public sealed class CommandsWithKafkaTests
 {
-    [BrokerFact(Need.Peer, Need.Program), Trait("Category", "Slow")]
+    [BrokerFact(Need.Kafka, Need.Program), Trait("Category", "Slow")]
     public void Config_txn_bench_and_doctor_commands_work_against_Kafka()
     {
         using var broker = BrokerProcess.Start(BrokerKind.Kafka);
@@ -31,7 +31,7 @@ public sealed class CommandsWithKafkaTests
             Assert.Equal("0", Cell(Row("txn", "describe", "till"), "firstOffset"));
             Assert.Contains("Add --execute", Run("txn", "abort", "till").Succeeded().Errors);
             Run("txn", "abort", "till", "--execute").Succeeded();
-            Assert.Equal("Empty", Cell(Patiently.Ask(() => Row("txn", "list"), row => Cell(row, "state") != "Empty"), "state"));
+            Assert.Equal("Empty", Cell(Polling.Retry(() => Row("txn", "list"), row => Cell(row, "state") != "Empty"), "state"));
         }
 
         Assert.Contains("at a consumer", Run("bench", "--seconds", "1").Succeeded().Text);

@@ -10,47 +10,47 @@ public sealed class ConsumerProtocolToolTests(BrokerFixture fixture)
 {
     private const string Consumer = "group.protocol=consumer";
 
-    [BrokerFact(Need.Peer, Apis = [Api.ConsumerGroupHeartbeat, Api.ConsumerGroupDescribe])]
+    [BrokerFact(Need.Kafka, Apis = [Api.ConsumerGroupHeartbeat, Api.ConsumerGroupDescribe])]
     public void Console_consumer_resumes_from_its_committed_offset()
     {
         var topic = fixture.NewName("consumer-topic");
         var group = fixture.NewName("consumer-group");
         string[] consume = ["--topic", topic, "--group", group, "--from-beginning", "--command-property", Consumer, "--max-messages"];
-        fixture.Tool("topics", "--create", "--topic", topic);
-        fixture.ToolWithInput("one\ntwo\nthree\n", "console-producer", "--topic", topic);
-        Assert.Equal("one\ntwo\n", fixture.Tool("console-consumer", [.. consume, "2", "--command-property", "max.poll.records=1"]));
-        Assert.Equal("three\n", fixture.Tool("console-consumer", [.. consume, "1"]));
+        fixture.RunTool("topics", "--create", "--topic", topic);
+        fixture.RunToolWithInput("one\ntwo\nthree\n", "console-producer", "--topic", topic);
+        Assert.Equal("one\ntwo\n", fixture.RunTool("console-consumer", [.. consume, "2", "--command-property", "max.poll.records=1"]));
+        Assert.Equal("three\n", fixture.RunTool("console-consumer", [.. consume, "1"]));
 
-        Assert.Matches($@"{group}\s+Consumer\s+Empty", fixture.Tool("consumer-groups", "--list", "--state", "--type"));
-        Assert.Contains(group, fixture.Tool("consumer-groups", "--list", "--type", "consumer"));
-        Assert.DoesNotContain(group, fixture.Tool("consumer-groups", "--list", "--type", "classic"));
+        Assert.Matches($@"{group}\s+Consumer\s+Empty", fixture.RunTool("consumer-groups", "--list", "--state", "--type"));
+        Assert.Contains(group, fixture.RunTool("consumer-groups", "--list", "--type", "consumer"));
+        Assert.DoesNotContain(group, fixture.RunTool("consumer-groups", "--list", "--type", "classic"));
         Assert.Matches($@"{group}\s+{topic}\s+0\s+3\s+3\s+0\s", Describe(group));
-        Assert.Contains("was successful", fixture.Tool("consumer-groups", "--delete", "--group", group));
+        Assert.Contains("was successful", fixture.RunTool("consumer-groups", "--delete", "--group", group));
     }
 
-    [BrokerFact(Need.Peer, Apis = [Api.ConsumerGroupHeartbeat, Api.ConsumerGroupDescribe])]
+    [BrokerFact(Need.Kafka, Apis = [Api.ConsumerGroupHeartbeat, Api.ConsumerGroupDescribe])]
     public void Active_group_is_described_with_members_state_and_epochs()
     {
         var topic = fixture.NewName("live-topic");
         var group = fixture.NewName("live-group");
-        fixture.Tool("topics", "--create", "--topic", topic, "--partitions", "3");
+        fixture.RunTool("topics", "--create", "--topic", topic, "--partitions", "3");
         using var member = Start(topic, group);
-        Patiently.Until(() => Describe(group, "--state").Contains("Stable"));
+        Polling.Until(() => Describe(group, "--state").Contains("Stable"));
         Assert.Matches($@"{group}\s+127.0.0.1:\d+ +\(1\)\s+uniform\s+Stable\s+2\s+2\s+1\b", Describe(group, "--state", "--verbose"));
         Assert.Matches(
             $@"{group}\s+\S+\s+/127.0.0.1\s+console-consumer\s+3\s+2\s+{topic}:0,1,2", Describe(group, "--members", "--verbose"));
         Assert.Matches($@"{group}\s+{topic}\s+2\s+-\s+-?\d+\s+-\s+\S+\s+/127.0.0.1\s+console-consumer", Describe(group));
-        var refused = fixture.Tools.RunWithInput(
+        var rejected = fixture.Tools.RunWithInput(
             "", "consumer-groups", "--bootstrap-server", fixture.Broker.Bootstrap, "--delete", "--group", group);
-        Assert.Contains("GroupNotEmptyException", refused.Text + refused.Errors);
+        Assert.Contains("GroupNotEmptyException", rejected.Text + rejected.Errors);
     }
 
-    [BrokerFact(Need.Peer, Apis = [Api.ConsumerGroupHeartbeat, Api.ConsumerGroupDescribe])]
+    [BrokerFact(Need.Kafka, Apis = [Api.ConsumerGroupHeartbeat, Api.ConsumerGroupDescribe])]
     public void Verifiable_consumer_counts_every_record_with_both_assignors()
     {
         var topic = fixture.NewName("verifiable-consumer");
-        fixture.Tool("topics", "--create", "--topic", topic, "--partitions", "3");
-        fixture.Tool("producer-perf-test", "--topic", topic, "--num-records", "2000", "--record-size", "10", "--throughput", "-1");
+        fixture.RunTool("topics", "--create", "--topic", topic, "--partitions", "3");
+        fixture.RunTool("producer-perf-test", "--topic", topic, "--num-records", "2000", "--record-size", "10", "--throughput", "-1");
         foreach (var assignor in new[] { "uniform", "range" })
         {
             var consumed = Command.Run(
@@ -65,8 +65,8 @@ public sealed class ConsumerProtocolToolTests(BrokerFixture fixture)
         }
     }
 
-    private string Describe(string group, params string[] more) =>
-        fixture.Tool("consumer-groups", ["--describe", "--group", group, .. more]);
+    private string Describe(string group, params string[] options) =>
+        fixture.RunTool("consumer-groups", ["--describe", "--group", group, .. options]);
 
     private ConsoleConsumer Start(string topic, string group) => new(fixture.Broker.Bootstrap, topic, group);
 

@@ -6,7 +6,7 @@ namespace Barnabas.Conformance.Tools;
 /// <summary>Tests Kafka's log directory tools against a broker with two directories.</summary>
 public sealed class DirectoryToolTests
 {
-    [BrokerFact(Need.Peer, Apis = [Api.AlterReplicaLogDirs, Api.DescribeLogDirs])]
+    [BrokerFact(Need.Kafka, Apis = [Api.AlterReplicaLogDirs, Api.DescribeLogDirs])]
     public void Replicas_move_between_directories_and_are_described_there()
     {
         using var folder = new TemporaryFolder();
@@ -16,19 +16,19 @@ public sealed class DirectoryToolTests
         string Tool(string name, params string[] arguments) => tools.Run(name, ["--bootstrap-server", broker.Bootstrap, .. arguments]);
 
         Tool("topics", "--create", "--topic", "t", "--partitions", "2");
-        var wish = folder.At("wish.json");
-        File.WriteAllText(wish,
+        var plan = folder.At("wish.json");
+        File.WriteAllText(plan,
             $$$"""
             {"version": 1, "partitions": [
             {"topic": "t", "partition": 0, "replicas": [1], "log_dirs": ["{{{b}}}"]},
             {"topic": "t", "partition": 1, "replicas": [1], "log_dirs": ["{{{b}}}"]}]}
             """);
         var started = Tool(
-            "reassign-partitions", "--reassignment-json-file", wish, "--execute", "--replica-alter-log-dirs-throttle", "1000000");
+            "reassign-partitions", "--reassignment-json-file", plan, "--execute", "--replica-alter-log-dirs-throttle", "1000000");
         Assert.Contains($"Successfully started moving log directory to {b} for replica t-0 with broker 1", started);
         Assert.Contains("The replica-alter-dir throttle limit was set to 1000000 B/s", started);
-        var verified = Patiently.Ask(
-            () => Tool("reassign-partitions", "--reassignment-json-file", wish, "--verify"),
+        var verified = Polling.Retry(
+            () => Tool("reassign-partitions", "--reassignment-json-file", plan, "--verify"),
             text => !text.Contains("Clearing broker-level throttles on broker 1"));
         Assert.Contains("Reassignment of replica t-0-1 completed successfully.", verified);
         Assert.Contains("Reassignment of replica t-1-1 completed successfully.", verified);

@@ -11,7 +11,7 @@ public sealed class DumpLogTests(BrokerFixture fixture)
     private static readonly string[] Problems =
         ["isvalid: false", "Mismatches in", "Found", "non-consecutive", "Could not", "Exception", "Error", "is corrupted", "out of range"];
 
-    [BrokerFact(Need.Peer, Need.Kcat, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets, Api.JoinGroup])]
+    [BrokerFact(Need.Kafka, Need.Kcat, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets, Api.JoinGroup])]
     public void Dump_log_reads_every_file_of_a_used_data_directory()
     {
         using var broker = BrokerProcess.Start(new Dictionary<string, string>
@@ -20,20 +20,20 @@ public sealed class DumpLogTests(BrokerFixture fixture)
             ["log.index.interval.bytes"] = "512",
             ["num.partitions"] = "1",
         });
-        Work(broker);
+        RunWorkload(broker);
         var running = Directory.EnumerateFiles(broker.DataFolder, "*", SearchOption.AllDirectories).Count();
         broker.Terminate();
 
         var files = Directory.EnumerateFiles(broker.DataFolder, "*", SearchOption.AllDirectories).Where(IsDumped).Order().ToList();
-        foreach (var alike in files.GroupBy(Decoder))
+        foreach (var sameDecoder in files.GroupBy(GetDecoderOption))
         {
-            string[] arguments = ["--files", string.Join(',', alike), "--deep-iteration", .. alike.Key is null ? [] : new[] { alike.Key }];
+            string[] arguments = ["--files", string.Join(',', sameDecoder), "--deep-iteration", .. sameDecoder.Key is null ? [] : new[] { sameDecoder.Key }];
             var text = fixture.Tools.Run("dump-log", arguments);
             Assert.All(Problems, problem => Assert.DoesNotContain(problem, text));
-            Assert.All(alike, file => Assert.Contains($"Dumping {file}", text));
-            if (alike.Where(HasBatches).ToList() is { Count: > 0 } logs)
+            Assert.All(sameDecoder, file => Assert.Contains($"Dumping {file}", text));
+            if (sameDecoder.Where(HasBatches).ToList() is { Count: > 0 } logs)
             {
-                Assert.Equal(alike.Key is null, OwnDump.AssertSame(logs, text) == 0);
+                Assert.Equal(sameDecoder.Key is null, LogDumpComparison.AssertSame(logs, text) == 0);
             }
         }
 
@@ -42,7 +42,7 @@ public sealed class DumpLogTests(BrokerFixture fixture)
         Assert.True(running > 10, $"only {running} files");
     }
 
-    [BrokerFact(Need.Peer, Need.Kcat, Apis = [Api.CreateTopics, Api.DescribeQuorum])]
+    [BrokerFact(Need.Kafka, Need.Kcat, Apis = [Api.CreateTopics, Api.DescribeQuorum])]
     public void Metadata_shell_reads_the_metadata_log()
     {
         using var broker = BrokerProcess.Start();
@@ -51,12 +51,12 @@ public sealed class DumpLogTests(BrokerFixture fixture)
         using var copy = new TemporaryFolder();
         var log = copy.At("00000000000000000000.log");
         File.Copy(Path.Combine(broker.DataFolder, "__cluster_metadata-0", "00000000000000000000.log"), log);
-        ShellShows("seen", log, "ls", "/image/topics/byName");
-        ShellShows("4444", log, "cat", "/image/configs/TOPIC:seen/retention.ms");
+        AssertShellOutput("seen", log, "ls", "/image/topics/byName");
+        AssertShellOutput("4444", log, "cat", "/image/configs/TOPIC:seen/retention.ms");
     }
 
     // The shell uses the image that it has loaded so far, which may be empty on a busy host.
-    private static void ShellShows(string text, string log, params string[] command)
+    private static void AssertShellOutput(string text, string log, params string[] command)
     {
         var shown = "";
         for (var tries = 0; tries < 20 && !shown.Contains(text); tries++)
@@ -70,10 +70,10 @@ public sealed class DumpLogTests(BrokerFixture fixture)
     private static bool IsDumped(string file) =>
         Path.GetExtension(file) is ".log" or ".index" or ".timeindex" or ".snapshot" or ".checkpoint";
 
-    private static bool HasBatches(string file) => Path.GetExtension(file) is ".log" || Decoder(file) is not null;
+    private static bool HasBatches(string file) => Path.GetExtension(file) is ".log" || GetDecoderOption(file) is not null;
 
     /// <summary>Returns the dump-log option that decodes the records of a file, or null.</summary>
-    private static string? Decoder(string file) => (Path.GetFileName(Path.GetDirectoryName(file)!), Path.GetExtension(file)) switch
+    private static string? GetDecoderOption(string file) => (Path.GetFileName(Path.GetDirectoryName(file)!), Path.GetExtension(file)) switch
     {
         ("__cluster_metadata-0", ".log") or (_, ".checkpoint") => "--cluster-metadata-decoder",
         (var name, ".log") when name.StartsWith("__consumer_offsets-") => "--offsets-decoder",
@@ -84,7 +84,7 @@ public sealed class DumpLogTests(BrokerFixture fixture)
     /// <summary>
     /// Writes several segments with all codecs and an idempotent producer, commits group offsets, and changes a configuration.
     /// </summary>
-    private void Work(BrokerProcess broker)
+    private void RunWorkload(BrokerProcess broker)
     {
         var lines = Encoding.ASCII.GetBytes(string.Concat(Enumerable.Range(0, 30_000).Select(number => $"record number {number}\n")));
         foreach (var codec in Kcat.Codecs)

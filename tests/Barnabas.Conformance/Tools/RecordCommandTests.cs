@@ -8,27 +8,27 @@ namespace Barnabas.Conformance.Tools;
 [Collection(ToolsCollection.Name)]
 public sealed class RecordCommandTests(BrokerFixture fixture)
 {
-    [BrokerFact(Need.Peer, Need.Program, Apis = [Api.Produce, Api.Fetch])]
+    [BrokerFact(Need.Kafka, Need.Program, Apis = [Api.Produce, Api.Fetch])]
     public void Consume_reads_every_codec_of_the_Java_producer()
     {
         var topic = fixture.NewName("compressed");
         string[] codecs = ["gzip", "snappy", "lz4", "zstd"];
-        fixture.Tool("topics", "--create", "--topic", topic, "--partitions", "1");
+        fixture.RunTool("topics", "--create", "--topic", topic, "--partitions", "1");
         foreach (var codec in codecs)
         {
-            fixture.ToolWithInput($"{codec}\n", "console-producer", "--topic", topic, "--compression-codec", codec);
+            fixture.RunToolWithInput($"{codec}\n", "console-producer", "--topic", topic, "--compression-codec", codec);
         }
 
         Assert.Equal(codecs.Order(), Lines(Barnabas("consume", topic, "--from", "start", "--count", $"{codecs.Length}")).Order());
     }
 
-    [BrokerFact(Need.Linux, Need.Peer, Need.Program, Apis = [Api.Produce, Api.Fetch])]
+    [BrokerFact(Need.Linux, Need.Kafka, Need.Program, Apis = [Api.Produce, Api.Fetch])]
     public void Timestamps_are_preserved_in_a_time_zone_other_than_UTC()
     {
         var (topic, copy) = (fixture.NewName("times"), fixture.NewName("times"));
-        fixture.Tool("topics", "--create", "--topic", topic, "--partitions", "1");
-        fixture.Tool("topics", "--create", "--topic", copy, "--partitions", "1");
-        fixture.ToolWithInput("one\ntwo\n", "console-producer", "--topic", topic);
+        fixture.RunTool("topics", "--create", "--topic", topic, "--partitions", "1");
+        fixture.RunTool("topics", "--create", "--topic", copy, "--partitions", "1");
+        fixture.RunToolWithInput("one\ntwo\n", "console-producer", "--topic", topic);
         string[] all = ["--from", "start", "--count", "2"];
         var written = Barnabas("consume", [topic, .. all, "-o", "%T %v"]);
 

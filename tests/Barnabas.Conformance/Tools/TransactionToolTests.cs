@@ -11,30 +11,30 @@ namespace Barnabas.Conformance.Tools;
 [Collection(ToolsCollection.Name)]
 public sealed class TransactionToolTests(BrokerFixture fixture)
 {
-    [BrokerFact(Need.Peer, Need.Kcat, Apis = [Api.EndTxn, Api.ListTransactions])]
+    [BrokerFact(Need.Kafka, Need.Kcat, Apis = [Api.EndTxn, Api.ListTransactions])]
     public void Copier_transactions_are_listed_described_and_dumped()
     {
         var (source, target, id) = (fixture.NewName("copy-source"), fixture.NewName("copy-target"), fixture.NewName("copier"));
-        fixture.Tool("topics", "--create", "--topic", source);
-        fixture.Tool("topics", "--create", "--topic", target);
+        fixture.RunTool("topics", "--create", "--topic", source);
+        fixture.RunTool("topics", "--create", "--topic", target);
         var lines = string.Concat(Enumerable.Range(0, 1000).Select(i => $"line {i}\n"));
-        fixture.ToolWithInput(lines, "console-producer", "--topic", source);
+        fixture.RunToolWithInput(lines, "console-producer", "--topic", source);
         Command.Run(ApacheKafka.Launcher, ["transactional-message-copier", "--transactional-id", id, "--broker-list",
             fixture.Broker.Bootstrap, "--input-topic", source, "--input-partition", "0", "--output-topic", target, "--consumer-group",
             $"{id}-group", "--max-messages", "1000", "--transaction-size", "100", "--enable-random-aborts", "--group-mode"]).Succeeded();
         Assert.Equal(lines, Kcat.Consume(fixture.Broker, target, "-X", "isolation.level=read_committed").Succeeded().Text);
 
-        Assert.Matches($@"{id}\s+1\s+\d+\s+CompleteCommit", fixture.Tool("transactions", "list"));
+        Assert.Matches($@"{id}\s+1\s+\d+\s+CompleteCommit", fixture.RunTool("transactions", "list"));
         Assert.Matches($@"1\s+{id}\s+\d+\s+\d+\s+CompleteCommit\s+60000",
-            fixture.Tool("transactions", "describe", "--transactional-id", id));
+            fixture.RunTool("transactions", "describe", "--transactional-id", id));
         var logs = fixture.Broker.PartitionFolders("__transaction_state").Select(folder => Directory.GetFiles(folder, "*.log").Single());
         var dump = fixture.Tools.Run("dump-log", "--transaction-log-decoder", "--files", string.Join(',', logs));
         Assert.Contains($"\"transactionalId\":\"{id}\"", dump);
         Assert.DoesNotContain("isvalid: false", dump);
-        Assert.True(OwnDump.AssertSame(logs, dump) > 0);
+        Assert.True(LogDumpComparison.AssertSame(logs, dump) > 0);
     }
 
-    [BrokerFact(Need.Peer, Apis = [Api.EndTxn, Api.ListTransactions, Api.DescribeProducers, Api.WriteTxnMarkers])]
+    [BrokerFact(Need.Kafka, Apis = [Api.EndTxn, Api.ListTransactions, Api.DescribeProducers, Api.WriteTxnMarkers])]
     public void Hanging_transaction_is_found_and_aborted()
     {
         using var broker = BrokerProcess.Start(new Dictionary<string, string>

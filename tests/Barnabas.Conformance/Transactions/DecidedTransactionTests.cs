@@ -12,10 +12,10 @@ namespace Barnabas.Conformance.Transactions;
 [Trait("Category", "Slow")]
 public sealed class DecidedTransactionTests
 {
-    [BrokerTheory(Need.Program, Need.Tools, Need.Peer, Need.ConfluentPython, Apis = [Api.EndTxn])]
+    [BrokerTheory(Need.Program, Need.Tools, Need.Kafka, Need.ConfluentPython, Apis = [Api.EndTxn])]
     [InlineData("commit")]
     [InlineData("abort")]
-    public void Transaction_decided_by_Kafka_is_completed_by_Barnabas(string how)
+    public void Transaction_decided_by_Kafka_is_completed_by_Barnabas(string outcome)
     {
         using var writer = BrokerProcess.Start(BrokerKind.Kafka);
         using (var connection = new MessageConnection(writer.Port))
@@ -24,31 +24,31 @@ public sealed class DecidedTransactionTests
             producers.CreateTopic("t", 2);
             foreach (var id in (string[])["decided", "open"])
             {
-                var begun = producers.Begin(id);
-                Assert.Equal(ErrorCode.None, producers.Produce(id, begun, 0, partition: 0).ErrorCode);
-                Assert.Equal(ErrorCode.None, producers.Produce(id, begun, 0, partition: 1).ErrorCode);
+                var initialized = producers.Begin(id);
+                Assert.Equal(ErrorCode.None, producers.Produce(id, initialized, 0, partition: 0).ErrorCode);
+                Assert.Equal(ErrorCode.None, producers.Produce(id, initialized, 0, partition: 1).ErrorCode);
             }
         }
 
         writer.Kill();
         var script = Checkout.At("tests/Barnabas.Conformance/clients/python/txn_decide.py");
-        string[] arguments = [script, SharedTools.At("wirelab"), writer.DataFolder, "decided", how];
+        string[] arguments = [script, SharedTools.At("wirelab"), writer.DataFolder, "decided", outcome];
         Command.Run("/usr/bin/python3", arguments).Succeeded();
 
         using var reader = BrokerProcess.Start(BrokerKind.Barnabas, dataFolder: writer.DataFolder, controllerPort: writer.ControllerPort);
         using var client = new MessageConnection(reader.Port);
         var after = new TransactionProducer(client);
-        Assert.Equal(how == "commit" ? "CompleteCommit" : "CompleteAbort", after.Settled("decided").TransactionState);
-        var open = after.Settled("open");
+        Assert.Equal(outcome == "commit" ? "CompleteCommit" : "CompleteAbort", after.WaitUntilSettled("decided").TransactionState);
+        var open = after.WaitUntilSettled("open");
         Assert.Equal("Ongoing", open.TransactionState);
         Assert.Equal([0, 1], open.Topics.Single().Partitions.Order());
-        Assert.Equal(how == "commit" ? ["decided-0"] : [], after.ReadCommitted("t", 0));
+        Assert.Equal(outcome == "commit" ? ["decided-0"] : [], after.ReadCommitted("t", 0));
 
         var producer = new InitProducerIdResponse { ProducerId = open.ProducerId, ProducerEpoch = open.ProducerEpoch };
         Assert.Equal(ErrorCode.None, after.Produce("open", producer, 1, partition: 0).ErrorCode);
         Assert.Equal(ErrorCode.None, after.End("open", producer, commit: true).ErrorCode);
-        Assert.Equal("CompleteCommit", after.Settled("open").TransactionState);
-        Assert.Equal([.. how == "commit" ? (string[])["decided-0"] : [], "open-0", "open-1"], after.ReadCommitted("t", 0));
-        Assert.Equal(how == "commit" ? ["decided-0", "open-0"] : ["open-0"], after.ReadCommitted("t", 1));
+        Assert.Equal("CompleteCommit", after.WaitUntilSettled("open").TransactionState);
+        Assert.Equal([.. outcome == "commit" ? (string[])["decided-0"] : [], "open-0", "open-1"], after.ReadCommitted("t", 0));
+        Assert.Equal(outcome == "commit" ? ["decided-0", "open-0"] : ["open-0"], after.ReadCommitted("t", 1));
     }
 }

@@ -12,7 +12,7 @@ namespace Barnabas.Conformance.Transactions;
 public sealed class HistoryTests
 {
     private const int Phases = 3;
-    private const int LinesMin = 3000;
+    private const int MinLines = 3000;
 
     private static readonly Dictionary<string, string> Settings = new()
     {
@@ -26,20 +26,20 @@ public sealed class HistoryTests
 
     private static readonly int Seed = int.TryParse(Environment.GetEnvironmentVariable("BARNABAS_SEED"), out var seed) ? seed : 2;
 
-    [BrokerFact(Need.Tools, Need.Peer, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets, Api.DeleteRecords, Api.WriteTxnMarkers])]
+    [BrokerFact(Need.Tools, Need.Kafka, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets, Api.DeleteRecords, Api.WriteTxnMarkers])]
     public void Both_brokers_return_the_same_results_at_every_offset()
     {
         var now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
-        var kafka = Task.Run(() => Play(BrokerKind.Kafka, now));
-        var ours = Play(Target.Kind, now);
-        Assert.True(ours.Count >= LinesMin, $"BARNABAS_SEED={Seed}: only {ours.Count} lines");
-        Assert.Equal(kafka.Result.Count, ours.Count);
-        var different = Enumerable.Range(0, ours.Count).Where(i => kafka.Result[i] != ours[i]).ToList();
-        Assert.True(different.Count == 0, $"BARNABAS_SEED={Seed}: {different.Count} of {ours.Count} lines differ\n" + string.Join('\n',
-            different.Take(5).Select(i => $"{i}\n  Kafka    {Short(kafka.Result[i])}\n  Barnabas {Short(ours[i])}")));
+        var kafka = Task.Run(() => RunHistory(BrokerKind.Kafka, now));
+        var actual = RunHistory(Target.Kind, now);
+        Assert.True(actual.Count >= MinLines, $"BARNABAS_SEED={Seed}: only {actual.Count} lines");
+        Assert.Equal(kafka.Result.Count, actual.Count);
+        var different = Enumerable.Range(0, actual.Count).Where(i => kafka.Result[i] != actual[i]).ToList();
+        Assert.True(different.Count == 0, $"BARNABAS_SEED={Seed}: {different.Count} of {actual.Count} lines differ\n" + string.Join('\n',
+            different.Take(5).Select(i => $"{i}\n  Kafka    {Truncate(kafka.Result[i])}\n  Barnabas {Truncate(actual[i])}")));
     }
 
-    private static List<string> Play(BrokerKind kind, long nowMs)
+    private static List<string> RunHistory(BrokerKind kind, long nowMs)
     {
         using var broker = BrokerProcess.Start(kind, Settings);
         var script = Checkout.At("tests/Barnabas.Conformance/clients/python/txn_history.py");
@@ -70,5 +70,5 @@ public sealed class HistoryTests
         return lines;
     }
 
-    private static string Short(string line) => line.Length <= 600 ? line : line[..600];
+    private static string Truncate(string line) => line.Length <= 600 ? line : line[..600];
 }

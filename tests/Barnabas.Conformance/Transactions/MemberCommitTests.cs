@@ -11,7 +11,7 @@ public sealed class MemberCommitTests
 {
     private static readonly Dictionary<string, string> Settings = new() { ["offsets.topic.num.partitions"] = "2" };
 
-    [BrokerTheory(Need.Program, Need.Peer, Apis = [Api.TxnOffsetCommit, Api.ConsumerGroupHeartbeat])]
+    [BrokerTheory(Need.Program, Need.Kafka, Apis = [Api.TxnOffsetCommit, Api.ConsumerGroupHeartbeat])]
     [InlineData("Barnabas")]
     [InlineData("Kafka")]
     [Trait("Category", "Slow")]
@@ -20,7 +20,7 @@ public sealed class MemberCommitTests
         using var broker = BrokerProcess.Start(Enum.Parse<BrokerKind>(kind), Settings);
         using var connection = new MessageConnection(broker.Port);
         MovedGroup.CreateTopic(connection);
-        var (epoch, _) = MovedGroup.Follow(connection, "m1", 0, []);
+        var (epoch, _) = MovedGroup.Reconcile(connection, "m1", 0, []);
         var producer = new TransactionProducer(connection).Begin("p");
         ErrorCode Commit(string member, int generation) => connection.Call<TxnOffsetCommitResponse>(
             new TxnOffsetCommitRequest

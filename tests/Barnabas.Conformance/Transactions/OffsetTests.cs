@@ -16,7 +16,7 @@ public sealed class OffsetTests
         ["offsets.topic.num.partitions"] = "1",
     };
 
-    [BrokerFact(Need.Program, Need.Tools, Need.Peer, Apis = [Api.OffsetFetch, Api.WriteTxnMarkers])]
+    [BrokerFact(Need.Program, Need.Tools, Need.Kafka, Apis = [Api.OffsetFetch, Api.WriteTxnMarkers])]
     public void Transactional_offsets_become_visible_on_commit()
     {
         using var writer = BrokerProcess.Start(BrokerKind.Kafka, Settings);
@@ -25,12 +25,12 @@ public sealed class OffsetTests
         using var copy = new TemporaryFolder();
         Command.Run("cp", ["-r", writer.DataFolder, copy.At("data")]).Succeeded();
 
-        using var ours = BrokerProcess.Start(BrokerKind.Barnabas, Settings, copy.At("data"), writer.ControllerPort);
-        var read = Run(ours, "read");
-        ours.Kill();
-        ours.Start();
-        var again = Run(ours, "read");
-        ours.Terminate();
+        using var barnabas = BrokerProcess.Start(BrokerKind.Barnabas, Settings, copy.At("data"), writer.ControllerPort);
+        var read = Run(barnabas, "read");
+        barnabas.Kill();
+        barnabas.Start();
+        var again = Run(barnabas, "read");
+        barnabas.Terminate();
 
         writer.Start();
         Assert.Equal(Run(writer, "read"), read);
@@ -38,10 +38,10 @@ public sealed class OffsetTests
         Assert.Equal(read.Split('\n')[^2].Replace("all ended", "begun"), again.Split('\n')[0]);
     }
 
-    private static string Run(BrokerProcess broker, string what)
+    private static string Run(BrokerProcess broker, string phase)
     {
         var script = Checkout.At("tests/Barnabas.Conformance/clients/python/txn_offsets.py");
-        string[] arguments = [script, SharedTools.At("wirelab"), broker.Bootstrap, what];
+        string[] arguments = [script, SharedTools.At("wirelab"), broker.Bootstrap, phase];
         return Command.Run("/usr/bin/python3", arguments).Succeeded().Text;
     }
 }

@@ -24,7 +24,7 @@ internal sealed class TransactionProducer(MessageConnection connection)
             return connection.Call<InitProducerIdResponse>(
                 new InitProducerIdRequest { TransactionalId = id, TransactionTimeoutMs = 600_000 }, 5);
         },
-        begun => begun.ErrorCode == ErrorCode.None,
+        initialized => initialized.ErrorCode == ErrorCode.None,
         $"the producer of {id}");
 
     /// <summary>Produces the record "ID-SEQUENCE", which adds the partition to the transaction.</summary>
@@ -50,7 +50,7 @@ internal sealed class TransactionProducer(MessageConnection connection)
         // The broker may not yet know a new topic, or the end of the previous transaction.
         return Until(
             () => connection.Call<ProduceResponse>(request, asPlainBatch ? (short)9 : (short)12).Responses[0].PartitionResponses[0],
-            answer => answer.ErrorCode is not (ErrorCode.UnknownTopicOrPartition or ErrorCode.NotEnoughReplicas
+            response => response.ErrorCode is not (ErrorCode.UnknownTopicOrPartition or ErrorCode.NotEnoughReplicas
                 or ErrorCode.NotLeaderOrFollower),
             "a produce response");
     }
@@ -63,7 +63,7 @@ internal sealed class TransactionProducer(MessageConnection connection)
         5);
 
     /// <summary>Returns the transaction's state once its coordinator has loaded and all markers are written.</summary>
-    public DescribeTransactionsResponse.TransactionStateData Settled(string id) => Until(
+    public DescribeTransactionsResponse.TransactionStateData WaitUntilSettled(string id) => Until(
         () => connection.Call<DescribeTransactionsResponse>(
             new DescribeTransactionsRequest { TransactionalIds = [id] }, 0).TransactionStates[0],
         state => state.ErrorCode == ErrorCode.None && !state.TransactionState.StartsWith("Prepare", StringComparison.Ordinal),
@@ -73,15 +73,15 @@ internal sealed class TransactionProducer(MessageConnection connection)
     public List<string> ReadCommitted(string topic, int partition)
     {
         var script = Checkout.At("tests/Barnabas.Conformance/clients/python/read_committed.py");
-        var at = connection.Address;
-        return [.. Command.Run("/usr/bin/python3", [script, at, topic, $"{partition}"]).Succeeded().Text
+        var address = connection.Address;
+        return [.. Command.Run("/usr/bin/python3", [script, address, topic, $"{partition}"]).Succeeded().Text
             .Split('\n', StringSplitOptions.RemoveEmptyEntries)];
     }
 
-    private static T Until<T>(Func<T> ask, Func<T, bool> isGood, string what)
+    private static T Until<T>(Func<T> send, Func<T, bool> isExpected, string what)
     {
-        var answer = Patiently.Ask(ask, answer => !isGood(answer));
-        Assert.True(isGood(answer), $"timed out waiting for {what}");
-        return answer;
+        var response = Polling.Retry(send, response => !isExpected(response));
+        Assert.True(isExpected(response), $"timed out waiting for {what}");
+        return response;
     }
 }

@@ -30,13 +30,13 @@ public sealed class AdminEdgeCaseTests
             var name = $"deleted-{version}";
             Create(client, name);
             client.Call<DeleteTopicsResponse>(new DeleteTopicsRequest { TopicNames = [name], TimeoutMs = LongTimeoutMs }, 4);
-            Patiently.Until(() => !client.Call<MetadataResponse>(new MetadataRequest { Topics = null }, 9).Topics.Exists(t => t.Name == name));
+            Polling.Until(() => !client.Call<MetadataResponse>(new MetadataRequest { Topics = null }, 9).Topics.Exists(t => t.Name == name));
             var request = new MetadataRequest { Topics = [new() { Name = name }] };
             var topic = client.Call<MetadataResponse>(request, version).Topics[0];
             Assert.Equal((ErrorCode.UnknownTopicOrPartition, 0), (topic.ErrorCode, topic.Partitions.Count));
 
             // The request allowed automatic creation.
-            Patiently.Until(() => client.Call<MetadataResponse>(new MetadataRequest { Topics = null }, 9).Topics.Exists(t => t.Name == name));
+            Polling.Until(() => client.Call<MetadataResponse>(new MetadataRequest { Topics = null }, 9).Topics.Exists(t => t.Name == name));
         }
     }
 
@@ -60,7 +60,7 @@ public sealed class AdminEdgeCaseTests
     private static void Create(WireClient client, string name)
     {
         client.Call<CreateTopicsResponse>(CreateRequest(name, LongTimeoutMs), 7);
-        Patiently.Until(() => ListOffsets(client, name, LongTimeoutMs) == ErrorCode.None);
+        Polling.Until(() => ListOffsets(client, name, LongTimeoutMs) == ErrorCode.None);
     }
 
     private static CreateTopicsRequest CreateRequest(string name, int timeoutMs) =>

@@ -11,7 +11,7 @@ namespace Barnabas.Conformance.WireDiff;
 /// </summary>
 public sealed class DifferenceTests
 {
-    private const int RowsMax = 15;
+    private const int MaxDocumentedDifferences = 15;
     private const int HarmlessRequests = 205;
 
     /// <summary>The APIs whose responses are compared. harmless.jsonl also has requests for APIs that are not supported yet.</summary>
@@ -28,7 +28,7 @@ public sealed class DifferenceTests
         "DescribeDelegationToken", "UnregisterController",
     ];
 
-    [BrokerFact(Need.Tools, Need.Peer, Need.ConfluentPython, Apis = [Api.Fetch, Api.ListOffsets, Api.JoinGroup, Api.DeleteGroups])]
+    [BrokerFact(Need.Tools, Need.Kafka, Need.ConfluentPython, Apis = [Api.Fetch, Api.ListOffsets, Api.JoinGroup, Api.DeleteGroups])]
     public void Responses_differ_from_Kafka_only_as_documented()
     {
         using var folder = new TemporaryFolder();
@@ -37,7 +37,7 @@ public sealed class DifferenceTests
         var harmless = folder.At("harmless.jsonl");
         File.WriteAllLines(harmless, File.ReadLines(Path.Combine(WireBroker.WireLab, "requests", "harmless.jsonl")).Where(IsCompared));
 
-        var causes = Causes();
+        var causes = ReadCauses();
         var unlisted = new Dictionary<string, List<int>>(); // Maps each difference to the versions in which it occurs.
         string[] names = ["log.jsonl", "groups.jsonl", "consumer.jsonl", "admin.jsonl", "transactions.jsonl", "hostile.jsonl"];
         string[] files = [harmless, .. names.Select(name => WireBroker.WireFile(name, folder))];
@@ -50,7 +50,7 @@ public sealed class DifferenceTests
             foreach (var line in Lines(result.Text).Where(line => !IsTimeOrIdentity(line) && !causes.Any(cause => cause.Covers(line))))
             {
                 var where = $"{Path.GetFileName(file)}:{line.GetProperty("line")} {line.GetProperty("api")} {line.GetProperty("path")}";
-                var key = $"{where}\n    Kafka    {Short(line, "a")}\n    Barnabas {Short(line, "b")}";
+                var key = $"{where}\n    Kafka    {Truncate(line, "a")}\n    Barnabas {Truncate(line, "b")}";
                 unlisted[key] = [.. unlisted.GetValueOrDefault(key, []), line.GetProperty("version").GetInt32()];
             }
         }
@@ -64,8 +64,8 @@ public sealed class DifferenceTests
     {
         var rows = File.ReadLines(Checkout.At("docs/reference/differences.md")).Where(line => line.StartsWith("| ")).Skip(1)
             .Select(line => line.Split('|')[1].Trim()).ToList();
-        Assert.InRange(rows.Count, 0, RowsMax);
-        Assert.All(Causes(), cause => Assert.Contains(cause.Row, rows));
+        Assert.InRange(rows.Count, 0, MaxDocumentedDifferences);
+        Assert.All(ReadCauses(), cause => Assert.Contains(cause.Row, rows));
     }
 
     /// <summary>Whether a line is a request for a compared API.</summary>
@@ -92,15 +92,15 @@ public sealed class DifferenceTests
             || WithoutTimes(line.GetProperty("a")) == WithoutTimes(line.GetProperty("b"));
     }
 
-    private static List<Cause> Causes() =>
+    private static List<Cause> ReadCauses() =>
         [.. Lines(File.ReadAllText(WireBroker.WireFile("differences.jsonl"))).Select(line => new Cause(line.GetProperty("row").GetString()!,
-            Whole(line, "api"), Whole(line, "path"), Whole(line, "a"), Whole(line, "b")))];
+            GetPattern(line, "api"), GetPattern(line, "path"), GetPattern(line, "a"), GetPattern(line, "b")))];
 
     /// <summary>Returns the named pattern, anchored at both ends. A missing pattern matches anything.</summary>
-    private static Regex Whole(JsonElement line, string name) =>
+    private static Regex GetPattern(JsonElement line, string name) =>
         new(line.TryGetProperty(name, out var pattern) ? $"^({pattern.GetString()})$" : "", RegexOptions.Singleline);
 
-    private static string Short(JsonElement line, string side)
+    private static string Truncate(JsonElement line, string side)
     {
         var text = line.GetProperty(side).GetRawText();
         return text.Length <= 200 ? text : text[..200];

@@ -20,21 +20,21 @@ internal sealed class WireBroker : IDisposable
     {
         // The requests have old timestamps, so each broker would delete their records at a different time.
         Broker = BrokerProcess.Start(kind, new Dictionary<string, string> { ["group.min.session.timeout.ms"] = "1000", ["log.retention.ms"] = "-1" });
-        Answers("setup.jsonl");
-        Patiently.Until(() => Kcat.List(Broker).Text.Contains("topic \"wire-configs\" with 1 partitions"), "the topics of wire/setup.jsonl");
+        SendRequests("setup.jsonl");
+        Polling.Until(() => Kcat.List(Broker).Text.Contains("topic \"wire-configs\" with 1 partitions"), "the topics of wire/setup.jsonl");
         using (var connection = new MessageConnection(Broker.Port))
         {
             new TransactionProducer(connection).Begin("wire-tx");
         }
 
         live = new Member(Broker.Bootstrap, "wire-two", "wire-live", "range", "live");
-        Patiently.Until(() => live.Owned?.Length == 2, "the member of wire-live");
+        Polling.Until(() => live.Owned?.Length == 2, "the member of wire-live");
     }
 
     public BrokerProcess Broker { get; }
 
     /// <summary>Sends the requests of a file in wire/, and returns the result of clients/python/wire_answers.py for each.</summary>
-    public List<JsonElement> Answers(string file)
+    public List<JsonElement> SendRequests(string file)
     {
         var script = Checkout.At("tests/Barnabas.Conformance/clients/python/wire_answers.py");
         var arguments = new[] { script, WireLab, Broker.Bootstrap, WireFile(file, folder) };

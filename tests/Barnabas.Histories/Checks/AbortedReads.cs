@@ -12,16 +12,16 @@ public static class AbortedReads
     public static IEnumerable<Anomaly> Find(History history)
     {
         var polls =
-            from poll in history.Of(Operation.Poll)
-            from seen in poll.Records
-            select (Reader: $"{poll.Who} at {poll.To}", history.Clients[poll.Who].Committed, Seen: seen);
+            from poll in history.GetEntries(Operation.Poll)
+            from record in poll.Records
+            select (Reader: $"{poll.Who} at {poll.To}", history.Clients[poll.Who].Committed, Seen: record);
         var finals =
-            from log in history.Decided.Values
-            from seen in log.Records
-            select (Reader: "the final read", Committed: true, Seen: seen);
-        foreach (var (reader, isCommitted, seen) in polls.Concat(finals))
+            from log in history.ReadCommitted.Values
+            from record in log.Records
+            select (Reader: "the final read", Committed: true, Seen: record);
+        foreach (var (reader, isCommitted, record) in polls.Concat(finals))
         {
-            if (history.Sends.GetValueOrDefault(seen.Value) is not { } send)
+            if (history.Sends.GetValueOrDefault(record.Value) is not { } send)
             {
                 continue;
             }
@@ -29,9 +29,9 @@ public static class AbortedReads
             var isAborted = send.Txn.Length > 0 && history.Transactions[send.Txn].Fate == Fate.Aborted;
             if (send.Result == Outcome.Failed || (isCommitted && isAborted))
             {
-                var why = send.Result == Outcome.Failed ? "failed to be sent" : $"belongs to the aborted transaction {send.Txn}";
+                var reason = send.Result == Outcome.Failed ? "failed to be sent" : $"belongs to the aborted transaction {send.Txn}";
                 yield return new Anomaly(nameof(AbortedReads),
-                    $"{reader} received {seen.Value} at {seen.Partition}@{seen.Offset}, which {why}");
+                    $"{reader} received {record.Value} at {record.Partition}@{record.Offset}, which {reason}");
             }
         }
     }

@@ -8,26 +8,26 @@ public static class ChangedRecords
     /// <summary>Finds records that changed or disappeared after being read, and records that were never sent.</summary>
     public static IEnumerable<Anomaly> Find(History history)
     {
-        foreach (var poll in history.Of(Operation.Poll))
+        foreach (var poll in history.GetEntries(Operation.Poll))
         {
             var reader = history.Clients[poll.Who];
-            foreach (var seen in poll.Records)
+            foreach (var record in poll.Records)
             {
-                var now = history.LogFor(reader, seen.Partition).At(seen.Offset);
-                if (now != seen.Value)
+                var now = history.GetLogFor(reader, record.Partition).At(record.Offset);
+                if (now != record.Value)
                 {
                     yield return new Anomaly(nameof(ChangedRecords),
-                        $"{poll.Who} read {seen.Value} at {seen.Partition}@{seen.Offset} at {poll.To}, but the final log has {now ?? "nothing"}");
+                        $"{poll.Who} read {record.Value} at {record.Partition}@{record.Offset} at {poll.To}, but the final log has {now ?? "nothing"}");
                 }
             }
         }
 
-        foreach (var seen in history.All.Values.Concat(history.Decided.Values).SelectMany(log => log.Records))
+        foreach (var record in history.ReadUncommitted.Values.Concat(history.ReadCommitted.Values).SelectMany(log => log.Records))
         {
-            if (history.Sends.GetValueOrDefault(seen.Value) is not { } send || send.Partition != seen.Partition)
+            if (history.Sends.GetValueOrDefault(record.Value) is not { } send || send.Partition != record.Partition)
             {
                 yield return new Anomaly(nameof(ChangedRecords),
-                    $"{seen.Value} is at {seen.Partition}@{seen.Offset}, but was never sent to that partition");
+                    $"{record.Value} is at {record.Partition}@{record.Offset}, but was never sent to that partition");
             }
         }
     }

@@ -4,16 +4,16 @@ namespace Barnabas.Histories.Checks;
 
 /// <summary>One record that a consumer received.</summary>
 /// <param name="Poll">The poll that returned it.</param>
-/// <param name="Seen">The record.</param>
+/// <param name="Record">The record.</param>
 /// <param name="Position">The consumer's position, or -1 if it came from the group's committed offset.</param>
 /// <param name="Assigned">When the partition was assigned, if this is the first record since then; otherwise -1.</param>
-internal sealed record Delivery(Entry Poll, Seen Seen, long Position, long Assigned);
+internal sealed record Delivery(Entry Poll, ConsumedRecord Record, long Position, long Assigned);
 
 /// <summary>Tracks the positions of consumers. Stateless.</summary>
 internal static class Deliveries
 {
     /// <summary>Returns the records that one consumer received, in order.</summary>
-    public static IEnumerable<Delivery> To(IEnumerable<Entry> lines)
+    public static IEnumerable<Delivery> From(IEnumerable<Entry> lines)
     {
         var positions = new Dictionary<string, long>();
         var assigned = new Dictionary<string, long>();
@@ -40,11 +40,11 @@ internal static class Deliveries
                     break;
 
                 case Operation.Poll:
-                    foreach (var seen in line.Records)
+                    foreach (var record in line.Records)
                     {
-                        var since = assigned.Remove(seen.Partition, out var at) ? at : -1;
-                        yield return new Delivery(line, seen, positions.GetValueOrDefault(seen.Partition, -1), since);
-                        positions[seen.Partition] = Math.Max(seen.Offset + 1, positions.GetValueOrDefault(seen.Partition, -1));
+                        var since = assigned.Remove(record.Partition, out var at) ? at : -1;
+                        yield return new Delivery(line, record, positions.GetValueOrDefault(record.Partition, -1), since);
+                        positions[record.Partition] = Math.Max(record.Offset + 1, positions.GetValueOrDefault(record.Partition, -1));
                     }
 
                     break;
@@ -53,9 +53,9 @@ internal static class Deliveries
     }
 
     /// <summary>Returns the first record after each assignment, with the consumer and the time of the assignment.</summary>
-    public static IEnumerable<(string Who, Seen First, long Assigned)> Firsts(History history) =>
+    public static IEnumerable<(string Who, ConsumedRecord First, long Assigned)> GetFirstAfterAssignment(History history) =>
         from lines in history.ByClient
-        from delivery in To(lines.Value)
+        from delivery in From(lines.Value)
         where delivery.Assigned >= 0
-        select (lines.Key, delivery.Seen, delivery.Assigned);
+        select (lines.Key, delivery.Record, delivery.Assigned);
 }

@@ -9,21 +9,21 @@ public static class DirtyReads
     public static IEnumerable<Anomaly> Find(History history) => Records(history).Concat(Offsets(history));
 
     private static IEnumerable<Anomaly> Records(History history) =>
-        from poll in history.Of(Operation.Poll)
+        from poll in history.GetEntries(Operation.Poll)
         where history.Clients[poll.Who].Committed
-        from seen in poll.Records
-        let send = history.Sends.GetValueOrDefault(seen.Value)
+        from record in poll.Records
+        let send = history.Sends.GetValueOrDefault(record.Value)
         where send is { Txn.Length: > 0 }
         let commit = history.Transactions[send.Txn].Commit
         where commit is not null && poll.To < commit.From
         select new Anomaly(nameof(DirtyReads),
-            $"{poll.Who} received {seen.Value} of {send.Txn} at {poll.To}, before its commit was requested at {commit.From}");
+            $"{poll.Who} received {record.Value} of {send.Txn} at {poll.To}, before its commit was requested at {commit.From}");
 
     private static IEnumerable<Anomaly> Offsets(History history)
     {
-        var attempts = OffsetAttempts.Of(history);
+        var attempts = OffsetAttempts.From(history);
         return
-            from read in history.Of(Operation.Committed)
+            from read in history.GetEntries(Operation.Committed)
             where read.Result == Outcome.Ok
             from at in read.Offsets
             where !attempts.MayBeCommitted(read.Group, at.Key, at.Value, read.To)

@@ -9,18 +9,18 @@ public static class Duplicates
     public static IEnumerable<Anomaly> Find(History history)
     {
         var twice =
-            from log in history.All.Values
-            from seen in log.Records
-            group seen by seen.Value into places
+            from log in history.ReadUncommitted.Values
+            from record in log.Records
+            group record by record.Value into places
             where places.Count() > 1 && history.Sends.TryGetValue(places.Key, out var send) && history.Clients[send.Who].Idempotent
             select new Anomaly(nameof(Duplicates),
-                $"{places.Key} is at {string.Join(", ", places.Select(seen => $"{seen.Partition}@{seen.Offset}"))}");
+                $"{places.Key} is at {string.Join(", ", places.Select(record => $"{record.Partition}@{record.Offset}"))}");
         var copied =
-            from copies in Copies.Of(history)
-            from copy in copies.ByPlace
+            from copies in Copies.From(history)
+            from copy in copies.BySource
             where copy.Value.Count > 1
             select new Anomaly(nameof(Duplicates), $"{copies.Group} copied {copy.Key} to "
-                + string.Join(", ", copy.Value.Select(seen => $"{seen.Partition}@{seen.Offset}")));
+                + string.Join(", ", copy.Value.Select(record => $"{record.Partition}@{record.Offset}")));
         return twice.Concat(copied);
     }
 }

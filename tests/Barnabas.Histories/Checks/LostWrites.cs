@@ -13,19 +13,19 @@ public static class LostWrites
         foreach (var send in history.Sends.Values.Where(send => send.Result == Outcome.Ok))
         {
             // Records after a hanging transaction are not readable yet. That is reported as a separate anomaly.
-            var isForAll = send.Offset < History.LogOf(history.Decided, send.Partition).Position
+            var mustBeVisible = send.Offset < History.GetLog(history.ReadCommitted, send.Partition).Position
                 && (send.Txn.Length == 0 || history.Transactions[send.Txn].Fate == Fate.Committed);
-            if (!History.IsInTheEnd(history.All, send) || (isForAll && !History.IsInTheEnd(history.Decided, send)))
+            if (!History.IsInFinalLog(history.ReadUncommitted, send) || (mustBeVisible && !History.IsInFinalLog(history.ReadCommitted, send)))
             {
-                var found = History.LogOf(isForAll ? history.Decided : history.All, send.Partition).At(send.Offset) ?? "nothing";
+                var found = History.GetLog(mustBeVisible ? history.ReadCommitted : history.ReadUncommitted, send.Partition).At(send.Offset) ?? "nothing";
                 yield return new Anomaly(nameof(LostWrites),
                     $"{send.Value} of {send.Who} was acknowledged at {send.To} for {send.Partition}@{send.Offset}, but the log has {found}");
             }
         }
 
-        foreach (var copies in Copies.Of(history))
+        foreach (var copies in Copies.From(history))
         {
-            foreach (var source in copies.Passed.Where(source => !copies.ByPlace.ContainsKey(source)))
+            foreach (var source in copies.Consumed.Where(source => !copies.BySource.ContainsKey(source)))
             {
                 yield return new Anomaly(nameof(LostWrites), $"{copies.Group} committed an offset past {source} without copying it");
             }

@@ -8,8 +8,8 @@ public static class NonMonotonicPolls
     /// <summary>Finds records that were delivered below the consumer's position.</summary>
     public static IEnumerable<Anomaly> Find(History history) =>
         from lines in history.ByClient
-        from delivery in Deliveries.To(lines.Value)
-        where delivery.Seen.Offset < delivery.Position
+        from delivery in Deliveries.From(lines.Value)
+        where delivery.Record.Offset < delivery.Position
         select new Anomaly(nameof(NonMonotonicPolls),
-            $"{lines.Key} at position {delivery.Seen.Partition}@{delivery.Position} received {delivery.Seen.Offset} at {delivery.Poll.To}");
+            $"{lines.Key} at position {delivery.Record.Partition}@{delivery.Position} received {delivery.Record.Offset} at {delivery.Poll.To}");
 }

@@ -12,10 +12,10 @@ internal sealed class OffsetAttempts
     }
 
     /// <summary>Collects the attempts of a history. A transactional attempt counts from the transaction's commit request.</summary>
-    public static OffsetAttempts Of(History history)
+    public static OffsetAttempts From(History history)
     {
         var attempts = new OffsetAttempts();
-        foreach (var commit in history.Of(Operation.CommitOffsets).Where(commit => commit.Result != Outcome.Failed))
+        foreach (var commit in history.GetEntries(Operation.CommitOffsets).Where(commit => commit.Result != Outcome.Failed))
         {
             attempts.Add(commit, commit.From);
         }
@@ -36,7 +36,7 @@ internal sealed class OffsetAttempts
         _attempts.GetValueOrDefault((group, partition))?.Exists(each => each.Offset == offset && each.From < at) ?? false;
 
     /// <summary>Returns the highest offset that could have been committed by the given time, or 0.</summary>
-    public long Highest(string group, string partition, long at) => _attempts.GetValueOrDefault((group, partition))
+    public long GetHighest(string group, string partition, long at) => _attempts.GetValueOrDefault((group, partition))
         ?.Where(each => each.From < at).Select(each => each.Offset).DefaultIfEmpty().Max() ?? 0;
 
     private void Add(Entry entry, long from)

@@ -11,41 +11,41 @@ public static class OffsetRegressions
     /// <summary>Finds offsets that decreased.</summary>
     public static IEnumerable<Anomaly> Find(History history)
     {
-        var foreign = Foreign(history);
-        var committed = CommittedOffsets(history).Where(told => !foreign.Contains((told.What, told.Offset))).ToLookup(told => told.What);
-        return committed.SelectMany(Falls).Concat(LogEnds(history).ToLookup(told => told.What).SelectMany(Falls))
-            .Concat(Starts(history, committed));
+        var stale = GetStaleCommits(history);
+        var committed = CommittedOffsets(history).Where(observation => !stale.Contains((observation.Subject, observation.Offset))).ToLookup(observation => observation.Subject);
+        return committed.SelectMany(FindDecreases).Concat(LogEnds(history).ToLookup(observation => observation.Subject).SelectMany(FindDecreases))
+            .Concat(FindEarlyStarts(history, committed));
     }
 
     /// <summary>A definite observation of an offset that must not decrease.</summary>
-    /// <param name="What">The offset's name.</param>
+    /// <param name="Subject">The offset's name.</param>
     /// <param name="Offset">Its value.</param>
     /// <param name="From">When the request was sent.</param>
     /// <param name="To">When the response arrived.</param>
-    private sealed record Told(string What, long Offset, long From, long To);
+    private sealed record Observation(string Subject, long Offset, long From, long To);
 
-    private static IEnumerable<Told> CommittedOffsets(History history)
+    private static IEnumerable<Observation> CommittedOffsets(History history)
     {
-        var alone =
+        var nonTransactional =
             from entry in history.Entries
             where entry.Op is Operation.CommitOffsets or Operation.Committed && entry.Result == Outcome.Ok
             from at in entry.Offsets
-            where entry.Op == Operation.Committed || !IsOfAnEarlierMembership(history, entry, at.Key)
-            select new Told(Name(entry.Group, at.Key), at.Value, entry.From, entry.To);
+            where entry.Op == Operation.Committed || !IsFromEarlierMembership(history, entry, at.Key)
+            select new Observation(Name(entry.Group, at.Key), at.Value, entry.From, entry.To);
         var transactional =
             from transaction in history.Transactions.Values
             where transaction.Fate == Fate.Committed
             from entry in transaction.Offsets
             from at in entry.Offsets
-            select new Told(Name(entry.Group, at.Key), at.Value, entry.From, transaction.Commit!.To);
-        return alone.Concat(transactional);
+            select new Observation(Name(entry.Group, at.Key), at.Value, entry.From, transaction.Commit!.To);
+        return nonTransactional.Concat(transactional);
     }
 
     /// <summary>
     /// Whether a member committed after not polling for too long. Kafka's client has then left the group in the background, but still
     /// commits its old positions. Like Kafka's, the coordinator accepts that commit if the group is empty.
     /// </summary>
-    public static bool IsAfterSilence(History history, Entry commit)
+    public static bool IsAfterStall(History history, Entry commit)
     {
         var client = history.Clients[commit.Who];
         var polled = history.ByClient[commit.Who].Where(line => line.Op == Operation.Poll && line.To <= commit.From).Select(line => line.To);
@@ -53,19 +53,19 @@ public static class OffsetRegressions
     }
 
     // Returns the offsets committed that way, so that reads of them are ignored too.
-    private static HashSet<(string What, long Offset)> Foreign(History history) =>
+    private static HashSet<(string Subject, long Offset)> GetStaleCommits(History history) =>
     [
         .. from entry in history.Entries
-           where entry.Op == Operation.CommitOffsets && entry.Result == Outcome.Ok && entry.Group.Length > 0 && IsAfterSilence(history, entry)
+           where entry.Op == Operation.CommitOffsets && entry.Result == Outcome.Ok && entry.Group.Length > 0 && IsAfterStall(history, entry)
            from at in entry.Offsets
            select (Name(entry.Group, at.Key), at.Value),
     ];
 
     /// <summary>
     /// A stalled member may be removed, rejoin in the background, and then receive the callback for its earlier assignment (see
-    /// <see cref="HoldingFinder"/>). Like Kafka's, the coordinator accepts its commits, because it checks the epoch and not the owner.
+    /// <see cref="OwnershipFinder"/>). Like Kafka's, the coordinator accepts its commits, because it checks the epoch and not the owner.
     /// </summary>
-    private static bool IsOfAnEarlierMembership(History history, Entry commit, string partition)
+    private static bool IsFromEarlierMembership(History history, Entry commit, string partition)
     {
         var client = history.Clients[commit.Who];
         var lines = history.ByClient[commit.Who];
@@ -76,26 +76,26 @@ public static class OffsetRegressions
         return assigned is not null && client.Protocol == "consumer" && assigned.From - polled > client.PauseUs;
     }
 
-    private static IEnumerable<Told> LogEnds(History history)
+    private static IEnumerable<Observation> LogEnds(History history)
     {
-        var asked =
-            from entry in history.Of(Operation.Ends)
+        var queried =
+            from entry in history.GetEntries(Operation.Ends)
             from at in entry.Offsets
-            select new Told($"the {(entry.Committed ? "stable " : "")}end of {at.Key}", at.Value, entry.From, entry.To);
+            select new Observation($"the {(entry.Committed ? "stable " : "")}end of {at.Key}", at.Value, entry.From, entry.To);
         var written =
             from send in history.Sends.Values
             where send.Result == Outcome.Ok
-            select new Told($"the end of {send.Partition}", send.Offset + 1, send.From, send.To);
+            select new Observation($"the end of {send.Partition}", send.Offset + 1, send.From, send.To);
 
         // An acknowledgement gives only a lower bound for the log end offset.
-        return asked.Concat(written.Select(told => told with { From = long.MinValue }));
+        return queried.Concat(written.Select(observation => observation with { From = long.MinValue }));
     }
 
-    private static IEnumerable<Anomaly> Falls(IEnumerable<Told> told)
+    private static IEnumerable<Anomaly> FindDecreases(IEnumerable<Observation> observation)
     {
-        var known = new Queue<Told>(told.OrderBy(each => each.To));
-        Told? highest = null;
-        foreach (var each in told.OrderBy(each => each.From))
+        var known = new Queue<Observation>(observation.OrderBy(each => each.To));
+        Observation? highest = null;
+        foreach (var each in observation.OrderBy(each => each.From))
         {
             while (known.TryPeek(out var next) && next.To < each.From)
             {
@@ -106,21 +106,21 @@ public static class OffsetRegressions
             if (highest is not null && each.Offset < highest.Offset)
             {
                 yield return new Anomaly(nameof(OffsetRegressions),
-                    $"{each.What} was {each.Offset} from {each.From} to {each.To}, but had been {highest.Offset} at {highest.To}");
+                    $"{each.Subject} was {each.Offset} from {each.From} to {each.To}, but had been {highest.Offset} at {highest.To}");
             }
         }
     }
 
-    private static IEnumerable<Anomaly> Starts(History history, ILookup<string, Told> committed)
+    private static IEnumerable<Anomaly> FindEarlyStarts(History history, ILookup<string, Observation> committed)
     {
-        foreach (var (who, first, assigned) in Deliveries.Firsts(history))
+        foreach (var (clientName, first, assigned) in Deliveries.GetFirstAfterAssignment(history))
         {
-            var name = Name(history.Clients[who].Group, first.Partition);
-            var known = committed[name].Where(told => told.To < assigned).MaxBy(told => told.Offset);
+            var name = Name(history.Clients[clientName].Group, first.Partition);
+            var known = committed[name].Where(observation => observation.To < assigned).MaxBy(observation => observation.Offset);
             if (known is not null && first.Offset < known.Offset)
             {
                 yield return new Anomaly(nameof(OffsetRegressions),
-                    $"{who} was assigned {first.Partition} at {assigned} and started at {first.Offset}; "
+                    $"{clientName} was assigned {first.Partition} at {assigned} and started at {first.Offset}; "
                     + $"{name} was {known.Offset} at {known.To}");
             }
         }

@@ -8,12 +8,12 @@ public static class Reordering
     /// <summary>Finds records that are stored after later records of the same producer.</summary>
     public static IEnumerable<Anomaly> Find(History history)
     {
-        foreach (var log in history.All.Values)
+        foreach (var log in history.ReadUncommitted.Values)
         {
             var last = new Dictionary<string, Entry>();
-            foreach (var seen in log.Records)
+            foreach (var record in log.Records)
             {
-                if (history.Sends.GetValueOrDefault(seen.Value) is not { } send || !history.Clients[send.Who].Idempotent)
+                if (history.Sends.GetValueOrDefault(record.Value) is not { } send || !history.Clients[send.Who].Idempotent)
                 {
                     continue;
                 }
@@ -21,7 +21,7 @@ public static class Reordering
                 if (last.TryGetValue(send.Who, out var before) && before.From > send.From)
                 {
                     yield return new Anomaly(nameof(Reordering),
-                        $"{send.Value}, sent at {send.From}, is at {seen.Partition}@{seen.Offset}, after {before.Value}, sent at {before.From}");
+                        $"{send.Value}, sent at {send.From}, is at {record.Partition}@{record.Offset}, after {before.Value}, sent at {before.From}");
                 }
 
                 last[send.Who] = send;

@@ -10,24 +10,24 @@ public static class SkippedRecords
     /// <summary>Finds records that a consumer skipped.</summary>
     public static IEnumerable<Anomaly> Find(History history)
     {
-        var attempts = OffsetAttempts.Of(history);
-        foreach (var (who, lines) in history.ByClient)
+        var attempts = OffsetAttempts.From(history);
+        foreach (var (clientName, lines) in history.ByClient)
         {
-            var client = history.Clients[who];
-            foreach (var delivery in Deliveries.To(lines))
+            var client = history.Clients[clientName];
+            foreach (var delivery in Deliveries.From(lines))
             {
-                var (partition, offset) = (delivery.Seen.Partition, delivery.Seen.Offset);
+                var (partition, offset) = (delivery.Record.Partition, delivery.Record.Offset);
                 var position = delivery.Position;
                 if (position < 0)
                 {
-                    position = attempts.Highest(client.Group, partition, delivery.Poll.To);
+                    position = attempts.GetHighest(client.Group, partition, delivery.Poll.To);
                 }
 
-                var skipped = history.LogFor(client, partition).First(position, offset);
+                var skipped = history.GetLogFor(client, partition).First(position, offset);
                 if (skipped >= 0)
                 {
                     yield return new Anomaly(nameof(SkippedRecords),
-                        $"{who} at position {partition}@{position} received {offset} at {delivery.Poll.To}, skipping {skipped}");
+                        $"{clientName} at position {partition}@{position} received {offset} at {delivery.Poll.To}, skipping {skipped}");
                 }
             }
         }

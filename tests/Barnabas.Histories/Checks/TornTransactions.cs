@@ -10,12 +10,12 @@ public static class TornTransactions
     /// <summary>Finds partly visible transactions, and copies whose offsets are not committed.</summary>
     public static IEnumerable<Anomaly> Find(History history)
     {
-        var there = history.Decided.Values.SelectMany(log => log.Records).Select(seen => seen.Value).ToHashSet();
+        var visible = history.ReadCommitted.Values.SelectMany(log => log.Records).Select(record => record.Value).ToHashSet();
         foreach (var transaction in history.Transactions.Values)
         {
             // Records after a hanging transaction are not readable yet. That is reported as a separate anomaly.
-            var reached = transaction.Sends.Where(send => send.Offset < History.LogOf(history.Decided, send.Partition).Position).ToList();
-            var missing = reached.Where(send => !there.Contains(send.Value)).ToList();
+            var reached = transaction.Sends.Where(send => send.Offset < History.GetLog(history.ReadCommitted, send.Partition).Position).ToList();
+            var missing = reached.Where(send => !visible.Contains(send.Value)).ToList();
             if (missing.Count > 0 && missing.Count < reached.Count)
             {
                 yield return new Anomaly(nameof(TornTransactions),
@@ -24,11 +24,11 @@ public static class TornTransactions
             }
         }
 
-        foreach (var copies in Copies.Of(history))
+        foreach (var copies in Copies.From(history))
         {
-            foreach (var place in copies.Ahead())
+            foreach (var position in copies.GetUncommittedSources())
             {
-                yield return new Anomaly(nameof(TornTransactions), $"{place} was copied, but {copies.Group} has not committed its offset");
+                yield return new Anomaly(nameof(TornTransactions), $"{position} was copied, but {copies.Group} has not committed its offset");
             }
         }
     }

@@ -12,33 +12,33 @@ public static class TwoOwners
     /// <summary>Finds partitions that had two owners.</summary>
     public static IEnumerable<Anomaly> Find(History history)
     {
-        foreach (var holdings in history.Holdings.GroupBy(holding => (holding.Group, holding.Partition)))
+        foreach (var holdings in history.Ownerships.GroupBy(holding => (holding.Group, holding.Partition)))
         {
             var inOrder = holdings.OrderBy(holding => holding.From).ToList();
             for (var i = 0; i < inOrder.Count; i++)
             {
-                foreach (var later in inOrder.Skip(i + 1).Where(later => later.Who != inOrder[i].Who))
+                foreach (var later in inOrder.Skip(i + 1).Where(later => later.Member != inOrder[i].Member))
                 {
-                    if (Judge(history, inOrder[i], later) is { } what)
+                    if (DescribeConflict(history, inOrder[i], later) is { } conflict)
                     {
                         yield return new Anomaly(nameof(TwoOwners),
-                            $"{later.Partition} of {later.Group}: {later.Who} owned it from {later.From}, but {inOrder[i].Who} {what}");
+                            $"{later.Partition} of {later.Group}: {later.Member} owned it from {later.From}, but {inOrder[i].Member} {conflict}");
                     }
                 }
             }
         }
     }
 
-    private static string? Judge(History history, Holding earlier, Holding later)
+    private static string? DescribeConflict(History history, Ownership earlier, Ownership later)
     {
-        if (WasJustGiven(history.Clients[earlier.Who], earlier, later))
+        if (WasJustAssigned(history.Clients[earlier.Member], earlier, later))
         {
             return null;
         }
 
         // A static member that returns continues in its previous epoch.
-        var instance = history.Clients[earlier.Who].Instance;
-        var isSameMember = instance.Length > 0 && instance == history.Clients[later.Who].Instance;
+        var instance = history.Clients[earlier.Member].Instance;
+        var isSameMember = instance.Length > 0 && instance == history.Clients[later.Member].Instance;
         if (!isSameMember && earlier.FirstEpoch > Entry.NoEpoch && later.FirstEpoch > Entry.NoEpoch
             && earlier.FirstEpoch <= later.LastEpoch && later.FirstEpoch <= earlier.LastEpoch)
         {
@@ -50,18 +50,18 @@ public static class TwoOwners
             return null;
         }
 
-        var lines = history.ByClient[earlier.Who];
+        var lines = history.ByClient[earlier.Member];
         var commit = lines.FirstOrDefault(entry => entry.Op == Operation.CommitOffsets && entry.Result == Outcome.Ok
             && entry.From > later.From && entry.From < earlier.To && entry.Offsets.ContainsKey(earlier.Partition)
-            && !OffsetRegressions.IsAfterSilence(history, entry));
+            && !OffsetRegressions.IsAfterStall(history, entry));
         if (commit is not null)
         {
             return $"committed an offset for it at {commit.From}";
         }
 
         // In the cooperative protocol a member computes the assignment, so a member that missed a generation may be asked to revoke late.
-        var client = history.Clients[earlier.Who];
-        return earlier.How == Operation.Revoked && client.Protocol != "cooperative" && IsLive(client, lines, earlier, later)
+        var client = history.Clients[earlier.Member];
+        return earlier.EndedBy == Operation.Revoked && client.Protocol != "cooperative" && IsLive(client, lines, earlier, later)
             ? $"was asked to revoke it only at {earlier.To}"
             : null;
     }
@@ -70,19 +70,19 @@ public static class TwoOwners
     /// A consumer-protocol member reports its partitions in heartbeats, and reports none until its callback has run. If the target
     /// assignment changes just then, the coordinator reassigns the partition immediately and revokes it slightly later, as Kafka's does.
     /// </summary>
-    private static bool WasJustGiven(Entry client, Holding earlier, Holding later) =>
-        client.Protocol == "consumer" && earlier.How == Operation.Revoked && earlier.To > later.From && later.From - earlier.From < client.PauseUs;
+    private static bool WasJustAssigned(Entry client, Ownership earlier, Ownership later) =>
+        client.Protocol == "consumer" && earlier.EndedBy == Operation.Revoked && earlier.To > later.From && later.From - earlier.From < client.PauseUs;
 
     /// <summary>
     /// Whether the member polled often enough, from well before <paramref name="later"/> began until the revocation, that the coordinator
     /// cannot have removed it. No pause may exceed half of its session timeout or poll interval. The heartbeat thread can stall separately,
     /// which a failed poll reveals.
     /// </summary>
-    private static bool IsLive(Entry client, IReadOnlyList<Entry> lines, Holding earlier, Holding later)
+    private static bool IsLive(Entry client, IReadOnlyList<Entry> lines, Ownership earlier, Ownership later)
     {
         var at = Math.Max(client.From, later.From - (1000L * (client.SessionMs + client.PollIntervalMs)));
         var since = at;
-        if (lines.Any(line => line.Op == Operation.Poll && IsThrownOut(line.Error) && line.To > since && line.From < earlier.To))
+        if (lines.Any(line => line.Op == Operation.Poll && IsRemoved(line.Error) && line.To > since && line.From < earlier.To))
         {
             return false;
         }
@@ -102,6 +102,6 @@ public static class TwoOwners
         return true;
     }
 
-    private static bool IsThrownOut(string error) =>
+    private static bool IsRemoved(string error) =>
         error.Contains("UnknownMemberId", StringComparison.Ordinal) || error.Contains("FencedMemberEpoch", StringComparison.Ordinal);
 }

@@ -8,7 +8,7 @@ public static class ZombieWrites
     /// <summary>Finds acknowledged operations of fenced producers.</summary>
     public static IEnumerable<Anomaly> Find(History history)
     {
-        var takeovers = history.Of(Operation.Init).Where(init => init.Result == Outcome.Ok)
+        var takeovers = history.GetEntries(Operation.Init).Where(init => init.Result == Outcome.Ok)
             .ToLookup(init => history.Clients[init.Who].TransactionalId);
         return
             from entry in history.Entries

@@ -6,7 +6,7 @@ namespace Barnabas.Histories.Model;
 /// <param name="Partition">The partition, as TOPIC-PARTITION.</param>
 /// <param name="Offset">The record's offset.</param>
 /// <param name="Value">The record's value, which is unique.</param>
-public sealed record Seen(
+public sealed record ConsumedRecord(
     [property: JsonPropertyName("p")] string Partition,
     [property: JsonPropertyName("o")] long Offset,
     [property: JsonPropertyName("v")] string Value);
@@ -95,5 +95,5 @@ public sealed record Entry
     public IReadOnlyDictionary<string, long> Offsets { get; init; } = new Dictionary<string, long>();
 
     /// <summary>The records that a poll or a final read returned, in order.</summary>
-    public IReadOnlyList<Seen> Records { get; init; } = [];
+    public IReadOnlyList<ConsumedRecord> Records { get; init; } = [];
 }

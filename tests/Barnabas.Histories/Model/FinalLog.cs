@@ -12,7 +12,7 @@ public sealed class FinalLog
         Position = reading.Offset;
         End = reading.End;
         Records = reading.Records;
-        _values = reading.Records.DistinctBy(seen => seen.Offset).ToDictionary(seen => seen.Offset, seen => seen.Value);
+        _values = reading.Records.DistinctBy(record => record.Offset).ToDictionary(record => record.Offset, record => record.Value);
         _offsets = [.. _values.Keys.Order()];
     }
 
@@ -23,7 +23,7 @@ public sealed class FinalLog
     public long End { get; }
 
     /// <summary>The records in the order in which they were read.</summary>
-    public IReadOnlyList<Seen> Records { get; }
+    public IReadOnlyList<ConsumedRecord> Records { get; }
 
     /// <summary>Returns the value at an offset, or null.</summary>
     public string? At(long offset) => _values.GetValueOrDefault(offset);

@@ -10,7 +10,7 @@ namespace Barnabas.Simulation.Checkers;
 internal abstract class CoordinatorShadow
 {
     /// <summary>Replays new records and, if there were any, compares the result with the live coordinator.</summary>
-    public abstract void Look();
+    public abstract void Verify();
 }
 
 /// <summary>
@@ -18,13 +18,13 @@ internal abstract class CoordinatorShadow
 /// </summary>
 /// <param name="replica">The replica that hosts the live coordinator.</param>
 /// <param name="history">The model of the replica's log.</param>
-/// <param name="make">Creates a coordinator that receives no requests.</param>
+/// <param name="create">Creates a coordinator that receives no requests.</param>
 /// <param name="codec">Decodes the coordinator's records.</param>
-/// <param name="say">Formats a coordinator's replicated state as text.</param>
+/// <param name="format">Formats a coordinator's replicated state as text.</param>
 internal sealed class CoordinatorShadow<TMachine, TRecord>(
-    Replica replica, PartitionHistory history, Func<TMachine> make, RecordCodec<TRecord> codec, Func<TMachine, string> say)
+    Replica replica, PartitionHistory history, Func<TMachine> create, RecordCodec<TRecord> codec, Func<TMachine, string> format)
     : CoordinatorShadow
-    where TMachine : class, IMachine<TRecord>
+    where TMachine : class, IStateMachine<TRecord>
     where TRecord : class
 {
     private readonly PartitionReplay<TRecord> _replay = new(replica, codec, 1 << 20);
@@ -32,19 +32,19 @@ internal sealed class CoordinatorShadow<TMachine, TRecord>(
     private long _next;
 
     /// <summary>The state that results from replaying the whole log.</summary>
-    public TMachine Copy { get; private set; } = make();
+    public TMachine Replayed { get; private set; } = create();
 
     /// <summary>Called when the replay restarts, with the offset up to which the earlier records still exist.</summary>
     public Action<long>? Restarted { get; init; }
 
     /// <summary>Called for each replayed record.</summary>
-    public Action<TRecord, long>? Read { get; init; }
+    public Action<TRecord, long>? RecordReplayed { get; init; }
 
     /// <summary>Called with the log's high watermark.</summary>
     public Action<long>? Committed { get; init; }
 
     /// <inheritdoc/>
-    public override void Look()
+    public override void Verify()
     {
         var view = replica.View;
         if (replica.Failure is not null || view.IsClosed)
@@ -59,9 +59,9 @@ internal sealed class CoordinatorShadow<TMachine, TRecord>(
             _epoch = replica.State.LeaderEpoch;
         }
 
-        if (ReadOn() && replica.Machine is PartitionMachine<TMachine, TRecord> { Host.State: MachineState.Active } live)
+        if (ReplayNewRecords() && replica.StateMachine is PartitionStateMachine<TMachine, TRecord> { Host.State: StateMachineStatus.Active } live)
         {
-            Compare(live.Host.Machine);
+            Compare(live.Host.StateMachine);
         }
 
         Committed?.Invoke(view.HighWatermark);
@@ -73,31 +73,31 @@ internal sealed class CoordinatorShadow<TMachine, TRecord>(
         if (replica is { Failure: null, View.IsClosed: false })
         {
             Restart(replica.View.LogEndOffset);
-            Look();
+            Verify();
         }
     }
 
     private void Restart(long end)
     {
-        Copy = make();
+        Replayed = create();
         _next = replica.View.LogStartOffset;
         Restarted?.Invoke(end);
     }
 
-    private bool ReadOn()
+    private bool ReplayNewRecords()
     {
         var isNew = false;
         while (_next < replica.View.LogEndOffset)
         {
-            var piece = _replay.Read(_next);
-            foreach (var (record, offset) in piece.Records)
+            var chunk = _replay.Read(_next);
+            foreach (var (record, offset) in chunk.Records)
             {
-                Copy.Replay(record, offset);
-                Read?.Invoke(record, offset);
+                Replayed.Replay(record, offset);
+                RecordReplayed?.Invoke(record, offset);
             }
 
-            Check.That(piece.NextOffset > _next);
-            _next = piece.NextOffset;
+            Check.That(chunk.NextOffset > _next);
+            _next = chunk.NextOffset;
             isNew = true;
         }
 
@@ -106,7 +106,7 @@ internal sealed class CoordinatorShadow<TMachine, TRecord>(
 
     private void Compare(TMachine live)
     {
-        var (there, read) = (say(live), say(Copy));
-        Invariant.CoordinatorMatchesLog.Require(there == read, $"{replica.Partition}: the coordinator's state is\n{there}\nbut replaying its log gives\n{read}");
+        var (actual, replayed) = (format(live), format(Replayed));
+        Invariant.CoordinatorMatchesLog.Require(actual == replayed, $"{replica.Partition}: the coordinator's state is\n{actual}\nbut replaying its log gives\n{replayed}");
     }
 }

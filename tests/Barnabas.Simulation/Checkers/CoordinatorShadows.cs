@@ -19,28 +19,28 @@ namespace Barnabas.Simulation.Checkers;
 internal sealed class CoordinatorShadows(SimWorld world)
 {
     private readonly Dictionary<Replica, CoordinatorShadow> _shadows = [];
-    private readonly SortedDictionary<int, TransactionLog> _logs = [];
-    private readonly SortedDictionary<int, GroupLog> _groupLogs = [];
+    private readonly SortedDictionary<int, TransactionLogModel> _logs = [];
+    private readonly SortedDictionary<int, GroupLogModel> _groupLogs = [];
     private readonly Dictionary<TopicPartition, int> _epochs = [];
 
     /// <summary>Whether no transaction is in progress and every group is empty.</summary>
-    public bool IsSettled => Unsettled().Length == 0;
+    public bool IsSettled => DescribeActive().Length == 0;
 
     /// <summary>Replays the new records of every coordinator's log and compares the states.</summary>
-    public void Look(SimNode node)
+    public void Verify(SimNode node)
     {
-        foreach (var replica in node.Held)
+        foreach (var replica in node.Replicas)
         {
-            if (!_shadows.TryGetValue(replica, out var shadow) && Make(replica) is { } made)
+            if (!_shadows.TryGetValue(replica, out var shadow) && CreateShadow(replica) is { } created)
             {
-                _shadows.Add(replica, shadow = made);
+                _shadows.Add(replica, shadow = created);
                 if (_epochs.TryGetValue(replica.Partition, out var last))
                 {
-                    LeaderChanges.CatchUp(replica, last);
+                    LeaderChanges.RestoreEpoch(replica, last);
                 }
             }
 
-            shadow?.Look();
+            shadow?.Verify();
             if (shadow is not null)
             {
                 _epochs[replica.Partition] = Math.Max(_epochs.GetValueOrDefault(replica.Partition), replica.State.LeaderEpoch);
@@ -49,15 +49,15 @@ internal sealed class CoordinatorShadows(SimWorld world)
     }
 
     /// <summary>Whether a committed record assigns the epoch to the producer.</summary>
-    public bool HasGiven(long producerId, short epoch) => _logs.Values.Any(log => log.HasGiven(producerId, epoch));
+    public bool HasAssigned(long producerId, short epoch) => _logs.Values.Any(log => log.HasAssigned(producerId, epoch));
 
     /// <summary>Verifies that a committed record backs an offset commit that a client saw acknowledged.</summary>
     public void CheckCommitted(string group, string topic, int partition, long offset) => Invariant.AcknowledgedOffsetCommitted.Require(
-        !world.Scenario.IsOfCoordinators || _groupLogs.Values.Any(log => log.HasCommitted(group, topic, partition, offset)),
+        !world.Scenario.TestsCoordinators || _groupLogs.Values.Any(log => log.HasCommitted(group, topic, partition, offset)),
         $"{group}: offset {offset} of {topic}-{partition} was acknowledged, but its record is not committed");
 
     /// <summary>Discards the shadows after the node has exited.</summary>
-    public void NodeEnded() => _shadows.Clear();
+    public void OnNodeExited() => _shadows.Clear();
 
     /// <summary>Replays all logs from the start and compares the states.</summary>
     public void CompareFromStart()
@@ -70,11 +70,11 @@ internal sealed class CoordinatorShadows(SimWorld world)
     }
 
     /// <summary>Describes the transactions and groups that are still active. Empty if there are none.</summary>
-    public string Unsettled()
+    public string DescribeActive()
     {
         var groups = _shadows.Values.OfType<CoordinatorShadow<GroupCoordinator, GroupRecord>>()
-            .SelectMany(shadow => shadow.Copy.Groups).Where(group => !group.IsEmpty).Select(group => group.Id);
-        return string.Join(", ", _logs.Values.SelectMany(log => log.Unsettled()).Concat(groups));
+            .SelectMany(shadow => shadow.Replayed.Groups).Where(group => !group.IsEmpty).Select(group => group.Id);
+        return string.Join(", ", _logs.Values.SelectMany(log => log.DescribeActive()).Concat(groups));
     }
 
     /// <summary>Returns the group as replayed from its log, or null.</summary>
@@ -82,7 +82,7 @@ internal sealed class CoordinatorShadows(SimWorld world)
     {
         foreach (var shadow in _shadows.Values)
         {
-            if ((shadow as CoordinatorShadow<GroupCoordinator, GroupRecord>)?.Copy.Find(group) is { } found)
+            if ((shadow as CoordinatorShadow<GroupCoordinator, GroupRecord>)?.Replayed.Find(group) is { } found)
             {
                 return found;
             }
@@ -92,11 +92,11 @@ internal sealed class CoordinatorShadows(SimWorld world)
     }
 
     /// <summary>Returns the group's committed offset as replayed from its log, or -1.</summary>
-    public long CommittedOffset(string group, string topic, int partition)
+    public long GetCommittedOffset(string group, string topic, int partition)
     {
         foreach (var shadow in _shadows.Values.OfType<CoordinatorShadow<GroupCoordinator, GroupRecord>>())
         {
-            if (shadow.Copy.Offsets.Of(group)?.Find(topic, partition) is { } committed)
+            if (shadow.Replayed.Offsets.Find(group)?.Find(topic, partition) is { } committed)
             {
                 return committed.Offset;
             }
@@ -105,44 +105,44 @@ internal sealed class CoordinatorShadows(SimWorld world)
         return -1;
     }
 
-    private CoordinatorShadow? Make(Replica replica)
+    private CoordinatorShadow? CreateShadow(Replica replica)
     {
         if (replica.Partition.Topic is not (GroupPartition.Topic or TransactionPartition.Topic))
         {
             return null;
         }
 
-        var loop = new Loop("copy", world.Loops.Host(0), world.Clock);
-        var history = world.HistoryOf(replica.TopicId, replica.Partition.Partition, replica.Partition.Topic);
+        var loop = new Loop("copy", world.Loops.CreateHost(0), world.Clock);
+        var history = world.GetHistory(replica.TopicId, replica.Partition.Partition, replica.Partition.Topic);
         if (replica.Partition.Topic == GroupPartition.Topic)
         {
-            var log = LogOf(_groupLogs, replica, () => new GroupLog(world.Faults));
+            var log = GetOrAddLog(_groupLogs, replica, () => new GroupLogModel(world.Faults));
             return new CoordinatorShadow<GroupCoordinator, GroupRecord>(
                 replica, history, () => new GroupCoordinator(new GroupConfig(), loop, new Randomness(1)), new GroupRecordCodec(),
-                CoordinatorText.Of)
+                CoordinatorText.Format)
             {
                 Restarted = log.Restart,
-                Read = log.Read,
+                RecordReplayed = log.Read,
                 Committed = log.Commit,
             };
         }
 
-        var transactions = LogOf(_logs, replica, () => new TransactionLog(world.Ledger));
+        var transactions = GetOrAddLog(_logs, replica, () => new TransactionLogModel(world.Ledger));
         return new CoordinatorShadow<TransactionCoordinator, TransactionRecord>(
             replica, history, () => new TransactionCoordinator(new TransactionConfig(), loop), new TransactionRecordCodec(),
-            CoordinatorText.Of)
+            CoordinatorText.Format)
         {
             Restarted = transactions.Restart,
-            Read = transactions.Read,
+            RecordReplayed = transactions.Read,
             Committed = transactions.Commit,
         };
     }
 
-    private static TLog LogOf<TLog>(SortedDictionary<int, TLog> logs, Replica replica, Func<TLog> make)
+    private static TLog GetOrAddLog<TLog>(SortedDictionary<int, TLog> logs, Replica replica, Func<TLog> create)
     {
         if (!logs.TryGetValue(replica.Partition.Partition, out var log))
         {
-            logs[replica.Partition.Partition] = log = make();
+            logs[replica.Partition.Partition] = log = create();
         }
 
         return log;

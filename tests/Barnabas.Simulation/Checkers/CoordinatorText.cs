@@ -15,7 +15,7 @@ namespace Barnabas.Simulation.Checkers;
 internal static class CoordinatorText
 {
     /// <summary>Formats every transactional ID with its latest value.</summary>
-    public static string Of(TransactionCoordinator coordinator)
+    public static string Format(TransactionCoordinator coordinator)
     {
         var text = new StringBuilder();
         foreach (var transaction in coordinator.All.OrderBy(each => each.Id, StringComparer.Ordinal))
@@ -30,12 +30,12 @@ internal static class CoordinatorText
     }
 
     /// <summary>Formats the groups of both protocols, their committed offsets and the pending transactional offsets.</summary>
-    public static string Of(GroupCoordinator coordinator)
+    public static string Format(GroupCoordinator coordinator)
     {
         var text = new StringBuilder();
         foreach (var group in coordinator.Groups.OrderBy(group => group.Id, StringComparer.Ordinal))
         {
-            var offsets = coordinator.Offsets.Of(group.Id);
+            var offsets = coordinator.Offsets.Find(group.Id);
             if (group is ClassicGroup { Recorded: null } && offsets is null)
             {
                 // A member has started to join, but no record has been written yet.
@@ -55,9 +55,9 @@ internal static class CoordinatorText
 
         foreach (var (producerId, pending) in ByProducer(coordinator.Offsets.Pending))
         {
-            foreach (var (at, stored) in pending.OrderBy(each => $"{each.Key}", StringComparer.Ordinal))
+            foreach (var (key, stored) in pending.OrderBy(each => $"{each.Key}", StringComparer.Ordinal))
             {
-                text.AppendLine(CultureInfo.InvariantCulture, $"producer {producerId}: {at} {stored}");
+                text.AppendLine(CultureInfo.InvariantCulture, $"producer {producerId}: {key} {stored}");
             }
         }
 
@@ -83,9 +83,9 @@ internal static class CoordinatorText
         foreach (var member in group.Members)
         {
             text.Append(' ').AppendLine(member.Id);
-            text.AppendLine(Convert.ToHexString(MessageCodec.Encode(MemberRecords.Description(group.Id, member).Value!, 0)));
-            text.AppendLine(Convert.ToHexString(MessageCodec.Encode(MemberRecords.Assignment(group.Id, member).Value!, 0)));
-            text.AppendLine(string.Join(' ', group.TargetOf(member.Id) ?? []));
+            text.AppendLine(Convert.ToHexString(MessageCodec.Encode(MemberRecords.CreateMetadataRecord(group.Id, member).Value!, 0)));
+            text.AppendLine(Convert.ToHexString(MessageCodec.Encode(MemberRecords.CreateAssignmentRecord(group.Id, member).Value!, 0)));
+            text.AppendLine(string.Join(' ', group.GetTarget(member.Id) ?? []));
         }
 
         foreach (var (pattern, resolved) in group.Patterns)

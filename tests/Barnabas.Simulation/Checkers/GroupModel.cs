@@ -7,11 +7,11 @@ namespace Barnabas.Simulation.Checkers;
 internal sealed class GroupModel(string name, Func<int> losses)
 {
     /// <summary>The number of partitions that the group leader assigns.</summary>
-    public const int Pieces = 4;
+    public const int PartitionCount = 4;
 
     private readonly Dictionary<(int Generation, int Piece), string> _owners = [];
-    private readonly long[] _attempted = new long[Pieces];
-    private readonly long[] _seen = new long[Pieces];
+    private readonly long[] _attempted = new long[PartitionCount];
+    private readonly long[] _seen = new long[PartitionCount];
     private int _losses;
 
     public string Name => name;
@@ -20,50 +20,50 @@ internal sealed class GroupModel(string name, Func<int> losses)
     public long Commits { get; private set; }
 
     /// <summary>The latest generation in which a member received an assignment.</summary>
-    public int Newest { get; private set; }
+    public int LatestGeneration { get; private set; }
 
     /// <summary>Returns the next offset to commit for a partition.</summary>
-    public long NextOffset(int piece) => ++_attempted[piece];
+    public long NextOffset(int partition) => ++_attempted[partition];
 
     /// <summary>Returns the lowest offset that a fetch sent now may return for each partition, or -1.</summary>
-    public long[] AtLeast()
+    public long[] GetLowerBounds()
     {
-        NoteLosses();
+        ResetAfterLoss();
         return [.. _seen.Select(offset => offset == 0 ? -1 : offset)];
     }
 
     /// <summary>Records that a member was assigned a partition.</summary>
-    public void Assigned(int generation, int piece, string owner)
+    public void OnAssigned(int generation, int partition, string owner)
     {
-        NoteLosses();
-        Newest = Math.Max(Newest, generation);
+        ResetAfterLoss();
+        LatestGeneration = Math.Max(LatestGeneration, generation);
         Invariant.SingleOwner.Require(
-            _owners.TryAdd((generation, piece), owner) || _owners[(generation, piece)] == owner,
-            $"{name}: partition {piece} is assigned to both {_owners[(generation, piece)]} and {owner} in generation {generation}");
+            _owners.TryAdd((generation, partition), owner) || _owners[(generation, partition)] == owner,
+            $"{name}: partition {partition} is assigned to both {_owners[(generation, partition)]} and {owner} in generation {generation}");
     }
 
     /// <summary>Verifies an acknowledged commit against the latest generation at the time it was sent.</summary>
-    public void Committed(int piece, long offset, int generation, int newestThen)
+    public void OnCommitted(int partition, long offset, int generation, int latestWhenSent)
     {
         Commits++;
-        NoteLosses();
+        ResetAfterLoss();
         Invariant.StaleCommitRejected.Require(
-            generation >= newestThen || _losses > 0,
-            $"{name}: a commit of generation {generation} was accepted after generation {newestThen} had assignments");
-        _seen[piece] = Math.Max(_seen[piece], offset);
+            generation >= latestWhenSent || _losses > 0,
+            $"{name}: a commit of generation {generation} was accepted after generation {latestWhenSent} had assignments");
+        _seen[partition] = Math.Max(_seen[partition], offset);
     }
 
     /// <summary>Verifies a fetched offset against the lower bound at the time of the request.</summary>
-    public void Fetched(int piece, long offset, long atLeast, int lossesThen)
+    public void OnFetched(int partition, long offset, long atLeast, int lossesWhenSent)
     {
-        NoteLosses();
+        ResetAfterLoss();
         Invariant.FetchedOffsetValid.Require(
-            offset <= _attempted[piece], $"{name}: fetched offset {offset} of partition {piece}, but the highest commit sent was {_attempted[piece]}");
+            offset <= _attempted[partition], $"{name}: fetched offset {offset} of partition {partition}, but the highest commit sent was {_attempted[partition]}");
         Invariant.FetchedOffsetValid.Require(
-            offset >= atLeast || losses() > lossesThen, $"{name}: fetched offset {offset} of partition {piece}, but {atLeast} was committed earlier");
-        if (losses() == lossesThen)
+            offset >= atLeast || losses() > lossesWhenSent, $"{name}: fetched offset {offset} of partition {partition}, but {atLeast} was committed earlier");
+        if (losses() == lossesWhenSent)
         {
-            _seen[piece] = Math.Max(_seen[piece], offset);
+            _seen[partition] = Math.Max(_seen[partition], offset);
         }
     }
 
@@ -71,7 +71,7 @@ internal sealed class GroupModel(string name, Func<int> losses)
     public int Losses => losses();
 
     // A coordinator whose log has lost its tail resumes from an earlier state.
-    private void NoteLosses()
+    private void ResetAfterLoss()
     {
         if (losses() > _losses)
         {

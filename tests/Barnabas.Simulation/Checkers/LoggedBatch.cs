@@ -30,13 +30,13 @@ internal sealed record LoggedBatch(long BaseOffset, long LastOffset, int LeaderE
     public bool IsAbort { get; private init; }
 
     /// <summary>Splits bytes into batches. Trailing bytes that are not a whole batch are a violation.</summary>
-    public static List<LoggedBatch> Read(ReadOnlySpan<byte> bytes, string where)
+    public static List<LoggedBatch> Read(ReadOnlySpan<byte> bytes, string source)
     {
         var batches = new List<LoggedBatch>();
         while (bytes.Length > 0)
         {
             var isHeader = RecordBatchHeader.TryRead(bytes, out var header) && header.SizeBytes <= bytes.Length;
-            Invariant.WholeBatches.Require(isHeader, $"{where}: the {bytes.Length} bytes after {batches.Count} batches are not a whole batch");
+            Invariant.WholeBatches.Require(isHeader, $"{source}: the {bytes.Length} bytes after {batches.Count} batches are not a whole batch");
             batches.Add(Read(bytes[..(int)header.SizeBytes], header));
             bytes = bytes[(int)header.SizeBytes..];
         }
@@ -50,13 +50,13 @@ internal sealed record LoggedBatch(long BaseOffset, long LastOffset, int LeaderE
         && ProducerId == other.ProducerId && BaseSequence == other.BaseSequence && Values.AsSpan().SequenceEqual(other.Values);
 
     /// <summary>
-    /// Whether compaction can turn <paramref name="whole"/> into this batch. An empty batch may have lost its producer ID.
+    /// Whether compaction can turn <paramref name="original"/> into this batch. An empty batch may have lost its producer ID.
     /// </summary>
-    public bool IsThinned(LoggedBatch whole) =>
-        BaseOffset == whole.BaseOffset && LastOffset == whole.LastOffset && LeaderEpoch == whole.LeaderEpoch
-        && ((ProducerId == whole.ProducerId && BaseSequence == whole.BaseSequence) || (Offsets.Length == 0 && ProducerId < 0))
-        && Enumerable.Range(0, Offsets.Length).All(i => Array.IndexOf(whole.Offsets, Offsets[i]) is var at and >= 0
-            && Keys[i] == whole.Keys[at] && Values[i] == whole.Values[at]);
+    public bool IsCompactedFrom(LoggedBatch original) =>
+        BaseOffset == original.BaseOffset && LastOffset == original.LastOffset && LeaderEpoch == original.LeaderEpoch
+        && ((ProducerId == original.ProducerId && BaseSequence == original.BaseSequence) || (Offsets.Length == 0 && ProducerId < 0))
+        && Enumerable.Range(0, Offsets.Length).All(i => Array.IndexOf(original.Offsets, Offsets[i]) is var index and >= 0
+            && Keys[i] == original.Keys[index] && Values[i] == original.Values[index]);
 
     /// <inheritdoc/>
     public override string ToString() => $"[{BaseOffset}..{LastOffset} epoch {LeaderEpoch}: {string.Join(' ', Values)}]";

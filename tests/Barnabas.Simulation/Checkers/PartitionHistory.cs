@@ -50,7 +50,7 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
     public Action<LoggedBatch>? Appended { get; set; }
 
     /// <summary>Called after a truncation, with the remaining batches.</summary>
-    public Action<IReadOnlyList<LoggedBatch>>? Cut { get; set; }
+    public Action<IReadOnlyList<LoggedBatch>>? Truncated { get; set; }
 
     /// <summary>The wall-clock time, for tombstone expiry.</summary>
     public long NowMs { get; set; }
@@ -59,14 +59,14 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
     public int Losses { get; private set; }
 
     /// <summary>Marks the topic as compacted.</summary>
-    public void IsCompacted() =>
+    public void EnableCompaction() =>
         Compaction ??= new CompactionModel(name, IsInternal ? 86_400_000 : TopicModel.DeleteRetentionMs);
 
     /// <summary>Verifies the complete contents of a compacted log after a segment swap.</summary>
-    public void Exchanged(List<LoggedBatch> batches, long start)
+    public void OnSegmentsSwapped(List<LoggedBatch> batches, long start)
     {
-        batches.Where(batch => batch.BaseOffset < End).ToList().ForEach(batch => Match(batch, "a compacted log"));
-        Compaction!.Match(batches, start, NowMs);
+        batches.Where(batch => batch.BaseOffset < End).ToList().ForEach(batch => Verify(batch, "a compacted log"));
+        Compaction!.Verify(batches, start, NowMs);
     }
 
     /// <summary>Records a batch that a view has newly published.</summary>
@@ -83,28 +83,28 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
     }
 
     /// <summary>Records that the broker has reported everything below the offset as flushed.</summary>
-    public void MakeDurable(long end) => DurableEnd = Math.Max(DurableEnd, end);
+    public void MarkDurable(long end) => DurableEnd = Math.Max(DurableEnd, end);
 
     /// <summary>Records that a view has published everything below the offset as committed.</summary>
     public void Commit(long end) => CommittedEnd = Math.Max(CommittedEnd, end);
 
     /// <summary>Records that the log is about to be truncated.</summary>
-    public void CutFrom(long end) => SafeEnd = Math.Min(SafeEnd, end);
+    public void ExpectTruncation(long end) => SafeEnd = Math.Min(SafeEnd, end);
 
     /// <summary>Records a power loss, which may discard unflushed records.</summary>
-    public void PowerLoss() => SafeEnd = Math.Min(SafeEnd, DurableEnd);
+    public void OnPowerLoss() => SafeEnd = Math.Min(SafeEnd, DurableEnd);
 
     /// <summary>Verifies that a batch that was read matches the model.</summary>
-    public void Match(LoggedBatch read, string where)
+    public void Verify(LoggedBatch read, string source)
     {
         var known = Find(read.BaseOffset);
         Invariant.RecordsUnchanged.Require(
-            known is not null && (Compaction is null ? known.IsSame(read) : read.IsThinned(known)),
-            $"{name}: {where} returned {read}, expected {known}");
+            known is not null && (Compaction is null ? known.IsSame(read) : read.IsCompactedFrom(known)),
+            $"{name}: {source} returned {read}, expected {known}");
     }
 
     /// <summary>Verifies that acknowledged records are at the offset that the producer received.</summary>
-    public void MatchAcknowledged(long baseOffset, string[] values)
+    public void VerifyAcknowledged(long baseOffset, string[] values)
     {
         var known = Find(baseOffset);
         Invariant.AcknowledgedRecordsPresent.Require(
@@ -124,7 +124,7 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
         Invariant.LogDurable.Require(end >= safeEnd, $"{name}: recovered up to offset {end}, expected at least {safeEnd}");
         if (end < End)
         {
-            Lose(end);
+            Truncate(end);
         }
 
         foreach (var batch in recovered)
@@ -136,7 +136,7 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
             next = batch.LastOffset + 1;
             if (batch.BaseOffset < End)
             {
-                Match(batch, "recovery");
+                Verify(batch, "recovery");
             }
             else
             {
@@ -151,19 +151,19 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
             {
                 // A power loss discarded the tail of a segment whose successor already existed. That is indistinguishable from a range that
                 // compaction emptied, so the log continues after the gap.
-                Lose(Math.Max(next, safeEnd));
+                Truncate(Math.Max(next, safeEnd));
             }
 
             next = End = end;
         }
 
         Invariant.ContiguousOffsets.Require(next == end, $"{name}: the recovered batches end at {next}, but the log end offset is {end}");
-        Compaction?.Match(recovered, start, NowMs);
+        Compaction?.Verify(recovered, start, NowMs);
         SafeEnd = End;
     }
 
     /// <summary>Records a legitimate truncation.</summary>
-    public void Lose(long end)
+    public void Truncate(long end)
     {
         Losses++;
         var kept = _batches.FindIndex(batch => batch.LastOffset >= end);
@@ -182,46 +182,46 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
         Transactions.Clear();
         Compaction?.Clear();
         _batches.ForEach(batch => Count(batch, isNew: false));
-        Cut?.Invoke(_batches);
+        Truncated?.Invoke(_batches);
     }
 
     /// <summary>Whether the log holds the records. Tombstones cannot be identified, so they always count as present.</summary>
     public bool Has(string[] values) => Array.TrueForAll(values, value => value == LoggedBatch.Tombstone || _copies.ContainsKey(value));
 
     /// <summary>Describes a producer's position, for messages.</summary>
-    public string Tail(long producerId) =>
+    public string DescribeProducer(long producerId) =>
         $"log end {End}, last sequence {(_lastSequence.TryGetValue(producerId, out var at) ? at.Last : -1)} of {producerId}";
 
     /// <summary>Returns the first and last offset of each batch from <paramref name="start"/> on.</summary>
-    public IEnumerable<(long First, long Last)> Places(long start) =>
-        (Compaction?.Kept ?? _batches).Where(batch => batch.LastOffset >= start).Select(batch => (batch.BaseOffset, batch.LastOffset));
+    public IEnumerable<(long First, long Last)> GetBatchRanges(long start) =>
+        (Compaction?.Batches ?? _batches).Where(batch => batch.LastOffset >= start).Select(batch => (batch.BaseOffset, batch.LastOffset));
 
     /// <summary>Verifies the log's producer state.</summary>
     /// <param name="described">The producers that the log reports.</param>
-    /// <param name="mayForget">Whether the clock has jumped, so that producers may have expired.</param>
-    public void MatchProducers(IReadOnlyList<ProducerDescription> described, bool mayForget)
+    /// <param name="mayExpire">Whether the clock has jumped, so that producers may have expired.</param>
+    public void VerifyProducers(IReadOnlyList<ProducerDescription> described, bool mayExpire)
     {
         var batches = _batches.Where(each => each is { ProducerId: >= 0, IsControl: false } && each.BaseOffset >= Start && !IsInternal);
         foreach (var batch in batches)
         {
             var known = described.FirstOrDefault(producer => producer.ProducerId == batch.ProducerId);
             Invariant.ProducerState.Require(
-                mayForget || (known.ProducerId == batch.ProducerId && known.LastSequence == _lastSequence[batch.ProducerId].Last),
+                mayExpire || (known.ProducerId == batch.ProducerId && known.LastSequence == _lastSequence[batch.ProducerId].Last),
                 $"{name}: last sequence of {known.ProducerId} is {known.LastSequence}, not {_lastSequence[batch.ProducerId].Last} ({batch})");
         }
     }
 
     /// <summary>Returns a timestamp to look up, equal or close to that of a random batch.</summary>
-    public long SomeTimestamp(Randomness random) =>
+    public long PickTimestamp(Randomness random) =>
         _batches.Count == 0 ? 1_700_000_000_000 : _batches[random.Next(_batches.Count)].Timestamps[0] + random.Next(3) - 1;
 
     /// <summary>Verifies the result of a lookup by timestamp.</summary>
-    /// <param name="wanted">The requested timestamp.</param>
+    /// <param name="requested">The requested timestamp.</param>
     /// <param name="timestamp">The timestamp of the record found, or -1.</param>
     /// <param name="offset">The offset of the record found, or -1.</param>
     /// <param name="start">The log start offset at the time of the request.</param>
     /// <param name="end">The high watermark at the time of the request.</param>
-    public void MatchLookup(long wanted, long timestamp, long offset, long start, long end)
+    public void VerifyLookup(long requested, long timestamp, long offset, long start, long end)
     {
         var isFound = false;
         foreach (var batch in _batches.Where(batch => batch.LastOffset >= start))
@@ -233,19 +233,19 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
                 {
                     isFound = true;
                     Invariant.OffsetLookup.Require(
-                        batch.Timestamps[i] == timestamp && timestamp >= wanted,
-                        $"{name}: the lookup of {wanted} returned offset {offset} with the wrong timestamp {timestamp}");
+                        batch.Timestamps[i] == timestamp && timestamp >= requested,
+                        $"{name}: the lookup of {requested} returned offset {offset} with the wrong timestamp {timestamp}");
                 }
-                else if (!isFound && batch.Timestamps[i] >= wanted)
+                else if (!isFound && batch.Timestamps[i] >= requested)
                 {
                     // An earlier match is acceptable only if retention deleted it before the lookup.
                     Invariant.OffsetLookup.Require(
-                        offset < 0 ? at >= end || at < Start : at < Start, $"{name}: the lookup of {wanted} returned offset {offset}, expected {at}");
+                        offset < 0 ? at >= end || at < Start : at < Start, $"{name}: the lookup of {requested} returned offset {offset}, expected {at}");
                 }
             }
         }
 
-        Invariant.OffsetLookup.Require(offset < 0 || isFound, $"{name}: the lookup of {wanted} returned offset {offset}, which does not exist");
+        Invariant.OffsetLookup.Require(offset < 0 || isFound, $"{name}: the lookup of {requested} returned offset {offset}, which does not exist");
     }
 
     private LoggedBatch? Find(long baseOffset)
@@ -283,7 +283,7 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
         }
 
         var last = isKnown && at.Epoch == batch.ProducerEpoch ? at.Last : -1;
-        var follows = batch.BaseSequence == last + 1 || (last < 0 && (Losses > 0 || sent is { MayBeRefused: true }));
+        var follows = batch.BaseSequence == last + 1 || (last < 0 && (Losses > 0 || sent is { MayBeRejected: true }));
         Invariant.ProducerState.Require(
             !isNew || sent is null || follows,
             $"{name}: sequence {batch.BaseSequence} of producer {batch.ProducerId} follows {last} in epoch {batch.ProducerEpoch}");
@@ -309,7 +309,7 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
             var copies = _copies.GetValueOrDefault(value) + 1;
             _copies[value] = copies;
             Invariant.NoDuplicates.Require(
-                !isNew || copies <= sent.Copies(value), $"{name}: {value} is stored {copies} times, but at most {sent.Copies(value)} are allowed");
+                !isNew || copies <= sent.GetMaxCopies(value), $"{name}: {value} is stored {copies} times, but at most {sent.GetMaxCopies(value)} are allowed");
         }
     }
 }
@@ -323,13 +323,13 @@ internal sealed class SentRecords
     public int Count => _copies.Count;
 
     /// <summary>Returns how often a record may be stored: once for an idempotent producer, otherwise once per attempt.</summary>
-    public int Copies(string value) => _copies.GetValueOrDefault(value);
+    public int GetMaxCopies(string value) => _copies.GetValueOrDefault(value);
 
     /// <summary>Whether a valid batch may be rejected. As in Kafka, the next batch may then be the producer's first in the log.</summary>
-    public bool MayBeRefused { get; init; }
+    public bool MayBeRejected { get; init; }
 
     /// <summary>Records a first attempt or a retry.</summary>
-    public void Sent(string[] values, bool isIdempotent)
+    public void OnSent(string[] values, bool isIdempotent)
     {
         foreach (var value in values)
         {

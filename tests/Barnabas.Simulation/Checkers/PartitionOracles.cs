@@ -11,10 +11,10 @@ namespace Barnabas.Simulation.Checkers;
 internal sealed class PartitionOracles(SimWorld world)
 {
     private readonly Dictionary<(Uuid Topic, int Partition), PartitionHistory> _histories = [];
-    private readonly List<ReplicaWatch> _watches = [];
+    private readonly List<ReplicaChecker> _checkers = [];
 
     /// <summary>Returns the model of a partition, creating it on first use.</summary>
-    public PartitionHistory HistoryOf(Uuid topic, int partition, string name)
+    public PartitionHistory GetHistory(Uuid topic, int partition, string name)
     {
         if (!_histories.TryGetValue((topic, partition), out var history))
         {
@@ -30,10 +30,10 @@ internal sealed class PartitionOracles(SimWorld world)
     public IEnumerable<PartitionHistory> All => _histories.Values;
 
     /// <summary>Returns how often the group's offsets partition has legitimately lost its tail.</summary>
-    public int LossesOf(string group)
+    public int CountLosses(string group)
     {
         var losses = 0;
-        var partition = CoordinatorPartition.Of(group, GroupModel.Pieces);
+        var partition = CoordinatorPartition.GetPartition(group, GroupModel.PartitionCount);
         foreach (var (key, history) in _histories)
         {
             losses += key.Partition == partition && history.Name.StartsWith(GroupPartition.Topic, StringComparison.Ordinal)
@@ -44,47 +44,47 @@ internal sealed class PartitionOracles(SimWorld world)
     }
 
     /// <summary>Records that the node has exited. A power loss may discard unflushed records.</summary>
-    public void NodeEnded(bool isPowerCut)
+    public void OnNodeExited(bool isPowerLoss)
     {
-        _watches.Clear();
+        _checkers.Clear();
         foreach (var (_, history) in _histories)
         {
-            if (isPowerCut)
+            if (isPowerLoss)
             {
-                history.PowerLoss();
+                history.OnPowerLoss();
             }
         }
     }
 
     /// <summary>Checks every replica of the node, and starts checking new replicas from their first view.</summary>
-    /// <param name="held">The node's replicas.</param>
-    /// <param name="alsoWithin">Whether to check the logs' producer state too.</param>
-    public void Look(List<Replica> held, bool alsoWithin)
+    /// <param name="replicas">The node's replicas.</param>
+    /// <param name="includeProducerState">Whether to check the logs' producer state too.</param>
+    public void Verify(List<Replica> replicas, bool includeProducerState)
     {
-        foreach (var replica in held)
+        foreach (var replica in replicas)
         {
-            if (!_watches.Exists(watch => watch.Replica == replica))
+            if (!_checkers.Exists(watch => watch.Replica == replica))
             {
                 Watch(replica);
             }
         }
 
-        _watches.ForEach(watch =>
+        _checkers.ForEach(watch =>
         {
             watch.History.NowMs = world.Clock.WallMs;
-            watch.Look();
+            watch.Verify();
         });
-        if (alsoWithin)
+        if (includeProducerState)
         {
-            _watches.ForEach(watch => watch.CheckProducers());
+            _checkers.ForEach(watch => watch.CheckProducers());
         }
     }
 
     private void Watch(Replica replica)
     {
-        var history = HistoryOf(replica.TopicId, replica.Partition.Partition, replica.Partition.Topic);
+        var history = GetHistory(replica.TopicId, replica.Partition.Partition, replica.Partition.Topic);
         history.NowMs = world.Clock.WallMs;
-        _watches.Add(new ReplicaWatch(replica, history, () => world.Faults.Has("clock jump")));
+        _checkers.Add(new ReplicaChecker(replica, history, () => world.Faults.Has("clock jump")));
         if (world.Bug == PlantedBug.LostWakeUp)
         {
             PlantedBugs.LoseWakeUps(replica);

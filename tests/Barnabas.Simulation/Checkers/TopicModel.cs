@@ -7,7 +7,7 @@ namespace Barnabas.Simulation.Checkers;
 internal sealed class TopicModel(string name, Uuid id, int partitions, bool flushesOnAck)
 {
     /// <summary>The prefix of topic names that are reused after deletion. Clients address such topics by ID.</summary>
-    public const string AgainPrefix = "again";
+    public const string ReusedNamePrefix = "again";
 
     public string Name => name;
 
@@ -17,7 +17,7 @@ internal sealed class TopicModel(string name, Uuid id, int partitions, bool flus
     public bool IsCompacted { get; init; }
 
     /// <summary>Whether the name is ambiguous, so that clients must use the topic ID.</summary>
-    public bool NeedsId => name.StartsWith(AgainPrefix, StringComparison.Ordinal);
+    public bool NeedsId => name.StartsWith(ReusedNamePrefix, StringComparison.Ordinal);
 
     public Uuid Id => id;
 
@@ -27,7 +27,7 @@ internal sealed class TopicModel(string name, Uuid id, int partitions, bool flus
     public bool FlushesOnAck => flushesOnAck;
 
     /// <summary>Whether a client has requested the topic's deletion.</summary>
-    public bool IsDeleteAsked { get; set; }
+    public bool IsDeleteRequested { get; set; }
 
     /// <summary>Whether the deletion was acknowledged.</summary>
     public bool IsDeleted { get; set; }
@@ -36,16 +36,16 @@ internal sealed class TopicModel(string name, Uuid id, int partitions, bool flus
     public string? RetentionBytes { get; set; }
 
     /// <summary>Verifies that the metadata contains every acknowledged change.</summary>
-    public void Match(MetadataImage image)
+    public void Verify(MetadataImage image)
     {
-        var there = image.Topics.Find(id);
-        Invariant.MetadataDurable.Require(IsDeleteAsked || there is not null, $"topic {name} was created but is missing");
-        Invariant.MetadataDurable.Require(!IsDeleted || there is null, $"topic {name} was deleted but exists again");
-        if (there is not null && RetentionBytes is not null)
+        var topic = image.Topics.Find(id);
+        Invariant.MetadataDurable.Require(IsDeleteRequested || topic is not null, $"topic {name} was created but is missing");
+        Invariant.MetadataDurable.Require(!IsDeleted || topic is null, $"topic {name} was deleted but exists again");
+        if (topic is not null && RetentionBytes is not null)
         {
-            var set = image.Configs.Of(new ConfigResource(ConfigKind.Topic, name)).Entries
+            var actual = image.Configs.GetValues(new ConfigResource(ConfigKind.Topic, name)).Entries
                 .FirstOrDefault(entry => entry.Key == "retention.bytes").Value;
-            Invariant.MetadataDurable.Require(set == RetentionBytes, $"topic {name}: retention.bytes was set to {RetentionBytes} but is {set}");
+            Invariant.MetadataDurable.Require(actual == RetentionBytes, $"topic {name}: retention.bytes was set to {RetentionBytes} but is {actual}");
         }
     }
 }

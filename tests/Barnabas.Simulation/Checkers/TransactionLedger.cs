@@ -13,104 +13,104 @@ internal sealed class TransactionLedger(SimWorld world)
     /// <summary>The prefix of the values of transactional records.</summary>
     private const string Prefix = "tx";
 
-    private readonly Dictionary<string, TransactionUnit> _units = [];
-    private readonly Dictionary<(long ProducerId, short Epoch), TransactionUnit> _byEpoch = [];
-    private readonly Dictionary<long, (TransactionLog Log, long Offset, bool IsCommit, short Epoch)> _decided = [];
-    private readonly Dictionary<string, TransactionUnit> _ending = [];
-    private readonly Dictionary<PartitionHistory, Dictionary<long, List<TransactionUnit>>> _open = [];
-    private readonly Dictionary<(PartitionHistory History, long Offset), TransactionUnit> _ofBatch = [];
-    private readonly Dictionary<(string Group, int Piece, long Offset), TransactionUnit> _offsets = [];
+    private readonly Dictionary<string, TrackedTransaction> _transactions = [];
+    private readonly Dictionary<(long ProducerId, short Epoch), TrackedTransaction> _byEpoch = [];
+    private readonly Dictionary<long, (TransactionLogModel Log, long Offset, bool IsCommit, short Epoch)> _decided = [];
+    private readonly Dictionary<string, TrackedTransaction> _ending = [];
+    private readonly Dictionary<PartitionHistory, Dictionary<long, List<TrackedTransaction>>> _open = [];
+    private readonly Dictionary<(PartitionHistory History, long Offset), TrackedTransaction> _byBatch = [];
+    private readonly Dictionary<(string Group, int Piece, long Offset), TrackedTransaction> _offsets = [];
     private readonly Dictionary<(string Group, int Piece), long> _lastOffset = [], _seen = [];
 
     /// <summary>The numbers of transactions begun, committed and aborted.</summary>
     public (int Begun, int Committed, int Aborted) Count => (
-        _units.Count, _units.Values.Count(unit => unit.IsCommitted), _units.Values.Count(unit => unit.Decision is { IsCommit: false }));
+        _transactions.Count, _transactions.Values.Count(transaction => transaction.IsCommitted), _transactions.Values.Count(transaction => transaction.Decision is { IsCommit: false }));
 
     /// <summary>Records that a client begins a transaction.</summary>
-    public TransactionUnit Begin(ProducerIdentity identity)
+    public TrackedTransaction Begin(ProducerIdentity identity)
     {
-        var unit = new TransactionUnit($"{Prefix}{_units.Count}", identity.Id, identity.ProducerId, identity.Epoch)
+        var transaction = new TrackedTransaction($"{Prefix}{_transactions.Count}", identity.Id, identity.ProducerId, identity.Epoch)
         {
-            BegunUs = world.Clock.MonotonicUs,
+            StartedUs = world.Clock.MonotonicUs,
         };
-        _units.Add(unit.Key, unit);
-        _byEpoch[(identity.ProducerId, identity.Epoch)] = unit;
-        return unit;
+        _transactions.Add(transaction.Key, transaction);
+        _byEpoch[(identity.ProducerId, identity.Epoch)] = transaction;
+        return transaction;
     }
 
     /// <summary>Returns the next offset that a transaction commits for a partition of its group.</summary>
-    public long NextOffset(string group, int piece, TransactionUnit unit)
+    public long NextOffset(string group, int partitionIndex, TrackedTransaction transaction)
     {
-        var offset = _lastOffset[(group, piece)] = _lastOffset.GetValueOrDefault((group, piece)) + 1;
-        _offsets[(group, piece, offset)] = unit;
+        var offset = _lastOffset[(group, partitionIndex)] = _lastOffset.GetValueOrDefault((group, partitionIndex)) + 1;
+        _offsets[(group, partitionIndex, offset)] = transaction;
         return offset;
     }
 
     /// <summary>Records the outcome that the client received, and verifies that a committed decision matches it.</summary>
-    public void Tell(TransactionUnit unit, bool isCommit)
+    public void OnOutcomeReported(TrackedTransaction transaction, bool isCommit)
     {
-        unit.Told = isCommit;
+        transaction.ReportedOutcome = isCommit;
         Invariant.DecisionCommitted.Require(
-            unit.Decision is { } decision && decision.IsCommit == isCommit && decision.Offset < decision.Log.CommittedEnd,
-            $"{unit} was reported as {Name(isCommit)}, but the decision is {unit.Decision} (committed to {unit.Decision?.Log.CommittedEnd})");
+            transaction.Decision is { } decision && decision.IsCommit == isCommit && decision.Offset < decision.Log.CommittedEnd,
+            $"{transaction} was reported as {FormatOutcome(isCommit)}, but the decision is {transaction.Decision} (committed to {transaction.Decision?.Log.CommittedEnd})");
     }
 
     /// <summary>Returns the lowest offset that a fetch sent now may return.</summary>
-    public long AtLeast(string group, int piece) => _seen.GetValueOrDefault((group, piece), -1);
+    public long GetLowerBound(string group, int partitionIndex) => _seen.GetValueOrDefault((group, partitionIndex), -1);
 
     /// <summary>Verifies a fetched offset against the lower bound at the time of the request.</summary>
-    public void Fetched(string group, int piece, long offset, long atLeast)
+    public void OnOffsetFetched(string group, int partitionIndex, long offset, long atLeast)
     {
-        Invariant.FetchedOffsetValid.Require(offset >= atLeast, $"{group}: fetched offset {offset} of partition {piece} after {atLeast}");
+        Invariant.FetchedOffsetValid.Require(offset >= atLeast, $"{group}: fetched offset {offset} of partition {partitionIndex} after {atLeast}");
         if (offset >= 0)
         {
-            var unit = _offsets[(group, piece, offset)];
-            Invariant.FetchedOffsetValid.Require(unit.IsCommitted, $"{group}: fetched offset {offset} of partition {piece}, but {unit} is not committed");
-            _seen[(group, piece)] = Math.Max(offset, AtLeast(group, piece));
+            var transaction = _offsets[(group, partitionIndex, offset)];
+            Invariant.FetchedOffsetValid.Require(transaction.IsCommitted, $"{group}: fetched offset {offset} of partition {partitionIndex}, but {transaction} is not committed");
+            _seen[(group, partitionIndex)] = Math.Max(offset, GetLowerBound(group, partitionIndex));
         }
     }
 
     /// <summary>Records a PrepareCommit or PrepareAbort record of a coordinator's log.</summary>
-    public void Decided(TransactionLog log, long offset, string id, TransactionValue value)
+    public void OnDecided(TransactionLogModel log, long offset, string id, TransactionValue value)
     {
         var isCommit = value.State == TransactionState.PrepareCommit;
         _decided[value.ProducerId] = (log, offset, isCommit, value.Epoch);
 
-        if (UnitOf(value) is { IsOver: false } unit && unit.Id == id)
+        if (FindTransaction(value) is { IsComplete: false } transaction && transaction.Id == id)
         {
             Invariant.TransactionAtomic.Require(
-                (unit.Told ?? isCommit) == isCommit && (unit.Decision?.IsCommit ?? isCommit) == isCommit,
-                $"{unit} was reported as {unit.Told} and decided as {unit.Decision}, but is now {Name(isCommit)}");
-            unit.Decision = (log, offset, isCommit);
-            _ending[id] = unit;
+                (transaction.ReportedOutcome ?? isCommit) == isCommit && (transaction.Decision?.IsCommit ?? isCommit) == isCommit,
+                $"{transaction} was reported as {transaction.ReportedOutcome} and decided as {transaction.Decision}, but is now {FormatOutcome(isCommit)}");
+            transaction.Decision = (log, offset, isCommit);
+            _ending[id] = transaction;
         }
     }
 
     /// <summary>Verifies that all markers exist when a coordinator records a transaction as complete.</summary>
-    public void Completed(string id, TransactionValue prepared)
+    public void OnCompleted(string id, TransactionValue prepared)
     {
         foreach (var (history, open) in _open)
         {
             Invariant.MarkersComplete.Require(
-                !open.ContainsKey(prepared.ProducerId) || IsGone(history),
+                !open.ContainsKey(prepared.ProducerId) || IsDeleted(history),
                 $"{history.Name}: the transaction of {id} ({prepared.ProducerId}) is complete but has no marker in this partition");
         }
 
-        if (_ending.Remove(id, out var unit))
+        if (_ending.Remove(id, out var transaction))
         {
-            unit.IsOver = true;
+            transaction.IsComplete = true;
         }
     }
 
     /// <summary>Counts a producer ID that was replaced because its epochs were exhausted.</summary>
-    public void UsedUp() => world.Faults.Add("producer epochs exhausted");
+    public void OnEpochsExhausted() => world.Faults.Add("producer epochs exhausted");
 
     /// <summary>Discards the decisions that a coordinator's log has lost with its tail.</summary>
-    public void Forget(TransactionLog log, long end)
+    public void OnLogTruncated(TransactionLogModel log, long end)
     {
-        foreach (var unit in _units.Values.Where(unit => unit.Decision is { } decision && decision.Log == log && decision.Offset >= end))
+        foreach (var transaction in _transactions.Values.Where(transaction => transaction.Decision is { } decision && decision.Log == log && decision.Offset >= end))
         {
-            unit.Decision = null;
+            transaction.Decision = null;
         }
 
         foreach (var (producerId, decided) in _decided.ToList())
@@ -125,19 +125,19 @@ internal sealed class TransactionLedger(SimWorld world)
     /// <summary>Subscribes to the batches of a partition.</summary>
     public void Watch(PartitionHistory history)
     {
-        if (!world.Scenario.IsOfCoordinators)
+        if (!world.Scenario.TestsCoordinators)
         {
             return;
         }
 
         _open[history] = [];
         history.Appended = batch => Add(history, batch, isNew: true);
-        history.Cut = batches =>
+        history.Truncated = batches =>
         {
             _open[history].Clear();
-            foreach (var unit in _units.Values)
+            foreach (var transaction in _transactions.Values)
             {
-                unit.Outcomes.Remove(history);
+                transaction.Outcomes.Remove(history);
             }
 
             foreach (var batch in batches)
@@ -150,29 +150,29 @@ internal sealed class TransactionLedger(SimWorld world)
     /// <summary>Verifies at the end of a run that each transaction has one outcome in all of its partitions and offsets.</summary>
     public void CheckAll()
     {
-        foreach (var unit in _units.Values)
+        foreach (var transaction in _transactions.Values)
         {
-            var isCommit = unit.Decision?.IsCommit;
-            Invariant.TransactionAtomic.Require(unit.Told is null || unit.Told == isCommit, $"{unit}: the client saw commit={unit.Told}, but the decision is commit={isCommit}");
-            foreach (var (topic, history) in unit.Written.Where(written => !written.Topic.IsDeleteAsked))
+            var isCommit = transaction.Decision?.IsCommit;
+            Invariant.TransactionAtomic.Require(transaction.ReportedOutcome is null || transaction.ReportedOutcome == isCommit, $"{transaction}: the client saw commit={transaction.ReportedOutcome}, but the decision is commit={isCommit}");
+            foreach (var (topic, history) in transaction.Written.Where(written => !written.Topic.IsDeleteRequested))
             {
                 Invariant.MarkersComplete.Require(
-                    unit.Outcomes.TryGetValue(history, out var outcome) && outcome == isCommit,
-                    $"{history.Name}: {unit} has the decision commit={isCommit}, but its marker is missing or has commit={outcome}");
+                    transaction.Outcomes.TryGetValue(history, out var outcome) && outcome == isCommit,
+                    $"{history.Name}: {transaction} has the decision commit={isCommit}, but its marker is missing or has commit={outcome}");
             }
 
-            foreach (var (piece, offset) in unit.Offsets)
+            foreach (var (partitionIndex, offset) in transaction.Offsets)
             {
-                var there = world.Shadows.CommittedOffset(GroupOf(unit.Id), GroupPartition.Topic, piece);
+                var committed = world.Shadows.GetCommittedOffset(GetGroupId(transaction.Id), GroupPartition.Topic, partitionIndex);
                 Invariant.TransactionAtomic.Require(
-                    isCommit == true ? there >= offset : there != offset,
-                    $"{GroupOf(unit.Id)}: {unit} (commit={isCommit}) sent offset {offset} of partition {piece}, but {there} is committed");
+                    isCommit == true ? committed >= offset : committed != offset,
+                    $"{GetGroupId(transaction.Id)}: {transaction} (commit={isCommit}) sent offset {offset} of partition {partitionIndex}, but {committed} is committed");
             }
         }
     }
 
     /// <summary>Returns the group whose offsets a transactional ID commits.</summary>
-    public static string GroupOf(string id) => $"of-{id}";
+    public static string GetGroupId(string id) => $"of-{id}";
 
     private void Add(PartitionHistory history, LoggedBatch batch, bool isNew)
     {
@@ -189,65 +189,65 @@ internal sealed class TransactionLedger(SimWorld world)
                 End(history, batch, ended, isNew);
             }
         }
-        else if (UnitOf(history, batch, isNew) is { } unit)
+        else if (FindTransaction(history, batch, isNew) is { } transaction)
         {
             Invariant.TransactionAtomic.Require(
-                !isNew || !unit.Outcomes.ContainsKey(history), $"{history.Name}: {batch} of {unit} was appended after its marker");
-            if (!open.TryGetValue(batch.ProducerId, out var units))
+                !isNew || !transaction.Outcomes.ContainsKey(history), $"{history.Name}: {batch} of {transaction} was appended after its marker");
+            if (!open.TryGetValue(batch.ProducerId, out var transactions))
             {
-                open[batch.ProducerId] = units = [];
+                open[batch.ProducerId] = transactions = [];
             }
 
-            if (!units.Contains(unit))
+            if (!transactions.Contains(transaction))
             {
-                units.Add(unit);
+                transactions.Add(transaction);
                 Invariant.TransactionAtomic.Require(
-                    units.Count == 1, $"{history.Name}: no marker separates {string.Join(" and ", units)}");
+                    transactions.Count == 1, $"{history.Name}: no marker separates {string.Join(" and ", transactions)}");
             }
         }
     }
 
-    private void End(PartitionHistory history, LoggedBatch marker, List<TransactionUnit> ended, bool isNew)
+    private void End(PartitionHistory history, LoggedBatch marker, List<TrackedTransaction> ended, bool isNew)
     {
         var isCommit = !marker.IsAbort;
         var decided = _decided.GetValueOrDefault(marker.ProducerId);
         Invariant.DecisionCommitted.Require(
             !isNew || (decided.Log is not null && decided.IsCommit == isCommit && decided.Epoch == marker.ProducerEpoch
                 && decided.Offset < decided.Log.CommittedEnd),
-            $"{history.Name}: {marker.ProducerId} is marked {Name(isCommit)} in epoch {marker.ProducerEpoch}, but its decision is {decided}");
-        foreach (var unit in ended)
+            $"{history.Name}: {marker.ProducerId} is marked {FormatOutcome(isCommit)} in epoch {marker.ProducerEpoch}, but its decision is {decided}");
+        foreach (var transaction in ended)
         {
-            unit.Outcomes[history] = isCommit;
+            transaction.Outcomes[history] = isCommit;
             Invariant.TransactionAtomic.Require(
-                (unit.Told ?? isCommit) == isCommit && unit.Outcomes.Values.All(outcome => outcome == isCommit),
-                $"{history.Name}: {unit} is {Name(isCommit)}; client: {unit.Told}, markers: {string.Join(' ', unit.Outcomes.Values)}");
+                (transaction.ReportedOutcome ?? isCommit) == isCommit && transaction.Outcomes.Values.All(outcome => outcome == isCommit),
+                $"{history.Name}: {transaction} is {FormatOutcome(isCommit)}; client: {transaction.ReportedOutcome}, markers: {string.Join(' ', transaction.Outcomes.Values)}");
         }
     }
 
     // If EndTxn raised the epoch, no transaction can have started with the new epoch yet.
-    private TransactionUnit? UnitOf(TransactionValue prepared) =>
+    private TrackedTransaction? FindTransaction(TransactionValue prepared) =>
         _byEpoch.GetValueOrDefault((prepared.ProducerId, prepared.Epoch))
             ?? _byEpoch.GetValueOrDefault((prepared.ProducerId, (short)(prepared.Epoch - 1)));
 
-    private TransactionUnit? UnitOf(PartitionHistory history, LoggedBatch batch, bool isNew)
+    private TrackedTransaction? FindTransaction(PartitionHistory history, LoggedBatch batch, bool isNew)
     {
         if (history.IsInternal)
         {
             // With transaction version 1, consecutive transactions share an epoch, so the owner is recorded when the batch is first seen.
             if (isNew && _byEpoch.TryGetValue((batch.ProducerId, batch.ProducerEpoch), out var current))
             {
-                _ofBatch[(history, batch.BaseOffset)] = current;
+                _byBatch[(history, batch.BaseOffset)] = current;
             }
 
-            return _ofBatch.GetValueOrDefault((history, batch.BaseOffset));
+            return _byBatch.GetValueOrDefault((history, batch.BaseOffset));
         }
 
-        var at = batch.Values[0].IndexOf('/', StringComparison.Ordinal);
-        return at < 0 ? null : _units.GetValueOrDefault(batch.Values[0][..at]);
+        var separator = batch.Values[0].IndexOf('/', StringComparison.Ordinal);
+        return separator < 0 ? null : _transactions.GetValueOrDefault(batch.Values[0][..separator]);
     }
 
-    private bool IsGone(PartitionHistory history) =>
-        world.Topics.Exists(topic => topic.IsDeleteAsked && history.Name.StartsWith(topic.Name + "-", StringComparison.Ordinal));
+    private bool IsDeleted(PartitionHistory history) =>
+        world.Topics.Exists(topic => topic.IsDeleteRequested && history.Name.StartsWith(topic.Name + "-", StringComparison.Ordinal));
 
-    private static string Name(bool isCommit) => isCommit ? "committed" : "aborted";
+    private static string FormatOutcome(bool isCommit) => isCommit ? "committed" : "aborted";
 }

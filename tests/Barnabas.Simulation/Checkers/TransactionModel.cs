@@ -38,7 +38,7 @@ internal sealed class TransactionModel
     }
 
     /// <summary>Returns the last stable offset for a high watermark. The result is never below the log start offset.</summary>
-    public long StableAt(long highWatermark, long logStart)
+    public long GetLastStableOffset(long highWatermark, long logStart)
     {
         var stable = highWatermark;
         foreach (var transaction in _all)

@@ -12,9 +12,9 @@ namespace Barnabas.Simulation.Clusters;
 /// </summary>
 internal static class ClusterCertificate
 {
-    private const int HostsMax = 10;
+    private const int MaxHosts = 10;
 
-    private static readonly Lazy<(string Certificate, string Key)> Pem = new(New);
+    private static readonly Lazy<(string Certificate, string Key)> Pem = new(Create);
     private static readonly Lazy<TlsContext> Client = new(() =>
     {
         var store = CertificateStore.Read(System.Text.Encoding.UTF8.GetBytes(Pem.Value.Certificate + "\n" + Pem.Value.Key), null);
@@ -31,14 +31,14 @@ internal static class ClusterCertificate
         new("ssl.truststore.certificates", Pem.Value.Certificate),
     ];
 
-    private static (string Certificate, string Key) New()
+    private static (string Certificate, string Key) Create()
     {
         using var key = RSA.Create(2048);
         var request = new CertificateRequest("CN=node", key, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
         var names = new SubjectAlternativeNameBuilder();
-        for (var id = 1; id <= HostsMax; id++)
+        for (var id = 1; id <= MaxHosts; id++)
         {
-            names.AddDnsName(ClusterMachine.HostOf(id));
+            names.AddDnsName(ClusterHost.GetHostName(id));
         }
 
         request.CertificateExtensions.Add(names.Build());

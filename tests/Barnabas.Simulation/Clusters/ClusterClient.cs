@@ -17,17 +17,17 @@ namespace Barnabas.Simulation.Clusters;
 /// </summary>
 internal abstract class ClusterClient
 {
-    private const long PatienceMs = 1_500;
-    private readonly LinkLoop _shared;
-    private readonly Link[] _links;
-    private readonly LoopTimer _again;
+    private const long RequestTimeoutMs = 1_500;
+    private readonly PeerConnectionPool _shared;
+    private readonly PeerConnection[] _connections;
+    private readonly LoopTimer _nextRequestTimer;
     private readonly (int Node, int Epoch)[] _leaders = new (int, int)[WholeClusterWorld.Partitions];
 
-    protected ClusterClient(WholeClusterWorld world, LinkLoop shared, Randomness random)
+    protected ClusterClient(WholeClusterWorld world, PeerConnectionPool shared, Randomness random)
     {
         (World, _shared, Random) = (world, shared, random);
-        _links = [.. Enumerable.Range(1, world.Size).Select(id => new Link(shared, new HostAndPort(ClusterMachine.HostOf(id), shared.Login is null ? 9092 : ClusterMachine.LoginPort)))];
-        _again = new LoopTimer(shared.Loop, Act);
+        _connections = [.. Enumerable.Range(1, world.Size).Select(id => new PeerConnection(shared, new HostAndPort(ClusterHost.GetHostName(id), shared.Authentication is null ? 9092 : ClusterHost.SaslPort)))];
+        _nextRequestTimer = new LoopTimer(shared.Loop, SendNext);
     }
 
     /// <summary>Whether no operation is in progress.</summary>
@@ -38,26 +38,26 @@ internal abstract class ClusterClient
     protected Randomness Random { get; }
 
     /// <summary>The ID of a random broker.</summary>
-    protected int Anybody => 1 + Random.Next(World.Size);
+    protected int RandomNode => 1 + Random.Next(World.Size);
 
-    public void Start() => _shared.Loop.Post(new ActionTask(Act));
+    public void Start() => _shared.Loop.Post(new ActionTask(SendNext));
 
     /// <summary>Sends the next request.</summary>
-    protected abstract void Act();
+    protected abstract void SendNext();
 
     /// <summary>Schedules the next request after a random delay.</summary>
-    protected void Rest() => _again.Set(5 + Random.Next(World.IsBusy ? 50 : 400));
+    protected void Backoff() => _nextRequestTimer.Set(5 + Random.Next(World.IsBusy ? 50 : 400));
 
     /// <summary>Sends a request to a node. The callback receives null if no response arrives.</summary>
-    protected void Ask<TResponse>(int node, IMessage request, Action<TResponse?> done)
+    protected void Send<TResponse>(int node, IMessage request, Action<TResponse?> done)
         where TResponse : class, IMessage<TResponse> =>
-        _links[node - 1].Ask(new LinkCall<TResponse>(request, (answer, _) => done(answer)), PatienceMs);
+        _connections[node - 1].Send(new PeerCall<TResponse>(request, (response, _) => done(response)), RequestTimeoutMs);
 
     /// <summary>
     /// Sends a batch to the partition's leader, and passes its base offset to the callback (-1 for a duplicate). After an error, the
     /// callback is not called and the client must retry.
     /// </summary>
-    protected void Produce(int partition, byte[] batch, string? transactionalId, Action<long> taken)
+    protected void Produce(int partition, byte[] batch, string? transactionalId, Action<long> onAcknowledged)
     {
         var leader = _leaders[partition].Node;
         if (leader <= 0)
@@ -76,38 +76,38 @@ internal abstract class ClusterClient
                 new() { Name = WholeClusterWorld.Topic, TopicId = World.TopicId, PartitionData = [new() { Index = partition, Records = batch }] },
             ],
         };
-        Ask<ProduceResponse>(leader, request, reply =>
+        Send<ProduceResponse>(leader, request, reply =>
         {
-            var answer = reply?.Responses[0].PartitionResponses[0];
-            World.Say($"{this} to partition {partition} on node {leader}: {answer?.ErrorCode} at offset {answer?.BaseOffset}");
-            switch (answer?.ErrorCode)
+            var response = reply?.Responses[0].PartitionResponses[0];
+            World.Log($"{this} to partition {partition} on node {leader}: {response?.ErrorCode} at offset {response?.BaseOffset}");
+            switch (response?.ErrorCode)
             {
                 case ErrorCode.None:
-                    taken(answer.BaseOffset);
+                    onAcknowledged(response.BaseOffset);
                     break;
                 case null or ErrorCode.NotLeaderOrFollower or ErrorCode.UnknownTopicId or ErrorCode.UnknownTopicOrPartition
                     or ErrorCode.RequestTimedOut or ErrorCode.NotEnoughReplicas or ErrorCode.NotEnoughReplicasAfterAppend:
                     _leaders[partition].Node = 0;
                     break;
                 default:
-                    throw new ViolationException(Invariant.ExpectedErrors, $"{this} to partition {partition} on node {leader}: {answer.ErrorCode}");
+                    throw new ViolationException(Invariant.ExpectedErrors, $"{this} to partition {partition} on node {leader}: {response.ErrorCode}");
             }
 
-            Rest();
+            Backoff();
         });
     }
 
     /// <summary>
     /// Looks up the coordinator of a group (key type 0) or a transactional ID (1), passes its ID or 0 to the callback, and backs off.
     /// </summary>
-    protected void FindCoordinator(sbyte keyType, string key, Action<int> found) => Ask<FindCoordinatorResponse>(
-        Anybody, new FindCoordinatorRequest { KeyType = keyType, CoordinatorKeys = [key] }, reply =>
+    protected void FindCoordinator(sbyte keyType, string key, Action<int> found) => Send<FindCoordinatorResponse>(
+        RandomNode, new FindCoordinatorRequest { KeyType = keyType, CoordinatorKeys = [key] }, reply =>
         {
             found(reply?.Coordinators[0] is { ErrorCode: ErrorCode.None } coordinator ? coordinator.NodeId : 0);
-            Rest();
+            Backoff();
         });
 
-    protected byte[] Batch(in BatchOptions options, string[] values)
+    protected byte[] CreateBatch(in BatchOptions options, string[] values)
     {
         using var writer = new ByteWriter();
         using var builder = new RecordBatchBuilder(writer);
@@ -121,8 +121,8 @@ internal abstract class ClusterClient
         return writer.Written.ToArray();
     }
 
-    private void FindLeader(int partition) => Ask<MetadataResponse>(
-        Anybody, new MetadataRequest { Topics = [new() { Name = WholeClusterWorld.Topic }] }, reply =>
+    private void FindLeader(int partition) => Send<MetadataResponse>(
+        RandomNode, new MetadataRequest { Topics = [new() { Name = WholeClusterWorld.Topic }] }, reply =>
         {
             if (reply?.Topics[0] is { ErrorCode: ErrorCode.None } topic)
             {
@@ -134,6 +134,6 @@ internal abstract class ClusterClient
                 }
             }
 
-            Rest();
+            Backoff();
         });
 }

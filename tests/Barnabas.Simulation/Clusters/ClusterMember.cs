@@ -9,39 +9,39 @@ namespace Barnabas.Simulation.Clusters;
 /// <summary>
 /// A consumer group member that commits offsets for its assigned partitions, occasionally leaves, and rejoins. Owned by its loop.
 /// </summary>
-internal sealed class ClusterMember(WholeClusterWorld world, CommittedOffsets offsets, LinkLoop shared, Randomness random)
+internal sealed class ClusterMember(WholeClusterWorld world, CommittedOffsets offsets, PeerConnectionPool shared, Randomness random)
     : ClusterCommitter(world, offsets, shared, random)
 {
-    private const int Joins = 0, Leaves = -1;
+    private const int JoinEpoch = 0, LeaveEpoch = -1;
     private readonly string _id = random.NextUuid().ToString();
     private List<int> _owned = [];
-    private int _epoch = Joins;
-    private bool _owesBeat;
+    private int _epoch = JoinEpoch;
+    private bool _mustHeartbeat;
 
     /// <inheritdoc/>
-    public override bool IsDone => !OwesLook;
+    public override bool IsDone => !MustVerifyOffsets;
 
     /// <inheritdoc/>
     public override string ToString() => $"member {_id[..4]} in epoch {_epoch}";
 
     /// <inheritdoc/>
-    protected override void Act()
+    protected override void SendNext()
     {
         if (GroupCoordinator == 0)
         {
             FindGroupCoordinator();
         }
-        else if (OwesLook)
+        else if (MustVerifyOffsets)
         {
-            LookAtOffsets();
+            VerifyOffsets();
         }
         else if (!World.IsWriting)
         {
-            Rest();
+            Backoff();
         }
-        else if (_owned.Count == 0 || _owesBeat || Random.Chance(0.3))
+        else if (_owned.Count == 0 || _mustHeartbeat || Random.Chance(0.3))
         {
-            Beat(_owned.Count > 0 && Random.Chance(0.05) ? Leaves : _epoch);
+            Heartbeat(_owned.Count > 0 && Random.Chance(0.05) ? LeaveEpoch : _epoch);
         }
         else
         {
@@ -49,7 +49,7 @@ internal sealed class ClusterMember(WholeClusterWorld world, CommittedOffsets of
         }
     }
 
-    private void Beat(int epoch)
+    private void Heartbeat(int epoch)
     {
         var request = new ConsumerGroupHeartbeatRequest
         {
@@ -60,23 +60,23 @@ internal sealed class ClusterMember(WholeClusterWorld world, CommittedOffsets of
             SubscribedTopicNames = [WholeClusterWorld.Topic],
             TopicPartitions = _owned.Count == 0 ? [] : [new() { TopicId = World.TopicId, Partitions = _owned }],
         };
-        Ask<ConsumerGroupHeartbeatResponse>(GroupCoordinator, request, reply =>
+        Send<ConsumerGroupHeartbeatResponse>(GroupCoordinator, request, reply =>
         {
-            var isHeard = Heed(
-                reply?.ErrorCode, epoch == Leaves ? "leaves" : "beats", ErrorCode.FencedMemberEpoch, ErrorCode.UnknownMemberId, ErrorCode.GroupIdNotFound);
-            if (epoch == Leaves || (!isHeard && GroupCoordinator != 0))
+            var isAccepted = HandleError(
+                reply?.ErrorCode, epoch == LeaveEpoch ? "leaves" : "beats", ErrorCode.FencedMemberEpoch, ErrorCode.UnknownMemberId, ErrorCode.GroupIdNotFound);
+            if (epoch == LeaveEpoch || (!isAccepted && GroupCoordinator != 0))
             {
-                (_epoch, _owned) = (Joins, []);
+                (_epoch, _owned) = (JoinEpoch, []);
             }
-            else if (isHeard)
+            else if (isAccepted)
             {
                 Invariant.EpochsMonotonic.Require(reply!.MemberEpoch >= _epoch, $"{this} received the lower epoch {reply.MemberEpoch}");
                 var owned = reply.Assignment is { } assignment ? [.. assignment.TopicPartitions.SelectMany(topic => topic.Partitions).Order()] : _owned;
-                OwesLook |= owned.Except(_owned).Any();
-                (_epoch, _owesBeat, _owned) = (reply.MemberEpoch, _owned.Except(owned).Any(), owned);
+                MustVerifyOffsets |= owned.Except(_owned).Any();
+                (_epoch, _mustHeartbeat, _owned) = (reply.MemberEpoch, _owned.Except(owned).Any(), owned);
             }
 
-            Rest();
+            Backoff();
         });
     }
 
@@ -96,20 +96,20 @@ internal sealed class ClusterMember(WholeClusterWorld world, CommittedOffsets of
                 },
             ],
         };
-        Ask<OffsetCommitResponse>(GroupCoordinator, request, reply =>
+        Send<OffsetCommitResponse>(GroupCoordinator, request, reply =>
         {
-            var holds = Heed(
+            var isCommitted = HandleError(
                 reply?.Topics[0].Partitions[0].ErrorCode, $"commits offset {offset} of partition {partition}",
                 ErrorCode.StaleMemberEpoch, ErrorCode.UnknownMemberId, ErrorCode.GroupIdNotFound);
 
             // If the coordinator was lost, the commit may or may not have taken effect.
             if (GroupCoordinator != 0)
             {
-                Offsets.Settle(offset, holds);
-                _owesBeat = !holds;
+                Offsets.Settle(offset, isCommitted);
+                _mustHeartbeat = !isCommitted;
             }
 
-            Rest();
+            Backoff();
         });
     }
 }

@@ -9,7 +9,7 @@ namespace Barnabas.Simulation.Clusters;
 /// <summary>
 /// An idempotent producer for one partition. Retries each batch with the current leader until it is acknowledged. Owned by its loop.
 /// </summary>
-internal sealed class ClusterWriter(WholeClusterWorld world, int partition, LinkLoop shared, Randomness random)
+internal sealed class ClusterWriter(WholeClusterWorld world, int partition, PeerConnectionPool shared, Randomness random)
     : ClusterClient(world, shared, random)
 {
     private long _producerId = -1;
@@ -26,45 +26,45 @@ internal sealed class ClusterWriter(WholeClusterWorld world, int partition, Link
     public override string ToString() => $"batch {_sequence}";
 
     /// <inheritdoc/>
-    protected override void Act()
+    protected override void SendNext()
     {
         if (_producerId < 0)
         {
-            AskForId();
+            InitProducerId();
         }
         else if (!IsDone || World.IsWriting)
         {
-            Send();
+            SendBatch();
         }
         else
         {
-            Rest();
+            Backoff();
         }
     }
 
-    private void AskForId()
+    private void InitProducerId()
     {
         var request = new InitProducerIdRequest { TransactionalId = null, ProducerId = -1, ProducerEpoch = -1, TransactionTimeoutMs = 60_000 };
-        Ask<InitProducerIdResponse>(Anybody, request, reply =>
+        Send<InitProducerIdResponse>(RandomNode, request, reply =>
         {
             _producerId = reply is { ErrorCode: ErrorCode.None } ? reply.ProducerId : -1;
-            Rest();
+            Backoff();
         });
     }
 
-    private void Send()
+    private void SendBatch()
     {
         if (IsDone)
         {
             _values = [.. Enumerable.Range(0, 1 + Random.Next(4)).Select(i => $"{partition}-{_sequence + i}-{new string('x', Random.Next(120))}")];
         }
 
-        var batch = Batch(new BatchOptions { ProducerId = _producerId, ProducerEpoch = 0, BaseSequence = _sequence }, _values);
+        var batch = CreateBatch(new BatchOptions { ProducerId = _producerId, ProducerEpoch = 0, BaseSequence = _sequence }, _values);
         Produce(partition, batch, null, offset =>
         {
             if (World.Acks == -1)
             {
-                World.Watch.Histories[partition].MatchAcknowledged(offset, _values);
+                World.Checker.Histories[partition].VerifyAcknowledged(offset, _values);
             }
 
             Acknowledged.Add((offset, _values));

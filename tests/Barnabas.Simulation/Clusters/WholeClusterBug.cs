@@ -43,36 +43,36 @@ internal static class WholeClusterBugs
     {
         if (bug == WholeClusterBug.FollowerTruncatesMidBatch)
         {
-            disk.CutsTo = (path, length) =>
+            disk.TruncatesTo = (path, length) =>
                 path.Contains($"/{WholeClusterWorld.Topic}-", StringComparison.Ordinal) && path.EndsWith(".log", StringComparison.Ordinal)
                     ? Math.Max(0, length - 7) : length;
         }
     }
 
     /// <summary>Wraps a handler of the broker listener if the bug affects it.</summary>
-    public static IRequestHandler BeforeBroker(WholeClusterBug bug, IRequestHandler handler) => (bug, handler.Key) switch
+    public static IRequestHandler WrapBrokerHandler(WholeClusterBug bug, IRequestHandler handler) => (bug, handler.Key) switch
     {
-        (WholeClusterBug.StaleLeaderEpochServed, ApiKey.Fetch) => MisreadFetch(handler, asked => asked.CurrentLeaderEpoch = Any),
-        (WholeClusterBug.LastFetchedEpochIgnored, ApiKey.Fetch) => MisreadFetch(handler, asked => asked.LastFetchedEpoch = Any),
-        (WholeClusterBug.FollowersNotAwaited, ApiKey.Produce) => new MisreadHandler<ProduceRequest>(handler, message => message.Acks = 1),
+        (WholeClusterBug.StaleLeaderEpochServed, ApiKey.Fetch) => RewriteFetch(handler, partition => partition.CurrentLeaderEpoch = Any),
+        (WholeClusterBug.LastFetchedEpochIgnored, ApiKey.Fetch) => RewriteFetch(handler, partition => partition.LastFetchedEpoch = Any),
+        (WholeClusterBug.FollowersNotAwaited, ApiKey.Produce) => new RewritingHandler<ProduceRequest>(handler, message => message.Acks = 1),
         _ => handler,
     };
 
     /// <summary>Wraps a handler of the controller listener if the bug affects it.</summary>
-    public static IRequestHandler BeforeController(WholeClusterBug bug, SimNode node, IRequestHandler handler) => (bug, handler.Key) switch
+    public static IRequestHandler WrapControllerHandler(WholeClusterBug bug, SimNode node, IRequestHandler handler) => (bug, handler.Key) switch
     {
-        (WholeClusterBug.StaleBrokerEpochJoinsIsr, ApiKey.AlterPartition) => new MisreadHandler<AlterPartitionRequest>(handler, message =>
+        (WholeClusterBug.StaleBrokerEpochJoinsIsr, ApiKey.AlterPartition) => new RewritingHandler<AlterPartitionRequest>(handler, message =>
         {
-            foreach (var member in message.Topics.SelectMany(topic => topic.Partitions).SelectMany(asked => asked.NewIsrWithEpochs))
+            foreach (var member in message.Topics.SelectMany(topic => topic.Partitions).SelectMany(partition => partition.NewIsrWithEpochs))
             {
                 member.BrokerEpoch = Any;
             }
         }),
-        (WholeClusterBug.UncleanShutdownStaysEligible, ApiKey.BrokerRegistration) => new MisreadHandler<BrokerRegistrationRequest>(
+        (WholeClusterBug.UncleanShutdownStaysEligible, ApiKey.BrokerRegistration) => new RewritingHandler<BrokerRegistrationRequest>(
             handler, message => message.PreviousBrokerEpoch = node.Image.Brokers.Find(message.BrokerId)?.Epoch ?? Any),
         _ => handler,
     };
 
-    private static MisreadHandler<FetchRequest> MisreadFetch(IRequestHandler handler, Action<FetchRequest.FetchPartition> misread) =>
-        new(handler, message => message.Topics.ForEach(topic => topic.Partitions.ForEach(misread)));
+    private static RewritingHandler<FetchRequest> RewriteFetch(IRequestHandler handler, Action<FetchRequest.FetchPartition> rewrite) =>
+        new(handler, message => message.Topics.ForEach(topic => topic.Partitions.ForEach(rewrite)));
 }

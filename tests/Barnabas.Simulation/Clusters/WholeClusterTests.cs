@@ -11,25 +11,25 @@ namespace Barnabas.Simulation.Clusters;
 /// </summary>
 public sealed class WholeClusterTests(ITestOutputHelper output)
 {
-    private const int StepsMin = 5_000;
-    private static readonly SeedRange Range = new(nameof(WholeClusterTests), share: 100, quickSeeds: 32);
+    private const int MinSteps = 5_000;
+    private static readonly SeedRange Range = new(nameof(WholeClusterTests), percent: 100, quickSeeds: 32);
 
-    private static readonly string[] Kinds =
+    private static readonly string[] FaultKinds =
     [
-        "Clean", "PowerLoss", "ProcessCrash", "isolation", "clock jump", ClusterMachine.Drift, "lost disk", "one-way partition", "slow disk", "slow link",
-        "pause", "connections broken", ClusterMachine.DeathAtWork, ClusterStrikes.VoterRemoved, WholeClusterWatch.CoordinatorMoved,
+        "Clean", "PowerLoss", "ProcessCrash", "isolation", "clock jump", ClusterHost.Drift, "lost disk", "one-way partition", "slow disk", "slow link",
+        "pause", "connections broken", ClusterHost.CrashDuringIo, ClusterFaultInjector.VoterRemoved, WholeClusterChecker.CoordinatorMoved,
     ];
 
     // Each of these faults occurs in only one kind of cluster.
-    private static readonly string[] RareKinds =
-        [WholeClusterWorld.LoginLost, ClusterStrikes.GreetingLost, ClusterStrikes.ProposalHeld, ClusterStrikes.LastOneLost];
+    private static readonly string[] RareFaultKinds =
+        [WholeClusterWorld.AuthenticationInterrupted, ClusterFaultInjector.HandshakeInterrupted, ClusterFaultInjector.AlterPartitionDelayed, ClusterFaultInjector.LastIsrMemberLost];
 
     [Fact]
-    public void Quick_seeds_hold_all_invariants() => Judge(Range.Quick);
+    public void Quick_seeds_hold_all_invariants() => RunSeeds(Range.Quick);
 
     [Fact]
     [Trait("Category", "Slow")]
-    public void Remaining_seeds_hold_all_invariants() => Judge(Range.Later);
+    public void Remaining_seeds_hold_all_invariants() => RunSeeds(Range.Remaining);
 
     [Theory]
     [InlineData(2), InlineData(4)]
@@ -44,14 +44,14 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
     [Theory, InlineData(false), InlineData(true)]
     public void Leadership_moves_well_before_the_session_of_a_crashed_broker_expires(bool isBetweenFetches)
     {
-        var tookMs = Enumerable.Range(0, 20).Select(seed => new WholeClusterWorld((ulong)seed, cutsPowerOfAll: false).ReplaceOne(isBetweenFetches)).Order().ToList();
-        output.WriteLine($"milliseconds: {string.Join(' ', tookMs)}");
-        Assert.InRange(tookMs[^1], 0, ClusterMachine.SessionMs - 500);
+        var elapsedMs = Enumerable.Range(0, 20).Select(seed => new WholeClusterWorld((ulong)seed, cutsPowerOfAll: false).MeasureFailover(isBetweenFetches)).Order().ToList();
+        output.WriteLine($"milliseconds: {string.Join(' ', elapsedMs)}");
+        Assert.InRange(elapsedMs[^1], 0, ClusterHost.SessionMs - 500);
     }
 
     [Fact]
     public void Metadata_request_does_not_wait_when_no_leader_can_be_elected() =>
-        Assert.InRange(new WholeClusterWorld(0, cutsPowerOfAll: false).AskTheLast(), 0, 100);
+        Assert.InRange(new WholeClusterWorld(0, cutsPowerOfAll: false).MeasureMetadataWithoutQuorum(), 0, 100);
 
     [Fact]
     [Trait("Category", "Slow")]
@@ -59,7 +59,7 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
     {
         for (var seed = 0ul; seed < 20; seed++)
         {
-            new WholeClusterWorld(seed, cutsPowerOfAll: false, seed % 2 == 0 ? ClusterKind.Whole : ClusterKind.Apart, lagMsMax: 600_000).ReturnAll();
+            new WholeClusterWorld(seed, cutsPowerOfAll: false, seed % 2 == 0 ? ClusterKind.Combined : ClusterKind.DedicatedControllers, maxLagMs: 600_000).CrashAndRejoin();
         }
     }
 
@@ -68,7 +68,7 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
     {
         for (var seed = 0ul; seed < 20; seed++)
         {
-            new WholeClusterWorld(seed, cutsPowerOfAll: false, ClusterKind.Apart).StopInTurn();
+            new WholeClusterWorld(seed, cutsPowerOfAll: false, ClusterKind.DedicatedControllers).RunRollingRestart();
         }
     }
 
@@ -77,38 +77,38 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
     {
         for (var seed = 0ul; seed < 10; seed++)
         {
-            new WholeClusterWorld(seed, cutsPowerOfAll: false, ClusterKind.Apart).StrandController();
+            new WholeClusterWorld(seed, cutsPowerOfAll: false, ClusterKind.DedicatedControllers).IsolateController();
         }
     }
 
     [Fact]
     public void Wiped_nodes_do_not_bootstrap_a_cluster_while_the_node_with_data_is_down() => Assert.DoesNotContain(
         Enumerable.Range(0, 10),
-        seed => new WholeClusterWorld((ulong)seed, cutsPowerOfAll: false, seed % 2 == 0 ? ClusterKind.Whole : ClusterKind.Unnamed).FoundsAnother());
+        seed => new WholeClusterWorld((ulong)seed, cutsPowerOfAll: false, seed % 2 == 0 ? ClusterKind.Combined : ClusterKind.DynamicQuorum).BootstrapsSecondCluster());
 
-    private static ClusterKind KindOf(ulong seed) => (seed % 8) switch
+    private static ClusterKind GetClusterKind(ulong seed) => (seed % 8) switch
     {
-        1 or 5 => ClusterKind.Unnamed,
-        3 or 7 => ClusterKind.Apart,
+        1 or 5 => ClusterKind.DynamicQuorum,
+        3 or 7 => ClusterKind.DedicatedControllers,
 
         // TLS handshakes cost several times as much as the rest of a run.
-        4 when seed % 32 == 4 => ClusterKind.LoggedIn,
-        6 => ClusterKind.Five,
-        _ => ClusterKind.Whole,
+        4 when seed % 32 == 4 => ClusterKind.Authenticated,
+        6 => ClusterKind.FiveNodes,
+        _ => ClusterKind.Combined,
     };
 
-    private void Judge(IEnumerable<ulong> seeds)
+    private void RunSeeds(IEnumerable<ulong> seeds)
     {
         var results = Range.Run(seeds, seed => Run(seed), output);
-        SeedRange.CheckFloors(results, StepsMin, Kinds);
-        Assert.All(RareKinds, kind => Assert.True(results.Count(result => result.Faults.ContainsKey(kind)) >= results.Count / 100, kind));
-        var hard = results.Count(result => result.Faults.ContainsKey(WholeClusterWatch.LeadLost) && result.Faults.ContainsKey(WholeClusterWatch.FollowersCut));
-        output.WriteLine($"in {hard} of {results.Count} seeds, a leader was lost with records in flight and a follower truncated its log");
-        Assert.True(results.Count < 100 || hard > results.Count / 2, $"only {hard} of {results.Count} seeds had both a lost leader and a truncation");
+        SeedRange.CheckCoverage(results, MinSteps, FaultKinds);
+        Assert.All(RareFaultKinds, kind => Assert.True(results.Count(result => result.Faults.ContainsKey(kind)) >= results.Count / 100, kind));
+        var withTruncation = results.Count(result => result.Faults.ContainsKey(WholeClusterChecker.LeaderLostInFlight) && result.Faults.ContainsKey(WholeClusterChecker.FollowerTruncated));
+        output.WriteLine($"in {withTruncation} of {results.Count} seeds, a leader was lost with records in flight and a follower truncated its log");
+        Assert.True(results.Count < 100 || withTruncation > results.Count / 2, $"only {withTruncation} of {results.Count} seeds had both a lost leader and a truncation");
     }
 
     internal static SeedResult Run(ulong seed, bool cutsPowerOfAll = false, WholeClusterBug bug = WholeClusterBug.None) =>
-        Run(seed, new WholeClusterWorld(seed, cutsPowerOfAll, KindOf(seed), bug: bug));
+        Run(seed, new WholeClusterWorld(seed, cutsPowerOfAll, GetClusterKind(seed), bug: bug));
 
     internal static SeedResult Run(ulong seed, WholeClusterWorld world)
     {
@@ -126,8 +126,8 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
             error = $"{(e is ViolationException ? e.Message : e)}\n  {string.Join("\n  ", world.Trace.Lines)}";
         }
 
-        var summary = $"{world.Steps} steps, {world.AcknowledgedCount} acknowledgements, {world.EndedCount} transactions, "
-            + $"{world.CommitCount} commits, {world.MoveCount} reassignments; {world.Faults}";
+        var summary = $"{world.Steps} steps, {world.AcknowledgedCount} acknowledgements, {world.TransactionCount} transactions, "
+            + $"{world.CommitCount} commits, {world.ReassignmentCount} reassignments; {world.Faults}";
         return new SeedResult(seed, $"{world.Kind}", error, summary, world.Trace.Hash, world.Steps, world.Faults.Kinds) { Violated = violated };
     }
 }

@@ -19,19 +19,19 @@ namespace Barnabas.Simulation.Clusters;
 internal enum ClusterKind
 {
     /// <summary>Three combined nodes with a static quorum.</summary>
-    Whole,
+    Combined,
 
     /// <summary>Three brokers and three dedicated controllers, which have the higher IDs.</summary>
-    Apart,
+    DedicatedControllers,
 
     /// <summary>Three combined nodes with a dynamic quorum.</summary>
-    Unnamed,
+    DynamicQuorum,
 
     /// <summary>Five combined nodes with a static quorum.</summary>
-    Five,
+    FiveNodes,
 
     /// <summary>Three combined nodes with SASL and TLS. The nodes and half of the clients reauthenticate continually.</summary>
-    LoggedIn,
+    Authenticated,
 }
 
 /// <summary>
@@ -40,7 +40,7 @@ internal enum ClusterKind
 /// </summary>
 internal sealed class WholeClusterWorld
 {
-    public const string Topic = "t", LoginLost = "authentication interrupted";
+    public const string Topic = "t", AuthenticationInterrupted = "authentication interrupted";
     public const int Partitions = 2;
 
     /// <summary>The time after which silent brokers are fenced and pending ISR changes are decided.</summary>
@@ -48,52 +48,52 @@ internal sealed class WholeClusterWorld
 
     private const int Rounds = 2;
     private const long SecondUs = 1_000_000, BusyMs = 150;
-    private readonly ClusterMachine[] _machines;
+    private readonly ClusterHost[] _hosts;
     private readonly SimLoops[] _processes;
     private readonly SimLoops _clientLoops;
-    private readonly SimWire _clientWire;
-    private readonly LinkLoop _links;
+    private readonly SimTransport _clientWire;
+    private readonly PeerConnectionPool _links;
     private readonly ClusterWriter[] _writers;
-    private readonly ClusterTransactor[] _transactors;
-    private readonly ClusterMover _mover;
+    private readonly ClusterTransactionalProducer[] _transactionalProducers;
+    private readonly ClusterReassigner _reassigner;
     private readonly ClusterMember[] _members;
     private readonly CommittedOffsets _offsets = new("readers");
-    private readonly ClusterStrikes _strikes;
+    private readonly ClusterFaultInjector _faultInjector;
     private long _busyUntilUs;
 
     /// <summary>Creates a cluster that has not started yet.</summary>
     /// <param name="seed">Determines the run.</param>
     /// <param name="cutsPowerOfAll">Whether to inject more concurrent power losses than replication tolerates without flushes.</param>
     /// <param name="kind">The layout.</param>
-    /// <param name="lagMsMax">The value of <c>replica.lag.time.max.ms</c>. Leaders check their followers twice in this time.</param>
+    /// <param name="maxLagMs">The value of <c>replica.lag.time.max.ms</c>. Leaders check their followers twice in this time.</param>
     /// <param name="bug">The bug to plant.</param>
     public WholeClusterWorld(
-        ulong seed, bool cutsPowerOfAll, ClusterKind kind = ClusterKind.Whole, long lagMsMax = 2000, WholeClusterBug bug = WholeClusterBug.None)
+        ulong seed, bool cutsPowerOfAll, ClusterKind kind = ClusterKind.Combined, long maxLagMs = 2000, WholeClusterBug bug = WholeClusterBug.None)
     {
-        (Kind, LagMsMax, Bug, Size) = (kind, lagMsMax, bug, kind == ClusterKind.Five ? 5 : 3);
+        (Kind, MaxLagMs, Bug, Size) = (kind, maxLagMs, bug, kind == ClusterKind.FiveNodes ? 5 : 3);
         Random = new Randomness(seed ^ 0x5EED_A110_0000_0001UL);
         Events = new SimEvents(Clock);
-        KeepsEligible = Random.Chance(0.5);
-        _machines = [.. Enumerable.Range(1, kind == ClusterKind.Apart ? 2 * Size : Size).Select(id => new ClusterMachine(this, id))];
-        _clientWire = new SimWire(Clock, Events, Random.Split()) { Peers = Network };
+        IsElrEnabled = Random.Chance(0.5);
+        _hosts = [.. Enumerable.Range(1, kind == ClusterKind.DedicatedControllers ? 2 * Size : Size).Select(id => new ClusterHost(this, id))];
+        _clientWire = new SimTransport(Clock, Events, Random.Split()) { Peers = Network };
         Network.Join("client", _clientWire);
         _clientLoops = new SimLoops(Clock, Random.Split(), Trace);
-        _links = new LinkLoop(_clientWire, new Loop("clients", _clientLoops.Host(0), Clock), Random.Split(), "client");
-        var loggedIn = kind != ClusterKind.LoggedIn ? _links : new LinkLoop(
-            new TlsWire(_clientWire, () => ClusterCertificate.Context, new AuthorityUses(), (host, _, cause, _) => throw new ViolationException(Invariant.ExpectedErrors, $"the TLS handshake with {host} failed: {cause}")),
+        _links = new PeerConnectionPool(_clientWire, new Loop("clients", _clientLoops.CreateHost(0), Clock), Random.Split(), "client");
+        var authenticated = kind != ClusterKind.Authenticated ? _links : new PeerConnectionPool(
+            new TlsTransport(_clientWire, () => ClusterCertificate.Context, new CaUsageTracker(), (host, _, cause, _) => throw new ViolationException(Invariant.ExpectedErrors, $"the TLS handshake with {host} failed: {cause}")),
             _links.Loop, Random.Split(), "client")
         {
-            Login = new LinkLogin(CountedLogin.User, Login, new Loop("logins", _clientLoops.Host(0), Clock), problem => throw new ViolationException(Invariant.ExpectedErrors, problem)),
+            Authentication = new PeerAuthentication(CountingSaslMechanism.User, Sasl, new Loop("logins", _clientLoops.CreateHost(0), Clock), problem => throw new ViolationException(Invariant.ExpectedErrors, problem)),
         };
-        _writers = [.. Enumerable.Range(0, Partitions).Select(partition => new ClusterWriter(this, partition, partition == 0 ? loggedIn : _links, Random.Split()))];
-        _transactors = [.. Enumerable.Range(0, 2).Select(i => new ClusterTransactor(this, $"id{i}", i == 0 ? loggedIn : _links, Random.Split()))];
-        _mover = new ClusterMover(this, _links, Random.Split());
-        _members = [.. Enumerable.Range(0, 2).Select(i => new ClusterMember(this, _offsets, i == 0 ? loggedIn : _links, Random.Split()))];
-        _strikes = new ClusterStrikes(this, _machines, _clientWire.Address, cutsPowerOfAll ? StopKind.PowerLoss : StopKind.ProcessCrash);
+        _writers = [.. Enumerable.Range(0, Partitions).Select(partition => new ClusterWriter(this, partition, partition == 0 ? authenticated : _links, Random.Split()))];
+        _transactionalProducers = [.. Enumerable.Range(0, 2).Select(i => new ClusterTransactionalProducer(this, $"id{i}", i == 0 ? authenticated : _links, Random.Split()))];
+        _reassigner = new ClusterReassigner(this, _links, Random.Split());
+        _members = [.. Enumerable.Range(0, 2).Select(i => new ClusterMember(this, _offsets, i == 0 ? authenticated : _links, Random.Split()))];
+        _faultInjector = new ClusterFaultInjector(this, _hosts, _clientWire.Address, cutsPowerOfAll ? StopKind.PowerLoss : StopKind.ProcessCrash);
 
         // Each partition has one writer, which has a batch in flight unless it is done.
-        Watch = new WholeClusterWatch(this, partition => !_writers[partition].IsDone);
-        _processes = [.. _machines.Select(machine => machine.Loops), _clientLoops];
+        Checker = new WholeClusterChecker(this, partition => !_writers[partition].IsDone);
+        _processes = [.. _hosts.Select(host => host.Loops), _clientLoops];
     }
 
     public ClusterKind Kind { get; }
@@ -101,17 +101,17 @@ internal sealed class WholeClusterWorld
     /// <summary>The number of brokers, which is also the number of controllers.</summary>
     public int Size { get; }
 
-    public long LagMsMax { get; }
+    public long MaxLagMs { get; }
 
     public WholeClusterBug Bug { get; }
 
     /// <summary>Whether eligible leader replicas (ELR) are enabled.</summary>
-    public bool KeepsEligible { get; init; }
+    public bool IsElrEnabled { get; init; }
 
     /// <summary>The fault that every round of a directed scenario injects, or null to let the seed choose.</summary>
-    public Action<ClusterStrikes>? DirectedFault { get; init; }
+    public Action<ClusterFaultInjector>? DirectedFault { get; init; }
 
-    public WholeClusterWatch Watch { get; }
+    public WholeClusterChecker Checker { get; }
 
     /// <summary>The topic's ID, set when the topic is created.</summary>
     public Uuid TopicId { get; private set; }
@@ -122,11 +122,11 @@ internal sealed class WholeClusterWorld
     public bool IsBusy => Clock.MonotonicUs < _busyUntilUs;
 
     /// <summary>Whether every controller sees itself and all others as voters.</summary>
-    public bool AllVote => _machines.TakeLast(Size).All(machine => machine.Node is { IsVoter: true } node && node.VoterCount == Size);
+    public bool AreAllVoters => _hosts.TakeLast(Size).All(host => host.Node is { IsVoter: true } node && node.VoterCount == Size);
 
     /// <summary>Whether every broker sees all partitions fully replicated, with no reassignment in progress.</summary>
-    public bool HasAllReplicas => _machines.Take(Size).All(machine =>
-        machine.Node?.Image.Topics.Find(Topic)?.Partitions.All(p => p.Replicas.Length == Size && p.RemovingReplicas.IsEmpty) != false);
+    public bool HasAllReplicas => _hosts.Take(Size).All(host =>
+        host.Node?.Image.Topics.Find(Topic)?.Partitions.All(p => p.Replicas.Length == Size && p.RemovingReplicas.IsEmpty) != false);
 
     /// <summary>The acks setting of the writers.</summary>
     public short Acks { get; private set; } = -1;
@@ -145,19 +145,19 @@ internal sealed class WholeClusterWorld
     public bool IsWriting { get; private set; } = true;
 
     /// <summary>False when the full replica sets are being restored.</summary>
-    public bool IsMoving { get; private set; }
+    public bool IsReassigning { get; private set; }
 
     /// <summary>The number of accepted reassignments.</summary>
-    public int MoveCount => _mover.Moves;
+    public int ReassignmentCount => _reassigner.ReassignmentCount;
 
     /// <summary>The number of acknowledged batches.</summary>
     public int AcknowledgedCount => _writers.Sum(writer => writer.Acknowledged.Count);
 
     /// <summary>The SASL mechanism of the clients that authenticate.</summary>
-    public CountedLogin Login { get; } = new();
+    public CountingSaslMechanism Sasl { get; } = new();
 
     /// <summary>The number of transactions whose outcome was acknowledged.</summary>
-    public int EndedCount => _transactors.Sum(transactor => transactor.Ended.Count);
+    public int TransactionCount => _transactionalProducers.Sum(producer => producer.Outcomes.Count);
 
     /// <summary>The number of acknowledged offset commits.</summary>
     public int CommitCount => _offsets.CommitCount;
@@ -166,16 +166,16 @@ internal sealed class WholeClusterWorld
 
     public long Steps { get; private set; }
 
-    private IEnumerable<ClusterClient> Clients => [.. _writers, .. _transactors, .. _members, _mover];
+    private IEnumerable<ClusterClient> Clients => [.. _writers, .. _transactionalProducers, .. _members, _reassigner];
 
     /// <summary>Runs clients while rounds of faults are injected and healed.</summary>
     public void Run()
     {
-        Open();
-        Until(() => AllVote, "all controllers are voters");
-        if (!KeepsEligible)
+        StartCluster();
+        RunUntil(() => AreAllVoters, "all controllers are voters");
+        if (!IsElrEnabled)
         {
-            ForgetEligible();
+            DisableElr();
         }
 
         CreateTopic();
@@ -186,114 +186,114 @@ internal sealed class WholeClusterWorld
 
         for (var round = 0; round < Rounds; round++)
         {
-            IsMoving = true;
-            Hurry(Random.Next(600));
-            (DirectedFault ?? (faults => faults.Strike()))(_strikes);
-            _strikes.Heal();
+            IsReassigning = true;
+            RunUnderLoad(Random.Next(600));
+            (DirectedFault ?? (faults => faults.InjectFaults()))(_faultInjector);
+            _faultInjector.Heal();
             AwaitProgress();
-            IsMoving = false;
-            Until(() => AreInSync() && AllVote, "all replicas are in the ISR and all controllers are voters");
-            if (Kind == ClusterKind.LoggedIn)
+            IsReassigning = false;
+            RunUntil(() => AreInSync() && AreAllVoters, "all replicas are in the ISR and all controllers are voters");
+            if (Kind == ClusterKind.Authenticated)
             {
                 // A node that has just lost power must catch up before another node may fail.
-                _strikes.CutGreeting();
-                Until(AreInSync, "all replicas are in the ISR after an interrupted handshake");
+                _faultInjector.InterruptHandshake();
+                RunUntil(AreInSync, "all replicas are in the ISR after an interrupted handshake");
             }
         }
 
-        for (var lost = Login.Begun - Login.Taken; lost > 0; lost--)
+        for (var lost = Sasl.StartedCount - Sasl.CompletedCount; lost > 0; lost--)
         {
-            Faults.Add(LoginLost);
+            Faults.Add(AuthenticationInterrupted);
         }
 
-        Array.ForEach(_members, member => member.OwesLook = true);
-        End(Clients);
+        Array.ForEach(_members, member => member.MustVerifyOffsets = true);
+        Finish(Clients);
     }
 
     /// <summary>Shuts down each broker in turn while replication from it is delayed. No record written with acks=1 may be lost.</summary>
-    public void StopInTurn()
+    public void RunRollingRestart()
     {
-        Open();
+        StartCluster();
         CreateTopic();
         (Acks, _busyUntilUs) = (1, long.MaxValue);
         Array.ForEach(_writers, writer => writer.Start());
-        foreach (var machine in _machines[..Size])
+        foreach (var host in _hosts[..Size])
         {
-            PlayFor(500);
-            Array.ForEach(_machines[..Size], other => Network.Cut(machine.Address, other.Address));
+            RunFor(500);
+            Array.ForEach(_hosts[..Size], other => Network.Block(host.Address, other.Address));
             Events.After(500_000, Network.Heal);
 
             // The broker stops either with or without unreplicated records.
-            PlayFor(Random.Next(2) * 100);
-            machine.Stop(StopKind.Clean);
-            machine.Start();
-            Until(AreInSync, "all replicas are in the ISR again");
+            RunFor(Random.Next(2) * 100);
+            host.Stop(StopKind.Clean);
+            host.Start();
+            RunUntil(AreInSync, "all replicas are in the ISR again");
         }
 
-        End(_writers);
+        Finish(_writers);
     }
 
-    private void Open()
+    private void StartCluster()
     {
-        Array.ForEach(_machines, machine => machine.Start());
-        Until(() => _machines.All(machine => machine.Node!.IsOpen), "the new cluster starts");
+        Array.ForEach(_hosts, host => host.Start());
+        RunUntil(() => _hosts.All(host => host.Node!.IsOpen), "the new cluster starts");
     }
 
     private void AwaitProgress()
     {
         var (batches, ended, commits) = (
             Array.ConvertAll(_writers, writer => writer.Acknowledged.Count),
-            Array.ConvertAll(_transactors, transactor => transactor.Ended.Count),
+            Array.ConvertAll(_transactionalProducers, producer => producer.Outcomes.Count),
             CommitCount);
-        Until(() => _writers.Zip(batches).All(pair => pair.First.Acknowledged.Count > pair.Second), "the healed cluster accepts records");
-        Until(() => _transactors.Zip(ended).All(pair => pair.First.Ended.Count > pair.Second), "the healed cluster completes transactions");
-        Until(() => CommitCount > commits, "the healed cluster commits offsets");
+        RunUntil(() => _writers.Zip(batches).All(pair => pair.First.Acknowledged.Count > pair.Second), "the healed cluster accepts records");
+        RunUntil(() => _transactionalProducers.Zip(ended).All(pair => pair.First.Outcomes.Count > pair.Second), "the healed cluster completes transactions");
+        RunUntil(() => CommitCount > commits, "the healed cluster commits offsets");
     }
 
-    private void End(IEnumerable<ClusterClient> clients)
+    private void Finish(IEnumerable<ClusterClient> clients)
     {
         IsWriting = false;
         _busyUntilUs = long.MaxValue;
-        Until(() => clients.All(client => client.IsDone) && AreInSync() && AreEqual(), "all replicas have all records");
+        RunUntil(() => clients.All(client => client.IsDone) && AreInSync() && AreEqual(), "all replicas have all records");
         for (var partition = 0; partition < Partitions; partition++)
         {
-            var history = Watch.Histories[partition];
-            _writers[partition].Acknowledged.ForEach(batch => history.MatchAcknowledged(batch.Offset, batch.Values));
-            foreach (var replica in ReplicasOf(partition))
+            var history = Checker.Histories[partition];
+            _writers[partition].Acknowledged.ForEach(batch => history.VerifyAcknowledged(batch.Offset, batch.Values));
+            foreach (var replica in GetReplicas(partition))
             {
-                var batches = ClusterHistory.Read(replica.View, 0, replica.View.LogEndOffset);
-                history.Match(batches, "a replica at the end");
+                var batches = CommittedLogModel.Read(replica.View, 0, replica.View.LogEndOffset);
+                history.Verify(batches, "a replica at the end");
                 CheckTransactions([.. batches.Select(batch => LoggedBatch.Read(batch, "a replica at the end")[0])]);
             }
         }
     }
 
-    public void Say(string line) => Trace.Say(Clock.MonotonicUs, line);
+    public void Log(string line) => Trace.Log(Clock.MonotonicUs, line);
 
-    public void Until(Func<bool> condition, string what)
+    public void RunUntil(Func<bool> condition, string description)
     {
-        var giveUpUs = Clock.MonotonicUs + (30 * SecondUs);
+        var deadlineUs = Clock.MonotonicUs + (30 * SecondUs);
         while (!condition())
         {
-            Invariant.Progress.Require(Clock.MonotonicUs < giveUpUs, $"timed out after 30 s waiting until {what}; {string.Join("; ", _machines.Select(State))}");
+            Invariant.Progress.Require(Clock.MonotonicUs < deadlineUs, $"timed out after 30 s waiting until {description}; {string.Join("; ", _hosts.Select(Describe))}");
             Step();
         }
     }
 
     /// <summary>Runs the simulation for a time, or until the condition holds.</summary>
-    public void PlayFor(long ms, Func<bool>? isEnough = null)
+    public void RunFor(long ms, Func<bool>? stopCondition = null)
     {
-        for (var endUs = Clock.MonotonicUs + (ms * 1000); Clock.MonotonicUs < endUs && isEnough?.Invoke() != true;)
+        for (var endUs = Clock.MonotonicUs + (ms * 1000); Clock.MonotonicUs < endUs && stopCondition?.Invoke() != true;)
         {
             Step();
         }
     }
 
-    /// <summary>Like <see cref="PlayFor"/>, but clients send at a high rate during that time and shortly after.</summary>
-    public void Hurry(long ms, Func<bool>? isEnough = null)
+    /// <summary>Like <see cref="RunFor"/>, but clients send at a high rate during that time and shortly after.</summary>
+    public void RunUnderLoad(long ms, Func<bool>? stopCondition = null)
     {
         _busyUntilUs = long.MaxValue;
-        PlayFor(ms, isEnough);
+        RunFor(ms, stopCondition);
         _busyUntilUs = Clock.MonotonicUs + (BusyMs * 1000);
     }
 
@@ -301,13 +301,13 @@ internal sealed class WholeClusterWorld
     public void Send<TResponse>(IMessage request, int node, int port, Action<TResponse?> done)
         where TResponse : class, IMessage<TResponse>
     {
-        var link = new Link(_links, new HostAndPort(ClusterMachine.HostOf(node), port));
-        _links.Loop.Post(new ActionTask(() => link.Ask(new LinkCall<TResponse>(request, (reply, _) => done(reply)), 10_000)));
+        var link = new PeerConnection(_links, new HostAndPort(ClusterHost.GetHostName(node), port));
+        _links.Loop.Post(new ActionTask(() => link.Send(new PeerCall<TResponse>(request, (reply, _) => done(reply)), 10_000)));
     }
 
     /// <summary>Returns the replicas of a partition of the topic on all running nodes.</summary>
-    public IEnumerable<Replica> ReplicasOf(int partition) => _machines
-        .SelectMany(machine => machine.Node?.Held ?? [])
+    public IEnumerable<Replica> GetReplicas(int partition) => _hosts
+        .SelectMany(host => host.Node?.Replicas ?? [])
         .Where(replica => replica.Partition.Topic == Topic && replica.Partition.Partition == partition);
 
     // Each transaction has one record in the partition, and its marker must match the outcome that the client received.
@@ -317,17 +317,17 @@ internal sealed class WholeClusterWorld
         log.ForEach(model.Add);
         var found = log.Where(batch => batch is { IsTransactional: true, IsControl: false })
             .ToDictionary(batch => batch.Values.Single(), batch => !model.IsAborted(batch), StringComparer.Ordinal);
-        var told = _transactors.SelectMany(each => each.Ended.Select((isCommit, number) => (Value: each.ValueOf(number), isCommit))).ToList();
-        foreach (var (value, isCommit) in told)
+        var reported = _transactionalProducers.SelectMany(each => each.Outcomes.Select((isCommit, number) => (Value: each.GetValue(number), isCommit))).ToList();
+        foreach (var (value, isCommit) in reported)
         {
             Invariant.TransactionAtomic.Require(
                 found.TryGetValue(value, out var isCommitted) && isCommitted == isCommit, $"{value} was reported as {(isCommit ? "committed" : "aborted")}, but the log disagrees");
         }
 
-        Invariant.TransactionAtomic.Require(found.Count == told.Count, $"the log has {found.Count} transactions, expected {told.Count}");
+        Invariant.TransactionAtomic.Require(found.Count == reported.Count, $"the log has {found.Count} transactions, expected {reported.Count}");
     }
 
-    private void ForgetEligible() => Ask<UpdateFeaturesResponse>(
+    private void DisableElr() => SendAndWait<UpdateFeaturesResponse>(
         new UpdateFeaturesRequest
         {
             TimeoutMs = 10_000,
@@ -335,12 +335,12 @@ internal sealed class WholeClusterWorld
         },
         reply => reply.ErrorCode);
 
-    private void Ask<TResponse>(IMessage request, Func<TResponse, ErrorCode> errorOf, int node = 1)
+    private void SendAndWait<TResponse>(IMessage request, Func<TResponse, ErrorCode> getError, int node = 1)
         where TResponse : class, IMessage<TResponse>
     {
         var error = (ErrorCode?)null;
-        Send<TResponse>(request, node, 9092, reply => error = reply is null ? ErrorCode.NetworkException : errorOf(reply));
-        Until(() => error is not null, "a response arrives");
+        Send<TResponse>(request, node, 9092, reply => error = reply is null ? ErrorCode.NetworkException : getError(reply));
+        RunUntil(() => error is not null, "a response arrives");
         Invariant.ExpectedErrors.Require(error == ErrorCode.None, $"{typeof(TResponse).Name}: {error}");
     }
 
@@ -351,9 +351,9 @@ internal sealed class WholeClusterWorld
             TimeoutMs = 10_000,
             Topics = [new() { Name = Topic, NumPartitions = Partitions, ReplicationFactor = (short)Size }],
         };
-        Ask<CreateTopicsResponse>(request, reply => reply.Topics[0].ErrorCode);
-        Until(AreInSync, "all nodes have the topic");
-        TopicId = _machines[0].Node!.Image.Topics.Find(Topic)!.Id;
+        SendAndWait<CreateTopicsResponse>(request, reply => reply.Topics[0].ErrorCode);
+        RunUntil(AreInSync, "all nodes have the topic");
+        TopicId = _hosts[0].Node!.Image.Topics.Find(Topic)!.Id;
     }
 
     /// <summary>
@@ -362,29 +362,29 @@ internal sealed class WholeClusterWorld
     /// </summary>
     /// <param name="isBetweenFetches">Whether to crash a quorum follower just after a metadata update, when the controller has no fetch
     /// from it.</param>
-    public long ReplaceOne(bool isBetweenFetches)
+    public long MeasureFailover(bool isBetweenFetches)
     {
-        Open();
+        StartCluster();
         CreateTopic();
-        PlayFor(500 + Random.Next(1000));
-        var dead = isBetweenFetches ? Array.Find(_machines, machine => machine.Node!.LedEpoch is null)! : _machines[Random.Next(Size)];
+        RunFor(500 + Random.Next(1000));
+        var crashed = isBetweenFetches ? Array.Find(_hosts, host => host.Node!.QuorumLeaderEpoch is null)! : _hosts[Random.Next(Size)];
         if (isBetweenFetches)
         {
-            var news = new CreateTopicsRequest { TimeoutMs = 10_000, Topics = [new() { Name = "news", NumPartitions = 1, ReplicationFactor = 1 }] };
-            Send<CreateTopicsResponse>(news, dead.Id, 9092, _ => { });
-            Until(() => dead.Node!.Image.Topics.Find("news") is not null, "the node learns of a new topic");
+            var request = new CreateTopicsRequest { TimeoutMs = 10_000, Topics = [new() { Name = "news", NumPartitions = 1, ReplicationFactor = 1 }] };
+            Send<CreateTopicsResponse>(request, crashed.Id, 9092, _ => { });
+            RunUntil(() => crashed.Node!.Image.Topics.Find("news") is not null, "the node learns of a new topic");
         }
 
-        dead.Stop(StopKind.ProcessCrash);
+        crashed.Stop(StopKind.ProcessCrash);
         var sinceUs = Clock.MonotonicUs;
-        PlayFor(2);
-        Ask<MetadataResponse>(
+        RunFor(2);
+        SendAndWait<MetadataResponse>(
             new MetadataRequest { Topics = [new() { Name = Topic }] },
-            reply => reply.Topics[0].Partitions.Exists(partition => partition.LeaderId == dead.Id) ? ErrorCode.LeaderNotAvailable : ErrorCode.None,
-            1 + (dead.Id % Size));
-        Until(
-            () => Array.TrueForAll(_machines, machine => machine.Node is not { } node
-                || node.Image.Topics.Find(Topic)!.Partitions.All(p => p.Leader != dead.Id && p.Leader != PartitionImage.NoLeader)),
+            reply => reply.Topics[0].Partitions.Exists(partition => partition.LeaderId == crashed.Id) ? ErrorCode.LeaderNotAvailable : ErrorCode.None,
+            1 + (crashed.Id % Size));
+        RunUntil(
+            () => Array.TrueForAll(_hosts, host => host.Node is not { } node
+                || node.Image.Topics.Find(Topic)!.Partitions.All(p => p.Leader != crashed.Id && p.Leader != PartitionImage.NoLeader)),
             "other nodes lead");
         return (Clock.MonotonicUs - sinceUs) / 1000;
     }
@@ -392,108 +392,108 @@ internal sealed class WholeClusterWorld
     /// <summary>
     /// Crashes all nodes but the first, and later returns the milliseconds that this node takes to respond to a Metadata request.
     /// </summary>
-    public long AskTheLast()
+    public long MeasureMetadataWithoutQuorum()
     {
-        Open();
+        StartCluster();
         CreateTopic();
-        PlayFor(500);
-        Array.ForEach(_machines[1..], machine => machine.Stop(StopKind.ProcessCrash));
-        PlayFor(SettledMs);
+        RunFor(500);
+        Array.ForEach(_hosts[1..], host => host.Stop(StopKind.ProcessCrash));
+        RunFor(SettledMs);
         var sinceUs = Clock.MonotonicUs;
-        Ask<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = Topic }] }, reply => reply.ErrorCode);
+        SendAndWait<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = Topic }] }, reply => reply.ErrorCode);
         return (Clock.MonotonicUs - sinceUs) / 1000;
     }
 
     /// <summary>
     /// Isolates the active controller from the other controllers only. The brokers must find the new controller and continue.
     /// </summary>
-    public void StrandController()
+    public void IsolateController()
     {
-        Open();
-        PlayFor(Random.Next(1000));
-        var controllers = _machines[Size..];
-        var stranded = controllers.Single(machine => machine.Node!.LedEpoch is not null);
+        StartCluster();
+        RunFor(Random.Next(1000));
+        var controllers = _hosts[Size..];
+        var isolated = controllers.Single(host => host.Node!.QuorumLeaderEpoch is not null);
         foreach (var other in controllers)
         {
-            Network.Cut(stranded.Address, other.Address);
-            Network.Cut(other.Address, stranded.Address);
+            Network.Block(isolated.Address, other.Address);
+            Network.Block(other.Address, isolated.Address);
         }
 
-        Until(() => stranded.Node!.LedEpoch is null, "the isolated leader resigns");
+        RunUntil(() => isolated.Node!.QuorumLeaderEpoch is null, "the isolated leader resigns");
         CreateTopic();
     }
 
     /// <summary>
     /// Crashes and restarts nodes, wiping as many disks as the cluster tolerates. All replicas must rejoin the ISR within 30 s.
     /// </summary>
-    public void ReturnAll()
+    public void CrashAndRejoin()
     {
-        Open();
+        StartCluster();
         CreateTopic();
         for (var round = 0; round < 3; round++)
         {
-            foreach (var machine in _machines.Where(_ => Random.Chance(0.7)).ToList())
+            foreach (var host in _hosts.Where(_ => Random.Chance(0.7)).ToList())
             {
-                machine.Stop(StopKind.ProcessCrash);
+                host.Stop(StopKind.ProcessCrash);
             }
 
-            PlayFor(Random.Next(3000));
-            var dead = _machines.Where(machine => machine.Node is null).ToList();
-            var brokers = dead.FindAll(machine => machine.Id <= Size);
-            if (brokers.Count < (Kind == ClusterKind.Apart ? Size : 2))
+            RunFor(Random.Next(3000));
+            var crashed = _hosts.Where(host => host.Node is null).ToList();
+            var brokers = crashed.FindAll(host => host.Id <= Size);
+            if (brokers.Count < (Kind == ClusterKind.DedicatedControllers ? Size : 2))
             {
-                brokers.ForEach(machine => machine.LoseDisk());
+                brokers.ForEach(host => host.LoseDisk());
             }
 
-            foreach (var machine in dead)
+            foreach (var host in crashed)
             {
-                machine.Start();
-                PlayFor(Random.Next(300));
+                host.Start();
+                RunFor(Random.Next(300));
             }
 
-            Until(AreInSync, "all replicas are in the ISR again");
+            RunUntil(AreInSync, "all replicas are in the ISR again");
         }
     }
 
     /// <summary>
     /// Restarts two nodes with empty disks while the only node with data is down. Returns whether they bootstrap a new cluster.
     /// </summary>
-    public bool FoundsAnother()
+    public bool BootstrapsSecondCluster()
     {
-        Open();
-        var whole = Random.Next(Size);
-        Array.ForEach(_machines, machine => machine.Stop(StopKind.ProcessCrash));
-        foreach (var machine in _machines.Where(machine => machine.Id != whole + 1))
+        StartCluster();
+        var intact = Random.Next(Size);
+        Array.ForEach(_hosts, host => host.Stop(StopKind.ProcessCrash));
+        foreach (var host in _hosts.Where(host => host.Id != intact + 1))
         {
-            machine.LoseDisk();
-            machine.Start();
+            host.LoseDisk();
+            host.Start();
         }
 
-        PlayFor(60_000);
-        return Array.Exists(_machines, machine => machine.Node is { IsOpen: true });
+        RunFor(60_000);
+        return Array.Exists(_hosts, host => host.Node is { IsOpen: true });
     }
 
     // Includes the partitions of the internal topics.
-    private bool AreInSync() => _machines.Take(Size).All(machine =>
-        machine.Node is { IsOpen: true } node && node.Image.Topics.Find(Topic) is { } topic
+    private bool AreInSync() => _hosts.Take(Size).All(host =>
+        host.Node is { IsOpen: true } node && node.Image.Topics.Find(Topic) is { } topic
         && topic.Partitions.All(p => p.Replicas.Length == Size && p.RemovingReplicas.IsEmpty)
         && node.Image.Topics.All.All(each => each.Partitions.All(p => p.Isr.Length == p.Replicas.Length)));
 
     private bool AreEqual() => Enumerable.Range(0, Partitions).All(partition =>
-        ReplicasOf(partition).ToList() is var replicas && replicas.Count == Size
+        GetReplicas(partition).ToList() is var replicas && replicas.Count == Size
         && replicas.TrueForAll(r => r.View.LogEndOffset == replicas[0].View.LogEndOffset && r.View.LastStableOffset == r.View.LogEndOffset));
 
-    private static string State(ClusterMachine machine)
+    private static string Describe(ClusterHost host)
     {
-        if (machine.Node is not { } node)
+        if (host.Node is not { } node)
         {
-            return $"node {machine.Id} is down";
+            return $"node {host.Id} is down";
         }
 
         var partitions = node.Image.Topics.Find(Topic)?.Partitions.Select(p => $"leader {p.Leader}, ISR {string.Join(' ', p.Isr)}, epoch {p.LeaderEpoch}") ?? [];
-        var replicas = node.Held.Where(replica => replica.Partition.Topic == Topic).Select(replica =>
+        var replicas = node.Replicas.Where(replica => replica.Partition.Topic == Topic).Select(replica =>
             $"{replica.Partition.Partition}: {replica.View.HighWatermark} of {replica.View.LogEndOffset} in epoch {replica.State.LeaderEpoch}");
-        return $"node {machine.Id}{(node.IsOpen ? "" : " (not ready)")} is {node.Role}, metadata offset {node.Image.EndOffset}: "
+        return $"node {host.Id}{(node.IsOpen ? "" : " (not ready)")} is {node.Role}, metadata offset {node.Image.EndOffset}: "
             + $"{string.Join(", ", partitions.Concat(replicas))}";
     }
 
@@ -510,15 +510,15 @@ internal sealed class WholeClusterWorld
         if (picked == _processes.Length)
         {
             Events.RunOne();
-            Array.ForEach(_machines, Watch.Look);
+            Array.ForEach(_hosts, Checker.Verify);
             return;
         }
 
         // A turn changes only its own host.
         _processes[picked].RunOne(_ => { });
-        if (picked < _machines.Length)
+        if (picked < _hosts.Length)
         {
-            Watch.Look(_machines[picked]);
+            Checker.Verify(_hosts[picked]);
         }
     }
 }

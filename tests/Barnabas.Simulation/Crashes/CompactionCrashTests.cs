@@ -18,23 +18,23 @@ namespace Barnabas.Simulation.Crashes;
 /// </summary>
 public sealed class CompactionCrashTests
 {
-    private static readonly Lazy<IReadOnlyCollection<string>> OfScript =
-        new(() => CrashPoints.Count(new Script(MortalDisk.New(0)).Run).Keys);
+    private static readonly Lazy<IReadOnlyCollection<string>> ScriptPoints =
+        new(() => CrashPoints.Count(new Script(CrashingDisk.Create(0)).Run).Keys);
 
     /// <summary>The fault points that the script passes. It crashes at each, because it crashes before every operation.</summary>
-    internal static IReadOnlyCollection<string> Points => OfScript.Value;
+    internal static IReadOnlyCollection<string> Points => ScriptPoints.Value;
 
     [Theory, InlineData(false, 1), InlineData(true, 1), InlineData(true, 2), InlineData(true, 3)]
     [Trait("Category", "Slow")]
-    public void Crash_before_any_operation_changes_no_key(bool isPowerCut, ulong seed)
+    public void Crash_before_any_operation_changes_no_key(bool isPowerLoss, ulong seed)
     {
         Check.OnFailure = _ => { };
-        var deaths = 0;
-        for (var at = 1L; ; at++)
+        var crashes = 0;
+        for (var operation = 1L; ; operation++)
         {
-            var disk = MortalDisk.New((seed << 32) + (ulong)at);
+            var disk = CrashingDisk.Create((seed << 32) + (ulong)operation);
             var script = new Script(disk);
-            if (!MortalDisk.Dies(disk, at, isPowerCut, script.Run))
+            if (!CrashingDisk.RunUntilCrash(disk, operation, isPowerLoss, script.Run))
             {
                 break;
             }
@@ -44,19 +44,19 @@ public sealed class CompactionCrashTests
                 continue;
             }
 
-            deaths++;
-            MortalDisk.Dies(disk, 1 + (at % 9), isPowerCut, script.Recover);
+            crashes++;
+            CrashingDisk.RunUntilCrash(disk, 1 + (operation % 9), isPowerLoss, script.Recover);
             try
             {
-                script.Judge();
+                script.Verify();
             }
             catch (Exception e)
             {
-                Assert.Fail($"{(isPowerCut ? "power loss" : "crash")} before operation {at}, seed {seed}: {e}");
+                Assert.Fail($"{(isPowerLoss ? "power loss" : "crash")} before operation {operation}, seed {seed}: {e}");
             }
         }
 
-        Assert.True(deaths > 150, $"only {deaths} operations");
+        Assert.True(crashes > 150, $"only {crashes} operations");
     }
 
     /// <summary>
@@ -65,8 +65,8 @@ public sealed class CompactionCrashTests
     [Fact]
     public void New_files_are_durably_renamed_before_old_files_are_removed()
     {
-        var disk = MortalDisk.New(0);
-        var (unsynced, exchanges, isNameUnsynced) = (new HashSet<string>(), 0, false);
+        var disk = CrashingDisk.Create(0);
+        var (unsynced, swaps, isNameUnsynced) = (new HashSet<string>(), 0, false);
         disk.Fault = (operation, path) =>
         {
             if (operation is "write" or "fsync" && path.EndsWith(SegmentNames.Cleaned, StringComparison.Ordinal))
@@ -85,23 +85,23 @@ public sealed class CompactionCrashTests
             else if (operation == "rename" && path.EndsWith(SegmentNames.Data, StringComparison.Ordinal))
             {
                 Assert.False(isNameUnsynced);
-                exchanges++;
+                swaps++;
             }
 
             return null;
         };
         new Script(disk).Run();
-        Assert.True(exchanges > 5, $"only {exchanges} old files");
+        Assert.True(swaps > 5, $"only {swaps} old files");
     }
 
     [Fact]
     public void Completed_swap_survives_a_power_loss()
     {
-        var disk = MortalDisk.New(0);
+        var disk = CrashingDisk.Create(0);
         var script = new Script(disk);
         script.Run();
-        disk.Restart(isPowerCut: true);
-        script.JudgeCleaned();
+        disk.Restart(isPowerLoss: true);
+        script.VerifyCleaned();
     }
 
     /// <summary>Fills a compacted log, cleans it, and cleans it again after its tombstones have expired.</summary>
@@ -135,7 +135,7 @@ public sealed class CompactionCrashTests
 
         public void Recover() => Open();
 
-        public void Judge()
+        public void Verify()
         {
             Open();
             Assert.Equal(_expected, Latest());
@@ -147,7 +147,7 @@ public sealed class CompactionCrashTests
             Assert.Equal(_expected.Count, Records().Count);
         }
 
-        public void JudgeCleaned()
+        public void VerifyCleaned()
         {
             Open();
             Assert.Equal(_expected.Count, Records().Count);
@@ -160,7 +160,7 @@ public sealed class CompactionCrashTests
                 Disk = disk, DirectoryPath = $"{Root}/t-0", Partition = new TopicPartition("t", 0), Config = Config, NowMs = _nowMs,
                 RecoveryPoint = IsFilled ? 1000 : 0,
             });
-            Assert.Empty(opened.Report.Damages);
+            Assert.Empty(opened.Report.CorruptRanges);
             _log = opened.Log;
             _log.Publish(_log.LogEndOffset);
         }
@@ -213,14 +213,14 @@ public sealed class CompactionCrashTests
                 _log.CompleteFlush(flush);
             }
 
-            var plan = CompactionPlan.Make(_log.View, Config, _nowMs)!;
-            var order = new CompactionOrder(Config, _nowMs, new CleaningMemory(10_000, 0.9, 1000), new KeyHash(1, 2));
+            var plan = CompactionPlan.Create(_log.View, Config, _nowMs)!;
+            var order = new CompactionOptions(Config, _nowMs, new CleaningMemory(10_000, 0.9, 1000), new KeyHash(1, 2));
             using var job = _log.Compaction.Begin(plan, order)!;
             for (var step = job.Step(500); step != CompactionStep.Done; step = job.Step(500))
             {
                 if (step == CompactionStep.Cleaned)
                 {
-                    var swap = _log.Compaction.Exchange(job)!;
+                    var swap = _log.Compaction.Swap(job)!;
                     swap.Run();
                     swap.Remove();
                 }
@@ -259,11 +259,11 @@ public sealed class CompactionCrashTests
                 var bytes = new byte[slice.Bytes.Length];
                 slice.Bytes.Data.Read(bytes, slice.Bytes.Position);
                 slice.Bytes.Release();
-                for (ReadOnlySpan<byte> left = bytes; left.Length > 0;)
+                for (ReadOnlySpan<byte> remaining = bytes; remaining.Length > 0;)
                 {
-                    Assert.True(RecordBatchHeader.TryRead(left, out var header));
-                    Assert.Equal(header.Crc, BatchStamp.ComputeCrc(left[..(int)header.SizeBytes]));
-                    var records = new RecordReader(left, header);
+                    Assert.True(RecordBatchHeader.TryRead(remaining, out var header));
+                    Assert.Equal(header.Crc, BatchStamp.ComputeCrc(remaining[..(int)header.SizeBytes]));
+                    var records = new RecordReader(remaining, header);
                     while (records.TryRead(out var record))
                     {
                         var value = record.Value.HasValue ? Encoding.UTF8.GetString(record.Value.Span) : null;
@@ -271,7 +271,7 @@ public sealed class CompactionCrashTests
                     }
 
                     offset = header.NextOffset;
-                    left = left[(int)header.SizeBytes..];
+                    remaining = remaining[(int)header.SizeBytes..];
                 }
             }
         }

@@ -24,35 +24,35 @@ internal static partial class CrashPoints
     ];
 
     /// <summary>Runs an action and counts how often it passes each fault point.</summary>
-    public static Dictionary<string, int> Count(Action history)
+    public static Dictionary<string, int> Count(Action action)
     {
         var passes = new Dictionary<string, int>(StringComparer.Ordinal);
-        Watch(name => passes[name] = passes.GetValueOrDefault(name) + 1, history);
+        Watch(name => passes[name] = passes.GetValueOrDefault(name) + 1, action);
         return passes;
     }
 
-    /// <summary>Runs an action and calls <paramref name="die"/>, which throws, on the given pass through a fault point.</summary>
-    public static void DieAt(string point, int pass, Action die, Action history)
+    /// <summary>Runs an action and calls <paramref name="crash"/>, which throws, on the given pass through a fault point.</summary>
+    public static void CrashAt(string point, int pass, Action crash, Action action)
     {
-        var left = pass;
+        var remaining = pass;
         Watch(
             name =>
             {
-                if (name == point && --left == 0)
+                if (name == point && --remaining == 0)
                 {
-                    die();
+                    crash();
                 }
             },
-            history);
+            action);
     }
 
-    private static void Watch(Action<string> onPoint, Action history)
+    private static void Watch(Action<string> onPoint, Action action)
     {
         Assert.True(FaultPoint.Enabled, "the runtime switch Barnabas.FaultPoints is off");
         _onPoint = onPoint;
         try
         {
-            history();
+            action();
         }
         finally
         {

@@ -12,34 +12,34 @@ namespace Barnabas.Simulation.Crashes;
 /// </summary>
 public sealed class DirectoryCrashTests
 {
-    private const int PowerCutsPerOperation = 4;
+    private const int PowerLossesPerOperation = 4;
 
-    private static readonly Lazy<IReadOnlyCollection<string>> OfScript = new(() =>
+    private static readonly Lazy<IReadOnlyCollection<string>> ScriptPoints = new(() =>
     {
-        var points = new HashSet<string>(CrashPoints.Count(new DirectoryScript(MortalDisk.New(0)).Run).Keys);
-        EachCut(step: 1, (_, script) => points.UnionWith(CrashPoints.Count(script.Recover).Keys));
-        var hollow = HollowLog.Make(MortalDisk.New(0));
-        points.UnionWith(CrashPoints.Count(() => hollow.Open()).Keys);
-        points.UnionWith(CrashPoints.Count(MovedLog.Make(MortalDisk.New(0)).Move).Keys);
+        var points = new HashSet<string>(CrashPoints.Count(new DirectoryScript(CrashingDisk.Create(0)).Run).Keys);
+        ForEachPowerLoss(step: 1, (_, script) => points.UnionWith(CrashPoints.Count(script.Recover).Keys));
+        var logWithHole = LogWithHole.Create(CrashingDisk.Create(0));
+        points.UnionWith(CrashPoints.Count(() => logWithHole.Open()).Keys);
+        points.UnionWith(CrashPoints.Count(MovedLog.Create(CrashingDisk.Create(0)).Move).Keys);
         return points;
     });
 
     /// <summary>The fault points that the script passes. It crashes at each, because it crashes before every operation.</summary>
-    internal static IReadOnlyCollection<string> Points => OfScript.Value;
+    internal static IReadOnlyCollection<string> Points => ScriptPoints.Value;
 
     [Fact]
     public void Crash_before_any_operation_loses_nothing()
     {
-        DieEverywhere(isPowerCut: false, seed: 1);
+        CrashAtEveryOperation(isPowerLoss: false, seed: 1);
     }
 
     [Fact]
     [Trait("Category", "Slow")]
     public void Power_loss_before_any_operation_loses_only_unflushed_data()
     {
-        for (var seed = 1UL; seed <= PowerCutsPerOperation; seed++)
+        for (var seed = 1UL; seed <= PowerLossesPerOperation; seed++)
         {
-            DieEverywhere(isPowerCut: true, seed);
+            CrashAtEveryOperation(isPowerLoss: true, seed);
         }
     }
 
@@ -47,46 +47,46 @@ public sealed class DirectoryCrashTests
     [Trait("Category", "Slow")]
     public void Recovery_succeeds_after_a_crash_during_recovery()
     {
-        var again = 0;
-        EachCut(step: 2, (at, script) =>
+        var crashedRecoveries = 0;
+        ForEachPowerLoss(step: 2, (operation, script) =>
         {
             foreach (var point in CrashPoints.Count(script.Recover).Keys)
             {
                 // Counting the points has already recovered that disk, so repeat the history and crash during its recovery.
-                var disk = MortalDisk.New((ulong)at);
-                var same = new DirectoryScript(disk);
-                MortalDisk.Dies(disk, at, isPowerCut: true, same.Run);
-                again += MortalDisk.Dies(disk, long.MaxValue, isPowerCut: true, () =>
-                    CrashPoints.DieAt(point, 1, () => disk.Die(point), same.Recover)) ? 1 : 0;
-                Judge(same, isPowerCut: true, $"operation {at}, and at {point} in recovery");
+                var disk = CrashingDisk.Create((ulong)operation);
+                var repeated = new DirectoryScript(disk);
+                CrashingDisk.RunUntilCrash(disk, operation, isPowerLoss: true, repeated.Run);
+                crashedRecoveries += CrashingDisk.RunUntilCrash(disk, long.MaxValue, isPowerLoss: true, () =>
+                    CrashPoints.CrashAt(point, 1, () => disk.Crash(point), repeated.Recover)) ? 1 : 0;
+                Verify(repeated, isPowerLoss: true, $"operation {operation}, and at {point} in recovery");
             }
         });
-        Assert.True(again > 500, $"only {again} recoveries crashed");
+        Assert.True(crashedRecoveries > 500, $"only {crashedRecoveries} recoveries crashed");
     }
 
     [Fact]
     [Trait("Category", "Slow")]
     public void Records_truncated_by_recovery_do_not_return_after_a_clean_shutdown()
     {
-        for (var seed = 1UL; seed <= PowerCutsPerOperation; seed++)
+        for (var seed = 1UL; seed <= PowerLossesPerOperation; seed++)
         {
-            var cuts = 0;
-            for (var at = 1L; ; at++)
+            var powerLosses = 0;
+            for (var operation = 1L; ; operation++)
             {
-                var disk = MortalDisk.New((seed << 32) + (ulong)at);
+                var disk = CrashingDisk.Create((seed << 32) + (ulong)operation);
                 var script = new DirectoryScript(disk);
-                if (!MortalDisk.Dies(disk, at, isPowerCut: true, script.Run))
+                if (!CrashingDisk.RunUntilCrash(disk, operation, isPowerLoss: true, script.Run))
                 {
                     break;
                 }
 
                 script.RecoverAndClose();
-                disk.Restart(isPowerCut: true);
-                Judge(script, isPowerCut: true, $"operation {at}, seed {seed}, and again after a clean shutdown");
-                cuts++;
+                disk.Restart(isPowerLoss: true);
+                Verify(script, isPowerLoss: true, $"operation {operation}, seed {seed}, and again after a clean shutdown");
+                powerLosses++;
             }
 
-            Assert.True(cuts > 250, $"only {cuts} operations");
+            Assert.True(powerLosses > 250, $"only {powerLosses} operations");
         }
     }
 
@@ -95,19 +95,19 @@ public sealed class DirectoryCrashTests
     {
         // A compacted log may have offset gaps, so only the torn tail shows that the log ends there.
         var config = LogConfig.Default with { Cleanup = CleanupPolicy.Compact, SegmentBytes = 600 };
-        foreach (var isPowerCut in new[] { false, true })
+        foreach (var isPowerLoss in new[] { false, true })
         {
             for (var seed = 0UL; seed < 20; seed++)
             {
-                for (var at = 1L; ; at++)
+                for (var operation = 1L; ; operation++)
                 {
-                    var disk = MortalDisk.New(seed);
-                    var log = TornLog.Make(disk, config);
-                    var died = MortalDisk.Dies(disk, disk.Operations + at, isPowerCut, () => log.Open(config));
+                    var disk = CrashingDisk.Create(seed);
+                    var log = TornLog.Create(disk, config);
+                    var crashed = CrashingDisk.RunUntilCrash(disk, disk.Operations + operation, isPowerLoss, () => log.Open(config));
                     Assert.Equal(log.End, log.Open(config).LogEndOffset);
-                    if (!died)
+                    if (!crashed)
                     {
-                        Assert.True(at > 5);
+                        Assert.True(operation > 5);
                         break;
                     }
                 }
@@ -118,19 +118,19 @@ public sealed class DirectoryCrashTests
     [Fact]
     public void Crash_while_closing_a_hole_leaves_a_recoverable_log()
     {
-        foreach (var isPowerCut in new[] { false, true })
+        foreach (var isPowerLoss in new[] { false, true })
         {
-            for (var at = 1L; ; at++)
+            for (var operation = 1L; ; operation++)
             {
-                var disk = MortalDisk.New((ulong)at);
-                var log = HollowLog.Make(disk);
-                var died = MortalDisk.Dies(disk, disk.Operations + at, isPowerCut, () => log.Open());
+                var disk = CrashingDisk.Create((ulong)operation);
+                var log = LogWithHole.Create(disk);
+                var crashed = CrashingDisk.RunUntilCrash(disk, disk.Operations + operation, isPowerLoss, () => log.Open());
                 var view = log.Open().View;
                 Assert.Equal(6, view.LogEndOffset);
                 Assert.Equal(ErrorCode.None, view.Slice(2, 1 << 20, ReadLimit.LogEnd, minOneBatch: true).ErrorCode);
-                if (!died)
+                if (!crashed)
                 {
-                    Assert.True(at > 5);
+                    Assert.True(operation > 5);
                     break;
                 }
             }
@@ -140,70 +140,70 @@ public sealed class DirectoryCrashTests
     [Fact]
     public void Crash_during_a_move_leaves_the_complete_log_in_one_directory()
     {
-        foreach (var isPowerCut in new[] { false, true })
+        foreach (var isPowerLoss in new[] { false, true })
         {
             var moved = 0;
-            for (var at = 1L; ; at++)
+            for (var operation = 1L; ; operation++)
             {
-                var disk = MortalDisk.New((ulong)at);
-                var log = MovedLog.Make(disk);
-                var died = MortalDisk.Dies(disk, disk.Operations + at, isPowerCut, log.Move);
-                disk.Restart(isPowerCut);
-                log.CheckAfter(isPowerCut);
+                var disk = CrashingDisk.Create((ulong)operation);
+                var log = MovedLog.Create(disk);
+                var crashed = CrashingDisk.RunUntilCrash(disk, disk.Operations + operation, isPowerLoss, log.Move);
+                disk.Restart(isPowerLoss);
+                log.Verify(isPowerLoss);
                 moved += log.HasMoved ? 1 : 0;
-                if (!died)
+                if (!crashed)
                 {
-                    Assert.True(at > 30 && moved > 3, $"{at} operations, {moved} of them after the move");
+                    Assert.True(operation > 30 && moved > 3, $"{operation} operations, {moved} of them after the move");
                     break;
                 }
             }
         }
     }
 
-    private static void EachCut(int step, Action<long, DirectoryScript> then)
+    private static void ForEachPowerLoss(int step, Action<long, DirectoryScript> action)
     {
-        for (var at = 1L; ; at += step)
+        for (var operation = 1L; ; operation += step)
         {
-            var disk = MortalDisk.New((ulong)at);
+            var disk = CrashingDisk.Create((ulong)operation);
             var script = new DirectoryScript(disk);
-            if (!MortalDisk.Dies(disk, at, isPowerCut: true, script.Run))
+            if (!CrashingDisk.RunUntilCrash(disk, operation, isPowerLoss: true, script.Run))
             {
                 return;
             }
 
-            then(at, script);
+            action(operation, script);
         }
     }
 
-    private static void DieEverywhere(bool isPowerCut, ulong seed)
+    private static void CrashAtEveryOperation(bool isPowerLoss, ulong seed)
     {
         Check.OnFailure = _ => { };
-        var deaths = 0;
-        for (var at = 1L; ; at++)
+        var crashes = 0;
+        for (var operation = 1L; ; operation++)
         {
-            var disk = MortalDisk.New((seed << 32) + (ulong)at);
+            var disk = CrashingDisk.Create((seed << 32) + (ulong)operation);
             var script = new DirectoryScript(disk);
-            if (!MortalDisk.Dies(disk, at, isPowerCut, script.Run))
+            if (!CrashingDisk.RunUntilCrash(disk, operation, isPowerLoss, script.Run))
             {
                 break;
             }
 
-            deaths++;
-            Judge(script, isPowerCut, $"operation {at}, seed {seed}");
+            crashes++;
+            Verify(script, isPowerLoss, $"operation {operation}, seed {seed}");
         }
 
-        Assert.True(deaths > 250, $"only {deaths} operations");
+        Assert.True(crashes > 250, $"only {crashes} operations");
     }
 
-    private static void Judge(DirectoryScript script, bool isPowerCut, string where)
+    private static void Verify(DirectoryScript script, bool isPowerLoss, string description)
     {
         try
         {
-            script.CheckAfter(isPowerCut);
+            script.Verify(isPowerLoss);
         }
         catch (Exception e)
         {
-            Assert.Fail($"{(isPowerCut ? "power loss" : "crash")} before {where}: {e}");
+            Assert.Fail($"{(isPowerLoss ? "power loss" : "crash")} before {description}: {e}");
         }
     }
 }

@@ -29,7 +29,7 @@ internal sealed class DirectoryScript(SimDisk disk)
     private LogDirectory? _directory;
     private bool _isFormatted;
     private bool _mayBeClean;
-    private bool _hasLostItsEnd;
+    private bool _mayHaveLostTail;
     private long _nowMs = 1_000_000;
 
     /// <summary>Runs the whole script, ending with a clean shutdown.</summary>
@@ -49,10 +49,10 @@ internal sealed class DirectoryScript(SimDisk disk)
         Truncate(first, 14);
         WriteCheckpoints(); // A truncation below the recovery point is checkpointed before the next append.
         Fill(first, 9);
-        Retain(first);
+        ApplyRetention(first);
         Fill(first, 2);
         AdvanceLogStart(first);
-        Retain(first);
+        ApplyRetention(first);
         var second = Create("second");
         Fill(second, 37);
         Flush(second, includeActive: false); // Flushes only the sealed segments.
@@ -63,12 +63,12 @@ internal sealed class DirectoryScript(SimDisk disk)
         Close();
 
         Open();
-        var again = _topics["first"];
-        Fill(again, 6);
-        Flush(again, includeActive: true);
+        var reopened = _topics["first"];
+        Fill(reopened, 6);
+        Flush(reopened, includeActive: true);
         WriteCheckpoints();
-        StartOver(again);
-        Fill(again, 3);
+        TruncateFully(reopened);
+        Fill(reopened, 3);
         Delete(_topics["second"]);
         WriteCheckpoints();
         Close();
@@ -80,7 +80,7 @@ internal sealed class DirectoryScript(SimDisk disk)
         if (LogDirectory.Inspect(disk, Root) == DirectoryKind.Kafka)
         {
             using var directory = LogDirectory.Open(disk, Root, new Uuid(1, 1));
-            directory.Begin();
+            directory.ClearCleanShutdown();
             foreach (var found in directory.Partitions)
             {
                 directory.OpenLog(found, Config, _nowMs);
@@ -94,18 +94,18 @@ internal sealed class DirectoryScript(SimDisk disk)
         if (LogDirectory.Inspect(disk, Root) == DirectoryKind.Kafka)
         {
             using var directory = LogDirectory.Open(disk, Root, new Uuid(1, 1));
-            directory.Begin();
+            directory.ClearCleanShutdown();
             var logs = directory.Partitions.Select(found => directory.OpenLog(found, Config, _nowMs).Log).ToList();
             logs.ForEach(log => log.Close());
             directory.WriteRecoveryPoints([.. logs.Select(log => new PartitionOffset(log.Partition, log.RecoveryPoint))]);
             _mayBeClean = true;
-            _hasLostItsEnd = true;
+            _mayHaveLostTail = true;
             directory.CloseClean(7);
         }
     }
 
     /// <summary>Opens the directory after a crash and verifies its contents.</summary>
-    public void CheckAfter(bool isPowerCut)
+    public void Verify(bool isPowerLoss)
     {
         if (LogDirectory.Inspect(disk, Root) == DirectoryKind.Empty)
         {
@@ -123,16 +123,16 @@ internal sealed class DirectoryScript(SimDisk disk)
             if (topic.Id == found.TopicId)
             {
                 var opened = directory.OpenLog(found, Config, _nowMs);
-                Assert.True(opened.Report.Damages.Count == 0, $"{found.Partition} is reported as corrupt: {opened.Report}");
-                topic.CheckAgainst(opened.Log, isPowerCut && (!directory.WasClean || _hasLostItsEnd));
+                Assert.True(opened.Report.CorruptRanges.Count == 0, $"{found.Partition} is reported as corrupt: {opened.Report}");
+                topic.Verify(opened.Log, isPowerLoss && (!directory.WasClean || _mayHaveLostTail));
             }
             else
             {
-                Assert.False(topic.IsMade, $"{found.Partition} belongs to topic {found.TopicId}, not {topic.Id}");
+                Assert.False(topic.IsCreated, $"{found.Partition} belongs to topic {found.TopicId}, not {topic.Id}");
             }
         }
 
-        Assert.All(_topics.Values.Where(topic => topic is { IsMade: true, MayBeGone: false }), topic =>
+        Assert.All(_topics.Values.Where(topic => topic is { IsCreated: true, MayBeDeleted: false }), topic =>
             Assert.Contains(directory.Partitions, found => found.TopicId == topic.Id));
     }
 
@@ -145,9 +145,9 @@ internal sealed class DirectoryScript(SimDisk disk)
         }
 
         _directory = LogDirectory.Open(disk, Root, new Uuid(1, 1));
-        _directory.Begin();
+        _directory.ClearCleanShutdown();
         _mayBeClean = false;
-        foreach (var leftover in _directory.Leftovers)
+        foreach (var leftover in _directory.PendingDeletions)
         {
             _directory.Remove(leftover);
         }
@@ -165,17 +165,17 @@ internal sealed class DirectoryScript(SimDisk disk)
         // From here on, the old topic's directory must not reappear, and the new topic's directory may exist.
         var topic = _topics[name] = new ScriptedLog(name, _ids.NextUuid());
         topic.Log = _directory!.CreateLog(topic.Partition, topic.Id, Config, _nowMs).Log;
-        topic.IsMade = true;
+        topic.IsCreated = true;
         return topic;
     }
 
     private void Delete(ScriptedLog topic)
     {
         topic.Log.Abandon();
-        topic.MayBeGone = true;
-        var aside = _directory!.MarkDeleted(topic.Partition, _ids.NextUuid());
+        topic.MayBeDeleted = true;
+        var deletedPath = _directory!.MarkDeleted(topic.Partition, _ids.NextUuid());
         _topics.Remove(topic.Partition.Topic);
-        _directory.Remove(aside);
+        _directory.Remove(deletedPath);
     }
 
     private void Fill(ScriptedLog topic, int batches)
@@ -191,28 +191,28 @@ internal sealed class DirectoryScript(SimDisk disk)
         var job = topic.Log.BeginFlush(includeActive);
         job.Run();
         topic.Log.CompleteFlush(job);
-        topic.MakeDurable(topic.Log.RecoveryPoint);
+        topic.MarkDurable(topic.Log.RecoveryPoint);
     }
 
     private void Truncate(ScriptedLog topic, long offset)
     {
-        topic.Cut(offset);
+        topic.BeginTruncation(offset);
         topic.Log.TruncateTo(offset);
-        topic.HasBeenCut();
+        topic.EndTruncation();
     }
 
-    private void StartOver(ScriptedLog topic)
+    private void TruncateFully(ScriptedLog topic)
     {
-        topic.StartsOver(topic.End + 100);
+        topic.BeginFullTruncation(topic.End + 100);
         topic.Log.TruncateFully(topic.End, _nowMs);
-        topic.HasBeenCut();
+        topic.EndTruncation();
     }
 
-    private void Retain(ScriptedLog topic)
+    private void ApplyRetention(ScriptedLog topic)
     {
-        if (RetentionPlan.Make(topic.Log.View, Config, _nowMs) is { } plan)
+        if (RetentionPlan.Create(topic.Log.View, Config, _nowMs) is { } plan)
         {
-            topic.MayStartAt(plan.EndOffset);
+            topic.AllowStartOffset(plan.EndOffset);
             var job = topic.Log.Delete(plan, _nowMs)!;
             job.Rename();
             job.Remove();
@@ -221,7 +221,7 @@ internal sealed class DirectoryScript(SimDisk disk)
 
     private static void AdvanceLogStart(ScriptedLog topic)
     {
-        topic.MayStartAt(topic.End - 3);
+        topic.AllowStartOffset(topic.End - 3);
         Assert.Equal(ErrorCode.None, topic.Log.AdvanceLogStart(topic.End - 3));
     }
 
@@ -238,7 +238,7 @@ internal sealed class DirectoryScript(SimDisk disk)
         foreach (var topic in _topics.Values)
         {
             topic.Log.Close();
-            topic.MakeDurable(topic.End);
+            topic.MarkDurable(topic.End);
         }
 
         WriteCheckpoints();

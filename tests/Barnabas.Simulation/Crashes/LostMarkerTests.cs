@@ -38,9 +38,9 @@ public sealed class LostMarkerTests
             Fill(log);
             var recoveryPoint = log.RecoveryPoint;
             Clean(log);
-            disk.Restart(isPowerCut: true);
+            disk.Restart(isPowerLoss: true);
             log = Open(disk, recoveryPoint);
-            Assert.Contains("key=new", Committed(log.View));
+            Assert.Contains("key=new", ReadCommitted(log.View));
             lost += log.LogEndOffset < 6 ? 1 : 0;
         }
 
@@ -52,7 +52,7 @@ public sealed class LostMarkerTests
         var log = PartitionLog.Open(new LogOpenRequest
         {
             Disk = disk, DirectoryPath = $"{Root}/t-0", Partition = new TopicPartition("t", 0), Config = Config, NowMs = NowMs,
-            RecoveryPoint = recoveryPoint, ClosesHoles = true,
+            RecoveryPoint = recoveryPoint, RemovesHoles = true,
         }).Log;
         log.Publish(log.LogEndOffset);
         return log;
@@ -61,27 +61,27 @@ public sealed class LostMarkerTests
     // The old value and its replacement are in flushed segments. The marker is in the unflushed active segment.
     private static void Fill(PartitionLog log)
     {
-        Append(log, Batch(new BatchOptions(), "key", "old"));
+        Append(log, CreateBatch(new BatchOptions(), "key", "old"));
         log.Roll(NowMs);
-        Append(log, Batch(Transaction with { BaseSequence = 0 }, "key", "new"));
+        Append(log, CreateBatch(Transaction with { BaseSequence = 0 }, "key", "new"));
         log.Roll(NowMs);
         var flush = log.BeginFlush(includeActive: false);
         flush.Run();
         log.CompleteFlush(flush);
-        Append(log, Marker());
+        Append(log, CreateMarker());
     }
 
     private static void Clean(PartitionLog log)
     {
-        var order = new CompactionOrder(Config, NowMs, new CleaningMemory(10_000, 0.9, 1000), new KeyHash(1, 2));
-        using var job = log.Compaction.Begin(CompactionPlan.Make(log.View, Config, NowMs)!, order)!;
+        var order = new CompactionOptions(Config, NowMs, new CleaningMemory(10_000, 0.9, 1000), new KeyHash(1, 2));
+        using var job = log.Compaction.Begin(CompactionPlan.Create(log.View, Config, NowMs)!, order)!;
         Assert.Equal(CompactionStep.Cleaned, job.Step(10_000));
-        Append(log, Batch(new BatchOptions(), "other", "1"));
-        var swap = log.Compaction.Exchange(job)!;
-        Append(log, Batch(new BatchOptions(), "other", "2"));
+        Append(log, CreateBatch(new BatchOptions(), "other", "1"));
+        var swap = log.Compaction.Swap(job)!;
+        Append(log, CreateBatch(new BatchOptions(), "other", "2"));
         swap.Run();
         swap.Remove();
-        Append(log, Batch(new BatchOptions(), "other", "3"));
+        Append(log, CreateBatch(new BatchOptions(), "other", "3"));
     }
 
     private static void Append(PartitionLog log, byte[] batch)
@@ -94,13 +94,13 @@ public sealed class LostMarkerTests
         lease.Release();
     }
 
-    private static byte[] Batch(BatchOptions options, string key, string value) =>
-        Batch(options, Encoding.ASCII.GetBytes(key), Encoding.ASCII.GetBytes(value));
+    private static byte[] CreateBatch(BatchOptions options, string key, string value) =>
+        CreateBatch(options, Encoding.ASCII.GetBytes(key), Encoding.ASCII.GetBytes(value));
 
-    private static byte[] Marker() =>
-        Batch(Transaction with { IsControl = true }, [0, 0, 0, (byte)ControlRecordType.Commit], [0, 0, 0, 0, 0, 7]);
+    private static byte[] CreateMarker() =>
+        CreateBatch(Transaction with { IsControl = true }, [0, 0, 0, (byte)ControlRecordType.Commit], [0, 0, 0, 0, 0, 7]);
 
-    private static byte[] Batch(BatchOptions options, byte[] key, byte[] value)
+    private static byte[] CreateBatch(BatchOptions options, byte[] key, byte[] value)
     {
         using var output = new ByteWriter();
         using var builder = new RecordBatchBuilder(output);
@@ -110,7 +110,7 @@ public sealed class LostMarkerTests
         return output.Written.ToArray();
     }
 
-    private static List<string> Committed(LogView view)
+    private static List<string> ReadCommitted(LogView view)
     {
         var found = new List<string>();
         for (var offset = view.LogStartOffset; ;)
@@ -125,9 +125,9 @@ public sealed class LostMarkerTests
             var bytes = new byte[slice.Bytes.Length];
             slice.Bytes.Data.Read(bytes, slice.Bytes.Position);
             slice.Bytes.Release();
-            for (ReadOnlySpan<byte> left = bytes; left.Length > 0; left = left[(int)StoredBytes(left, out offset)..])
+            for (ReadOnlySpan<byte> remaining = bytes; remaining.Length > 0; remaining = remaining[(int)GetBatchSize(remaining, out offset)..])
             {
-                var records = new RecordReader(left, RecordBatchHeader.TryRead(left, out var header) ? header : default);
+                var records = new RecordReader(remaining, RecordBatchHeader.TryRead(remaining, out var header) ? header : default);
                 while (!header.IsControl && records.TryRead(out var record))
                 {
                     found.Add($"{Encoding.ASCII.GetString(record.Key.Span)}={Encoding.ASCII.GetString(record.Value.Span)}");
@@ -136,7 +136,7 @@ public sealed class LostMarkerTests
         }
     }
 
-    private static long StoredBytes(ReadOnlySpan<byte> batch, out long nextOffset)
+    private static long GetBatchSize(ReadOnlySpan<byte> batch, out long nextOffset)
     {
         Assert.True(RecordBatchHeader.TryRead(batch, out var header));
         nextOffset = header.NextOffset;

@@ -31,7 +31,7 @@ internal sealed class MovedLog
     public bool HasMoved { get; private set; }
 
     /// <summary>Creates a log that is flushed except for its tail.</summary>
-    public static MovedLog Make(SimDisk disk) => new(disk);
+    public static MovedLog Create(SimDisk disk) => new(disk);
 
     /// <summary>Moves the log while more records are appended.</summary>
     public void Move()
@@ -46,18 +46,18 @@ internal sealed class MovedLog
         to.Promote(copy.Log, firstDirtyOffset: -1, 0);
 
         // The move is now acknowledged, so the copy must hold every record, regardless of the old log.
-        _topic.MakeDurable(_topic.End);
+        _topic.MarkDurable(_topic.End);
         HasMoved = true;
         _topic.Log.Abandon();
         _from.Remove(_from.MarkDeleted(_topic.Partition, new Uuid(3, 4)));
     }
 
     /// <summary>Verifies after a crash that at least one directory holds the complete log.</summary>
-    public void CheckAfter(bool isPowerCut)
+    public void Verify(bool isPowerLoss)
     {
         using var from = Open(From);
         using var to = Open(To);
-        var inTo = Check(to, isPowerCut);
+        var inTo = Check(to, isPowerLoss);
         Assert.True(inTo || !HasMoved, "the moved log is missing");
 
         // The old log holds only what was flushed in it. The tail is guaranteed only after the move.
@@ -65,16 +65,16 @@ internal sealed class MovedLog
         Assert.True(inTo || inFrom, "the log is in neither directory");
         if (!inTo)
         {
-            Check(from, isPowerCut);
+            Check(from, isPowerLoss);
         }
     }
 
-    private bool Check(LogDirectory directory, bool isPowerCut)
+    private bool Check(LogDirectory directory, bool isPowerLoss)
     {
         foreach (var found in directory.Partitions)
         {
             Assert.Equal(_topic.Id, found.TopicId);
-            _topic.CheckAgainst(directory.OpenLog(found, Config, 0).Log, isPowerCut);
+            _topic.Verify(directory.OpenLog(found, Config, 0).Log, isPowerLoss);
         }
 
         return directory.Partitions.Count == 1;
@@ -102,7 +102,7 @@ internal sealed class MovedLog
         var job = _topic.Log.BeginFlush(includeActive: true);
         job.Run();
         _topic.Log.CompleteFlush(job);
-        _topic.MakeDurable(_topic.Log.RecoveryPoint);
+        _topic.MarkDurable(_topic.Log.RecoveryPoint);
         _from.WriteRecoveryPoints([new PartitionOffset(_topic.Partition, _topic.Log.RecoveryPoint)]);
     }
 

@@ -15,31 +15,31 @@ public sealed class NodeCrashTests
     private const int SeedsPerScenario = 4;
     private const int CrashesPerPoint = 3;
 
-    private static readonly Lazy<IReadOnlyList<Passage>> Passages = new(CountAll);
+    private static readonly Lazy<IReadOnlyList<PointVisit>> Visits = new(CountAll);
 
     public static TheoryData<string> Points => new(CrashPoints.All);
 
     [Fact]
     public void Every_fault_point_is_reached()
     {
-        var passed = Passages.Value.Select(passage => passage.Point).Concat(DirectoryCrashTests.Points)
+        var passed = Visits.Value.Select(visit => visit.Point).Concat(DirectoryCrashTests.Points)
             .Concat(CompactionCrashTests.Points).ToHashSet(StringComparer.Ordinal);
-        var never = CrashPoints.All.Where(point => !passed.Contains(point)).ToList();
+        var unreached = CrashPoints.All.Where(point => !passed.Contains(point)).ToList();
         Assert.True(CrashPoints.All.Count > 40);
         Assert.True(
-            never.Count == 0,
-            $"No test reaches {string.Join(", ", never)}. Extend a scenario, a workload or a crash script.");
+            unreached.Count == 0,
+            $"No test reaches {string.Join(", ", unreached)}. Extend a scenario, a workload or a crash script.");
     }
 
     [Theory, MemberData(nameof(Points))]
     [Trait("Category", "Slow")]
     public void Crash_at_a_fault_point_holds_all_invariants(string point)
     {
-        var passages = Passages.Value.Where(passage => passage.Point == point).ToList();
+        var visits = Visits.Value.Where(visit => visit.Point == point).ToList();
         var random = new Randomness((ulong)point.Length);
-        for (var i = 0; i < CrashesPerPoint && passages.Count > 0; i++)
+        for (var i = 0; i < CrashesPerPoint && visits.Count > 0; i++)
         {
-            var (seed, scenario, _, count) = passages[i * passages.Count / CrashesPerPoint];
+            var (seed, scenario, _, count) = visits[i * visits.Count / CrashesPerPoint];
             var pass = 1 + random.Next(count);
             foreach (var kind in new[] { StopKind.ProcessCrash, StopKind.PowerLoss })
             {
@@ -51,21 +51,21 @@ public sealed class NodeCrashTests
     private static void Crash(ulong seed, Scenario scenario, string point, int pass, StopKind kind)
     {
         SimWorld? world = null;
-        var deaths = 0;
+        var crashes = 0;
         try
         {
             var running = world = new SimWorld(seed, scenario);
-            CrashPoints.DieAt(
+            CrashPoints.CrashAt(
                 point,
                 pass,
                 () =>
                 {
-                    deaths++;
-                    running.DeathAtPoint = kind;
-                    running.Disk.Die(point);
+                    crashes++;
+                    running.CrashKindAtPoint = kind;
+                    running.Disk.Crash(point);
                 },
                 running.Run);
-            Assert.Equal(1, deaths);
+            Assert.Equal(1, crashes);
         }
         catch (Exception e)
         {
@@ -74,22 +74,22 @@ public sealed class NodeCrashTests
         }
     }
 
-    private static IReadOnlyList<Passage> CountAll()
+    private static IReadOnlyList<PointVisit> CountAll()
     {
         Check.OnFailure = _ => { };
-        var passages = new List<Passage>();
+        var visits = new List<PointVisit>();
         foreach (var scenario in Scenario.All)
         {
             for (var seed = 0UL; seed < SeedsPerScenario; seed++)
             {
                 var counts = CrashPoints.Count(new SimWorld(seed, scenario).Run);
-                passages.AddRange(counts.Select(count => new Passage(seed, scenario, count.Key, count.Value)));
+                visits.AddRange(counts.Select(count => new PointVisit(seed, scenario, count.Key, count.Value)));
             }
         }
 
-        return passages;
+        return visits;
     }
 
     /// <summary>A seeded run and the number of times that it passes a fault point.</summary>
-    private sealed record Passage(ulong Seed, Scenario Scenario, string Point, int Count);
+    private sealed record PointVisit(ulong Seed, Scenario Scenario, string Point, int Count);
 }

@@ -18,9 +18,9 @@ internal sealed class ScriptedLog(string topic, Uuid id)
     private readonly SortedDictionary<long, (int Value, int Sequence)> _values = [];
     private SortedDictionary<long, (int Value, int Sequence)>? _before;
     private long _durableEnd;
-    private long _startMax;
+    private long _maxStartOffset;
     private int _nextValue, _sequence;
-    private bool _isCutting;
+    private bool _isTruncating;
 
     public TopicPartition Partition { get; } = new(topic, 0);
 
@@ -32,10 +32,10 @@ internal sealed class ScriptedLog(string topic, Uuid id)
     public long End { get; private set; }
 
     /// <summary>Whether the log's creation has completed.</summary>
-    public bool IsMade { get; set; }
+    public bool IsCreated { get; set; }
 
     /// <summary>Whether the log's deletion has started.</summary>
-    public bool MayBeGone { get; set; }
+    public bool MayBeDeleted { get; set; }
 
     /// <summary>Appends and publishes the next batch.</summary>
     public void Append(long nowMs, int epoch)
@@ -45,7 +45,7 @@ internal sealed class ScriptedLog(string topic, Uuid id)
             _values[End + i] = (_nextValue + i, _sequence + i);
         }
 
-        var bytes = Batch(_nextValue, _sequence, nowMs);
+        var bytes = CreateBatch(_nextValue, _sequence, nowMs);
         var result = AppendTo(Log, bytes, epoch, nowMs);
         Assert.Equal((ErrorCode.None, End), (result.ErrorCode, result.BaseOffset));
         _nextValue += RecordsPerBatch;
@@ -54,7 +54,7 @@ internal sealed class ScriptedLog(string topic, Uuid id)
     }
 
     /// <summary>Records that everything below the offset is flushed.</summary>
-    public void MakeDurable(long end)
+    public void MarkDurable(long end)
     {
         _durableEnd = Math.Max(_durableEnd, end);
         _before = _durableEnd >= End ? null : _before;
@@ -63,60 +63,60 @@ internal sealed class ScriptedLog(string topic, Uuid id)
     /// <summary>
     /// Records that a truncation starts. Either state may be recovered until it completes, or until the next flush in case of a power loss.
     /// </summary>
-    public void Cut(long offset)
+    public void BeginTruncation(long offset)
     {
         _before = new SortedDictionary<long, (int Value, int Sequence)>(_values);
-        foreach (var gone in _values.Keys.Where(at => at >= offset).ToArray())
+        foreach (var removed in _values.Keys.Where(at => at >= offset).ToArray())
         {
-            _values.Remove(gone);
+            _values.Remove(removed);
         }
 
-        _isCutting = true;
+        _isTruncating = true;
         _durableEnd = Math.Min(_durableEnd, offset);
         _sequence -= (int)(End - offset);
         End = offset;
     }
 
     /// <summary>Records that the log is about to be emptied and restarted at another offset.</summary>
-    public void StartsOver(long start)
+    public void BeginFullTruncation(long start)
     {
-        Cut(_values.Count > 0 ? _values.Keys.First() : End);
-        (End, _durableEnd, _startMax, _sequence) = (start, 0, start, 0);
+        BeginTruncation(_values.Count > 0 ? _values.Keys.First() : End);
+        (End, _durableEnd, _maxStartOffset, _sequence) = (start, 0, start, 0);
     }
 
     /// <summary>Records that the truncation has completed.</summary>
-    public void HasBeenCut() => _isCutting = false;
+    public void EndTruncation() => _isTruncating = false;
 
     /// <summary>Records that the log start offset is about to advance.</summary>
-    public void MayStartAt(long offset) => _startMax = Math.Max(_startMax, offset);
+    public void AllowStartOffset(long offset) => _maxStartOffset = Math.Max(_maxStartOffset, offset);
 
     /// <summary>Verifies the log that was recovered after a crash.</summary>
-    public void CheckAgainst(PartitionLog log, bool isPowerCut)
+    public void Verify(PartitionLog log, bool isPowerLoss)
     {
         var view = log.Publish(log.LogEndOffset);
-        var where = $"{Partition}: recovered {view.LogStartOffset} to {view.LogEndOffset}, published {_startMax} to {End}, durable to {_durableEnd}";
-        var mayBeUncut = _before is not null && (isPowerCut || _isCutting);
-        Assert.True(view.LogStartOffset <= _startMax, $"the log start offset is too high: {where}");
-        Assert.True(view.LogEndOffset >= (isPowerCut ? _durableEnd : End) || mayBeUncut, $"the tail is lost: {where}");
+        var state = $"{Partition}: recovered {view.LogStartOffset} to {view.LogEndOffset}, published {_maxStartOffset} to {End}, durable to {_durableEnd}";
+        var mayBeUntruncated = _before is not null && (isPowerLoss || _isTruncating);
+        Assert.True(view.LogStartOffset <= _maxStartOffset, $"the log start offset is too high: {state}");
+        Assert.True(view.LogEndOffset >= (isPowerLoss ? _durableEnd : End) || mayBeUntruncated, $"the tail is lost: {state}");
         var next = -1L;
         foreach (var (offset, value) in Read(view))
         {
-            Assert.True(next < 0 || next == offset, $"gap before offset {offset}: {where}");
+            Assert.True(next < 0 || next == offset, $"gap before offset {offset}: {state}");
             next = offset + 1;
             var isNow = _values.TryGetValue(offset, out var expected) && expected.Value == value;
-            var wasBefore = mayBeUncut && _before!.TryGetValue(offset, out var old) && old.Value == value;
-            Assert.True(isNow || wasBefore, $"unexpected record {value} at offset {offset}: {where}");
+            var wasBefore = mayBeUntruncated && _before!.TryGetValue(offset, out var old) && old.Value == value;
+            Assert.True(isNow || wasBefore, $"unexpected record {value} at offset {offset}: {state}");
         }
 
-        Assert.True(next < 0 || next == view.LogEndOffset, $"the records end at {next}: {where}");
-        if (!mayBeUncut)
+        Assert.True(next < 0 || next == view.LogEndOffset, $"the records end at {next}: {state}");
+        if (!mayBeUntruncated)
         {
-            CheckProducer(log, where);
+            CheckProducer(log, state);
         }
     }
 
     // The last surviving batch must be detected as a duplicate, and the next sequence must be accepted.
-    private void CheckProducer(PartitionLog log, string where)
+    private void CheckProducer(PartitionLog log, string state)
     {
         var records = Read(log.View).ToArray();
         if (records.Length == 0)
@@ -126,12 +126,12 @@ internal sealed class ScriptedLog(string topic, Uuid id)
 
         var last = records[^1];
         var sequence = _values[last.Offset].Sequence + 1;
-        var again = AppendTo(log, Batch(last.Value - 1, sequence - RecordsPerBatch, 0), 1000, 0);
+        var retry = AppendTo(log, CreateBatch(last.Value - 1, sequence - RecordsPerBatch, 0), 1000, 0);
         Assert.True(
-            again.ErrorCode == ErrorCode.None && again.BaseOffset == last.Offset - 1 && log.LogEndOffset == last.Offset + 1,
-            $"retrying the last batch gave {again.ErrorCode} at {again.BaseOffset}, {where}");
-        var next = AppendTo(log, Batch(last.Value + 1, sequence, 0), 1000, 0);
-        Assert.True(next.ErrorCode == ErrorCode.None, $"appending the next batch gave {next.ErrorCode}, {where}");
+            retry.ErrorCode == ErrorCode.None && retry.BaseOffset == last.Offset - 1 && log.LogEndOffset == last.Offset + 1,
+            $"retrying the last batch gave {retry.ErrorCode} at {retry.BaseOffset}, {state}");
+        var next = AppendTo(log, CreateBatch(last.Value + 1, sequence, 0), 1000, 0);
+        Assert.True(next.ErrorCode == ErrorCode.None, $"appending the next batch gave {next.ErrorCode}, {state}");
     }
 
     private static IEnumerable<(long Offset, int Value)> Read(LogView view)
@@ -145,17 +145,17 @@ internal sealed class ScriptedLog(string topic, Uuid id)
             var bytes = new byte[slice.Bytes.Length];
             Assert.Equal(bytes.Length, slice.Bytes.Data.Read(bytes, slice.Bytes.Position));
             slice.Bytes.Release();
-            for (ReadOnlySpan<byte> left = bytes; left.Length > 0;)
+            for (ReadOnlySpan<byte> remaining = bytes; remaining.Length > 0;)
             {
-                Assert.True(RecordBatchHeader.TryRead(left, out var header));
-                var records = new RecordReader(left[RecordBatchHeader.HeaderBytes..(int)header.SizeBytes], header.RecordCount);
+                Assert.True(RecordBatchHeader.TryRead(remaining, out var header));
+                var records = new RecordReader(remaining[RecordBatchHeader.HeaderBytes..(int)header.SizeBytes], header.RecordCount);
                 for (var at = header.BaseOffset; records.TryRead(out var record); at++)
                 {
                     found.Add((at, int.Parse(record.Value.Span)));
                 }
 
                 offset = header.NextOffset;
-                left = left[(int)header.SizeBytes..];
+                remaining = remaining[(int)header.SizeBytes..];
             }
         }
 
@@ -173,7 +173,7 @@ internal sealed class ScriptedLog(string topic, Uuid id)
         return result;
     }
 
-    private static byte[] Batch(int firstValue, int sequence, long nowMs)
+    private static byte[] CreateBatch(int firstValue, int sequence, long nowMs)
     {
         using var output = new ByteWriter();
         using var builder = new RecordBatchBuilder(output);

@@ -22,7 +22,7 @@ internal sealed class TornLog
     public long End { get; }
 
     /// <summary>Creates the log and syncs it to disk.</summary>
-    public static TornLog Make(SimDisk disk, LogConfig config)
+    public static TornLog Create(SimDisk disk, LogConfig config)
     {
         disk.CreateDirectory(Root);
         var scripted = new ScriptedLog("torn", new Uuid(1, 1)) { Log = Open(disk, config) };

@@ -9,15 +9,15 @@ namespace Barnabas.Simulation.Faults;
 /// </summary>
 internal sealed class BrokenConversion
 {
-    private GroupRecord? _ended;
+    private GroupRecord? _tombstone;
 
     /// <summary>Resets the state at the start of a decision.</summary>
-    public void Begin() => _ended = null;
+    public void Begin() => _tombstone = null;
 
     /// <summary>Removes the members' assignments from a group that is converted to the consumer protocol.</summary>
-    public GroupRecord WithoutWork(GroupRecord record)
+    public GroupRecord DropAssignment(GroupRecord record)
     {
-        if (record is ConsumerCurrentRecord { Value: { } value } current && _ended is GroupMetadataRecord)
+        if (record is ConsumerCurrentRecord { Value: { } value } current && _tombstone is GroupMetadataRecord)
         {
             return current with
             {
@@ -28,19 +28,19 @@ internal sealed class BrokenConversion
             };
         }
 
-        _ended = record is GroupMetadataRecord { Value: null } ? record : _ended;
+        _tombstone = record is GroupMetadataRecord { Value: null } ? record : _tombstone;
         return record;
     }
 
     /// <summary>Resets the generation of a group that is converted to the classic protocol.</summary>
-    public GroupRecord WithoutGeneration(GroupRecord record)
+    public GroupRecord ResetGeneration(GroupRecord record)
     {
-        if (record is GroupMetadataRecord { Value: { } value } && _ended is ConsumerEpochRecord)
+        if (record is GroupMetadataRecord { Value: { } value } && _tombstone is ConsumerEpochRecord)
         {
             value.Generation = 1;
         }
 
-        _ended = record is ConsumerEpochRecord { IsTombstone: true } ? record : _ended;
+        _tombstone = record is ConsumerEpochRecord { IsTombstone: true } ? record : _tombstone;
         return record;
     }
 }

@@ -7,41 +7,41 @@ namespace Barnabas.Simulation.Faults;
 internal sealed class BrokenJournal<TRecord>(IJournal<TRecord> journal) : IJournal<TRecord>
 {
     /// <summary>Whether to treat records as committed as soon as they are appended.</summary>
-    public bool CommitsAtOnce { get; init; }
+    public bool CommitsImmediately { get; init; }
 
     /// <summary>Called before the records of each decision are appended.</summary>
-    public Action Begins { get; init; } = () => { };
+    public Action OnDecision { get; init; } = () => { };
 
     /// <summary>Rewrites a record for both the log and the state machine.</summary>
-    public Func<TRecord, TRecord> Decides { get; init; } = record => record;
+    public Func<TRecord, TRecord> RewriteDecided { get; init; } = record => record;
 
     /// <summary>Rewrites a record for the log only.</summary>
-    public Func<TRecord, TRecord> Writes { get; init; } = record => record;
+    public Func<TRecord, TRecord> RewriteLogged { get; init; } = record => record;
 
     /// <inheritdoc/>
     public long EndOffset => journal.EndOffset;
 
     /// <inheritdoc/>
-    public long HighWatermark => CommitsAtOnce ? journal.EndOffset : journal.HighWatermark;
+    public long HighWatermark => CommitsImmediately ? journal.EndOffset : journal.HighWatermark;
 
     /// <summary>Replaces the journal of a state machine host.</summary>
-    public static void Plant<TMachine>(MachineHost<TMachine, TRecord> host, Func<IJournal<TRecord>, BrokenJournal<TRecord>> make)
-        where TMachine : class, IMachine<TRecord>
+    public static void Plant<TMachine>(StateMachineHost<TMachine, TRecord> host, Func<IJournal<TRecord>, BrokenJournal<TRecord>> wrap)
+        where TMachine : class, IStateMachine<TRecord>
     {
-        var original = PrivateField<MachineHost<TMachine, TRecord>, IJournal<TRecord>>.Get(host);
-        PrivateField<MachineHost<TMachine, TRecord>, IJournal<TRecord>>.Set(host, make(original));
+        var original = PrivateField<StateMachineHost<TMachine, TRecord>, IJournal<TRecord>>.Get(host);
+        PrivateField<StateMachineHost<TMachine, TRecord>, IJournal<TRecord>>.Set(host, wrap(original));
     }
 
     /// <inheritdoc/>
     public JournalAppend Append(ReadOnlySpan<TRecord> records, long nowMs)
     {
-        Begins();
+        OnDecision();
         var decided = MemoryMarshal.CreateSpan(ref MemoryMarshal.GetReference(records), records.Length);
         var written = new TRecord[records.Length];
         for (var i = 0; i < records.Length; i++)
         {
-            decided[i] = Decides(records[i]);
-            written[i] = Writes(decided[i]);
+            decided[i] = RewriteDecided(records[i]);
+            written[i] = RewriteLogged(decided[i]);
         }
 
         return journal.Append(written, nowMs);

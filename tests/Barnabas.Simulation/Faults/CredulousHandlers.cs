@@ -15,15 +15,15 @@ using Barnabas.Simulation.Nodes;
 namespace Barnabas.Simulation.Faults;
 
 /// <summary>A planted bug: treats any EndTxn for a completed transaction as a retry, whichever outcome it requests.</summary>
-internal sealed class CredulousEndHandler(SimNode node) : MessageHandler<EndTxnRequest>(ApiKey.EndTxn)
+internal sealed class UncheckedEndTxnHandler(SimNode node) : MessageHandler<EndTxnRequest>(ApiKey.EndTxn)
 {
     /// <inheritdoc/>
     protected override void Handle(Request request, EndTxnRequest message)
     {
         var version = request.ApiVersion;
-        foreach (var replica in node.Held)
+        foreach (var replica in node.Replicas)
         {
-            var value = (replica.Machine as PartitionMachine<TransactionCoordinator, TransactionRecord>)?.Host.Machine
+            var value = (replica.StateMachine as PartitionStateMachine<TransactionCoordinator, TransactionRecord>)?.Host.StateMachine
                 .Find(message.TransactionalId)?.Value;
             if (value is { State: TransactionState.CompleteAbort or TransactionState.CompleteCommit })
             {
@@ -33,17 +33,17 @@ internal sealed class CredulousEndHandler(SimNode node) : MessageHandler<EndTxnR
 
         var call = new CoordinatorCall(request);
         node.Transactions.Submit(
-            message.TransactionalId, new EndTransactionOperation(message, version >= 5, call.Answer), call.Submitted);
+            message.TransactionalId, new EndTransactionOperation(message, version >= 5, call.Respond), call.OnSubmitted);
     }
 }
 
 /// <summary>A planted bug: treats any offset commit as coming from a current member.</summary>
-internal sealed class CredulousCommitHandler(SimNode node) : MessageHandler<OffsetCommitRequest>(ApiKey.OffsetCommit)
+internal sealed class UncheckedOffsetCommitHandler(SimNode node) : MessageHandler<OffsetCommitRequest>(ApiKey.OffsetCommit)
 {
     /// <inheritdoc/>
     protected override void Handle(Request request, OffsetCommitRequest message)
     {
-        var group = node.Held.Select(replica => (replica.Machine as PartitionMachine<GroupCoordinator, GroupRecord>)?.Host.Machine)
+        var group = node.Replicas.Select(replica => (replica.StateMachine as PartitionStateMachine<GroupCoordinator, GroupRecord>)?.Host.StateMachine)
             .Select(coordinator => coordinator?.Find(message.GroupId)).FirstOrDefault(found => found is not null);
         if (group is ClassicGroup { IsEmpty: false } classic)
         {
@@ -64,7 +64,7 @@ internal sealed class CredulousCommitHandler(SimNode node) : MessageHandler<Offs
         }
 
         var call = new CoordinatorCall(request);
-        var operation = new CommitOffsetsOperation(message, CoordinatorCall.CallerOf(request), call.Answer);
-        node.Groups.Submit(message.GroupId, operation, call.Submitted);
+        var operation = new CommitOffsetsOperation(message, CoordinatorCall.CreateCaller(request), call.Respond);
+        node.Groups.Submit(message.GroupId, operation, call.OnSubmitted);
     }
 }

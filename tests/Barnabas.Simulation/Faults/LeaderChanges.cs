@@ -8,7 +8,7 @@ namespace Barnabas.Simulation.Faults;
 internal static class LeaderChanges
 {
     /// <summary>The change that leaves the node as the leader and only ISR member.</summary>
-    public const int Alone = 0;
+    public const int LeaderOnly = 0;
 
     private const int WithFollower = 2;
     private const int Follower = 2;
@@ -17,17 +17,17 @@ internal static class LeaderChanges
     /// Raises the leader epoch of a coordinator's replica after a restart. The metadata never saw the injected changes, so its epoch is too
     /// low, and partitions would fence the coordinator's markers.
     /// </summary>
-    public static void CatchUp(Replica replica, int lastEpoch) => replica.Shard.Loop.Post(new ActionTask(() =>
+    public static void RestoreEpoch(Replica replica, int lastEpoch) => replica.Shard.Loop.Post(new ActionTask(() =>
     {
         var state = replica.State;
         if (replica.Failure is null && state.IsLeader && state.LeaderEpoch <= lastEpoch)
         {
-            replica.Become(state with { LeaderEpoch = lastEpoch + 1, PartitionEpoch = state.PartitionEpoch + 1 });
+            replica.UpdateState(state with { LeaderEpoch = lastEpoch + 1, PartitionEpoch = state.PartitionEpoch + 1 });
         }
     }));
 
     /// <summary>Applies one change to a replica, in a turn of its shard. <paramref name="pick"/> is 0 to 3.</summary>
-    public static void Make(SimWorld world, Replica replica, int pick) => replica.Shard.Loop.Post(new ActionTask(() =>
+    public static void Apply(SimWorld world, Replica replica, int pick) => replica.Shard.Loop.Post(new ActionTask(() =>
     {
         // A stopping node loses leadership through the real metadata, which must not be mixed with injected changes.
         if (replica.Failure is not null || world.Node is not { IsOpen: true })
@@ -41,7 +41,7 @@ internal static class LeaderChanges
         }
         else if (replica.State.LeaderId == Follower)
         {
-            ComeBack(world, replica);
+            RegainLeadership(world, replica);
         }
     }));
 
@@ -49,34 +49,34 @@ internal static class LeaderChanges
     {
         var state = replica.State;
         var next = state with { PartitionEpoch = state.PartitionEpoch + 1 };
-        replica.Become(pick switch
+        replica.UpdateState(pick switch
         {
-            Alone or 1 => next with { InSyncReplicas = [state.LeaderId] },
-            WithFollower => next with { InSyncReplicas = [state.LeaderId, Follower] },
+            LeaderOnly or 1 => next with { Isr = [state.LeaderId] },
+            WithFollower => next with { Isr = [state.LeaderId, Follower] },
             _ => next with
             {
-                LeaderId = Follower, IsLeader = false, LeaderEpoch = state.LeaderEpoch + 1, InSyncReplicas = [Follower, state.LeaderId],
+                LeaderId = Follower, IsLeader = false, LeaderEpoch = state.LeaderEpoch + 1, Isr = [Follower, state.LeaderId],
             },
         });
     }
 
     // The other leader had exactly the committed records, so everything after them is truncated. This node's high watermark may be lower:
     // with flush on ack, a recovered log waits for its first flush.
-    private static void ComeBack(SimWorld world, Replica replica)
+    private static void RegainLeadership(SimWorld world, Replica replica)
     {
         replica.PublishStaged(); // Publishes what was appended earlier in this turn.
         var state = replica.State;
-        var history = world.HistoryOf(replica.TopicId, replica.Partition.Partition, replica.Partition.Topic);
+        var history = world.GetHistory(replica.TopicId, replica.Partition.Partition, replica.Partition.Topic);
         var end = history.CommittedEnd;
-        history.CutFrom(end);
+        history.ExpectTruncation(end);
         replica.Log.TruncateTo(end);
-        replica.Become(state with
+        replica.UpdateState(state with
         {
             LeaderId = 1,
             IsLeader = true,
             LeaderEpoch = state.LeaderEpoch + 1,
             PartitionEpoch = state.PartitionEpoch + 1,
-            InSyncReplicas = [1],
+            Isr = [1],
         });
     }
 }

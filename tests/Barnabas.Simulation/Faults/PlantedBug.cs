@@ -89,15 +89,15 @@ internal static class PlantedBugs
                 break;
             case PlantedBug.IndexOffByOne:
                 disk.Rewrites = (path, bytes) =>
-                    IsTopic(path) && path.EndsWith(".index.tmp", StringComparison.Ordinal) ? OneOff(bytes, keyBytes: 4)
-                    : IsTopic(path) && path.EndsWith(".timeindex.tmp", StringComparison.Ordinal) ? OneOff(bytes, keyBytes: 8)
+                    IsTopic(path) && path.EndsWith(".index.tmp", StringComparison.Ordinal) ? ShiftEntries(bytes, keyBytes: 4)
+                    : IsTopic(path) && path.EndsWith(".timeindex.tmp", StringComparison.Ordinal) ? ShiftEntries(bytes, keyBytes: 8)
                     : bytes;
                 break;
             case PlantedBug.ProducerStateLostAtRoll:
-                disk.Rewrites = (path, bytes) => path.EndsWith(".snapshot.tmp", StringComparison.Ordinal) ? NoProducers() : bytes;
+                disk.Rewrites = (path, bytes) => path.EndsWith(".snapshot.tmp", StringComparison.Ordinal) ? CreateEmptySnapshot() : bytes;
                 break;
             case PlantedBug.TruncationMidBatch:
-                disk.CutsTo = (path, length) =>
+                disk.TruncatesTo = (path, length) =>
                     IsTopic(path) && path.EndsWith(".log", StringComparison.Ordinal) ? Math.Max(0, length - 7) : length;
                 break;
             case PlantedBug.SwapBeforeSync:
@@ -113,7 +113,7 @@ internal static class PlantedBugs
     }
 
     /// <summary>Adjusts the log configuration so that a short run has many segments, and plants configuration bugs.</summary>
-    public static Func<LogConfig, LogConfig> Shape(PlantedBug bug, int segmentBytes) => config => config with
+    public static Func<LogConfig, LogConfig> AdjustLogConfig(PlantedBug bug, int segmentBytes) => config => config with
     {
         SegmentBytes = segmentBytes,
         IndexIntervalBytes = 300,
@@ -125,7 +125,7 @@ internal static class PlantedBugs
 
     /// <summary>Wraps a handler if the bug affects it.</summary>
     public static IRequestHandler Wrap(PlantedBug bug, IRequestHandler handler) =>
-        bug == PlantedBug.AcknowledgedBeforeHighWatermark && handler.Key == ApiKey.Produce ? new LeaderAloneHandler(handler) : handler;
+        bug == PlantedBug.AcknowledgedBeforeHighWatermark && handler.Key == ApiKey.Produce ? new IgnoreAcksHandler(handler) : handler;
 
     /// <summary>Makes the replica forget its parked fetches on every second append.</summary>
     public static void LoseWakeUps(Replica replica)
@@ -153,7 +153,7 @@ internal static class PlantedBugs
     /// <summary>Applies the bug to a replica after every step.</summary>
     public static void AfterStep(PlantedBug bug, Replica replica)
     {
-        var open = Open(replica.Log.Producers.Transactions);
+        var open = GetOpenTransactions(replica.Log.Producers.Transactions);
         switch (bug)
         {
             case PlantedBug.CheckpointBeforeFlush:
@@ -171,11 +171,11 @@ internal static class PlantedBugs
     [UnsafeAccessor(UnsafeAccessorKind.Method, Name = "set_" + nameof(PartitionLog.RecoveryPoint))]
     private static extern void SetRecoveryPoint(PartitionLog log, long offset);
 
-    private static List<(long FirstOffset, long ProducerId)> Open(OpenTransactions transactions) =>
+    private static List<(long FirstOffset, long ProducerId)> GetOpenTransactions(OpenTransactions transactions) =>
         PrivateField<OpenTransactions, List<(long, long)>>.Get(transactions);
 
     // Each entry is a key followed by a four-byte target.
-    private static byte[] OneOff(byte[] index, int keyBytes)
+    private static byte[] ShiftEntries(byte[] index, int keyBytes)
     {
         var entryBytes = keyBytes + 4;
         for (var at = keyBytes; at + entryBytes + 4 <= index.Length; at += entryBytes)
@@ -187,7 +187,7 @@ internal static class PlantedBugs
     }
 
     // The snapshot holds version 1, the checksum and a count of zero.
-    private static byte[] NoProducers()
+    private static byte[] CreateEmptySnapshot()
     {
         var bytes = new byte[10];
         bytes[1] = 1;
@@ -200,7 +200,7 @@ internal static class PlantedBugs
     private static bool IsMetadata(string path) => path.Contains("__cluster_metadata", StringComparison.Ordinal);
 
     /// <summary>Rewrites acks=all to acks=1.</summary>
-    private sealed class LeaderAloneHandler(IRequestHandler produce) : IRequestHandler
+    private sealed class IgnoreAcksHandler(IRequestHandler produce) : IRequestHandler
     {
         public ApiKey Key => ApiKey.Produce;
 

@@ -45,7 +45,7 @@ internal sealed record Scenario
     public int LeadsLate { get; private set; }
 
     /// <summary>Whether the scenario tests the coordinators.</summary>
-    public bool IsOfCoordinators => ExactlyOnce > 0 || Consumers > 0;
+    public bool TestsCoordinators => ExactlyOnce > 0 || Consumers > 0;
 
     /// <summary>The number of group members that use the consumer protocol.</summary>
     public int Consumers { get; private set; }
@@ -104,7 +104,7 @@ internal sealed record Scenario
     public int LeaderChangeMean { get; private set; }
 
     /// <summary>Whether a valid batch may be rejected, so that a later batch may be its producer's first in the log.</summary>
-    public bool RefusesBatches => ClockJumpMean > 0 || LeaderChangeMean > 0 || DiskErrorMean > 0;
+    public bool MayRejectBatches => ClockJumpMean > 0 || LeaderChangeMean > 0 || DiskErrorMean > 0;
 
     /// <summary>The percentage of network turns in which a shard is busy and cannot run inline.</summary>
     public int BusyShardPercent { get; private set; } = 30;
@@ -116,13 +116,13 @@ internal sealed record Scenario
     public static IReadOnlyList<Scenario> All { get; } = ReadAll("");
 
     /// <summary>The coordinator scenarios, ordered by name.</summary>
-    public static IReadOnlyList<Scenario> OfCoordinators { get; } = ReadAll("Coordinators");
+    public static IReadOnlyList<Scenario> Coordinators { get; } = ReadAll("Coordinators");
 
     /// <summary>Scenarios that make a rare planted bug likely to show. The campaigns do not run them.</summary>
     public static IReadOnlyList<Scenario> Directed { get; } = ReadAll("Directed");
 
     /// <summary>Returns the scenario with the name.</summary>
-    public static Scenario Of(string name) => All.Concat(OfCoordinators).Concat(Directed).First(scenario => scenario.Name == name);
+    public static Scenario Get(string name) => All.Concat(Coordinators).Concat(Directed).First(scenario => scenario.Name == name);
 
     private static IReadOnlyList<Scenario> ReadAll(string folder) =>
     [

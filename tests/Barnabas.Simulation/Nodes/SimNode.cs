@@ -16,10 +16,10 @@ namespace Barnabas.Simulation.Nodes;
 /// </summary>
 internal sealed class SimNode
 {
-    private const int BackgroundDelayUsMax = 20_000;
-    private readonly SimMachine _machine;
+    private const int MaxBackgroundDelayUs = 20_000;
+    private readonly SimEnvironment _environment;
     private readonly SimThreads _threads;
-    private readonly SimReports _told = new();
+    private readonly SimLogCapture _log = new();
     private readonly NodeCore _core;
     private bool _hasLoaded;
     private LocalReplicas? _watched;
@@ -28,25 +28,25 @@ internal sealed class SimNode
     /// Opens the data directory, formats it if it is empty, and loads the metadata. If an empty node must contact other nodes first,
     /// <see cref="Start"/> does this instead.
     /// </summary>
-    /// <param name="machine">The process's environment.</param>
+    /// <param name="environment">The process's environment.</param>
     /// <param name="opening">Called when the node is ready, before the first client connects.</param>
-    public SimNode(SimMachine machine, Action<SimNode> opening)
+    public SimNode(SimEnvironment environment, Action<SimNode> opening)
     {
-        _machine = machine;
-        _threads = new SimThreads(machine.Loops, machine.Clock, BackgroundDelayUsMax);
-        _core = new NodeCore(new NodeCoreSetup
+        _environment = environment;
+        _threads = new SimThreads(environment.Loops, environment.Clock, MaxBackgroundDelayUs);
+        _core = new NodeCore(new NodeDependencies
         {
-            Config = machine.Config,
-            Log = _told.Log,
-            Clock = machine.Clock,
-            Disk = machine.Disk,
-            Wire = machine.Wire,
+            Config = environment.Config,
+            Log = _log.Log,
+            Clock = environment.Clock,
+            Disk = environment.Disk,
+            Transport = environment.Wire,
             Threads = _threads,
-            Randomness = machine.Randomness,
+            Randomness = environment.Randomness,
             Failed = _ => { },
-            OpensController = machine.HasPeers,
-            Shape = machine.Shape with { Log = ShapeOpened },
-            LeadsLate = machine.LeadsLate,
+            OpensController = environment.HasPeers,
+            LogOverrides = environment.Shape with { Log = AdjustLogConfig },
+            UnfencesAfterOpeningLogs = environment.LeadsLate,
             Opening = _ =>
             {
                 opening(this);
@@ -54,7 +54,7 @@ internal sealed class SimNode
                 HasOpened = true;
             },
         });
-        if (!NodeJoin.IsNeeded(machine.Config, machine.Disk))
+        if (!ClusterDiscovery.IsNeeded(environment.Config, environment.Disk))
         {
             Load();
         }
@@ -70,7 +70,7 @@ internal sealed class SimNode
     public int VoterCount => _hasLoaded ? _core.Metadata.Driver.Node.Raft.Voters.Voters.Length : 0;
 
     /// <summary>The epoch in which the node leads the quorum, or null.</summary>
-    public int? LedEpoch => _hasLoaded && _core.Metadata.Driver.Node.Raft is { IsLeader: true } raft ? raft.State.Epoch : null;
+    public int? QuorumLeaderEpoch => _hasLoaded && _core.Metadata.Driver.Node.Raft is { IsLeader: true } raft ? raft.State.Epoch : null;
 
     /// <summary>Describes the node's quorum state, for failure messages.</summary>
     public string Role => _hasLoaded && _core.Metadata.Driver.Node.Raft is var raft
@@ -79,7 +79,7 @@ internal sealed class SimNode
         : "in no cluster";
 
     /// <summary>The node's replica key. Available once the node is ready.</summary>
-    public ReplicaKey Key => _core.Metadata.Driver.Node.Raft.Setup.Self.Key;
+    public ReplicaKey Key => _core.Metadata.Driver.Node.Raft.Settings.Self.Key;
 
     /// <summary>The cluster ID. Available once the node is ready.</summary>
     public string ClusterId => _core.Metadata.ClusterId;
@@ -94,22 +94,22 @@ internal sealed class SimNode
     public TransactionCoordinators Transactions => _core.Broker!.Coordinators.Transactions;
 
     /// <summary>The producer ID allocator. Available once the node is ready.</summary>
-    public ProducerIds ProducerIds => _core.Broker!.Coordinators.ProducerIds;
+    public ProducerIdAllocator ProducerIds => _core.Broker!.Coordinators.ProducerIds;
 
     /// <summary>The number of inbound TLS handshakes in progress.</summary>
-    public int GuestCount => _core.Network.Totals.GuestCount;
+    public int HandshakeCount => _core.Network.Totals.PendingHandshakeCount;
 
     /// <summary>The node's replicas, in order of creation.</summary>
-    public List<Replica> Held { get; } = [];
+    public List<Replica> Replicas { get; } = [];
 
     /// <summary>The warnings and errors logged about replicas and coordinators.</summary>
-    public IReadOnlyList<string> Reports => _told.Reports;
+    public IReadOnlyList<string> Reports => _log.Reports;
 
     /// <summary>Every warning and error that the node has logged.</summary>
-    public IReadOnlyList<string> Warnings => _told.Warnings;
+    public IReadOnlyList<string> Warnings => _log.Warnings;
 
     /// <summary>The unexpected exceptions that connections have caught and logged.</summary>
-    public IReadOnlyList<string> Bugs => _told.Bugs;
+    public IReadOnlyList<string> HandlerErrors => _log.HandlerErrors;
 
     /// <summary>The error that stopped the node, or null.</summary>
     public Exception? Failure => _core.Failure;
@@ -121,10 +121,10 @@ internal sealed class SimNode
     public bool HasOpened { get; private set; }
 
     /// <summary>Whether the node has started to open logs. Until then, the directory is as the previous process left it.</summary>
-    public bool HasBegun { get; private set; }
+    public bool HasOpenedLogs { get; private set; }
 
     /// <summary>Whether all logs were closed, so that the clean-shutdown file may exist.</summary>
-    public bool HasClosed => _core.Clean.Count > 0;
+    public bool HasClosed => _core.CleanDirectories.Count > 0;
 
     /// <summary>Whether the shutdown has completed.</summary>
     public bool IsStopped { get; private set; }
@@ -138,7 +138,7 @@ internal sealed class SimNode
             return;
         }
 
-        _core.Join(() => new Loop("start", _threads.Background, _machine.Clock).Post(new ActionTask(() =>
+        _core.Join(() => new Loop("start", _threads.Background, _environment.Clock).Post(new ActionTask(() =>
         {
             Load();
             _core.Start(() => { });
@@ -149,19 +149,19 @@ internal sealed class SimNode
     public void Stop()
     {
         IsOpen = false;
-        if (_machine.SaysTooEarlyThatItIsClean)
+        if (_environment.MarksCleanTooEarly)
         {
-            new Loop("early", _threads.Background, _machine.Clock).Post(new ActionTask(SayItIsClean));
+            new Loop("early", _threads.Background, _environment.Clock).Post(new ActionTask(WriteCleanShutdownFile));
         }
 
         _core.Stop(() => IsStopped = true);
     }
 
     /// <summary>Stops waiting for clients during a shutdown, as the program does after a timeout.</summary>
-    public void Cut() => _core.Network.Cut();
+    public void AbortConnections() => _core.Network.AbortConnections();
 
     /// <summary>Called after every step. Starts tracking replicas as soon as the node has a replica table.</summary>
-    public void Watch()
+    public void TrackReplicas()
     {
         if (_watched is null && _core.Broker?.Logs is { } logs)
         {
@@ -177,36 +177,36 @@ internal sealed class SimNode
     {
         _core.Load();
         _hasLoaded = true;
-        if (_machine.BeforeController is { } before)
+        if (_environment.WrapControllerHandler is { } wrap)
         {
-            _core.Network.ControllerApis.Wrap(handler => before(this, handler));
+            _core.Network.ControllerApis.Wrap(handler => wrap(this, handler));
         }
     }
 
-    private void SayItIsClean()
+    private void WriteCleanShutdownFile()
     {
-        using var file = _machine.Disk.Open(Path.Join(SimMachine.DataPath, ".kafka_cleanshutdown"), FileOpen.CreateOrTruncate);
+        using var file = _environment.Disk.Open(Path.Join(SimEnvironment.DataPath, ".kafka_cleanshutdown"), FileOpen.CreateOrTruncate);
         file.Write("{\"version\":0,\"brokerEpoch\":1}"u8, 0);
         file.Sync();
-        _machine.Disk.SyncDirectory(SimMachine.DataPath);
+        _environment.Disk.SyncDirectory(SimEnvironment.DataPath);
     }
 
-    private void OnReplica(Replica replica, bool isThere)
+    private void OnReplica(Replica replica, bool isAdded)
     {
-        if (!isThere)
+        if (!isAdded)
         {
-            Held.Remove(replica);
+            Replicas.Remove(replica);
         }
-        else if (!Held.Contains(replica))
+        else if (!Replicas.Contains(replica))
         {
-            Held.Add(replica);
+            Replicas.Add(replica);
         }
     }
 
     // First called just before a log is opened.
-    private LogConfig ShapeOpened(LogConfig config)
+    private LogConfig AdjustLogConfig(LogConfig config)
     {
-        HasBegun = true;
-        return _machine.Shape.Log(config);
+        HasOpenedLogs = true;
+        return _environment.Shape.Log(config);
     }
 }

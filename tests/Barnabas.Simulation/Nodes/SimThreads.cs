@@ -7,26 +7,26 @@ namespace Barnabas.Simulation.Nodes;
 /// <summary>Replaces the threads of a process with loop turns whose order the seed picks. Owned by the world.</summary>
 /// <param name="loops">Runs the turns.</param>
 /// <param name="clock">The clock of the loops.</param>
-/// <param name="delayUsMax">The maximum delay of a turn that may block, in microseconds.</param>
-internal sealed class SimThreads(SimLoops loops, SimClock clock, int delayUsMax) : INodeThreads
+/// <param name="maxDelayUs">The maximum delay of a turn that may block, in microseconds.</param>
+internal sealed class SimThreads(SimLoops loops, SimClock clock, int maxDelayUs) : INodeThreads
 {
     /// <inheritdoc/>
-    public IReadOnlyList<ILoopHost> Io { get; } = [loops.Host(0), loops.Host(0)];
+    public IReadOnlyList<ILoopHost> Io { get; } = [loops.CreateHost(0), loops.CreateHost(0)];
 
     /// <inheritdoc/>
-    public ILoopHost Control { get; } = loops.Host(0);
+    public ILoopHost Control { get; } = loops.CreateHost(0);
 
     /// <inheritdoc/>
-    public ILoopHost Background { get; } = loops.Host(delayUsMax);
+    public ILoopHost Background { get; } = loops.CreateHost(maxDelayUs);
 
     /// <inheritdoc/>
     public ILoopHost Cleaning => Background;
 
     /// <inheritdoc/>
-    public ILoopHost NewDiskHost() => loops.Host(delayUsMax);
+    public ILoopHost NewDiskHost() => loops.CreateHost(maxDelayUs);
 
     /// <inheritdoc/>
-    public void Spread(int count, Action<int> work, Action done) => Steps.Together(
+    public void RunInParallel(int count, Action<int> work, Action done) => AsyncSteps.RunConcurrently(
         Enumerable.Range(0, count).Select<int, Action<Action>>(i => ended =>
             new Loop("spread", Background, clock).Post(new ActionTask(() =>
             {

@@ -17,9 +17,9 @@ internal sealed class DirectoryCopy
     public static DirectoryCopy Take(SimDisk disk, string root)
     {
         var copy = new DirectoryCopy();
-        disk.IsLookedAt = true;
+        disk.IsInspected = true;
         copy.Read(disk, root, "");
-        disk.IsLookedAt = false;
+        disk.IsInspected = false;
         return copy;
     }
 
@@ -47,11 +47,11 @@ internal sealed class DirectoryCopy
         disk.SyncAll();
     }
 
-    private void Read(SimDisk disk, string root, string below)
+    private void Read(SimDisk disk, string root, string relativePath)
     {
-        foreach (var entry in disk.List(Path.Join(root, below)))
+        foreach (var entry in disk.List(Path.Join(root, relativePath)))
         {
-            var path = Path.Join(below, entry.Name);
+            var path = Path.Join(relativePath, entry.Name);
             if (entry.IsDirectory)
             {
                 _directories.Add(path);

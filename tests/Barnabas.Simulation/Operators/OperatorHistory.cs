@@ -34,7 +34,7 @@ internal enum Mistake
 
 /// <summary>
 /// One run: a cluster collects data and backups, the operator makes a mistake, and nodes restart repeatedly while a client creates topics
-/// and writes. <see cref="OperatedMachine.Check"/> must hold throughout. If the other nodes have all data, the cluster must also recover.
+/// and writes. <see cref="OperatedHost.Check"/> must hold throughout. If the other nodes have all data, the cluster must also recover.
 /// Owned by its test.
 /// </summary>
 internal sealed class OperatorHistory(OperatorWorld world, Mistake mistake)
@@ -42,20 +42,20 @@ internal sealed class OperatorHistory(OperatorWorld world, Mistake mistake)
     private const string OtherClusterId = "MkU3OEVBNTcwNTJENDM2Qk";
     private const int Rounds = 3;
 
-    private readonly Dictionary<OperatedMachine, DirectoryCopy[]> _backups = [];
+    private readonly Dictionary<OperatedHost, DirectoryCopy[]> _backups = [];
 
     // Reverses a mistake that has destroyed nothing; null if the cluster cannot be expected to recover.
     private Action? _repair;
 
     // The node that was down while the newest records were written.
-    private OperatedMachine? _lagging;
+    private OperatedHost? _lagging;
 
     private Randomness Random => world.Random;
 
     public void Run()
     {
         Prepare();
-        world.Say($"the mistake is {mistake}");
+        world.Log($"the mistake is {mistake}");
         world.Faults.Add($"{mistake}");
         MakeMistake();
         for (var round = 0; round < Rounds; round++)
@@ -74,20 +74,20 @@ internal sealed class OperatorHistory(OperatorWorld world, Mistake mistake)
             RequireRecovery();
         }
 
-        Array.ForEach(world.Machines, machine => machine.Check());
+        Array.ForEach(world.Hosts, host => host.Check());
     }
 
     private void Prepare()
     {
         world.StartAll();
         world.AddTopic("old");
-        world.AddTopic("single", replicasMax: 1);
-        foreach (var machine in mistake is Mistake.RestoreOne or Mistake.RestoreControllers ? world.Machines : [])
+        world.AddTopic("single", maxReplicas: 1);
+        foreach (var host in mistake is Mistake.RestoreOne or Mistake.RestoreControllers ? world.Hosts : [])
         {
             // A restart follows each copy. A copy of the last process's files looks like a power cut, which replication alone must cover.
-            var running = Random.Chance(0.5) ? machine.Copy() : null;
-            machine.Stop(isClean: running is null);
-            _backups[machine] = running ?? machine.Copy();
+            var running = Random.Chance(0.5) ? host.Copy() : null;
+            host.Stop(isClean: running is null);
+            _backups[host] = running ?? host.Copy();
             world.StartAll();
         }
 
@@ -100,51 +100,51 @@ internal sealed class OperatorHistory(OperatorWorld world, Mistake mistake)
 
         world.AddTopic("new");
         world.Retry(() => world.TryWrite(world.Topics[0]), "a healthy cluster accepts records");
-        world.PlayFor(Random.Next(300));
+        world.RunFor(Random.Next(300));
         if (Random.Chance(0.6))
         {
             var isClean = Random.Chance(0.3);
-            Array.ForEach(Shuffle(world.Machines), machine => machine.Stop(isClean));
+            Array.ForEach(Shuffle(world.Hosts), host => host.Stop(isClean));
         }
     }
 
     private void MakeMistake()
     {
-        var (any, controller) = (Pick(world.Machines), Pick(world.Controllers));
-        var isRedundant = !any.IsController || world.Controllers.Length > 1;
+        var (target, controller) = (Pick(world.Hosts), Pick(world.Controllers));
+        var isRedundant = !target.IsController || world.Controllers.Length > 1;
         var most = Shuffle(world.Controllers)[..Math.Max(1, world.Controllers.Length - Random.Next(2))];
-        var empty = Array.ConvertAll(any.Directories, _ => DirectoryCopy.Empty);
+        var empty = Array.ConvertAll(target.Directories, _ => DirectoryCopy.Empty);
         switch (mistake)
         {
             case Mistake.WipeOne:
-                Replace(any, KeepSome(empty));
+                Replace(target, KeepSome(empty));
                 _repair = isRedundant ? () => { } : null;
                 break;
             case Mistake.WipeControllers:
-                Array.ForEach(most, machine => machine.Stop(Random.Chance(0.5)));
-                Array.ForEach(most, machine => Replace(machine, Random.Chance(0.5) ? empty : empty[..1]));
+                Array.ForEach(most, host => host.Stop(Random.Chance(0.5)));
+                Array.ForEach(most, host => Replace(host, Random.Chance(0.5) ? empty : empty[..1]));
                 break;
             case Mistake.RestoreOne:
-                Replace(any, KeepSome(_backups[any]));
-                _repair = any.IsController ? null : () => { };
+                Replace(target, KeepSome(_backups[target]));
+                _repair = target.IsController ? null : () => { };
                 break;
             case Mistake.RestoreControllers:
-                Array.ForEach(most, machine => machine.Stop(Random.Chance(0.5)));
-                Array.ForEach(most, machine => Replace(machine, _backups[machine]));
+                Array.ForEach(most, host => host.Stop(Random.Chance(0.5)));
+                Array.ForEach(most, host => Replace(host, _backups[host]));
                 break;
             case Mistake.Swap:
-                var other = Pick(world.Machines.Where(machine => machine != any || any.Directories.Length > 1).ToArray());
-                Swap(any, other);
-                _repair = () => Swap(any, other);
+                var other = Pick(world.Hosts.Where(host => host != target || target.Directories.Length > 1).ToArray());
+                Swap(target, other);
+                _repair = () => Swap(target, other);
                 break;
             case Mistake.WrongClusterId:
-                var id = any.ClusterId;
-                Replace(any, empty);
-                any.ClusterId = OtherClusterId;
+                var id = target.ClusterId;
+                Replace(target, empty);
+                target.ClusterId = OtherClusterId;
                 _repair = isRedundant ? () =>
                 {
-                    any.Stop(isClean: false);
-                    any.ClusterId = id;
+                    target.Stop(isClean: false);
+                    target.ClusterId = id;
                 } : null;
                 break;
             default:
@@ -153,42 +153,42 @@ internal sealed class OperatorHistory(OperatorWorld world, Mistake mistake)
         }
     }
 
-    private void PlaceForeignNode(OperatedMachine machine, DirectoryCopy[] empty)
+    private void PlaceForeignNode(OperatedHost host, DirectoryCopy[] empty)
     {
-        machine.Stop(Random.Chance(0.5));
-        var (own, settings, id) = (machine.Copy(), machine.Settings, machine.ClusterId);
-        machine.Replace(empty);
-        machine.ClusterId = mistake == Mistake.ForeignNode ? OtherClusterId : OperatorWorld.ClusterId;
-        machine.Settings = new(settings) { [QuorumServers.VotersKey] = $"{machine.Id}@{machine.Host}:9093" };
-        machine.Settings.Remove(QuorumServers.Key);
+        host.Stop(Random.Chance(0.5));
+        var (original, settings, id) = (host.Copy(), host.Settings, host.ClusterId);
+        host.Replace(empty);
+        host.ClusterId = mistake == Mistake.ForeignNode ? OtherClusterId : OperatorWorld.ClusterId;
+        host.Settings = new(settings) { [QuorumServers.VotersKey] = $"{host.Id}@{host.Host}:9093" };
+        host.Settings.Remove(QuorumServers.Key);
         if (mistake == Mistake.ForeignNode)
         {
             _repair = () =>
             {
-                Replace(machine, own);
-                (machine.Settings, machine.ClusterId) = (settings, id);
+                Replace(host, original);
+                (host.Settings, host.ClusterId) = (settings, id);
             };
         }
     }
 
     private void RestartAndWork(int round)
     {
-        foreach (var machine in Shuffle(world.Machines))
+        foreach (var host in Shuffle(world.Hosts))
         {
             if (round > 0 && Random.Chance(0.6))
             {
-                machine.Stop(isClean: Random.Chance(0.3));
+                host.Stop(isClean: Random.Chance(0.3));
             }
 
             // One node may start late, so that the others decide without it.
             if (round > 0 || Random.Chance(0.8))
             {
-                machine.Start();
-                world.PlayFor(Random.Next(Random.Chance(0.5) ? 100 : 2000));
+                host.Start();
+                world.RunFor(Random.Next(Random.Chance(0.5) ? 100 : 2000));
             }
         }
 
-        world.PlayFor(Random.Chance(0.2) ? Random.Next(1000) : 5000, () => world.Machines.All(machine => machine.Node is null || machine.IsOpen));
+        world.RunFor(Random.Chance(0.2) ? Random.Next(1000) : 5000, () => world.Hosts.All(host => host.Node is null || host.IsOpen));
 
         // A second history grows past the original one and reuses its topic names. The client does not write to a foreign cluster.
         if (mistake != Mistake.ForeignNode)
@@ -200,14 +200,14 @@ internal sealed class OperatorHistory(OperatorWorld world, Mistake mistake)
             }
         }
 
-        Array.ForEach(world.Machines, machine => machine.Check());
+        Array.ForEach(world.Hosts, host => host.Check());
     }
 
     private void RequireHealthyNodesToWork()
     {
-        var healthy = Array.FindAll(world.Machines, machine => machine.ClusterId != OtherClusterId);
-        world.Require(() => healthy.All(machine => machine.IsOpen), "the healthy nodes start despite a foreign node");
-        Invariant.NodeHealthy.Require(healthy.All(machine => machine.Exits.Count == 0), $"a foreign node has stopped a healthy one");
+        var healthy = Array.FindAll(world.Hosts, host => host.ClusterId != OtherClusterId);
+        world.Require(() => healthy.All(host => host.IsOpen), "the healthy nodes start despite a foreign node");
+        Invariant.NodeHealthy.Require(healthy.All(host => host.Exits.Count == 0), $"a foreign node has stopped a healthy one");
     }
 
     // An empty or outdated broker that was the last leader needs an unclean election. As the manual advises, the operator first stops the
@@ -228,28 +228,28 @@ internal sealed class OperatorHistory(OperatorWorld world, Mistake mistake)
         }
 
         world.StartAll();
-        Array.ForEach(world.Machines, machine => machine.Check());
+        Array.ForEach(world.Hosts, host => host.Check());
         foreach (var record in world.Acknowledged.Where(record => record.Replicas > 1))
         {
-            var copies = world.Brokers.Count(machine => machine.Holds(record.Value));
+            var copies = world.Brokers.Count(host => host.Holds(record.Value));
             Invariant.AcknowledgedRecordsPresent.Require(copies == record.Replicas, $"{record.Value} is on {copies} of {record.Replicas} replicas after the repair");
         }
     }
 
-    private void Replace(OperatedMachine machine, DirectoryCopy?[] copies)
+    private void Replace(OperatedHost host, DirectoryCopy?[] copies)
     {
-        machine.Stop(isClean: Random.Chance(0.5));
-        world.Say($"directories of {machine.Id} are replaced: {string.Join(' ', copies.Select(copy => copy is not null))}");
-        machine.Replace(copies);
+        host.Stop(isClean: Random.Chance(0.5));
+        world.Log($"directories of {host.Id} are replaced: {string.Join(' ', copies.Select(copy => copy is not null))}");
+        host.Replace(copies);
     }
 
-    private void Swap(OperatedMachine first, OperatedMachine second)
+    private void Swap(OperatedHost first, OperatedHost second)
     {
         first.Stop(isClean: false);
         second.Stop(isClean: false);
-        var (ofFirst, ofSecond) = (first.Copy(), second.Copy());
-        Replace(first, ofSecond);
-        Replace(second, first == second ? [ofFirst[1], ofFirst[0]] : ofFirst);
+        var (firstCopy, secondCopy) = (first.Copy(), second.Copy());
+        Replace(first, secondCopy);
+        Replace(second, first == second ? [firstCopy[1], firstCopy[0]] : firstCopy);
     }
 
     private DirectoryCopy?[] KeepSome(DirectoryCopy[] copies) => copies.Length == 1 ? copies : Random.Next(3) switch
@@ -259,7 +259,7 @@ internal sealed class OperatorHistory(OperatorWorld world, Mistake mistake)
         _ => copies,
     };
 
-    private OperatedMachine Pick(OperatedMachine[] machines) => machines[Random.Next(machines.Length)];
+    private OperatedHost Pick(OperatedHost[] hosts) => hosts[Random.Next(hosts.Length)];
 
-    private OperatedMachine[] Shuffle(OperatedMachine[] machines) => [.. machines.OrderBy(_ => Random.NextUInt64())];
+    private OperatedHost[] Shuffle(OperatedHost[] hosts) => [.. hosts.OrderBy(_ => Random.NextUInt64())];
 }

@@ -9,14 +9,14 @@ namespace Barnabas.Simulation.Operators;
 /// <summary>After any <see cref="Mistake"/> and repeated restarts, no node has deleted or hidden acknowledged records or committed topics.</summary>
 public sealed class OperatorMistakeTests(ITestOutputHelper output)
 {
-    private static readonly SeedRange Range = new(nameof(OperatorMistakeTests), share: 20, quickSeeds: 80);
+    private static readonly SeedRange Range = new(nameof(OperatorMistakeTests), percent: 20, quickSeeds: 80);
 
     [Fact]
     public void Quick_seeds_keep_every_acknowledged_record() => RunSeeds(Range.Quick);
 
     [Fact]
     [Trait("Category", "Slow")]
-    public void Remaining_seeds_keep_every_acknowledged_record() => RunSeeds(Range.Later);
+    public void Remaining_seeds_keep_every_acknowledged_record() => RunSeeds(Range.Remaining);
 
     [Fact]
     public void Same_seed_gives_the_same_history() => Assert.Equal(Run(3).Hash, Run(3).Hash);
@@ -40,10 +40,10 @@ public sealed class OperatorMistakeTests(ITestOutputHelper output)
         }
 
         var summary = $"{world.Steps} steps, {world.Acknowledged.Count} acknowledgements; {world.Faults}";
-        var name = $"{mistake}, {layout}{(world.TakesSnapshots ? ", snapshots" : "")}, {world.Machines[0].Directories.Length} directories";
+        var name = $"{mistake}, {layout}{(world.TakesSnapshots ? ", snapshots" : "")}, {world.Hosts[0].Directories.Length} directories";
         return new SeedResult(seed, name, error, summary, world.Trace.Hash, world.Steps, world.Faults.Kinds);
     }
 
     private void RunSeeds(IEnumerable<ulong> seeds) =>
-        SeedRange.CheckFloors(Range.Run(seeds, Run, output), stepsMin: 1_000, [.. Enum.GetNames<Mistake>(), OperatorWorld.Refusal]);
+        SeedRange.CheckCoverage(Range.Run(seeds, Run, output), minSteps: 1_000, [.. Enum.GetNames<Mistake>(), OperatorWorld.StartRejected]);
 }

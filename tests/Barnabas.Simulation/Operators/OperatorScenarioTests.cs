@@ -17,7 +17,7 @@ public sealed class OperatorScenarioTests
     public void Voter_without_metadata_waits_for_the_voter_that_has_it_despite_CLUSTER_ID(bool keepsMetaProperties)
     {
         var world = Start(ClusterLayout.StaticQuorum);
-        var (first, wiped, lagging) = (world.Machines[0], world.Machines[1], world.Machines[2]);
+        var (first, wiped, lagging) = (world.Hosts[0], world.Hosts[1], world.Hosts[2]);
         lagging.Stop(isClean: true);
         var topic = world.AddTopic("orders");
         wiped.Stop(isClean: true);
@@ -25,7 +25,7 @@ public sealed class OperatorScenarioTests
         wiped.Replace(keepsMetaProperties ? wiped.Copy()[0].Without("__cluster_metadata-0") : Empty);
         wiped.Start();
         lagging.Start();
-        world.PlayFor(8_000);
+        world.RunFor(8_000);
         Assert.False(wiped.IsOpen || lagging.IsOpen);
         world.StartAll();
         Assert.True(world.TryWrite(topic));
@@ -36,10 +36,10 @@ public sealed class OperatorScenarioTests
     public void First_start_completes_if_one_voter_was_formatted_and_the_others_restart()
     {
         var world = new OperatorWorld(1, ClusterLayout.StaticQuorum, hasClusterId: false);
-        Array.ForEach(world.Machines, machine => machine.Start());
-        world.Require(() => world.Machines[0].Node!.Role != "in no cluster", "the first node is formatted");
-        Array.ForEach(world.Machines, machine => machine.Stop(isClean: false));
-        Array.ForEach(world.Machines[1..], machine => machine.Replace(Empty));
+        Array.ForEach(world.Hosts, host => host.Start());
+        world.Require(() => world.Hosts[0].Node!.Role != "in no cluster", "the first node is formatted");
+        Array.ForEach(world.Hosts, host => host.Stop(isClean: false));
+        Array.ForEach(world.Hosts[1..], host => host.Replace(Empty));
         world.StartAll();
     }
 
@@ -51,7 +51,7 @@ public sealed class OperatorScenarioTests
         var world = new OperatorWorld(2, ClusterLayout.OneController, takesSnapshots: takesSnapshots);
         world.StartAll();
         world.AddTopic("orders");
-        var (broker, other, controller) = (world.Machines[0], world.Machines[1], world.Machines[2]);
+        var (broker, other, controller) = (world.Hosts[0], world.Hosts[1], world.Hosts[2]);
         if (isStopped)
         {
             broker.Stop(isClean: true);
@@ -94,11 +94,11 @@ public sealed class OperatorScenarioTests
     public void Committed_records_without_partitions_survive_a_restored_controller()
     {
         var world = Start(ClusterLayout.OneController);
-        var (other, broker, controller) = (world.Machines[0], world.Machines[1], world.Machines[2]);
+        var (other, broker, controller) = (world.Hosts[0], world.Hosts[1], world.Hosts[2]);
         var backup = controller.Copy();
-        world.AddTopic("elsewhere", replicasMax: 1);
-        world.PlayFor(500);
-        Array.ForEach([controller, other, broker], machine => machine.Stop(isClean: false));
+        world.AddTopic("elsewhere", maxReplicas: 1);
+        world.RunFor(500);
+        Array.ForEach([controller, other, broker], host => host.Stop(isClean: false));
         controller.Replace(backup);
         controller.Start();
         broker.Start();
@@ -111,8 +111,8 @@ public sealed class OperatorScenarioTests
     {
         var world = Start(ClusterLayout.OneController, hasTwoDirectories: true);
         world.AddTopic("orders");
-        var (broker, controller) = (world.Machines[0], world.Machines[2]);
-        Array.ForEach(world.Machines, machine => machine.Stop(isClean: false));
+        var (broker, controller) = (world.Hosts[0], world.Hosts[2]);
+        Array.ForEach(world.Hosts, host => host.Stop(isClean: false));
         broker.Replace(Empty, null);
         controller.Replace(Empty, Empty);
         controller.Start();
@@ -128,7 +128,7 @@ public sealed class OperatorScenarioTests
     public void Broker_logs_a_missing_controller_and_a_controller_in_an_older_epoch()
     {
         var world = Start(ClusterLayout.OneController);
-        var (broker, controller) = (world.Machines[0], world.Machines[2]);
+        var (broker, controller) = (world.Hosts[0], world.Hosts[2]);
         controller.Stop(isClean: false);
         world.StartAll();
         world.AddTopic("orders");
@@ -144,7 +144,7 @@ public sealed class OperatorScenarioTests
     {
         var world = Start(ClusterLayout.StaticQuorum);
         var topic = world.AddTopic("orders");
-        var (first, foreign) = (world.Machines[0], world.Machines[2]);
+        var (first, foreign) = (world.Hosts[0], world.Hosts[2]);
         foreign.Stop(isClean: true);
         foreign.Replace(Empty);
         (foreign.ClusterId, foreign.Settings[QuorumServers.VotersKey]) = ("MkU3OEVBNTcwNTJENDM2Qk", "3@n3:9093");
@@ -153,8 +153,8 @@ public sealed class OperatorScenarioTests
         first.Start();
         world.Require(() => first.Node is null or { IsOpen: true }, "the node starts");
         Assert.Empty(first.Exits);
-        world.PlayFor(5_000);
-        var leader = world.Machines[..2].Single(machine => machine.Node!.LedEpoch is not null);
+        world.RunFor(5_000);
+        var leader = world.Hosts[..2].Single(host => host.Node!.QuorumLeaderEpoch is not null);
         Assert.Single(leader.Node!.Warnings, warning => warning.StartsWith("the controller at n3:9093 does not belong", StringComparison.Ordinal));
         world.Retry(() => world.TryWrite(topic), "the cluster accepts records");
     }
@@ -164,8 +164,8 @@ public sealed class OperatorScenarioTests
     internal void Node_with_a_replaced_metadata_disk_fetches_the_metadata_and_serves_its_partitions(ClusterLayout layout)
     {
         var world = Start(layout, hasTwoDirectories: true);
-        var topic = world.AddTopic("single", replicasMax: 1);
-        var node = world.Machines[0];
+        var topic = world.AddTopic("single", maxReplicas: 1);
+        var node = world.Hosts[0];
         node.Stop(isClean: true);
         node.Replace(Empty, null);
         world.StartAll();
@@ -177,8 +177,8 @@ public sealed class OperatorScenarioTests
     public void Only_replica_on_a_replaced_disk_is_offline_until_an_unclean_election(bool hasTwoDirectories)
     {
         var world = Start(ClusterLayout.StaticQuorum, hasTwoDirectories);
-        var topic = world.AddTopic("single", replicasMax: 1);
-        var node = world.Machines[0];
+        var topic = world.AddTopic("single", maxReplicas: 1);
+        var node = world.Hosts[0];
         node.Stop(isClean: true);
         node.Replace(hasTwoDirectories ? [null, Empty] : [Empty]);
         world.StartAll();
@@ -194,16 +194,16 @@ public sealed class OperatorScenarioTests
     public void Disk_of_the_last_leader_that_was_only_unmounted_serves_its_records_again(bool hasTwoDirectories)
     {
         var world = Start(ClusterLayout.OneController, hasTwoDirectories);
-        world.AddTopic("single", replicasMax: 1);
+        world.AddTopic("single", maxReplicas: 1);
         world.AddTopic("orders");
-        var node = world.Machines[0];
-        world.Machines[1].Stop(isClean: true);
+        var node = world.Hosts[0];
+        world.Hosts[1].Stop(isClean: true);
         world.Topics.ForEach(topic => world.Retry(() => world.TryWrite(topic), "the last broker accepts records"));
         node.Stop(isClean: true);
         var disks = node.Copy();
         node.Replace(hasTwoDirectories ? [null, Empty] : [Empty]);
         world.OpenAll();
-        world.PlayFor(500);
+        world.RunFor(500);
         node.Stop(isClean: true);
         node.Replace(hasTwoDirectories ? (DirectoryCopy?[])[null, disks[1]] : disks);
         world.StartAll();
@@ -216,7 +216,7 @@ public sealed class OperatorScenarioTests
     {
         var world = Start(ClusterLayout.OneController, hasTwoDirectories);
         var topic = world.AddTopic("orders");
-        var (restored, other) = (world.Machines[0], world.Machines[1]);
+        var (restored, other) = (world.Hosts[0], world.Hosts[1]);
         restored.Stop(isCopyClean);
         var backup = restored.Copy();
         world.StartAll();
@@ -229,12 +229,12 @@ public sealed class OperatorScenarioTests
         {
             // The broker is killed at every stage of its startup.
             restored.Start();
-            world.PlayFor(start * 30);
+            world.RunFor(start * 30);
             restored.Stop(isClean: false);
         }
 
         world.OpenAll();
-        world.PlayFor(2_000);
+        world.RunFor(2_000);
         Assert.All(other.Node!.Image.Topics.Find(topic.Id)!.Partitions, partition => Assert.Equal(PartitionImage.NoLeader, partition.Leader));
         Assert.True(world.TryElectUnclean());
         world.StartAll();
@@ -255,14 +255,14 @@ public sealed class OperatorScenarioTests
 
             for (var change = 0; change < 3; change++)
             {
-                var leader = world.Controllers.Single(machine => machine.Node!.LedEpoch is not null);
-                var healthy = Array.FindAll(world.Brokers, machine => machine != leader);
+                var leader = world.Controllers.Single(host => host.Node!.QuorumLeaderEpoch is not null);
+                var healthy = Array.FindAll(world.Brokers, host => host != leader);
                 bool IsAnyFenced() => healthy.Any(broker => broker.Node!.Image.Brokers.Find(broker.Id)!.IsFenced);
                 leader.Stop(isClean: change == 0);
-                world.PlayFor(8_000, IsAnyFenced);
+                world.RunFor(8_000, IsAnyFenced);
                 Assert.False(IsAnyFenced());
                 world.OpenAll();
-                world.PlayFor(500);
+                world.RunFor(500);
             }
         }
     }
@@ -271,16 +271,16 @@ public sealed class OperatorScenarioTests
     public void Dead_broker_is_fenced_before_its_session_expires(bool killsController, int withinMs)
     {
         var world = Start(ClusterLayout.ThreeControllers);
-        world.PlayFor(1_000);
+        world.RunFor(1_000);
         var (dead, other) = (world.Brokers[0], world.Brokers[1]);
         if (killsController)
         {
-            world.Controllers.Single(machine => machine.Node!.LedEpoch is not null).Stop(isClean: false);
+            world.Controllers.Single(host => host.Node!.QuorumLeaderEpoch is not null).Stop(isClean: false);
         }
 
         dead.Stop(isClean: false);
-        world.Require(() => world.Controllers.Any(machine => machine.Node?.LedEpoch is not null), "a controller leads");
-        world.PlayFor(withinMs);
+        world.Require(() => world.Controllers.Any(host => host.Node?.QuorumLeaderEpoch is not null), "a controller leads");
+        world.RunFor(withinMs);
         Assert.True(other.Node!.Image.Brokers.Find(dead.Id)!.IsFenced);
     }
 
@@ -291,12 +291,12 @@ public sealed class OperatorScenarioTests
         return world;
     }
 
-    private static void AssertAllHold(OperatorWorld world, OperatedMachine[] machines)
+    private static void AssertAllHold(OperatorWorld world, OperatedHost[] hosts)
     {
-        foreach (var machine in machines)
+        foreach (var host in hosts)
         {
-            machine.Check();
-            Assert.All(world.Acknowledged, record => Assert.True(machine.Holds(record.Value), $"{machine.Id} lacks {record.Value}"));
+            host.Check();
+            Assert.All(world.Acknowledged, record => Assert.True(host.Holds(record.Value), $"{host.Id} lacks {record.Value}"));
         }
     }
 }

@@ -45,11 +45,11 @@ internal sealed record AcknowledgedRecord(string Topic, int Partition, int Repli
 /// </summary>
 internal sealed class OperatorWorld
 {
-    public const string ClusterId = "1P25tydhShOuY3Xde4NhoQ", Refusal = "start rejected";
+    public const string ClusterId = "1P25tydhShOuY3Xde4NhoQ", StartRejected = "start rejected";
     public const int Partitions = 2, ClientPort = 9092;
 
     private readonly SimLoops[] _processes;
-    private readonly LinkLoop _client;
+    private readonly PeerConnectionPool _client;
     private int _values;
 
     /// <summary>Creates hosts with empty disks.</summary>
@@ -64,24 +64,24 @@ internal sealed class OperatorWorld
         Random = new Randomness(seed ^ 0x0BE7_A707_0000_0001UL);
         Events = new SimEvents(Clock);
         string[] directories = hasTwoDirectories ? ["/sim/metadata", "/sim/data"] : ["/sim/data"];
-        Machines = [.. Enumerable.Range(1, layout == ClusterLayout.ThreeControllers ? 5 : 3).Select(id =>
-            new OperatedMachine(this, id, CreateSettings(id, directories), directories) { ClusterId = hasClusterId ? ClusterId : null })];
-        var (wire, loops) = (new SimWire(Clock, Events, Random.Split()) { Peers = Network }, new SimLoops(Clock, Random.Split(), Trace));
+        Hosts = [.. Enumerable.Range(1, layout == ClusterLayout.ThreeControllers ? 5 : 3).Select(id =>
+            new OperatedHost(this, id, CreateSettings(id, directories), directories) { ClusterId = hasClusterId ? ClusterId : null })];
+        var (wire, loops) = (new SimTransport(Clock, Events, Random.Split()) { Peers = Network }, new SimLoops(Clock, Random.Split(), Trace));
         Network.Join("client", wire);
-        _client = new LinkLoop(wire, new Loop("client", loops.Host(0), Clock), Random.Split(), "client");
-        _processes = [.. Machines.Select(machine => machine.Loops), loops];
-        (Brokers, Controllers) = (Array.FindAll(Machines, machine => machine.IsBroker), Array.FindAll(Machines, machine => machine.IsController));
+        _client = new PeerConnectionPool(wire, new Loop("client", loops.CreateHost(0), Clock), Random.Split(), "client");
+        _processes = [.. Hosts.Select(host => host.Loops), loops];
+        (Brokers, Controllers) = (Array.FindAll(Hosts, host => host.IsBroker), Array.FindAll(Hosts, host => host.IsController));
     }
 
     public ClusterLayout Layout { get; }
 
     public bool TakesSnapshots { get; }
 
-    public OperatedMachine[] Machines { get; }
+    public OperatedHost[] Hosts { get; }
 
-    public OperatedMachine[] Brokers { get; }
+    public OperatedHost[] Brokers { get; }
 
-    public OperatedMachine[] Controllers { get; }
+    public OperatedHost[] Controllers { get; }
 
     public List<CreatedTopic> Topics { get; } = [];
 
@@ -101,15 +101,15 @@ internal sealed class OperatorWorld
 
     public long Steps { get; private set; }
 
-    public void Say(string line) => Trace.Say(Clock.MonotonicUs, line);
+    public void Log(string line) => Trace.Log(Clock.MonotonicUs, line);
 
     /// <summary>Starts all stopped nodes, and waits until they serve clients and every controller is a voter.</summary>
     public void OpenAll()
     {
-        Array.ForEach(Machines, machine => machine.Start());
+        Array.ForEach(Hosts, host => host.Start());
         Require(
-            () => Machines.All(machine => machine.IsOpen)
-                && Controllers.All(machine => machine.Node!.IsVoter && machine.Node.VoterCount == Controllers.Length),
+            () => Hosts.All(host => host.IsOpen)
+                && Controllers.All(host => host.Node!.IsVoter && host.Node.VoterCount == Controllers.Length),
             "all nodes are ready");
     }
 
@@ -118,18 +118,18 @@ internal sealed class OperatorWorld
     {
         OpenAll();
         Require(
-            () => Brokers.All(machine => Topics.Where(topic => topic.Replicas > 1).All(topic =>
-                machine.Node?.Image.Topics.Find(topic.Id)?.Partitions.All(partition => partition.Isr.Length == topic.Replicas) == true)),
+            () => Brokers.All(host => Topics.Where(topic => topic.Replicas > 1).All(topic =>
+                host.Node?.Image.Topics.Find(topic.Id)?.Partitions.All(partition => partition.Isr.Length == topic.Replicas) == true)),
             "all replicas are in the ISR");
     }
 
     /// <summary>Creates a topic in a healthy cluster, and writes a record to each partition.</summary>
-    public CreatedTopic AddTopic(string name, int replicasMax = int.MaxValue)
+    public CreatedTopic AddTopic(string name, int maxReplicas = int.MaxValue)
     {
         // A creation that timed out may have taken the name.
         var (count, attempt) = (Topics.Count, 0);
         Retry(
-            () => Topics.Count > count ? TryWrite(Topics[count]) : TryAddTopic(attempt++ == 0 ? name : $"{name}{attempt}", replicasMax),
+            () => Topics.Count > count ? TryWrite(Topics[count]) : TryAddTopic(attempt++ == 0 ? name : $"{name}{attempt}", maxReplicas),
             "a healthy cluster creates a topic");
         return Topics[count];
     }
@@ -137,14 +137,14 @@ internal sealed class OperatorWorld
     /// <summary>
     /// Requests an unclean election of every partition without a leader. Returns false if no controller handled the request.
     /// </summary>
-    public bool TryElectUnclean() => Array.Find(Brokers, machine => machine.IsOpen) is { } broker
+    public bool TryElectUnclean() => Array.Find(Brokers, host => host.IsOpen) is { } broker
         && Call<ElectLeadersResponse>(broker, new ElectLeadersRequest { ElectionType = 1, TopicPartitions = null, TimeoutMs = 900 })
             is { ErrorCode: ErrorCode.None };
 
     /// <summary>Creates a topic on the running brokers and writes to it. Returns whether both succeeded.</summary>
-    public bool TryAddTopic(string name, int replicasMax = int.MaxValue)
+    public bool TryAddTopic(string name, int maxReplicas = int.MaxValue)
     {
-        var open = Machines.Where(machine => machine.IsBroker && machine.IsOpen).Take(replicasMax).ToList();
+        var open = Hosts.Where(host => host.IsBroker && host.IsOpen).Take(maxReplicas).ToList();
         if (open.Count == 0)
         {
             return false;
@@ -153,7 +153,7 @@ internal sealed class OperatorWorld
         var request = new CreateTopicsRequest.CreatableTopic { Name = name, NumPartitions = -1, ReplicationFactor = -1 };
         for (var i = 0; i < Partitions; i++)
         {
-            var ids = open.ConvertAll(machine => machine.Id);
+            var ids = open.ConvertAll(host => host.Id);
             request.Assignments.Add(new() { PartitionIndex = i, BrokerIds = [.. ids[(i % ids.Count)..], .. ids[..(i % ids.Count)]] });
         }
 
@@ -166,8 +166,8 @@ internal sealed class OperatorWorld
         var topic = new CreatedTopic(name, created.TopicId, new byte[16], open.Count);
         topic.Id.Write(topic.IdBytes);
         Topics.Add(topic);
-        Say($"{topic} is created");
-        PlayFor(1000, () => open.TrueForAll(machine => machine.Node?.Find(topic.Id, Partitions - 1) is not null));
+        Log($"{topic} is created");
+        RunFor(1000, () => open.TrueForAll(host => host.Node?.Find(topic.Id, Partitions - 1) is not null));
         return TryWrite(topic);
     }
 
@@ -175,24 +175,24 @@ internal sealed class OperatorWorld
     public bool TryWrite(CreatedTopic topic) => Enumerable.Range(0, Partitions).Count(partition => TryWrite(topic, partition)) == Partitions;
 
     /// <summary>Repeats an action of the client until it succeeds.</summary>
-    public void Retry(Func<bool> action, string what)
+    public void Retry(Func<bool> action, string description)
     {
         for (var attempt = 0; !action(); attempt++)
         {
-            Invariant.Progress.Require(attempt < 40, $"gave up after 40 attempts: {what}; {Describe()}");
-            PlayFor(500);
+            Invariant.Progress.Require(attempt < 40, $"gave up after 40 attempts: {description}; {Describe()}");
+            RunFor(500);
         }
     }
 
     /// <summary>Sends a request to a broker, and returns the response or null.</summary>
-    public TResponse? Call<TResponse>(OperatedMachine broker, IMessage request)
+    public TResponse? Call<TResponse>(OperatedHost broker, IMessage request)
         where TResponse : class, IMessage<TResponse>
     {
-        var (link, response, isDone) = (new Link(_client, new HostAndPort(broker.Host, ClientPort)), (TResponse?)null, false);
-        _client.Loop.Post(new ActionTask(() => link.Ask(
-            new LinkCall<TResponse>(request, (reply, _) =>
+        var (connection, response, isDone) = (new PeerConnection(_client, new HostAndPort(broker.Host, ClientPort)), (TResponse?)null, false);
+        _client.Loop.Post(new ActionTask(() => connection.Send(
+            new PeerCall<TResponse>(request, (reply, _) =>
             {
-                link.Close();
+                connection.Close();
                 (response, isDone) = (reply, true);
             }),
             1000)));
@@ -201,39 +201,39 @@ internal sealed class OperatorWorld
     }
 
     /// <summary>Runs until the condition holds. Taking more than a minute is a violation.</summary>
-    public void Require(Func<bool> condition, string what)
+    public void Require(Func<bool> condition, string description)
     {
-        PlayFor(60_000, condition);
+        RunFor(60_000, condition);
         if (!condition())
         {
-            throw new ViolationException(Invariant.Progress, $"timed out after 60 s waiting until {what}; {Describe()}");
+            throw new ViolationException(Invariant.Progress, $"timed out after 60 s waiting until {description}; {Describe()}");
         }
     }
 
     /// <summary>Runs for a time, or until the condition holds.</summary>
-    public void PlayFor(long ms, Func<bool>? isEnough = null)
+    public void RunFor(long ms, Func<bool>? stopCondition = null)
     {
-        for (var endUs = Clock.MonotonicUs + (ms * 1000); Clock.MonotonicUs < endUs && isEnough?.Invoke() != true; Steps++)
+        for (var endUs = Clock.MonotonicUs + (ms * 1000); Clock.MonotonicUs < endUs && stopCondition?.Invoke() != true; Steps++)
         {
             var picked = SimScheduler.Pick(Clock, Events, Random, _processes);
             if (picked == _processes.Length)
             {
                 Events.RunOne();
             }
-            else if (picked == Machines.Length)
+            else if (picked == Hosts.Length)
             {
                 _processes[picked].RunOne(_ => { });
             }
             else if (picked >= 0)
             {
-                Machines[picked].RunTurn();
+                Hosts[picked].RunTurn();
             }
         }
     }
 
     private bool TryWrite(CreatedTopic topic, int partition)
     {
-        if (Array.Find(Brokers, machine => machine.IsOpen && machine.Node!.Find(topic.Id, partition) is { State.IsLeader: true }) is not { } leader)
+        if (Array.Find(Brokers, host => host.IsOpen && host.Node!.Find(topic.Id, partition) is { State.IsLeader: true }) is not { } leader)
         {
             return false;
         }
@@ -256,14 +256,14 @@ internal sealed class OperatorWorld
             return false;
         }
 
-        Say($"{leader.Id} acknowledges {value}");
+        Log($"{leader.Id} acknowledges {value}");
         Acknowledged.Add(new AcknowledgedRecord(topic.Name, partition, topic.Replicas, value, bytes));
         return true;
     }
 
-    private string Describe() => string.Join("; ", Machines.Select(machine => machine.Node is not { } node
-        ? $"{machine.Id} is down ({machine.Exits.LastOrDefault()})"
-        : $"{machine.Id} is {(node.IsOpen ? "open" : "starting")}, {node.Role}, " + string.Join(' ', node.Image.Topics.All.SelectMany(topic =>
+    private string Describe() => string.Join("; ", Hosts.Select(host => host.Node is not { } node
+        ? $"{host.Id} is down ({host.Exits.LastOrDefault()})"
+        : $"{host.Id} is {(node.IsOpen ? "open" : "starting")}, {node.Role}, " + string.Join(' ', node.Image.Topics.All.SelectMany(topic =>
             topic.Partitions.Select(partition => $"{topic.Name}:{partition.Leader}/{string.Concat(partition.Isr)}"))) + $" ({node.Warnings.LastOrDefault()})"));
 
     private Dictionary<string, string> CreateSettings(int id, string[] directories)

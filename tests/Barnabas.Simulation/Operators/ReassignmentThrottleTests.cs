@@ -18,7 +18,7 @@ public sealed class ReassignmentThrottleTests
         // The throttle applies between fetches, so each fetch must be a small part of the log.
         Array.ForEach(world.Brokers, broker => broker.Settings["replica.fetch.max.bytes"] = "200");
         world.StartAll();
-        var topic = world.AddTopic("moved", replicasMax: 1);
+        var topic = world.AddTopic("moved", maxReplicas: 1);
         for (var i = 0; i < 60; i++)
         {
             Assert.True(world.TryWrite(topic));

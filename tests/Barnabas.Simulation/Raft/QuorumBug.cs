@@ -32,16 +32,16 @@ internal static class QuorumBugs
     /// <summary>Wraps a handler of the controller listener if the bug affects it.</summary>
     public static IRequestHandler Wrap(QuorumBug bug, IRequestHandler handler, Func<LogView> log) => (bug, handler.Key) switch
     {
-        (QuorumBug.ShorterLogElected, ApiKey.Vote) => new MisreadHandler<VoteRequest>(handler, message =>
+        (QuorumBug.ShorterLogElected, ApiKey.Vote) => new RewritingHandler<VoteRequest>(handler, message =>
         {
-            var asked = message.Topics[0].Partitions[0];
-            (asked.LastOffsetEpoch, asked.LastOffset) = (asked.PreVote ? asked.ReplicaEpoch : asked.ReplicaEpoch - 1, long.MaxValue);
+            var partition = message.Topics[0].Partitions[0];
+            (partition.LastOffsetEpoch, partition.LastOffset) = (partition.PreVote ? partition.ReplicaEpoch : partition.ReplicaEpoch - 1, long.MaxValue);
         }),
-        (QuorumBug.DivergedLogAccepted, ApiKey.Fetch) => new MisreadHandler<FetchRequest>(handler, message =>
+        (QuorumBug.DivergedLogAccepted, ApiKey.Fetch) => new RewritingHandler<FetchRequest>(handler, message =>
         {
-            var asked = message.Topics[0].Partitions[0];
-            var own = log().Epochs.Entries.LastOrDefault(entry => entry.StartOffset < asked.FetchOffset);
-            asked.LastFetchedEpoch = own.Epoch > 0 ? own.Epoch : asked.LastFetchedEpoch;
+            var partition = message.Topics[0].Partitions[0];
+            var localEpoch = log().Epochs.Entries.LastOrDefault(entry => entry.StartOffset < partition.FetchOffset);
+            partition.LastFetchedEpoch = localEpoch.Epoch > 0 ? localEpoch.Epoch : partition.LastFetchedEpoch;
         }),
         _ => handler,
     };

@@ -34,7 +34,7 @@ public sealed class QuorumSimulationTests(ITestOutputHelper output)
     [Fact]
     public void Quorum_survives_the_crash_of_any_controller()
     {
-        var (answered, compared, leaderlessMs) = (0, 0, new List<long>());
+        var (acknowledged, compared, leaderlessMs) = (0, 0, new List<long>());
         for (var seed = 1UL; seed <= 30; seed++)
         {
             var world = new QuorumWorld(seed);
@@ -47,15 +47,15 @@ public sealed class QuorumSimulationTests(ITestOutputHelper output)
                 throw new InvalidOperationException($"seed {seed}: {violation.Message}", violation);
             }
 
-            answered += world.AnsweredCount;
+            acknowledged += world.AcknowledgedCount;
             compared += world.ComparedCount;
             leaderlessMs.AddRange(world.LeaderlessMs);
         }
 
         leaderlessMs.Sort();
-        output.WriteLine($"{answered} changes acknowledged; {leaderlessMs.Count} failovers, median {leaderlessMs[leaderlessMs.Count / 2]} ms, "
+        output.WriteLine($"{acknowledged} changes acknowledged; {leaderlessMs.Count} failovers, median {leaderlessMs[leaderlessMs.Count / 2]} ms, "
             + $"p90 {leaderlessMs[leaderlessMs.Count * 9 / 10]} ms, maximum {leaderlessMs[^1]} ms");
-        Assert.True(answered > 1000);
+        Assert.True(acknowledged > 1000);
         Assert.True(compared > 100, $"{compared} batches were compared");
 
         // The limit is two election timeouts.

@@ -18,13 +18,13 @@ internal sealed class QuorumWorld : IMetadataSubscriber
     private readonly bool _changesVoters;
     private readonly SimController[] _controllers;
     private readonly Dictionary<int, SimController> _leaders = [];
-    private readonly HashSet<string> _answered = [];
+    private readonly HashSet<string> _acknowledged = [];
 
     /// <summary>The published images by end offset. All controllers must publish the same image for an offset.</summary>
     private readonly Dictionary<long, string> _published = [];
     private int _groups;
-    private bool _isAsking;
-    private long _nextAskUs;
+    private bool _isChangePending;
+    private long _nextChangeUs;
 
     public QuorumWorld(ulong seed, bool changesVoters = false, QuorumBug bug = QuorumBug.None)
     {
@@ -46,7 +46,7 @@ internal sealed class QuorumWorld : IMetadataSubscriber
     public Randomness Random { get; }
 
     /// <summary>The number of acknowledged changes.</summary>
-    public int AnsweredCount => _answered.Count;
+    public int AcknowledgedCount => _acknowledged.Count;
 
     /// <summary>The number of controllers that were removed and rejoined automatically.</summary>
     public int RemovedCount { get; private set; }
@@ -60,30 +60,30 @@ internal sealed class QuorumWorld : IMetadataSubscriber
     public void Run()
     {
         Array.ForEach(_controllers, controller => controller.Start());
-        UntilLeader("a new quorum elects a leader");
+        AwaitLeader("a new quorum elects a leader");
         for (var round = 0; round < 4; round++)
         {
-            PlayFor(Random.Next(3000));
+            RunFor(Random.Next(3000));
             KillLeader();
-            PlayFor(Random.Next(3000));
-            Remove();
-            Strike();
-            PlayFor(Random.Next(4000));
+            RunFor(Random.Next(3000));
+            RemoveVoter();
+            InjectFault();
+            RunFor(Random.Next(4000));
             if (Random.Chance(0.5))
             {
                 // A lagging controller returns just in time for an election.
-                Array.Find(_controllers, controller => controller.Leads)?.Kill(isPowerCut: false);
+                Array.Find(_controllers, controller => controller.IsLeader)?.Kill(isPowerLoss: false);
             }
 
             Network.Heal();
-            Revive();
-            UntilLeader("the healed quorum elects a leader");
-            Replace();
+            RestartStopped();
+            AwaitLeader("the healed quorum elects a leader");
+            ReplaceDisk();
         }
 
-        var last = _answered.Count;
-        Until(() => _answered.Count > last, "the healed quorum accepts changes");
-        Until(() => _controllers.All(HasAll), "every controller has all acknowledged changes");
+        var last = _acknowledged.Count;
+        RunUntil(() => _acknowledged.Count > last, "the healed quorum accepts changes");
+        RunUntil(() => _controllers.All(HasAll), "every controller has all acknowledged changes");
         CheckLogs();
     }
 
@@ -91,28 +91,28 @@ internal sealed class QuorumWorld : IMetadataSubscriber
     public void RunWithLaggingVoter()
     {
         Array.ForEach(_controllers, controller => controller.Start());
-        Until(() => AnsweredCount > 0 && _controllers.Count(controller => controller.Leads) == 1, "a new quorum commits a change");
-        var leader = _controllers.Single(controller => controller.Leads);
+        RunUntil(() => AcknowledgedCount > 0 && _controllers.Count(controller => controller.IsLeader) == 1, "a new quorum commits a change");
+        var leader = _controllers.Single(controller => controller.IsLeader);
         var lagging = _controllers.First(controller => controller != leader);
-        lagging.Kill(isPowerCut: false);
-        var target = AnsweredCount + 3;
-        Until(() => AnsweredCount >= target, "two voters commit changes");
+        lagging.Kill(isPowerLoss: false);
+        var target = AcknowledgedCount + 3;
+        RunUntil(() => AcknowledgedCount >= target, "two voters commit changes");
 
         // The lagging voter is already campaigning when the other follower restarts.
         var committedEnd = leader.HighWatermark;
-        Array.ForEach(_controllers, controller => controller.Kill(isPowerCut: false));
+        Array.ForEach(_controllers, controller => controller.Kill(isPowerLoss: false));
         lagging.Start();
-        PlayFor(2000 + Random.Next(2000));
+        RunFor(2000 + Random.Next(2000));
         _controllers.Single(controller => controller != leader && controller != lagging).Start();
-        UntilLeader("the remaining voters elect a leader");
-        var end = _controllers.Single(controller => controller.Leads).EndOffset;
+        AwaitLeader("the remaining voters elect a leader");
+        var end = _controllers.Single(controller => controller.IsLeader).EndOffset;
         Invariant.LeaderComplete.Require(end >= committedEnd, $"the new leader's log ends at {end}, but {committedEnd} was committed");
     }
 
     /// <inheritdoc/>
     public void OnMetadata(MetadataDelta delta)
     {
-        var records = ImageRecords.Of(delta.After).Select(r => Convert.ToHexString(MessageCodec.Encode(r.Message, r.Version)));
+        var records = ImageRecords.FromImage(delta.After).Select(r => Convert.ToHexString(MessageCodec.Encode(r.Message, r.Version)));
         var (end, text) = (delta.After.EndOffset, string.Join('\n', records));
         Invariant.ReplicasAgree.Require(
             _published.TryAdd(end, text) || _published[end] == text, $"two different images were published for offset {end}");
@@ -120,7 +120,7 @@ internal sealed class QuorumWorld : IMetadataSubscriber
 
     private void CheckLogs()
     {
-        var logs = Array.ConvertAll(_controllers, controller => controller.Committed());
+        var logs = Array.ConvertAll(_controllers, controller => controller.ReadCommitted());
         foreach (var (offset, batch) in logs[0])
         {
             foreach (var other in logs[1..])
@@ -134,13 +134,13 @@ internal sealed class QuorumWorld : IMetadataSubscriber
         }
     }
 
-    private bool HasAll(SimController controller) => _answered.All(group =>
+    private bool HasAll(SimController controller) => _acknowledged.All(group =>
         controller.Image.Configs.Find(new ConfigResource(ConfigKind.Group, group), "consumer.session.timeout.ms") is not null);
 
     // The other controllers notice only that its connections close.
     private void KillLeader()
     {
-        var leader = Array.Find(_controllers, controller => controller.Leads);
+        var leader = Array.Find(_controllers, controller => controller.IsLeader);
         if (leader is null)
         {
             return;
@@ -149,63 +149,63 @@ internal sealed class QuorumWorld : IMetadataSubscriber
         if (Random.Chance(0.5))
         {
             // Crash when a follower has an uncommitted record, which the next leader may or may not have.
-            Until(() => !leader.Leads || _controllers.Any(c => c != leader && c.EndOffset > leader.HighWatermark), "changes reach the followers");
+            RunUntil(() => !leader.IsLeader || _controllers.Any(c => c != leader && c.EndOffset > leader.HighWatermark), "changes reach the followers");
         }
 
         var (epoch, sinceUs) = (leader.Epoch, Clock.MonotonicUs);
-        leader.Kill(isPowerCut: Random.Chance(0.5));
-        Until(() => _controllers.Any(controller => controller.Leads && controller.Epoch > epoch), "another controller leads");
+        leader.Kill(isPowerLoss: Random.Chance(0.5));
+        RunUntil(() => _controllers.Any(controller => controller.IsLeader && controller.Epoch > epoch), "another controller leads");
         LeaderlessMs.Add((Clock.MonotonicUs - sinceUs) / 1000);
-        Until(() => _controllers.Any(controller => controller.Leads && HasAll(controller)), "the new leader has all acknowledged changes");
+        RunUntil(() => _controllers.Any(controller => controller.IsLeader && HasAll(controller)), "the new leader has all acknowledged changes");
         leader.Start();
     }
 
-    private void Strike()
+    private void InjectFault()
     {
-        var (one, other) = (_controllers[Random.Next(Size)], _controllers[Random.Next(Size)]);
+        var (first, other) = (_controllers[Random.Next(Size)], _controllers[Random.Next(Size)]);
         switch (Random.Next(3))
         {
             case 0:
-                one.Kill(isPowerCut: true);
+                first.Kill(isPowerLoss: true);
                 break;
             case 1:
-                Network.Cut(one.Address, other.Address);
+                Network.Block(first.Address, other.Address);
                 break;
             default:
-                Array.ForEach(_controllers, controller => Network.Cut(one.Address, controller.Address));
+                Array.ForEach(_controllers, controller => Network.Block(first.Address, controller.Address));
                 break;
         }
     }
 
     // Removes any voter, possibly the leader. The next fault may prevent the change from committing.
-    private void Remove()
+    private void RemoveVoter()
     {
-        if (_changesVoters && Array.Find(_controllers, controller => controller.Leads) is { } leader)
+        if (_changesVoters && Array.Find(_controllers, controller => controller.IsLeader) is { } leader)
         {
             leader.Remove(_controllers[Random.Next(Size)].Key, error => RemovedCount += error == ErrorCode.None ? 1 : 0);
-            PlayFor(Random.Next(100));
+            RunFor(Random.Next(100));
         }
     }
 
     // Wipes one controller's disk while the others are up to date.
-    private void Replace()
+    private void ReplaceDisk()
     {
         if (!_changesVoters)
         {
             return;
         }
 
-        Until(AllVote, "all controllers are voters again");
+        RunUntil(AreAllVoters, "all controllers are voters again");
         var lost = _controllers[Random.Next(Size)];
-        lost.Kill(isPowerCut: true);
+        lost.Kill(isPowerLoss: true);
         lost.Wipe();
         lost.Start();
-        Until(AllVote, "the wiped controller replaces its old voter entry");
+        RunUntil(AreAllVoters, "the wiped controller replaces its old voter entry");
     }
 
-    private bool AllVote() => _controllers.All(one => _controllers.All(other => one.Voters.Contains(other.Key)) && one.Voters.Count() == Size);
+    private bool AreAllVoters() => _controllers.All(first => _controllers.All(other => first.Voters.Contains(other.Key)) && first.Voters.Count() == Size);
 
-    private void Revive()
+    private void RestartStopped()
     {
         foreach (var controller in _controllers.Where(controller => !controller.IsUp))
         {
@@ -213,9 +213,9 @@ internal sealed class QuorumWorld : IMetadataSubscriber
         }
     }
 
-    private void UntilLeader(string what) => Until(() => _controllers.Count(controller => controller.Leads) == 1, what);
+    private void AwaitLeader(string description) => RunUntil(() => _controllers.Count(controller => controller.IsLeader) == 1, description);
 
-    private void PlayFor(long ms)
+    private void RunFor(long ms)
     {
         for (var endUs = Clock.MonotonicUs + (ms * 1000); Clock.MonotonicUs < endUs;)
         {
@@ -223,12 +223,12 @@ internal sealed class QuorumWorld : IMetadataSubscriber
         }
     }
 
-    private void Until(Func<bool> condition, string what)
+    private void RunUntil(Func<bool> condition, string description)
     {
-        var giveUpUs = Clock.MonotonicUs + (15 * SecondUs);
+        var deadlineUs = Clock.MonotonicUs + (15 * SecondUs);
         while (!condition())
         {
-            Invariant.Progress.Require(Clock.MonotonicUs < giveUpUs, $"timed out after 15 s waiting until {what}");
+            Invariant.Progress.Require(Clock.MonotonicUs < deadlineUs, $"timed out after 15 s waiting until {description}");
             Step();
         }
     }
@@ -236,7 +236,7 @@ internal sealed class QuorumWorld : IMetadataSubscriber
     private void Step()
     {
         Array.ForEach(_controllers, controller => controller.Loops.TickDue());
-        Ask();
+        SendChange();
         var ready = Array.FindAll(_controllers, controller => controller.Loops.CountReady() > 0);
         if (ready.Length == 0 && !Events.IsDue)
         {
@@ -255,7 +255,7 @@ internal sealed class QuorumWorld : IMetadataSubscriber
             Events.RunOne();
         }
 
-        foreach (var controller in _controllers.Where(controller => controller.Leads))
+        foreach (var controller in _controllers.Where(controller => controller.IsLeader))
         {
             Invariant.SingleLeader.Require(
                 _leaders.TryAdd(controller.Epoch, controller) || _leaders[controller.Epoch] == controller, $"two controllers lead epoch {controller.Epoch}");
@@ -263,23 +263,23 @@ internal sealed class QuorumWorld : IMetadataSubscriber
     }
 
     // Sends one change at a time to the leader. A change that is lost with its leader is never acknowledged.
-    private void Ask()
+    private void SendChange()
     {
-        if (Clock.MonotonicUs < _nextAskUs || Array.Find(_controllers, controller => controller.Leads) is not { } leader
-            || (_isAsking && Clock.MonotonicUs < _nextAskUs + SecondUs))
+        if (Clock.MonotonicUs < _nextChangeUs || Array.Find(_controllers, controller => controller.IsLeader) is not { } leader
+            || (_isChangePending && Clock.MonotonicUs < _nextChangeUs + SecondUs))
         {
             return;
         }
 
         var group = $"g{_groups++}";
-        _isAsking = true;
-        _nextAskUs = Clock.MonotonicUs + Random.Next(200_000);
-        leader.SetGroup(group, error =>
+        _isChangePending = true;
+        _nextChangeUs = Clock.MonotonicUs + Random.Next(200_000);
+        leader.SetGroupConfig(group, error =>
         {
-            _isAsking = false;
+            _isChangePending = false;
             if (error == ErrorCode.None)
             {
-                _answered.Add(group);
+                _acknowledged.Add(group);
             }
         });
     }

@@ -25,11 +25,11 @@ namespace Barnabas.Simulation.Raft;
 /// </summary>
 internal sealed class SimController
 {
-    private const int Port = 9093, BackgroundDelayUsMax = 20_000;
-    private const string Cluster = "1P25tydhShOuY3Xde4NhoQ", Place = "/data";
+    private const int Port = 9093, MaxBackgroundDelayUs = 20_000;
+    private const string ClusterId = "1P25tydhShOuY3Xde4NhoQ", DataPath = "/data";
     private readonly QuorumWorld _world;
     private readonly int _id;
-    private readonly SimWire _wire;
+    private readonly SimTransport _wire;
     private SimDisk _disk;
     private Voter _self;
     private QuorumDriver? _driver;
@@ -37,14 +37,14 @@ internal sealed class SimController
     /// <summary>Creates a host whose disk is formatted with all voters.</summary>
     public SimController(QuorumWorld world, int id)
     {
-        (_world, _id, _self) = (world, id, VoterOf(id));
+        (_world, _id, _self) = (world, id, CreateVoter(id));
         _disk = new SimDisk(world.Clock, world.Random.Split());
-        _wire = new SimWire(world.Clock, world.Events, world.Random.Split()) { Peers = world.Network };
+        _wire = new SimTransport(world.Clock, world.Events, world.Random.Split()) { Peers = world.Network };
         world.Network.Join($"c{id}", _wire);
         Loops = new SimLoops(world.Clock, world.Random.Split(), new Trace());
         QuorumBugs.Prepare(world.Bug, _disk);
-        _disk.CreateDirectory(Place);
-        QuorumFormat.Run(_disk, Place, new VoterSet([.. Enumerable.Range(1, QuorumWorld.Size).Select(VoterOf)]), 1);
+        _disk.CreateDirectory(DataPath);
+        QuorumFormat.Run(_disk, DataPath, new VoterSet([.. Enumerable.Range(1, QuorumWorld.Size).Select(CreateVoter)]), 1);
         _disk.SyncAll();
     }
 
@@ -60,7 +60,7 @@ internal sealed class SimController
 
     public long HighWatermark => _driver?.Status.HighWatermark ?? -1;
 
-    public bool Leads => _driver?.Status.IsLeader ?? false;
+    public bool IsLeader => _driver?.Status.IsLeader ?? false;
 
     /// <summary>The voters that this controller knows.</summary>
     public IEnumerable<ReplicaKey> Voters => _driver?.Status.Voters.Voters.Select(voter => voter.Key) ?? [];
@@ -73,16 +73,16 @@ internal sealed class SimController
     /// <summary>Starts a process on the existing disk contents.</summary>
     public void Start()
     {
-        var threads = new SimThreads(Loops, _world.Clock, BackgroundDelayUsMax);
-        var config = BrokerConfig.Of([KeyValuePair.Create("node.id", $"{_id}")]);
+        var threads = new SimThreads(Loops, _world.Clock, MaxBackgroundDelayUs);
+        var config = BrokerConfig.FromSettings([KeyValuePair.Create("node.id", $"{_id}")]);
         var live = new LiveConfig(config);
-        _driver = new QuorumDriver(new QuorumDriverSetup(
-            new MetadataNodeSetup
+        _driver = new QuorumDriver(new QuorumDriverDependencies(
+            new MetadataNodeDependencies
             {
                 Disk = _disk,
-                LogDirectory = Place,
-                Raft = new RaftSetup(_self, VoterSet.Empty) { Seed = _world.Random.NextUInt64() },
-                Controller = NodeController.Settings(config, live, _world.Random.Split(), Cluster, _world.Random.NextUuid()),
+                LogDirectory = DataPath,
+                Raft = new RaftSettings(_self, VoterSet.Empty) { Seed = _world.Random.NextUInt64() },
+                Controller = ControllerSettingsFactory.Create(config, live, _world.Random.Split(), ClusterId, _world.Random.NextUuid()),
                 Log = new MetadataLogConfig(SegmentBytes: 4000, SnapshotAfterBytes: 3000, RetentionBytes: 8000),
                 HasPeers = true,
             },
@@ -94,12 +94,12 @@ internal sealed class SimController
             Peers = new QuorumPeers(
                 _wire,
                 _world.Random.Split(),
-                Cluster,
+                ClusterId,
                 [.. Enumerable.Range(1, QuorumWorld.Size).Where(id => id != _id).Select(id => new HostAndPort($"c{id}", Port))],
                 FetchTimeoutMs: 2000,
                 RetryBackoffMs: 20)
             {
-                JoinsVoters = true,
+                AutoJoin = true,
             },
         });
         _driver.Publisher.Subscribe(_world);
@@ -113,22 +113,22 @@ internal sealed class SimController
         }
 
         var apis = new HandlerTable(ApiListeners.Controller);
-        ApiHandlers.Serve(apis, new AdminContext(
-            _id, Cluster, _driver, ControllerChannel.Here(_driver), () => live.Broker, (_, applied) => applied()));
+        ApiHandlers.Register(apis, new AdminContext(
+            _id, ClusterId, _driver, ControllerChannel.Local(_driver), () => live.Broker, (_, applied) => applied()));
         var driver = _driver;
         apis.Wrap(handler => QuorumBugs.Wrap(_world.Bug, handler, () => driver.Node.Replica.Log.View));
-        var told = new NetworkLog((what, fault) => throw new ViolationException(Invariant.NodeHealthy, $"controller {_id} failed in {what}: {fault}"));
-        new NetworkServer(_wire, [new Loop("network", threads.Control, _world.Clock)], new NetworkLimits(), told)
+        var log = new NetworkLog((description, fault) => throw new ViolationException(Invariant.NodeHealthy, $"controller {_id} failed in {description}: {fault}"));
+        new NetworkServer(_wire, [new Loop("network", threads.Control, _world.Clock)], new NetworkLimits(), log)
             .Listen("CONTROLLER", new IPEndPoint(_wire.Address, Port), apis);
         _driver.Start(() => { });
     }
 
     /// <summary>Returns the committed batches that are still in the log, by base offset.</summary>
-    public SortedDictionary<long, byte[]> Committed()
+    public SortedDictionary<long, byte[]> ReadCommitted()
     {
         var found = new SortedDictionary<long, byte[]>();
-        _disk.IsLookedAt = true;
-        var directory = Path.Join(Place, MetadataLog.DirectoryName);
+        _disk.IsInspected = true;
+        var directory = Path.Join(DataPath, MetadataLog.DirectoryName);
         foreach (var entry in _disk.List(directory).Where(entry => entry.Name.EndsWith(".log", StringComparison.Ordinal)))
         {
             using var file = _disk.Open(Path.Join(directory, entry.Name), FileOpen.Read);
@@ -143,17 +143,17 @@ internal sealed class SimController
             }
         }
 
-        _disk.IsLookedAt = false;
+        _disk.IsInspected = false;
         return found;
     }
 
     /// <summary>Crashes the process, optionally with a power loss.</summary>
-    public void Kill(bool isPowerCut)
+    public void Kill(bool isPowerLoss)
     {
         _driver = null;
         _wire.ResetAll();
         Loops.Clear();
-        _disk.Restart(isPowerCut);
+        _disk.Restart(isPowerLoss);
     }
 
     /// <summary>Gives the stopped host an empty disk.</summary>
@@ -161,19 +161,19 @@ internal sealed class SimController
     {
         _self = _self with { Key = _self.Key with { DirectoryId = _world.Random.NextUuid() } };
         _disk = new SimDisk(_world.Clock, _world.Random.Split());
-        _disk.CreateDirectory(Place);
+        _disk.CreateDirectory(DataPath);
         _disk.SyncAll();
     }
 
     /// <summary>Asks this controller, which must be the leader, to remove a voter.</summary>
-    public void Remove(ReplicaKey voter, Action<ErrorCode> done) => ControllerChannel.Here(_driver!).Ask<RemoveRaftVoterResponse>(
-        new RemoveRaftVoterRequest { ClusterId = Cluster, VoterId = voter.Id, VoterDirectoryId = voter.DirectoryId },
+    public void Remove(ReplicaKey voter, Action<ErrorCode> done) => ControllerChannel.Local(_driver!).Send<RemoveRaftVoterResponse>(
+        new RemoveRaftVoterRequest { ClusterId = ClusterId, VoterId = voter.Id, VoterDirectoryId = voter.DirectoryId },
         0,
         long.MaxValue,
-        (error, answer) => done(answer?.ErrorCode ?? error));
+        (error, response) => done(response?.ErrorCode ?? error));
 
     /// <summary>Sets a group configuration, a change that needs no brokers.</summary>
-    public void SetGroup(string group, Action<ErrorCode> done)
+    public void SetGroupConfig(string group, Action<ErrorCode> done)
     {
         var request = new IncrementalAlterConfigsRequest
         {
@@ -185,10 +185,10 @@ internal sealed class SimController
                 },
             ],
         };
-        ControllerChannel.Here(_driver!).Ask<IncrementalAlterConfigsResponse>(
-            request, 1, long.MaxValue, (error, answer) => done(error == ErrorCode.None ? answer!.Responses[0].ErrorCode : error));
+        ControllerChannel.Local(_driver!).Send<IncrementalAlterConfigsResponse>(
+            request, 1, long.MaxValue, (error, response) => done(error == ErrorCode.None ? response!.Responses[0].ErrorCode : error));
     }
 
-    private static Voter VoterOf(int id) =>
+    private static Voter CreateVoter(int id) =>
         new(new ReplicaKey(id, new Uuid(7, (ulong)id)), [new VoterEndpoint("CONTROLLER", $"c{id}", Port)], 0, 1);
 }

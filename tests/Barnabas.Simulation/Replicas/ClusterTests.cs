@@ -8,20 +8,20 @@ namespace Barnabas.Simulation.Replicas;
 /// <summary>Runs one partition with three replicas over a range of seeds.</summary>
 public sealed class ClusterTests(ITestOutputHelper output)
 {
-    private const int StepsMin = 10_000;
-    private static readonly SeedRange Range = new(nameof(ClusterTests), share: 25);
+    private const int MinSteps = 10_000;
+    private static readonly SeedRange Range = new(nameof(ClusterTests), percent: 25);
 
-    private static readonly string[] Kinds =
+    private static readonly string[] FaultKinds =
     [
         "disk error", "election", "follower truncation", "link blocked", "pause", "power loss", "process crash", "records deleted",
     ];
 
     [Fact]
-    public void Quick_seeds_hold_all_invariants() => Judge(Range.Quick);
+    public void Quick_seeds_hold_all_invariants() => RunSeeds(Range.Quick);
 
     [Fact]
     [Trait("Category", "Slow")]
-    public void Remaining_seeds_hold_all_invariants() => Judge(Range.Later);
+    public void Remaining_seeds_hold_all_invariants() => RunSeeds(Range.Remaining);
 
     [Theory, InlineData(1), InlineData(2), InlineData(3)]
     public void Same_seed_gives_the_same_history(ulong seed)
@@ -31,21 +31,21 @@ public sealed class ClusterTests(ITestOutputHelper output)
         Assert.Equal((first.Hash, first.Summary), (second.Hash, second.Summary));
     }
 
-    private void Judge(IEnumerable<ulong> seeds) =>
-        SeedRange.CheckFloors(Range.Run(seeds, seed => Run(seed), output), StepsMin, Kinds);
+    private void RunSeeds(IEnumerable<ulong> seeds) =>
+        SeedRange.CheckCoverage(Range.Run(seeds, seed => Run(seed), output), MinSteps, FaultKinds);
 
-    internal static SeedResult Run(ulong seed, ReplicationBug bug = ReplicationBug.None, ClusterScenario? scenario = null)
+    internal static SeedResult Run(ulong seed, ReplicationBug bug = ReplicationBug.None, ReplicationScenario? scenario = null)
     {
         // A failed check must end the run, not the process.
         Check.OnFailure = _ => { };
-        ClusterWorld? world = null;
+        ReplicationWorld? world = null;
         string? error = null;
         Invariant? violated = null;
         try
         {
-            world = new ClusterWorld(seed, bug, scenario);
+            world = new ReplicationWorld(seed, bug, scenario);
             world.Run();
-            error = bug == ReplicationBug.None && !world.HasProvedEnough ? "the run had too few faults or requests" : null;
+            error = bug == ReplicationBug.None && !world.HasEnoughActivity ? "the run had too few faults or requests" : null;
         }
         catch (Exception e)
         {

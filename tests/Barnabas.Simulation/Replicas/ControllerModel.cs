@@ -7,13 +7,13 @@ namespace Barnabas.Simulation.Replicas;
 /// Models the controller's view of one partition: live nodes, leader and ISR. Elects only ISR members. Each node receives every state in
 /// order, after a delay. Owned by the world.
 /// </summary>
-internal sealed class ControllerModel(ClusterWorld world, Randomness random)
+internal sealed class ControllerModel(ReplicationWorld world, Randomness random)
 {
     private readonly HashSet<int> _alive = [];
 
     // The latest registered incarnation of each node. Only that process receives states and counts as the node.
-    private readonly Dictionary<int, int> _lives = [];
-    private readonly Dictionary<int, long> _heardUs = [];
+    private readonly Dictionary<int, int> _incarnations = [];
+    private readonly Dictionary<int, long> _lastDeliveryUs = [];
 
     public int Leader { get; private set; } = -1;
 
@@ -21,18 +21,18 @@ internal sealed class ControllerModel(ClusterWorld world, Randomness random)
 
     public int PartitionEpoch { get; private set; }
 
-    public List<int> InSync { get; private set; } = [1, 2, 3];
+    public List<int> Isr { get; private set; } = [1, 2, 3];
 
     /// <summary>The number of elections.</summary>
     public int Elections { get; private set; }
 
     /// <summary>Fences a node whose session has expired or that registers again.</summary>
-    public void Lost(int id)
+    public void Fence(int id)
     {
         _alive.Remove(id);
-        if (InSync.Contains(id) && InSync.Count > 1)
+        if (Isr.Contains(id) && Isr.Count > 1)
         {
-            InSync = [.. InSync.Where(other => other != id)];
+            Isr = [.. Isr.Where(other => other != id)];
         }
         else if (Leader != id)
         {
@@ -49,10 +49,10 @@ internal sealed class ControllerModel(ClusterWorld world, Randomness random)
     }
 
     /// <summary>Registers a process that has started or resumed. It receives all states from now on.</summary>
-    public void Registered(int id, int life)
+    public void Register(int id, int incarnation)
     {
         _alive.Add(id);
-        _lives[id] = life;
+        _incarnations[id] = incarnation;
         if (Leader < 0)
         {
             ElectAny();
@@ -62,10 +62,10 @@ internal sealed class ControllerModel(ClusterWorld world, Randomness random)
     }
 
     /// <summary>Whether the incarnation is the node's latest registered one.</summary>
-    public bool IsCurrent(int id, int life) => _lives.GetValueOrDefault(id) == life;
+    public bool IsCurrent(int id, int incarnation) => _incarnations.GetValueOrDefault(id) == incarnation;
 
     /// <summary>Handles a leader's ISR change. A rejection also publishes a new state.</summary>
-    public void Alter(int leaderEpoch, int partitionEpoch, List<int> inSync, bool isCurrent = true)
+    public void Alter(int leaderEpoch, int partitionEpoch, List<int> isr, bool isCurrent = true)
     {
         if ((leaderEpoch != LeaderEpoch || partitionEpoch != PartitionEpoch) && world.Bug != ReplicationBug.StaleIsrChangeAccepted)
         {
@@ -74,18 +74,18 @@ internal sealed class ControllerModel(ClusterWorld world, Randomness random)
         }
 
         PartitionEpoch++;
-        if (isCurrent && inSync.TrueForAll(id => _alive.Contains(id) || InSync.Contains(id)))
+        if (isCurrent && isr.TrueForAll(id => _alive.Contains(id) || Isr.Contains(id)))
         {
-            InSync = inSync;
+            Isr = isr;
         }
 
         Publish();
     }
 
     /// <summary>Moves leadership to another live ISR member without any failure.</summary>
-    public void Move()
+    public void MoveLeader()
     {
-        var others = InSync.FindAll(id => id != Leader && _alive.Contains(id));
+        var others = Isr.FindAll(id => id != Leader && _alive.Contains(id));
         if (others.Count > 0)
         {
             PartitionEpoch++;
@@ -95,16 +95,16 @@ internal sealed class ControllerModel(ClusterWorld world, Randomness random)
     }
 
     /// <summary>Returns the current partition state for a node.</summary>
-    public ReplicaState StateFor(int id, LogConfig config) =>
-        new(Leader, LeaderEpoch, PartitionEpoch, [.. InSync], 3, Leader == id, config);
+    public ReplicaState GetState(int id, LogConfig config) =>
+        new(Leader, LeaderEpoch, PartitionEpoch, [.. Isr], 3, Leader == id, config);
 
     private void ElectAny()
     {
-        var next = InSync.Find(_alive.Contains);
+        var next = Isr.Find(_alive.Contains);
         if (next == 0 && world.Bug == ReplicationBug.OutOfSyncElected && _alive.Count > 0)
         {
             next = _alive.Min();
-            InSync = [next];
+            Isr = [next];
         }
 
         if (next > 0 || Leader > 0)
@@ -119,19 +119,19 @@ internal sealed class ControllerModel(ClusterWorld world, Randomness random)
         Leader = id > 0 ? id : -1;
         LeaderEpoch += world.Bug == ReplicationBug.EpochNotRaised && LeaderEpoch > 0 ? 0 : 1;
         Elections++;
-        world.Say($"controller: leader {Leader}, epoch {LeaderEpoch}, ISR {string.Join(' ', InSync)}");
+        world.Log($"controller: leader {Leader}, epoch {LeaderEpoch}, ISR {string.Join(' ', Isr)}");
     }
 
     private void Publish()
     {
-        foreach (var node in world.Nodes.Where(node => _lives.ContainsKey(node.Id)))
+        foreach (var node in world.Nodes.Where(node => _incarnations.ContainsKey(node.Id)))
         {
-            var state = StateFor(node.Id, node.Config);
-            var life = _lives[node.Id];
+            var state = GetState(node.Id, node.Config);
+            var incarnation = _incarnations[node.Id];
             var delayUs = random.Next(random.Chance(0.2) ? 60_000 : 3_000);
-            var dueUs = Math.Max(_heardUs.GetValueOrDefault(node.Id), world.Clock.MonotonicUs + delayUs);
-            _heardUs[node.Id] = dueUs + 1;
-            world.Events.At(dueUs, () => node.Hear(life, state));
+            var dueUs = Math.Max(_lastDeliveryUs.GetValueOrDefault(node.Id), world.Clock.MonotonicUs + delayUs);
+            _lastDeliveryUs[node.Id] = dueUs + 1;
+            world.Events.At(dueUs, () => node.ApplyState(incarnation, state));
         }
     }
 }

@@ -12,34 +12,34 @@ internal sealed record FollowerRequest(
 
 /// <summary>The leader's fetch response.</summary>
 internal sealed record FollowerReply(
-    FollowerRequest Request, FollowerAnswer Answer, byte[] Bytes, long HighWatermark, long LogStartOffset);
+    FollowerRequest Request, FollowerFetchResult Result, byte[] Bytes, long HighWatermark, long LogStartOffset);
 
 /// <summary>
 /// Replaces the production fetcher, on both the follower's and the leader's side. Sends one request at a time and retries after a timeout.
 /// Late responses are still passed to the replica. Owned by the world.
 /// </summary>
-internal sealed class FollowerFetcher(ClusterWorld world, ClusterNode node, Randomness random)
+internal sealed class FollowerFetcher(ReplicationWorld world, ReplicaNode node, Randomness random)
 {
-    private const int SilenceUs = 300_000;
-    private const int LagUsMax = 300_000;
+    private const int TimeoutUs = 300_000;
+    private const int MaxLagUs = 300_000;
     private readonly Dictionary<int, long> _servedUs = [];
-    private long _asked;
-    private bool _comes;
+    private long _lastRequestId;
+    private bool _isScheduled;
 
     /// <summary>Schedules a fetch from the leader, if there is one.</summary>
     public void FetchSoon()
     {
-        if (_comes)
+        if (_isScheduled)
         {
             return;
         }
 
-        _comes = true;
-        var life = node.Life;
+        _isScheduled = true;
+        var incarnation = node.Incarnation;
         world.Events.After(1 + random.Next(2_000), () =>
         {
-            _comes = false;
-            node.Receive(life, () => node.Post(Ask));
+            _isScheduled = false;
+            node.Receive(incarnation, () => node.Post(SendFetch));
         });
     }
 
@@ -53,19 +53,19 @@ internal sealed class FollowerFetcher(ClusterWorld world, ClusterNode node, Rand
         }
 
         var state = replica.State;
-        foreach (var id in state.InSyncReplicas.Where(id => id != node.Id))
+        foreach (var id in state.Isr.Where(id => id != node.Id))
         {
             if (!_servedUs.TryGetValue(id, out var servedUs))
             {
                 _servedUs[id] = world.Clock.MonotonicUs;
             }
-            else if (world.Clock.MonotonicUs - servedUs > LagUsMax)
+            else if (world.Clock.MonotonicUs - servedUs > MaxLagUs)
             {
-                List<int> left = [.. state.InSyncReplicas.Where(other => other != id)];
-                AskFor(state, left);
+                List<int> remaining = [.. state.Isr.Where(other => other != id)];
+                ProposeIsr(state, remaining);
                 if (world.Bug == ReplicationBug.IsrShrinkUnconfirmed)
                 {
-                    node.Post(() => replica.Become(replica.State with { InSyncReplicas = [.. left] }));
+                    node.Post(() => replica.UpdateState(replica.State with { Isr = [.. remaining] }));
                 }
 
                 return;
@@ -74,7 +74,7 @@ internal sealed class FollowerFetcher(ClusterWorld world, ClusterNode node, Rand
     }
 
     // Runs in a turn of the shard.
-    private void Ask()
+    private void SendFetch()
     {
         if (node.Replica is not { Failure: null } replica || replica.State is { IsLeader: true } or { LeaderId: < 0 })
         {
@@ -92,23 +92,23 @@ internal sealed class FollowerFetcher(ClusterWorld world, ClusterNode node, Rand
 
         var state = replica.State;
         var request = new FollowerRequest(
-            node.Id, node.Life, state.LeaderEpoch, view.LogEndOffset, replica.Following.LastEpoch, view.LogStartOffset);
-        var asked = ++_asked;
-        var leader = world.NodeOf(state.LeaderId);
-        var life = node.Life;
+            node.Id, node.Incarnation, state.LeaderEpoch, view.LogEndOffset, replica.Following.LastEpoch, view.LogStartOffset);
+        var requestId = ++_lastRequestId;
+        var leader = world.GetNode(state.LeaderId);
+        var incarnation = node.Incarnation;
         node.SendTo(leader, () => leader.Fetcher.Serve(request, reply => leader.SendTo(node, () =>
         {
-            if (life == node.Life)
+            if (incarnation == node.Incarnation)
             {
-                Take(asked, reply);
+                HandleReply(requestId, reply);
             }
         })));
-        world.Events.After(SilenceUs, () => node.Receive(life, () => Again(asked)));
+        world.Events.After(TimeoutUs, () => node.Receive(incarnation, () => FetchIfLatest(requestId)));
     }
 
-    private void Again(long asked)
+    private void FetchIfLatest(long requestId)
     {
-        if (asked == _asked)
+        if (requestId == _lastRequestId)
         {
             FetchSoon();
         }
@@ -126,15 +126,15 @@ internal sealed class FollowerFetcher(ClusterWorld world, ClusterNode node, Rand
         node.Post(() =>
         {
             var last = world.Bug == ReplicationBug.DivergenceNotChecked ? -1 : request.LastEpoch;
-            var answer = replica.Followers.Fetches(request.FollowerId, request.LeaderEpoch, request.FetchOffset, last, request.LogStartOffset);
-            if (world.Bug == ReplicationBug.EpochEndOffByOne && answer.Diverging is { } end)
+            var result = replica.Followers.OnFetch(request.FollowerId, request.LeaderEpoch, request.FetchOffset, last, request.LogStartOffset);
+            if (world.Bug == ReplicationBug.EpochEndOffByOne && result.Diverging is { } end)
             {
-                answer = answer with { Diverging = end with { StartOffset = end.StartOffset + 1 } };
+                result = result with { Diverging = end with { StartOffset = end.StartOffset + 1 } };
             }
 
-            if (answer is { Error: ErrorCode.None, Diverging: null })
+            if (result is { Error: ErrorCode.None, Diverging: null })
             {
-                if (!replica.State.InSyncReplicas.Contains(request.FollowerId))
+                if (!replica.State.Isr.Contains(request.FollowerId))
                 {
                     Propose(replica, request);
                 }
@@ -144,7 +144,7 @@ internal sealed class FollowerFetcher(ClusterWorld world, ClusterNode node, Rand
             }
             else
             {
-                Send(reply, new FollowerReply(request, answer, [], 0, replica.View.LogStartOffset));
+                Send(reply, new FollowerReply(request, result, [], 0, replica.View.LogStartOffset));
             }
         });
     }
@@ -158,21 +158,21 @@ internal sealed class FollowerFetcher(ClusterWorld world, ClusterNode node, Rand
         {
             var slice = view.Slice(request.FetchOffset, 2_000, ReadLimit.LogEnd, minOneBatch: true);
             error = slice.ErrorCode;
-            bytes = ClusterHistory.Copy(slice);
+            bytes = CommittedLogModel.Copy(slice);
         }
 
-        Send(reply, new FollowerReply(request, new FollowerAnswer(error, null), bytes, view.HighWatermark, view.LogStartOffset));
+        Send(reply, new FollowerReply(request, new FollowerFetchResult(error, null), bytes, view.HighWatermark, view.LogStartOffset));
     }
 
-    private void Send(Action<FollowerReply> reply, FollowerReply what)
+    private void Send(Action<FollowerReply> reply, FollowerReply response)
     {
-        if (random.Next(100) < world.Scenario.LateAnswerPercent)
+        if (random.Next(100) < world.Scenario.LateResponsePercent)
         {
-            world.Events.After(random.Next(2_000_000), () => reply(what));
+            world.Events.After(random.Next(2_000_000), () => reply(response));
         }
         else
         {
-            reply(what);
+            reply(response);
         }
     }
 
@@ -182,63 +182,63 @@ internal sealed class FollowerFetcher(ClusterWorld world, ClusterNode node, Rand
         var state = replica.State;
         if (world.Bug == ReplicationBug.IsrExpansionUntracked || replica.Followers.TryPropose(request.FollowerId))
         {
-            AskFor(state, [.. state.InSyncReplicas, request.FollowerId], (request.FollowerId, request.Life));
+            ProposeIsr(state, [.. state.Isr, request.FollowerId], (request.FollowerId, request.Life));
         }
     }
 
-    private void AskFor(ReplicaState state, List<int> inSync, (int Id, int Life)? joins = null)
+    private void ProposeIsr(ReplicaState state, List<int> isr, (int Id, int Life)? joins = null)
     {
-        var life = node.Life;
-        world.Events.After(world.DelayUs(), () => node.Receive(life, () =>
+        var incarnation = node.Incarnation;
+        world.Events.After(world.DelayUs(), () => node.Receive(incarnation, () =>
         {
             var isCurrent = joins is not { } joining || world.Controller.IsCurrent(joining.Id, joining.Life);
-            world.Controller.Alter(state.LeaderEpoch, state.PartitionEpoch, inSync, isCurrent);
+            world.Controller.Alter(state.LeaderEpoch, state.PartitionEpoch, isr, isCurrent);
         }));
     }
 
     // Runs on the follower's node.
-    private void Take(long asked, FollowerReply reply)
+    private void HandleReply(long requestId, FollowerReply reply)
     {
         node.Post(() =>
         {
             if (node.Replica is { Failure: null } replica)
             {
-                Take(replica, reply);
+                HandleReply(replica, reply);
             }
         });
-        Again(asked);
+        FetchIfLatest(requestId);
     }
 
-    private void Take(Replica replica, FollowerReply reply)
+    private void HandleReply(Replica replica, FollowerReply reply)
     {
-        var (request, answer) = (reply.Request, reply.Answer);
+        var (request, result) = (reply.Request, reply.Result);
         var isPlanted = world.Bug == ReplicationBug.LateResponseApplied;
-        var taken = new LeaderAnswer(
+        var received = new LeaderResponse(
             isPlanted ? replica.State.LeaderEpoch : request.LeaderEpoch,
             isPlanted ? replica.Log.LogEndOffset : request.FetchOffset,
             isPlanted ? replica.Following.LastEpoch : request.LastEpoch,
             node.Hold(reply.Bytes), reply.HighWatermark, reply.LogStartOffset);
-        if (answer.Diverging is { } diverging)
+        if (result.Diverging is { } diverging)
         {
             var before = replica.View.LogEndOffset;
-            var error = replica.Following.Truncate(taken, diverging);
-            world.Say($"node {node.Id} truncates for {diverging}: {error}, {before} to {replica.Log.LogEndOffset}");
+            var error = replica.Following.Truncate(received, diverging);
+            world.Log($"node {node.Id} truncates for {diverging}: {error}, {before} to {replica.Log.LogEndOffset}");
             if (error == ErrorCode.None && replica.Log.LogEndOffset < before)
             {
                 world.Faults.Counts.Add("follower truncation");
             }
         }
-        else if (answer.Error == ErrorCode.OffsetOutOfRange)
+        else if (result.Error == ErrorCode.OffsetOutOfRange)
         {
-            var error = replica.Following.StartOver(taken);
-            world.Say($"node {node.Id} restarts its log at {reply.LogStartOffset}: {error}");
+            var error = replica.Following.ResetToLeaderStart(received);
+            world.Log($"node {node.Id} restarts its log at {reply.LogStartOffset}: {error}");
         }
-        else if (answer.Error == ErrorCode.None)
+        else if (result.Error == ErrorCode.None)
         {
-            var error = replica.Following.Append(taken);
+            var error = replica.Following.Append(received);
             if (error != ErrorCode.None)
             {
-                world.Say($"node {node.Id} cannot append {request}: {error}");
+                world.Log($"node {node.Id} cannot append {request}: {error}");
             }
         }
     }

@@ -10,16 +10,16 @@ namespace Barnabas.Simulation.Replicas;
 /// </summary>
 internal sealed class ParkedFetch : FetchWait
 {
-    private readonly ClusterWorld _world;
-    private readonly ClusterNode _node;
+    private readonly ReplicationWorld _world;
+    private readonly ReplicaNode _node;
     private readonly Replica _replica;
     private readonly long _offset;
     private readonly ReadLimit _limit;
-    private readonly Action _answer;
+    private readonly Action _respond;
 
-    public ParkedFetch(ClusterWorld world, ClusterNode node, Replica replica, long offset, ReadLimit limit, Action answer)
+    public ParkedFetch(ReplicationWorld world, ReplicaNode node, Replica replica, long offset, ReadLimit limit, Action respond)
     {
-        (_world, _node, _replica, _offset, _limit, _answer) = (world, node, replica, offset, limit, answer);
+        (_world, _node, _replica, _offset, _limit, _respond) = (world, node, replica, offset, limit, respond);
     }
 
     /// <summary>Parks the fetch, or completes it immediately if data is available.</summary>
@@ -27,7 +27,7 @@ internal sealed class ParkedFetch : FetchWait
     {
         Watch(_replica.Shard.Loop, _replica, isFollower: _limit == ReadLimit.LogEnd);
         Park(_replica.Shard.Loop, timeoutMs);
-        if (_replica.View.OffsetOf(_limit) > _offset || _replica.Failure is not null)
+        if (_replica.View.GetOffset(_limit) > _offset || _replica.Failure is not null)
         {
             OnWoken();
         }
@@ -37,7 +37,7 @@ internal sealed class ParkedFetch : FetchWait
     protected override void OnWoken()
     {
         Unpark();
-        var life = _node.Life;
-        _world.Events.After(_world.Schedule(20), () => _node.Receive(life, _answer));
+        var incarnation = _node.Incarnation;
+        _world.Events.After(_world.Schedule(20), () => _node.Receive(incarnation, _respond));
     }
 }

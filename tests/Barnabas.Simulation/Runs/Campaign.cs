@@ -34,18 +34,18 @@ internal static class Campaign
         {
             world = new SimWorld(seed, scenario, bug, coordinatorBug);
             world.Run();
-            var isTooLittle = bug == PlantedBug.None && coordinatorBug == CoordinatorBug.None && !world.HasProvedEnough;
-            return Result(seed, world, scenario, isTooLittle ? $"the run had too few faults or requests\n  {string.Join("\n  ", world.Trace.Lines)}" : null);
+            var lacksActivity = bug == PlantedBug.None && coordinatorBug == CoordinatorBug.None && !world.HasEnoughActivity;
+            return CreateResult(seed, world, scenario, lacksActivity ? $"the run had too few faults or requests\n  {string.Join("\n  ", world.Trace.Lines)}" : null);
         }
         catch (Exception e)
         {
             var trace = world is null ? [] : world.Trace.Lines;
-            var what = e is ViolationException ? e.Message : $"{e.GetType().Name}: {e}";
-            return Result(seed, world, scenario, $"{what}\n  {string.Join("\n  ", trace)}") with { Violated = ViolationException.Classify(e) };
+            var message = e is ViolationException ? e.Message : $"{e.GetType().Name}: {e}";
+            return CreateResult(seed, world, scenario, $"{message}\n  {string.Join("\n  ", trace)}") with { Violated = ViolationException.Classify(e) };
         }
     }
 
-    private static SeedResult Result(ulong seed, SimWorld? world, Scenario scenario, string? error)
+    private static SeedResult CreateResult(ulong seed, SimWorld? world, Scenario scenario, string? error)
     {
         var summary = world is null
             ? "nothing ran"

@@ -8,21 +8,21 @@ namespace Barnabas.Simulation.Runs;
 /// <c>BARNABAS_SIM_SEED</c> selects a single seed. Stateless.
 /// </summary>
 /// <param name="test">The name of the test class, for the command that replays a seed.</param>
-/// <param name="share">The percentage of the total that this campaign runs.</param>
+/// <param name="percent">The percentage of the total that this campaign runs.</param>
 /// <param name="quickSeeds">The total for the quick run, to which the same percentage applies.</param>
-internal sealed class SeedRange(string test, int share, int quickSeeds = 200)
+internal sealed class SeedRange(string test, int percent, int quickSeeds = 200)
 {
-    private const int AllSeeds = 1000;
+    private const int DefaultSeedCount = 1000;
 
     /// <summary>The seeds of the quick run.</summary>
-    public IEnumerable<ulong> Quick => Only is { } only ? [only] : Seeds(0, Math.Min(quickSeeds, All));
+    public IEnumerable<ulong> Quick => SingleSeed is { } only ? [only] : Seeds(0, Math.Min(quickSeeds, SeedCount));
 
     /// <summary>The remaining seeds.</summary>
-    public IEnumerable<ulong> Later => Only is not null ? [] : Seeds(quickSeeds, All);
+    public IEnumerable<ulong> Remaining => SingleSeed is not null ? [] : Seeds(quickSeeds, SeedCount);
 
-    private static ulong? Only => Setting("BARNABAS_SIM_SEED") is { } seed ? (ulong)seed : null;
+    private static ulong? SingleSeed => ReadSetting("BARNABAS_SIM_SEED") is { } seed ? (ulong)seed : null;
 
-    private static int All => (int)(Setting("BARNABAS_SIM_SEEDS") ?? AllSeeds);
+    private static int SeedCount => (int)(ReadSetting("BARNABAS_SIM_SEEDS") ?? DefaultSeedCount);
 
     /// <summary>Runs the seeds, two at a time, and prints each result. Fails if any seed fails.</summary>
     public List<SeedResult> Run(IEnumerable<ulong> seeds, Func<ulong, SeedResult> run, ITestOutputHelper output)
@@ -37,7 +37,7 @@ internal sealed class SeedRange(string test, int share, int quickSeeds = 200)
         var failed = results.FindAll(result => result.Error is not null);
         Assert.True(
             failed.Count == 0,
-            $"{failed.Count} of {results.Count} seeds failed. Replay the first with: {Replay(failed.FirstOrDefault()?.Seed)}\n"
+            $"{failed.Count} of {results.Count} seeds failed. Replay the first with: {GetReplayCommand(failed.FirstOrDefault()?.Seed)}\n"
             + string.Join("\n", failed.Take(30).Select(f => $"seed {f.Seed} ({f.Scenario}): {f.Error!.Split('\n')[0]}")) + "\n"
             + string.Join("\n", failed.Take(3).Select(f => $"seed {f.Seed} ({f.Scenario}): {f.Error}\n  {f.Summary}"))
             + $"\nall failed seeds: {string.Join(' ', failed.Select(f => f.Seed))}");
@@ -47,9 +47,9 @@ internal sealed class SeedRange(string test, int share, int quickSeeds = 200)
     /// <summary>
     /// Fails if a run was too short, or if a kind of fault occurred less than once per ten seeds. Such a campaign would prove little.
     /// </summary>
-    public static void CheckFloors(List<SeedResult> results, int stepsMin, params string[] kinds)
+    public static void CheckCoverage(List<SeedResult> results, int minSteps, params string[] kinds)
     {
-        Assert.All(results, result => Assert.True(result.Steps >= stepsMin, $"seed {result.Seed}: only {result.Steps} steps"));
+        Assert.All(results, result => Assert.True(result.Steps >= minSteps, $"seed {result.Seed}: only {result.Steps} steps"));
         foreach (var kind in results.Count < 50 ? [] : kinds)
         {
             var count = results.Sum(result => result.Faults.GetValueOrDefault(kind));
@@ -57,12 +57,12 @@ internal sealed class SeedRange(string test, int share, int quickSeeds = 200)
         }
     }
 
-    private string Replay(ulong? seed) =>
+    private string GetReplayCommand(ulong? seed) =>
         $"BARNABAS_SIM_SEED={seed} ./test --only simulation --filter FullyQualifiedName~{test}.";
 
     private IEnumerable<ulong> Seeds(int from, int to) =>
-        Enumerable.Range(from * share / 100, Math.Max(0, (to * share / 100) - (from * share / 100))).Select(seed => (ulong)seed);
+        Enumerable.Range(from * percent / 100, Math.Max(0, (to * percent / 100) - (from * percent / 100))).Select(seed => (ulong)seed);
 
-    private static long? Setting(string name) =>
+    private static long? ReadSetting(string name) =>
         long.TryParse(Environment.GetEnvironmentVariable(name), CultureInfo.InvariantCulture, out var value) ? value : null;
 }

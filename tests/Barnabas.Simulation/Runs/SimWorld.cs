@@ -17,15 +17,15 @@ namespace Barnabas.Simulation.Runs;
 /// </summary>
 internal sealed class SimWorld
 {
-    private const long HealUsMax = 60_000_000; // Longer than any wait that a client requests.
+    private const long MaxHealUs = 60_000_000; // Longer than any wait that a client requests.
     private const long SettleUs = 6_000_000; // Longer than every session and transaction timeout.
     private readonly PartitionOracles _partitions;
-    private readonly SimMachine _machine;
+    private readonly SimEnvironment _environment;
     private readonly Randomness _schedule;
     private readonly Randomness _process;
     private readonly FaultInjector _faults;
-    private readonly CoordinatorSabotage _sabotage;
-    private readonly OldProducers? _oldProducers;
+    private readonly CoordinatorBugPlanter _bugPlanter;
+    private readonly AgedProducers? _agedProducers;
     private bool _endedCleanly;
 
     public SimWorld(
@@ -33,9 +33,9 @@ internal sealed class SimWorld
     {
         var random = new Randomness(seed);
         Scenario = scenario;
-        Sent = new SentRecords { MayBeRefused = scenario.RefusesBatches };
+        Sent = new SentRecords { MayBeRejected = scenario.MayRejectBatches };
         Bug = bug;
-        _sabotage = new CoordinatorSabotage(coordinatorBug);
+        _bugPlanter = new CoordinatorBugPlanter(coordinatorBug);
         Ledger = new TransactionLedger(this);
         Shadows = new CoordinatorShadows(this);
         _partitions = new PartitionOracles(this);
@@ -43,27 +43,27 @@ internal sealed class SimWorld
         _process = random.Split();
         Events = new SimEvents(Clock);
         Disk = new SimDisk(Clock, random.Split());
-        Wire = new SimWire(Clock, Events, random.Split());
+        Wire = new SimTransport(Clock, Events, random.Split());
         Loops = new SimLoops(Clock, random.Split(), Trace);
-        var machine = new SimMachine
+        var environment = new SimEnvironment
         {
             Clock = Clock,
             Disk = Disk,
             Wire = Wire,
             Loops = Loops,
             Randomness = _process,
-            Config = SimCast.ConfigOf(scenario),
+            Config = ScenarioBuilder.CreateConfig(scenario),
             LeadsLate = scenario.LeadsLate > 0,
-            SaysTooEarlyThatItIsClean = bug == PlantedBug.CleanFlagEarly,
+            MarksCleanTooEarly = bug == PlantedBug.CleanFlagEarly,
         };
-        _machine = machine with { Shape = machine.Shape with { Log = PlantedBugs.Shape(bug, scenario.SegmentBytes) } };
+        _environment = environment with { Shape = environment.Shape with { Log = PlantedBugs.AdjustLogConfig(bug, scenario.SegmentBytes) } };
         _faults = new FaultInjector(this, random.Split());
         PlantedBugs.Prepare(bug, Disk);
-        SimCast.Join(this, random.Split());
-        _oldProducers = scenario.EpochsLeft > 0 ? new OldProducers(scenario, random.Split()) : null;
+        ScenarioBuilder.AddClients(this, random.Split());
+        _agedProducers = scenario.EpochsLeft > 0 ? new AgedProducers(scenario, random.Split()) : null;
 
         // The data directory exists durably before the first start.
-        Disk.CreateDirectory(SimMachine.DataPath);
+        Disk.CreateDirectory(SimEnvironment.DataPath);
         Disk.SyncAll();
     }
 
@@ -79,13 +79,13 @@ internal sealed class SimWorld
 
     public SimDisk Disk { get; }
 
-    public SimWire Wire { get; }
+    public SimTransport Wire { get; }
 
     public SimLoops Loops { get; }
 
     public FaultCounts Faults { get; } = new();
 
-    public MetadataWatch Metadata { get; } = new();
+    public MetadataChecker Metadata { get; } = new();
 
     public SentRecords Sent { get; }
 
@@ -96,7 +96,7 @@ internal sealed class SimWorld
     public CoordinatorShadows Shadows { get; }
 
     /// <summary>The number of repeated requests in flight.</summary>
-    public int RepeatsUnderWay { get; set; }
+    public int RepeatsInFlight { get; set; }
 
     /// <summary>The models of all partitions, including deleted ones.</summary>
     public IEnumerable<PartitionHistory> Histories => _partitions.All;
@@ -116,10 +116,10 @@ internal sealed class SimWorld
     public bool IsSettling { get; private set; }
 
     /// <summary>The kind of crash at a fault point, or null if the fault injector causes the crash.</summary>
-    public StopKind? DeathAtPoint { get; set; }
+    public StopKind? CrashKindAtPoint { get; set; }
 
     /// <summary>The number of times that the process has exited.</summary>
-    public int Life { get; private set; }
+    public int Incarnation { get; private set; }
 
     public long Steps { get; private set; }
 
@@ -128,21 +128,21 @@ internal sealed class SimWorld
     public long Fetched { get; set; }
 
     /// <summary>Whether enough has happened for a meaningful run. Otherwise the run is extended.</summary>
-    public bool HasProvedEnough =>
-        Faults.Total >= Scenario.MinFaults && Acknowledged >= 5 && Fetched >= (Scenario.IsOfCoordinators ? 2 : 3);
+    public bool HasEnoughActivity =>
+        Faults.Total >= Scenario.MinFaults && Acknowledged >= 5 && Fetched >= (Scenario.TestsCoordinators ? 2 : 3);
 
     /// <summary>Runs the whole simulation. Throws a <see cref="ViolationException"/> if an invariant is violated.</summary>
     public void Run()
     {
         FirstStart();
-        while (Steps < Scenario.Steps || (!HasProvedEnough && Steps < 4 * Scenario.Steps))
+        while (Steps < Scenario.Steps || (!HasEnoughActivity && Steps < 4 * Scenario.Steps))
         {
             Step();
-            _faults.Strike();
+            _faults.InjectFaults();
         }
 
         Heal();
-        if (Scenario.IsOfCoordinators)
+        if (Scenario.TestsCoordinators)
         {
             Settle();
         }
@@ -158,18 +158,18 @@ internal sealed class SimWorld
     /// <summary>Returns a random live topic, or null if there is none.</summary>
     public TopicModel? ChooseTopic(Randomness workload)
     {
-        var topics = Topics.FindAll(topic => !topic.IsDeleteAsked);
+        var topics = Topics.FindAll(topic => !topic.IsDeleteRequested);
         return topics.Count == 0 ? null : topics[workload.Next(topics.Count)];
     }
 
     /// <summary>Returns the model of a partition.</summary>
-    public PartitionHistory HistoryOf(Uuid topic, int partition, string name) => _partitions.HistoryOf(topic, partition, name);
+    public PartitionHistory GetHistory(Uuid topic, int partition, string name) => _partitions.GetHistory(topic, partition, name);
 
     /// <summary>Returns how often the group's offsets partition has legitimately lost its tail.</summary>
-    public int LossesOf(string group) => _partitions.LossesOf(group);
+    public int CountLosses(string group) => _partitions.CountLosses(group);
 
     /// <summary>Whether a topic may be missing, because it is being deleted or the node's disk has failed.</summary>
-    public bool MayBeGone(TopicModel topic) => topic.IsDeleteAsked || Node?.Failure is not null;
+    public bool MayBeMissing(TopicModel topic) => topic.IsDeleteRequested || Node?.Failure is not null;
 
     /// <summary>Returns the node's replica of a partition, or null.</summary>
     public Replica? FindReplica(Uuid topic, int partition) => Node?.Find(topic, partition);
@@ -177,32 +177,32 @@ internal sealed class SimWorld
     /// <summary>Ends the process and schedules the start of a new one.</summary>
     public void Restart(StopKind kind)
     {
-        if (kind == StopKind.Clean && Node is { IsOpen: true, Failure: null } node && !Disk.HasDied)
+        if (kind == StopKind.Clean && Node is { IsOpen: true, Failure: null } node && !Disk.HasCrashed)
         {
             StopCleanly(node);
         }
 
         if (Node is { } ended)
         {
-            Trace.Say(Clock.MonotonicUs, $"the process exits: {kind}{(ended.IsStopped ? ", stopped" : "")}");
-            _endedCleanly = ended.HasClosed || (_endedCleanly && !ended.HasBegun);
+            Trace.Log(Clock.MonotonicUs, $"the process exits: {kind}{(ended.IsStopped ? ", stopped" : "")}");
+            _endedCleanly = ended.HasClosed || (_endedCleanly && !ended.HasOpenedLogs);
             if (ended.HasOpened)
             {
-                Metadata.Ended(ended.Image);
+                Metadata.OnNodeExited(ended.Image);
             }
         }
 
-        var isPowerCut = kind == StopKind.PowerLoss;
-        _partitions.NodeEnded(isPowerCut);
-        Shadows.NodeEnded();
+        var isPowerLoss = kind == StopKind.PowerLoss;
+        _partitions.OnNodeExited(isPowerLoss);
+        Shadows.OnNodeExited();
         Node = null;
         Wire.ResetAll();
         Loops.Clear();
-        Disk.Restart(isPowerCut);
-        var life = ++Life;
+        Disk.Restart(isPowerLoss);
+        var incarnation = ++Incarnation;
         Events.After(1_000 + _process.Next(20_000), () =>
         {
-            if (life == Life)
+            if (incarnation == Incarnation)
             {
                 Start();
             }
@@ -215,20 +215,20 @@ internal sealed class SimWorld
         Steps++;
         try
         {
-            RunSomething();
+            RunNext();
         }
         catch (SimCrashException)
         {
             // The disk has recorded the crash, which is handled below.
         }
 
-        if (Disk.HasDied)
+        if (Disk.HasCrashed)
         {
-            Die();
+            Crash();
             return;
         }
 
-        Look();
+        CheckInvariants();
         if (Bug != PlantedBug.None)
         {
             Disk.FinishWrites();
@@ -243,18 +243,18 @@ internal sealed class SimWorld
         }
         catch (SimCrashException)
         {
-            Die();
+            Crash();
         }
     }
 
-    private void Die()
+    private void Crash()
     {
-        var kind = DeathAtPoint ?? _faults.KindOfDeath;
-        DeathAtPoint = null;
+        var kind = CrashKindAtPoint ?? _faults.CrashKind;
+        CrashKindAtPoint = null;
         Restart(kind);
     }
 
-    private void RunSomething()
+    private void RunNext()
     {
         Loops.TickDue();
         var ready = Loops.CountReady();
@@ -262,7 +262,7 @@ internal sealed class SimWorld
         {
             if (Loops.IsQuiet && Wire.IsQuiet && Node is { IsOpen: true })
             {
-                Clients.ForEach(client => (client as FetchClient)?.CheckNotForgotten());
+                Clients.ForEach(client => (client as FetchClient)?.CheckWakeUp());
             }
 
             Clock.MoveTo(Math.Min(Loops.NextUs, Events.NextUs));
@@ -288,7 +288,7 @@ internal sealed class SimWorld
             return;
         }
 
-        foreach (var replica in node.Held)
+        foreach (var replica in node.Replicas)
         {
             if (_schedule.Next(100) < Scenario.BusyShardPercent)
             {
@@ -297,65 +297,65 @@ internal sealed class SimWorld
         }
     }
 
-    private void Look()
+    private void CheckInvariants()
     {
         if (Node is not { } node)
         {
             return;
         }
 
-        node.Watch();
-        Invariant.NodeHealthy.Require(node.Bugs.Count == 0, $"a handler failed: {node.Bugs.FirstOrDefault()}");
+        node.TrackReplicas();
+        Invariant.NodeHealthy.Require(node.HandlerErrors.Count == 0, $"a handler failed: {node.HandlerErrors.FirstOrDefault()}");
         // A restart may rename a partly created or deleted directory as stray. A healthy node logs no other warning.
         Invariant.NodeHealthy.Require(
             node.Failure is not null || node.Reports.All(report => report.EndsWith("-stray", StringComparison.Ordinal)),
             $"{node.Reports.LastOrDefault()}");
-        Disk.IsLookedAt = true;
-        if (Scenario.IsOfCoordinators)
+        Disk.IsInspected = true;
+        if (Scenario.TestsCoordinators)
         {
-            Shadows.Look(node);
+            Shadows.Verify(node);
         }
 
-        _partitions.Look(node.Held, alsoWithin: Steps % 64 == 0);
-        Disk.IsLookedAt = false;
-        if (Steps % (Scenario.IsOfCoordinators ? 512 : 64) == 0)
+        _partitions.Verify(node.Replicas, includeProducerState: Steps % 64 == 0);
+        Disk.IsInspected = false;
+        if (Steps % (Scenario.TestsCoordinators ? 512 : 64) == 0)
         {
             CompareCoordinators();
         }
 
         if (Bug != PlantedBug.None)
         {
-            node.Held.ForEach(replica => PlantedBugs.AfterStep(Bug, replica));
+            node.Replicas.ForEach(replica => PlantedBugs.AfterStep(Bug, replica));
         }
 
-        _sabotage.AfterStep(node);
-        _oldProducers?.AfterStep(node);
-        _faults.LookAt(node);
+        _bugPlanter.AfterStep(node);
+        _agedProducers?.AfterStep(node);
+        _faults.RestartIfFailed(node);
     }
 
     private void CompareCoordinators()
     {
-        if (Scenario.IsOfCoordinators)
+        if (Scenario.TestsCoordinators)
         {
             Shadows.CompareFromStart();
             return;
         }
 
-        foreach (var replica in Node?.Held ?? [])
+        foreach (var replica in Node?.Replicas ?? [])
         {
-            CoordinatorWatch.Compare(replica, Loops.Host(0), Clock);
+            CoordinatorReplayChecker.Compare(replica, Loops.CreateHost(0), Clock);
         }
     }
 
     private void Start()
     {
-        Trace.Say(Clock.MonotonicUs, "a process starts");
+        Trace.Log(Clock.MonotonicUs, "a process starts");
         Invariant.CleanShutdownMarker.Require(
-            _endedCleanly || !Disk.FileExists(SimMachine.DataPath + "/.kafka_cleanshutdown"),
+            _endedCleanly || !Disk.FileExists(SimEnvironment.DataPath + "/.kafka_cleanshutdown"),
             $"the clean-shutdown file exists, but the logs were not closed");
         try
         {
-            Node = new SimNode(_machine, Opening);
+            Node = new SimNode(_environment, OnNodeOpening);
             Node.Start();
         }
         catch (StartupException e)
@@ -365,17 +365,17 @@ internal sealed class SimWorld
         catch (IOException e) when (_faults.HasFailed)
         {
             // The start fails with an error message, and the operator retries.
-            Trace.Say(Clock.MonotonicUs, e.Message);
+            Trace.Log(Clock.MonotonicUs, e.Message);
             Restart(StopKind.ProcessCrash);
         }
     }
 
-    private void Opening(SimNode node)
+    private void OnNodeOpening(SimNode node)
     {
-        Trace.Say(Clock.MonotonicUs, "the node is ready");
-        Metadata.Opened(node.Image, Topics);
-        Topics.ForEach(topic => topic.Match(node.Image));
-        node.Apis.Wrap(handler => _sabotage.Wrap(PlantedBugs.Wrap(Bug, handler), node));
+        Trace.Log(Clock.MonotonicUs, "the node is ready");
+        Metadata.OnNodeOpened(node.Image, Topics);
+        Topics.ForEach(topic => topic.Verify(node.Image));
+        node.Apis.Wrap(handler => _bugPlanter.Wrap(PlantedBugs.Wrap(Bug, handler), node));
     }
 
     private void StopCleanly(SimNode node)
@@ -393,21 +393,21 @@ internal sealed class SimWorld
     {
         IsHealing = true;
         _faults.Stop();
-        if (Scenario.IsOfCoordinators)
+        if (Scenario.TestsCoordinators)
         {
             // Long polls would only prolong the run.
             Clients.ForEach(client => (client as FetchClient)?.Break());
         }
 
-        var (giveUpUs, startsBefore) = (Clock.MonotonicUs + HealUsMax, Life);
-        while (!Clients.TrueForAll(client => client.IsDone) || RepeatsUnderWay > 0
-            || Node is not { IsOpen: true } node || !node.Held.TrueForAll(ShowsAll))
+        var (deadlineUs, startsBefore) = (Clock.MonotonicUs + MaxHealUs, Incarnation);
+        while (!Clients.TrueForAll(client => client.IsDone) || RepeatsInFlight > 0
+            || Node is not { IsOpen: true } node || !node.Replicas.TrueForAll(IsFullyCommitted))
         {
             Invariant.Progress.Require(
-                Clock.MonotonicUs < giveUpUs, $"still unfinished after the faults stopped: {Unfinished()}");
+                Clock.MonotonicUs < deadlineUs, $"still unfinished after the faults stopped: {DescribeUnfinished()}");
 
             // A node that fails at every start would otherwise restart thousands of times before the deadline.
-            Invariant.Restartable.Require(Life - startsBefore < 20, $"the node keeps exiting after the faults stopped: {Node?.Failure}");
+            Invariant.Restartable.Require(Incarnation - startsBefore < 20, $"the node keeps exiting after the faults stopped: {Node?.Failure}");
             Step();
         }
     }
@@ -419,17 +419,17 @@ internal sealed class SimWorld
         var untilUs = Clock.MonotonicUs + SettleUs;
         while (Clock.MonotonicUs < untilUs || !Shadows.IsSettled)
         {
-            Invariant.Progress.Require(Clock.MonotonicUs < untilUs + HealUsMax, $"still active after all timeouts: {Shadows.Unsettled()}");
+            Invariant.Progress.Require(Clock.MonotonicUs < untilUs + MaxHealUs, $"still active after all timeouts: {Shadows.DescribeActive()}");
             Step();
         }
 
         Ledger.CheckAll();
     }
 
-    private string Unfinished() => string.Join(
+    private string DescribeUnfinished() => string.Join(
         ", ", Clients.Where(client => !client.IsDone).Select(client => $"{client}")
-            .Concat((Node?.Held ?? []).Where(replica => !ShowsAll(replica)).Select(replica => $"{replica.Partition} has uncommitted records")));
+            .Concat((Node?.Replicas ?? []).Where(replica => !IsFullyCommitted(replica)).Select(replica => $"{replica.Partition} has uncommitted records")));
 
     // The node is the only ISR member, so its high watermark must reach the log end offset.
-    private static bool ShowsAll(Replica replica) => replica.View.HighWatermark == replica.View.LogEndOffset;
+    private static bool IsFullyCommitted(Replica replica) => replica.View.HighWatermark == replica.View.LogEndOffset;
 }

@@ -10,7 +10,7 @@ internal sealed class SimClock : IClock
 {
     private const long StartMs = 1_700_000_000_000;
     private const long Million = 1_000_000;
-    private readonly SimClock? _world;
+    private readonly SimClock? _reference;
     private readonly long _usPerSecond = Million;
     private long _wallShiftMs, _nowUs = 1_000_000;
 
@@ -20,18 +20,18 @@ internal sealed class SimClock : IClock
     }
 
     /// <summary>Creates a host's clock, which follows the reference clock and has its own wall-clock offset.</summary>
-    /// <param name="world">The reference clock.</param>
+    /// <param name="reference">The reference clock.</param>
     /// <param name="driftPpm">The microseconds that the clock gains per reference second. May be negative.</param>
-    public SimClock(SimClock world, int driftPpm = 0) => (_world, _usPerSecond) = (world, Million + driftPpm);
+    public SimClock(SimClock reference, int driftPpm = 0) => (_reference, _usPerSecond) = (reference, Million + driftPpm);
 
     /// <inheritdoc/>
     public long WallMs => StartMs + (MonotonicUs / 1000) + _wallShiftMs;
 
     /// <inheritdoc/>
-    public long MonotonicUs => _world is null ? _nowUs : _world._nowUs * _usPerSecond / Million;
+    public long MonotonicUs => _reference is null ? _nowUs : _reference._nowUs * _usPerSecond / Million;
 
     /// <summary>Converts a time of this clock to reference time. Returns <see cref="long.MaxValue"/> for an unreachable time.</summary>
-    public long TrueUsOf(long us) => us > long.MaxValue / Million / 2 ? long.MaxValue : ((us * Million) + _usPerSecond - 1) / _usPerSecond;
+    public long ToReferenceUs(long us) => us > long.MaxValue / Million / 2 ? long.MaxValue : ((us * Million) + _usPerSecond - 1) / _usPerSecond;
 
     /// <summary>Advances the clock. Does nothing if the time has passed.</summary>
     public void MoveTo(long us) => _nowUs = Math.Max(_nowUs, us);

@@ -8,7 +8,7 @@ namespace Barnabas.Simulation.Seams;
 /// file's last writes are missing or torn, and a directory's last changes are undone. Owned by the world, and outlives the simulated
 /// process.
 /// </summary>
-internal sealed class SimDisk(SimClock clock, Randomness disk) : IDisk
+internal sealed class SimDisk(SimClock clock, Randomness random) : IDisk
 {
     private readonly HashSet<string> _locks = new(StringComparer.Ordinal);
     private readonly SimFolder _root = new();
@@ -20,19 +20,19 @@ internal sealed class SimDisk(SimClock clock, Randomness disk) : IDisk
     /// <summary>
     /// The number of the operation at which the process crashes, or <see cref="long.MaxValue"/>. A write is then applied partially.
     /// </summary>
-    public long DiesAtOperation { get; set; } = long.MaxValue;
+    public long CrashAtOperation { get; set; } = long.MaxValue;
 
     /// <summary>True from a crash until <see cref="Restart"/>.</summary>
-    public bool HasDied { get; private set; }
+    public bool HasCrashed { get; private set; }
 
     /// <summary>True while a checker reads the disk. Such reads are not counted and never fail.</summary>
-    public bool IsLookedAt { get; set; }
+    public bool IsInspected { get; set; }
 
     /// <summary>Called with the name and path of every operation. A non-null result fails the operation with that message.</summary>
     public Func<string, string, string?> Fault { get; set; } = (_, _) => null;
 
     /// <summary>Returns the duration of an operation in microseconds.</summary>
-    public Func<string, int> TakesUs { get; set; } = _ => 0;
+    public Func<string, int> GetLatencyUs { get; set; } = _ => 0;
 
     /// <summary>A planted bug: selects the paths whose syncs succeed without effect.</summary>
     public Func<string, bool> SkipsSync { get; set; } = _ => false;
@@ -44,7 +44,7 @@ internal sealed class SimDisk(SimClock clock, Randomness disk) : IDisk
     public Func<string, byte[], byte[]> Rewrites { get; set; } = (_, bytes) => bytes;
 
     /// <summary>A planted bug: replaces the length to which a file is truncated.</summary>
-    public Func<string, long, long> CutsTo { get; set; } = (_, length) => length;
+    public Func<string, long, long> TruncatesTo { get; set; } = (_, length) => length;
 
     private List<Action> DelayedWrites { get; } = [];
 
@@ -59,32 +59,32 @@ internal sealed class SimDisk(SimClock clock, Randomness disk) : IDisk
     }
 
     /// <summary>Releases the locks and files of an exited process.</summary>
-    /// <param name="isPowerCut">Whether to discard unsynced data too.</param>
-    public void Restart(bool isPowerCut)
+    /// <param name="isPowerLoss">Whether to discard unsynced data too.</param>
+    public void Restart(bool isPowerLoss)
     {
         _locks.Clear();
         _epoch++;
         DelayedWrites.Clear();
-        HasDied = false;
-        DiesAtOperation = long.MaxValue;
-        if (isPowerCut)
+        HasCrashed = false;
+        CrashAtOperation = long.MaxValue;
+        if (isPowerLoss)
         {
-            _root.CutPower(disk);
+            _root.LosePower(random);
         }
     }
 
     /// <summary>Crashes the process between two operations.</summary>
-    public void Die(string where)
+    public void Crash(string location)
     {
-        HasDied = true;
-        throw new SimCrashException(where);
+        HasCrashed = true;
+        throw new SimCrashException(location);
     }
 
     /// <inheritdoc/>
     public IDiskFile Open(string path, FileOpen mode)
     {
         Begin("open", path);
-        var (folder, name) = Parent(path);
+        var (folder, name) = GetParent(path);
         var node = folder.Find(name);
         if (node is SimFolder)
         {
@@ -120,7 +120,7 @@ internal sealed class SimDisk(SimClock clock, Randomness disk) : IDisk
     {
         Begin("mkdir", path);
         var folder = _root;
-        foreach (var name in Names(path))
+        foreach (var name in SplitPath(path))
         {
             var next = folder.Find(name);
             if (next is null)
@@ -137,7 +137,7 @@ internal sealed class SimDisk(SimClock clock, Randomness disk) : IDisk
     public IReadOnlyList<DiskEntry> List(string path)
     {
         Begin("readdir", path);
-        return [.. FolderAt(path).Entries.Select(entry => entry.Value is SimInode file
+        return [.. GetFolder(path).Entries.Select(entry => entry.Value is SimInode file
             ? new DiskEntry(entry.Key, false, file.Length, file.ModifiedMs)
             : new DiskEntry(entry.Key, true, 0, 0))];
     }
@@ -146,8 +146,8 @@ internal sealed class SimDisk(SimClock clock, Randomness disk) : IDisk
     public void Rename(string from, string to)
     {
         Begin("rename", from);
-        var (folder, name) = Parent(from);
-        var (target, newName) = Parent(to);
+        var (folder, name) = GetParent(from);
+        var (target, newName) = GetParent(to);
         if (folder.Find(name) is not { } node)
         {
             throw new FileNotFoundException($"rename {from}: no such file or directory", from);
@@ -170,7 +170,7 @@ internal sealed class SimDisk(SimClock clock, Randomness disk) : IDisk
         Begin("unlink", path);
         if (Find(path) is SimInode)
         {
-            var (folder, name) = Parent(path);
+            var (folder, name) = GetParent(path);
             folder.Set(name, null);
         }
     }
@@ -186,8 +186,8 @@ internal sealed class SimDisk(SimClock clock, Randomness disk) : IDisk
                 folder.Set(name, null);
             }
 
-            var (parent, own) = Parent(path);
-            parent.Set(own, null);
+            var (parent, directoryName) = GetParent(path);
+            parent.Set(directoryName, null);
         }
     }
 
@@ -195,7 +195,7 @@ internal sealed class SimDisk(SimClock clock, Randomness disk) : IDisk
     public void SyncDirectory(string path)
     {
         Begin("fsync", path);
-        var folder = FolderAt(path);
+        var folder = GetFolder(path);
         if (!SkipsSync(path))
         {
             folder.Sync();
@@ -203,7 +203,7 @@ internal sealed class SimDisk(SimClock clock, Randomness disk) : IDisk
     }
 
     /// <inheritdoc/>
-    public (long FreeBytes, long TotalBytes) Space(string path) => (1L << 40, 1L << 41);
+    public (long FreeBytes, long TotalBytes) GetSpace(string path) => (1L << 40, 1L << 41);
 
     /// <inheritdoc/>
     public IDisposable? TryLock(string path)
@@ -216,35 +216,35 @@ internal sealed class SimDisk(SimClock clock, Randomness disk) : IDisk
 
         if (Find(path) is null)
         {
-            var (folder, name) = Parent(path);
+            var (folder, name) = GetParent(path);
             folder.Set(name, new SimInode());
         }
 
-        return new Held(this, path);
+        return new FileLock(this, path);
     }
 
     /// <summary>Counts an operation, and injects a crash or an error if one is due.</summary>
     /// <param name="operation">The operation's name.</param>
     /// <param name="path">The path that it acts on.</param>
-    /// <param name="dying">Applies the part of the operation that takes effect if the process crashes during it.</param>
-    internal void Begin(string operation, string path, Action<Randomness>? dying = null)
+    /// <param name="onCrash">Applies the part of the operation that takes effect if the process crashes during it.</param>
+    internal void Begin(string operation, string path, Action<Randomness>? onCrash = null)
     {
-        if (IsLookedAt)
+        if (IsInspected)
         {
             return;
         }
 
-        if (HasDied)
+        if (HasCrashed)
         {
             throw new SimCrashException("an earlier operation");
         }
 
         Operations++;
-        clock.MoveTo(clock.MonotonicUs + TakesUs(operation));
-        if (Operations >= DiesAtOperation)
+        clock.MoveTo(clock.MonotonicUs + GetLatencyUs(operation));
+        if (Operations >= CrashAtOperation)
         {
-            HasDied = true;
-            dying?.Invoke(disk);
+            HasCrashed = true;
+            onCrash?.Invoke(random);
             throw new SimCrashException($"{operation} {path}");
         }
 
@@ -263,16 +263,16 @@ internal sealed class SimDisk(SimClock clock, Randomness disk) : IDisk
         }
     }
 
-    internal void Later(Action write) => DelayedWrites.Add(write);
+    internal void DelayWrite(Action write) => DelayedWrites.Add(write);
 
     internal long NowMs => clock.WallMs;
 
-    private static string[] Names(string path) => path.Split('/', StringSplitOptions.RemoveEmptyEntries);
+    private static string[] SplitPath(string path) => path.Split('/', StringSplitOptions.RemoveEmptyEntries);
 
     private SimEntry? Find(string path)
     {
         SimEntry? node = _root;
-        foreach (var name in Names(path))
+        foreach (var name in SplitPath(path))
         {
             node = (node as SimFolder)?.Find(name);
         }
@@ -280,25 +280,25 @@ internal sealed class SimDisk(SimClock clock, Randomness disk) : IDisk
         return node;
     }
 
-    private SimFolder FolderAt(string path) =>
+    private SimFolder GetFolder(string path) =>
         Find(path) as SimFolder ?? throw new DirectoryNotFoundException($"{path}: no such directory");
 
-    private (SimFolder Folder, string Name) Parent(string path)
+    private (SimFolder Folder, string Name) GetParent(string path)
     {
         var at = path.TrimEnd('/').LastIndexOf('/');
-        return (FolderAt(path[..Math.Max(0, at)]), path[(at + 1)..]);
+        return (GetFolder(path[..Math.Max(0, at)]), path[(at + 1)..]);
     }
 
     /// <summary>A lock that lasts until it is disposed or its process exits.</summary>
-    private sealed class Held(SimDisk disk, string path) : IDisposable
+    private sealed class FileLock(SimDisk random, string path) : IDisposable
     {
-        private readonly long _taken = disk._epoch;
+        private readonly long _taken = random._epoch;
 
         public void Dispose()
         {
-            if (_taken == disk._epoch)
+            if (_taken == random._epoch)
             {
-                disk._locks.Remove(path);
+                random._locks.Remove(path);
             }
         }
     }

@@ -19,11 +19,11 @@ internal sealed class SimFile(SimDisk disk, SimInode inode, string path, long ep
     {
         disk.CheckEpoch(epoch);
         var copy = disk.Rewrites(path, bytes.ToArray());
-        disk.Begin("write", path, dying => inode.Write(copy.AsSpan(0, dying.Next(copy.Length + 1)), position, disk.Operations));
+        disk.Begin("write", path, random => inode.Write(copy.AsSpan(0, random.Next(copy.Length + 1)), position, disk.Operations));
         inode.ModifiedMs = disk.NowMs;
         if (disk.DelaysWrite(path))
         {
-            disk.Later(() => inode.Write(copy, position, disk.Operations));
+            disk.DelayWrite(() => inode.Write(copy, position, disk.Operations));
         }
         else
         {
@@ -48,7 +48,7 @@ internal sealed class SimFile(SimDisk disk, SimInode inode, string path, long ep
     {
         disk.CheckEpoch(epoch);
         disk.Begin("truncate", path);
-        inode.Truncate(disk.CutsTo(path, length), disk.Operations);
+        inode.Truncate(disk.TruncatesTo(path, length), disk.Operations);
     }
 
     /// <inheritdoc/>

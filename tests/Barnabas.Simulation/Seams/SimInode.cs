@@ -56,20 +56,20 @@ internal sealed class SimInode : SimEntry
     /// <summary>Adds the sequence numbers of the unsynced changes to the list.</summary>
     public void AddUnsynced(List<long> numbers) => numbers.AddRange(_unsynced.Select(change => change.Number));
 
-    /// <summary>Applies a power loss. Keeps the changes before number <paramref name="cut"/>, and possibly a part of that change.</summary>
-    public void CutPower(long cut, Randomness disk)
+    /// <summary>Applies a power loss. Keeps the changes before number <paramref name="firstLost"/>, and possibly a part of that change.</summary>
+    public void LosePower(long firstLost, Randomness random)
     {
         var bytes = _durable.AsSpan().ToArray();
         var length = bytes.Length;
         foreach (var change in _unsynced)
         {
-            if (change.Number < cut)
+            if (change.Number < firstLost)
             {
                 Apply(ref bytes, ref length, change, change.Bytes?.Length ?? 0);
             }
-            else if (change.Number == cut && change.Bytes is { Length: > 0 })
+            else if (change.Number == firstLost && change.Bytes is { Length: > 0 })
             {
-                Tear(ref bytes, ref length, change, disk);
+                Tear(ref bytes, ref length, change, random);
             }
         }
 
@@ -80,10 +80,10 @@ internal sealed class SimInode : SimEntry
     }
 
     // The last write may be partial, and the file may have grown to its full length with zeros in place of the remainder.
-    private static void Tear(ref byte[] bytes, ref int length, Change change, Randomness disk)
+    private static void Tear(ref byte[] bytes, ref int length, Change change, Randomness random)
     {
-        Apply(ref bytes, ref length, change, disk.Next(change.Bytes!.Length));
-        if (disk.Chance(0.3))
+        Apply(ref bytes, ref length, change, random.Next(change.Bytes!.Length));
+        if (random.Chance(0.3))
         {
             Apply(ref bytes, ref length, new Change(0, Math.Max(length, change.Position + change.Bytes.Length), null), 0);
         }
@@ -135,10 +135,10 @@ internal sealed class SimFolder : SimEntry
     public SimEntry? Find(string name) => _entries.GetValueOrDefault(name);
 
     /// <summary>Adds or replaces an entry, or removes it if the node is null.</summary>
-    public void Set(string name, SimEntry? node) => Do((name, node, null));
+    public void Set(string name, SimEntry? node) => Record((name, node, null));
 
     /// <summary>Renames an entry, replacing any entry with the new name.</summary>
-    public void Rename(string from, string to) => Do((to, _entries[from], from));
+    public void Rename(string from, string to) => Record((to, _entries[from], from));
 
     public void Sync()
     {
@@ -163,9 +163,9 @@ internal sealed class SimFolder : SimEntry
     /// Applies a power loss. Keeps a prefix of the directory's changes, and a prefix of the writes across all of its files. Losing an
     /// earlier write while keeping a later one would be indistinguishable from corruption.
     /// </summary>
-    public void CutPower(Randomness disk)
+    public void LosePower(Randomness random)
     {
-        var kept = disk.Next(_unsynced.Count + 1);
+        var kept = random.Next(_unsynced.Count + 1);
         foreach (var change in _unsynced.Take(kept))
         {
             Apply(_durable, change);
@@ -177,15 +177,15 @@ internal sealed class SimFolder : SimEntry
         var files = _entries.Values.OfType<SimInode>().ToList();
         files.ForEach(file => file.AddUnsynced(numbers));
         numbers.Sort();
-        var at = disk.Next(numbers.Count + 1);
-        files.ForEach(file => file.CutPower(at < numbers.Count ? numbers[at] : long.MaxValue, disk));
+        var at = random.Next(numbers.Count + 1);
+        files.ForEach(file => file.LosePower(at < numbers.Count ? numbers[at] : long.MaxValue, random));
         foreach (var folder in _entries.Values.OfType<SimFolder>())
         {
-            folder.CutPower(disk);
+            folder.LosePower(random);
         }
     }
 
-    private void Do((string Name, SimEntry? Node, string? From) change)
+    private void Record((string Name, SimEntry? Node, string? From) change)
     {
         _unsynced.Add(change);
         Apply(_entries, change);

@@ -36,24 +36,24 @@ internal sealed class SimLoops(SimClock clock, Randomness schedule, Trace trace)
                 next = Math.Min(next, loop.NextDueUs);
             }
 
-            return clock.TrueUsOf(Math.Max(next, StillUntilUs));
+            return clock.ToReferenceUs(Math.Max(next, PausedUntilUs));
         }
     }
 
     /// <summary>Creates a loop host that delays some turns by up to the given time.</summary>
-    public ILoopHost Host(long delayUsMax) => new SimHost(this, delayUsMax);
+    public ILoopHost CreateHost(long maxDelayUs) => new SimLoopHost(this, maxDelayUs);
 
     /// <summary>Multiplies the delay of turns that may block, to simulate a slow disk.</summary>
     public int Slowness { get; set; } = 1;
 
     /// <summary>The process is paused until this time.</summary>
-    public long StillUntilUs { get; set; }
+    public long PausedUntilUs { get; set; }
 
     /// <summary>Returns the number of loops that can run now.</summary>
     public int CountReady()
     {
         var nowUs = clock.MonotonicUs;
-        if (nowUs < StillUntilUs)
+        if (nowUs < PausedUntilUs)
         {
             return 0;
         }
@@ -101,7 +101,7 @@ internal sealed class SimLoops(SimClock clock, Randomness schedule, Trace trace)
                 var loop = _scheduled[i].Loop;
                 _scheduled.RemoveAt(i);
                 Turns++;
-                trace.Note(loop.Name, nowUs);
+                trace.AddToHash(loop.Name, nowUs);
                 before(loop);
                 loop.RunTurn();
                 return;
@@ -114,13 +114,13 @@ internal sealed class SimLoops(SimClock clock, Randomness schedule, Trace trace)
     {
         _scheduled.Clear();
         _timed.Clear();
-        (_dueUs, StillUntilUs) = (long.MaxValue, 0);
+        (_dueUs, PausedUntilUs) = (long.MaxValue, 0);
     }
 
     /// <summary>A thread or thread pool of the process.</summary>
-    private sealed class SimHost(SimLoops owner, long delayUsMax) : ILoopHost
+    private sealed class SimLoopHost(SimLoops owner, long maxDelayUs) : ILoopHost
     {
-        public void Schedule(Loop loop) => owner.Add(loop, delayUsMax);
+        public void Schedule(Loop loop) => owner.Add(loop, maxDelayUs);
 
         public void DueChanged(Loop loop)
         {
@@ -134,9 +134,9 @@ internal sealed class SimLoops(SimClock clock, Randomness schedule, Trace trace)
         }
     }
 
-    private void Add(Loop loop, long delayUsMax)
+    private void Add(Loop loop, long maxDelayUs)
     {
-        var isLate = delayUsMax > 0 && schedule.Chance(0.3);
-        _scheduled.Add((loop, clock.MonotonicUs + (isLate ? schedule.Next((int)delayUsMax * Slowness) : 0)));
+        var isLate = maxDelayUs > 0 && schedule.Chance(0.3);
+        _scheduled.Add((loop, clock.MonotonicUs + (isLate ? schedule.Next((int)maxDelayUs * Slowness) : 0)));
     }
 }

@@ -6,17 +6,17 @@ using Barnabas.Broker.Security.Tls;
 namespace Barnabas.Simulation.Seams;
 
 /// <summary>
-/// Both ends of one connection. The server uses it as an <see cref="IWireSocket"/> on its loop, and the world drives the client end. Owned
+/// Both ends of one connection. The server uses it as an <see cref="ITransportSocket"/> on its loop, and the world drives the client end. Owned
 /// by the transport.
 /// </summary>
-internal sealed class SimSocket : IWireSocket
+internal sealed class SimSocket : ITransportSocket
 {
-    private readonly SimWire _wire;
+    private readonly SimTransport _wire;
     private readonly Loop _loop;
     private readonly ISimPeer _peer;
     private readonly ActionTask _readable;
     private readonly List<byte> _inbox = [];
-    private IWireEvents? _events;
+    private ITransportEvents? _events;
     private bool _reading = true;
     private bool _readablePosted;
     private bool _clientHasEnded;
@@ -25,13 +25,13 @@ internal sealed class SimSocket : IWireSocket
     private long _toServerUs;
     private long _toClientUs;
 
-    public SimSocket(SimWire wire, IPEndPoint remote, Loop loop, ISimPeer peer)
+    public SimSocket(SimTransport wire, IPEndPoint remote, Loop loop, ISimPeer peer)
     {
         _wire = wire;
         _loop = loop;
         _peer = peer;
         RemoteEndPoint = remote;
-        _readable = new ActionTask(TellReadable);
+        _readable = new ActionTask(RaiseReadable);
     }
 
     /// <inheritdoc/>
@@ -41,7 +41,7 @@ internal sealed class SimSocket : IWireSocket
     public bool WasRefused => false;
 
     /// <summary>The number of pending deliveries in both directions, including writability notifications.</summary>
-    public int OnTheWay { get; private set; }
+    public int PendingDeliveries { get; private set; }
 
     /// <inheritdoc/>
     public bool Reading
@@ -55,7 +55,7 @@ internal sealed class SimSocket : IWireSocket
     }
 
     /// <summary>Attaches the server's event handler, or closes the connection if the server rejected it with null.</summary>
-    public void Begin(IWireEvents? events)
+    public void Begin(ITransportEvents? events)
     {
         _events = events;
         if (events is null)
@@ -68,17 +68,17 @@ internal sealed class SimSocket : IWireSocket
 
     /// <summary>Sends bytes from the client. They arrive later, possibly in chunks.</summary>
     /// <param name="bytes">The bytes to send.</param>
-    /// <param name="heldUpUs">An extra delay for these and all later bytes.</param>
-    public void SendToServer(ReadOnlySpan<byte> bytes, int heldUpUs = 0)
+    /// <param name="extraDelayUs">An extra delay for these and all later bytes.</param>
+    public void SendToServer(ReadOnlySpan<byte> bytes, int extraDelayUs = 0)
     {
-        _toServerUs = Math.Max(_toServerUs, _wire.Clock.MonotonicUs + heldUpUs);
+        _toServerUs = Math.Max(_toServerUs, _wire.Clock.MonotonicUs + extraDelayUs);
         while (!_closed && bytes.Length > 0)
         {
-            var piece = bytes[..Cut(bytes.Length)].ToArray();
-            bytes = bytes[piece.Length..];
+            var chunk = bytes[..PickChunkLength(bytes.Length)].ToArray();
+            bytes = bytes[chunk.Length..];
             Deliver(ref _toServerUs, () =>
             {
-                _inbox.AddRange(piece);
+                _inbox.AddRange(chunk);
                 Notify();
             });
         }
@@ -115,7 +115,7 @@ internal sealed class SimSocket : IWireSocket
     }
 
     /// <summary>Like <see cref="Reset"/>, but also frees the OpenSSL state of the exited server process.</summary>
-    public void Die()
+    public void Abort()
     {
         Reset();
         (_events as TlsSocket)?.Close();
@@ -126,13 +126,13 @@ internal sealed class SimSocket : IWireSocket
     {
         if (_closed)
         {
-            return WireResult.Broken;
+            return TransportResult.Broken;
         }
 
         var count = Math.Min(buffer.Length, _inbox.Count);
         if (count == 0)
         {
-            return _clientHasEnded ? WireResult.Ended : WireResult.WouldBlock;
+            return _clientHasEnded ? TransportResult.Ended : TransportResult.WouldBlock;
         }
 
         System.Runtime.InteropServices.CollectionsMarshal.AsSpan(_inbox)[..count].CopyTo(buffer);
@@ -145,21 +145,21 @@ internal sealed class SimSocket : IWireSocket
     {
         if (_closed)
         {
-            return WireResult.Broken;
+            return TransportResult.Broken;
         }
 
         // A full send window accepts only a part, and signals when it has space again.
-        var taken = _wire.TakenOf(bytes.Length);
+        var taken = _wire.PickAcceptedBytes(bytes.Length);
         if (taken < bytes.Length)
         {
-            var roomUs = 0L;
-            Deliver(ref roomUs, () => _loop.Post(new ActionTask(TellWritable)));
+            var writableUs = 0L;
+            Deliver(ref writableUs, () => _loop.Post(new ActionTask(RaiseWritable)));
         }
 
         if (taken > 0)
         {
-            var piece = bytes[..taken].ToArray();
-            Deliver(ref _toClientUs, () => _peer.OnBytes(piece));
+            var chunk = bytes[..taken].ToArray();
+            Deliver(ref _toClientUs, () => _peer.OnBytes(chunk));
         }
 
         return taken;
@@ -170,7 +170,7 @@ internal sealed class SimSocket : IWireSocket
     {
         var bytes = new byte[length];
         var read = file.Read(bytes, position);
-        return read == 0 ? WireResult.FileEnded : Send(bytes.AsSpan(0, read), more: false);
+        return read == 0 ? TransportResult.FileEnded : Send(bytes.AsSpan(0, read), more: false);
     }
 
     /// <inheritdoc/>
@@ -186,15 +186,15 @@ internal sealed class SimSocket : IWireSocket
         Deliver(ref _toClientUs, Reset);
     }
 
-    private int Cut(int length) => _wire.Network.Chance(0.2) ? 1 + _wire.Network.Next(length) : length;
+    private int PickChunkLength(int length) => _wire.Network.Chance(0.2) ? 1 + _wire.Network.Next(length) : length;
 
     private void Deliver(ref long lastUs, Action arrive)
     {
-        lastUs = Math.Max(lastUs, _wire.Clock.MonotonicUs + _wire.Network.Next(_wire.DelayUsMax));
-        OnTheWay++;
+        lastUs = Math.Max(lastUs, _wire.Clock.MonotonicUs + _wire.Network.Next(_wire.MaxDelayUs));
+        PendingDeliveries++;
         _wire.Events.At(lastUs, () =>
         {
-            OnTheWay--;
+            PendingDeliveries--;
             if (!_isReset)
             {
                 arrive();
@@ -211,7 +211,7 @@ internal sealed class SimSocket : IWireSocket
         }
     }
 
-    private void TellReadable()
+    private void RaiseReadable()
     {
         _readablePosted = false;
         if (!_closed)
@@ -221,7 +221,7 @@ internal sealed class SimSocket : IWireSocket
         }
     }
 
-    private void TellWritable()
+    private void RaiseWritable()
     {
         if (!_closed)
         {

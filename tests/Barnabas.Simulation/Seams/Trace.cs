@@ -6,7 +6,7 @@ namespace Barnabas.Simulation.Seams;
 internal sealed class Trace
 {
     // When a single seed is replayed, keep every line.
-    private static readonly int LinesKept = Environment.GetEnvironmentVariable("BARNABAS_SIM_SEED") is null ? 300 : int.MaxValue;
+    private static readonly int MaxLines = Environment.GetEnvironmentVariable("BARNABAS_SIM_SEED") is null ? 300 : int.MaxValue;
     private readonly Queue<string> _lines = new();
 
     /// <summary>The FNV-1a hash of all events so far.</summary>
@@ -16,9 +16,9 @@ internal sealed class Trace
     public IEnumerable<string> Lines => _lines;
 
     /// <summary>Records a frequent event in the hash only.</summary>
-    public void Note(string what, long number)
+    public void AddToHash(string text, long number)
     {
-        foreach (var letter in what)
+        foreach (var letter in text)
         {
             Add(letter);
         }
@@ -27,11 +27,11 @@ internal sealed class Trace
     }
 
     /// <summary>Records an event in the hash and as a line for failure messages.</summary>
-    public void Say(long nowUs, string line)
+    public void Log(long nowUs, string line)
     {
-        Note(line, nowUs);
+        AddToHash(line, nowUs);
         _lines.Enqueue($"{nowUs / 1000.0,12:F3} ms  {line}");
-        if (_lines.Count > LinesKept)
+        if (_lines.Count > MaxLines)
         {
             _lines.Dequeue();
         }

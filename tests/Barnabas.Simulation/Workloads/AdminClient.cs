@@ -9,11 +9,11 @@ namespace Barnabas.Simulation.Workloads;
 /// <summary>Creates and deletes topics and changes their retention, one request at a time. Owned by the world.</summary>
 internal sealed class AdminClient(SimWorld world, string name, Randomness workload) : SimClient(world, name, workload)
 {
-    private bool _waits;
+    private bool _isWaiting;
     private int _nextTopic;
 
     /// <inheritdoc/>
-    public override bool IsDone => !_waits;
+    public override bool IsDone => !_isWaiting;
 
     /// <inheritdoc/>
     protected override int ThinkUs() => World.Topics.Count == 0 ? Random.Next(2_000) : Random.Next(60_000);
@@ -21,12 +21,12 @@ internal sealed class AdminClient(SimWorld world, string name, Randomness worklo
     /// <inheritdoc/>
     protected override void Act()
     {
-        if (_waits || World.IsHealing)
+        if (_isWaiting || World.IsHealing)
         {
             return;
         }
 
-        var topics = World.Topics.Where(topic => !topic.IsDeleteAsked).ToList();
+        var topics = World.Topics.Where(topic => !topic.IsDeleteRequested).ToList();
         if (topics.Count < World.Scenario.Topics)
         {
             Create(NextName());
@@ -42,11 +42,11 @@ internal sealed class AdminClient(SimWorld world, string name, Randomness worklo
     }
 
     /// <inheritdoc/>
-    protected override void OnDisconnected() => _waits = false;
+    protected override void OnDisconnected() => _isWaiting = false;
 
     private void Create(string topic)
     {
-        _waits = true;
+        _isWaiting = true;
         var partitions = 1 + Random.Next(3);
         var flushes = Random.Next(100) < World.Scenario.FlushOnAckPercent;
         var isCompacted = Random.Next(100) < World.Scenario.CompactedPercent;
@@ -71,9 +71,9 @@ internal sealed class AdminClient(SimWorld world, string name, Randomness worklo
         };
         Call<CreateTopicsResponse>(request, 7, reply =>
         {
-            _waits = false;
+            _isWaiting = false;
             var result = reply.Topics[0];
-            if (IsTaken(result.ErrorCode, $"creating {topic}"))
+            if (HandleError(result.ErrorCode, $"creating {topic}"))
             {
                 World.Topics.Add(new TopicModel(topic, result.TopicId, partitions, flushes) { IsCompacted = isCompacted });
             }
@@ -83,20 +83,20 @@ internal sealed class AdminClient(SimWorld world, string name, Randomness worklo
     // Some topics reuse the name of a deleted topic.
     private string NextName()
     {
-        var again = $"{TopicModel.AgainPrefix}{Random.Next(2)}";
-        var isFree = World.Topics.TrueForAll(topic => topic.Name != again || topic.IsDeleted);
-        return isFree && Random.Chance(0.5) ? again : $"topic{_nextTopic++}";
+        var reusedName = $"{TopicModel.ReusedNamePrefix}{Random.Next(2)}";
+        var isFree = World.Topics.TrueForAll(topic => topic.Name != reusedName || topic.IsDeleted);
+        return isFree && Random.Chance(0.5) ? reusedName : $"topic{_nextTopic++}";
     }
 
     private void Delete(TopicModel topic)
     {
-        _waits = true;
-        topic.IsDeleteAsked = true;
+        _isWaiting = true;
+        topic.IsDeleteRequested = true;
         var request = new DeleteTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = null, TopicId = topic.Id }] };
         Call<DeleteTopicsResponse>(request, 6, reply =>
         {
-            _waits = false;
-            topic.IsDeleted |= IsTaken(reply.Responses[0].ErrorCode, $"deleting {topic.Name}");
+            _isWaiting = false;
+            topic.IsDeleted |= HandleError(reply.Responses[0].ErrorCode, $"deleting {topic.Name}");
             if (topic.IsDeleted && topic.NeedsId && !World.IsHealing)
             {
                 // Recreate the topic while the node is still deleting the old one.
@@ -107,7 +107,7 @@ internal sealed class AdminClient(SimWorld world, string name, Randomness worklo
 
     private void SetRetention(TopicModel topic)
     {
-        _waits = true;
+        _isWaiting = true;
         topic.RetentionBytes = null;
         var value = Random.Chance(0.3) ? "-1" : $"{1_000 + Random.Next(9_000)}";
         var request = new IncrementalAlterConfigsRequest
@@ -124,20 +124,20 @@ internal sealed class AdminClient(SimWorld world, string name, Randomness worklo
         };
         Call<IncrementalAlterConfigsResponse>(request, 1, reply =>
         {
-            _waits = false;
-            if (IsTaken(reply.Responses[0].ErrorCode, $"configuring {topic.Name}"))
+            _isWaiting = false;
+            if (HandleError(reply.Responses[0].ErrorCode, $"configuring {topic.Name}"))
             {
                 topic.RetentionBytes = value;
             }
         });
     }
 
-    private bool IsTaken(ErrorCode error, string what)
+    private bool HandleError(ErrorCode error, string description)
     {
         Invariant.ExpectedErrors.Require(
             error is ErrorCode.None or ErrorCode.NotController or ErrorCode.KafkaStorageError
-                || (error == ErrorCode.TopicAlreadyExists && what.Contains(TopicModel.AgainPrefix, StringComparison.Ordinal)),
-            $"{Name}: {error} for {what}");
+                || (error == ErrorCode.TopicAlreadyExists && description.Contains(TopicModel.ReusedNamePrefix, StringComparison.Ordinal)),
+            $"{Name}: {error} for {description}");
         return error == ErrorCode.None;
     }
 }

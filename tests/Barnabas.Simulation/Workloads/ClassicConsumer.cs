@@ -15,8 +15,8 @@ internal sealed class ClassicConsumer : OwnerClient
     private readonly bool _isCooperative;
     private readonly string[] _protocols;
     private bool _mustJoin = true;
-    private int _patienceMs;
-    private long _countedUntilUs;
+    private int _timeoutMs;
+    private long _memberUntilUs;
 
     public ClassicConsumer(SimWorld world, string name, OwnershipModel group, bool isCooperative, Randomness workload)
         : base(world, name, group, workload)
@@ -36,7 +36,7 @@ internal sealed class ClassicConsumer : OwnerClient
         if (Random.Chance(0.2))
         {
             // Simulate a crash of the consumer's process.
-            Forget();
+            Reset();
         }
     }
 
@@ -55,25 +55,25 @@ internal sealed class ClassicConsumer : OwnerClient
 
         if (_mustJoin)
         {
-            Enter();
+            Join();
         }
         else if (Random.Chance(0.02))
         {
             Leave();
         }
-        else if (Wanted is not null && Random.Chance(0.3))
+        else if (Target is not null && Random.Chance(0.3))
         {
-            GiveUp();
+            Revoke();
             _mustJoin = true;
         }
         else
         {
-            Beat();
+            Heartbeat();
         }
     }
 
     /// <inheritdoc/>
-    protected override bool HeedAsMember(ErrorCode error)
+    protected override bool HandleMemberError(ErrorCode error)
     {
         switch (error)
         {
@@ -86,7 +86,7 @@ internal sealed class ClassicConsumer : OwnerClient
                 _mustJoin = true;
                 return true;
             case ErrorCode.UnknownMemberId or ErrorCode.FencedInstanceId or ErrorCode.GroupIdNotFound:
-                Forget();
+                Reset();
                 return true;
             default:
                 return false;
@@ -94,24 +94,24 @@ internal sealed class ClassicConsumer : OwnerClient
     }
 
     /// <inheritdoc/>
-    protected override void Forget()
+    protected override void Reset()
     {
-        base.Forget();
+        base.Reset();
         MemberId = "";
         _mustJoin = true;
     }
 
-    private void Beat()
+    private void Heartbeat()
     {
         var sentUs = World.Clock.MonotonicUs;
-        Ask<HeartbeatResponse>(
+        SendRequest<HeartbeatResponse>(
             new HeartbeatRequest { GroupId = Group.Name, GenerationId = Epoch, MemberId = MemberId, GroupInstanceId = Instance }, 4,
             reply =>
             {
                 // A heartbeat does not extend the deadline while a revocation is pending.
-                if (Heed(reply.ErrorCode, "a heartbeat") && Wanted is null)
+                if (HandleError(reply.ErrorCode, "a heartbeat") && Target is null)
                 {
-                    _countedUntilUs = sentUs + (_patienceMs * 1000L);
+                    _memberUntilUs = sentUs + (_timeoutMs * 1000L);
                 }
             }, repeatable: true);
     }
@@ -122,11 +122,11 @@ internal sealed class ClassicConsumer : OwnerClient
         {
             GroupId = Group.Name, Members = [new() { MemberId = MemberId, GroupInstanceId = Instance }],
         };
-        Forget();
-        Ask<LeaveGroupResponse>(request, 5, reply => Heed(reply.ErrorCode, "leaving"));
+        Reset();
+        SendRequest<LeaveGroupResponse>(request, 5, reply => HandleError(reply.ErrorCode, "leaving"));
     }
 
-    private void Enter()
+    private void Join()
     {
         var topics = ChooseTopics(0.85);
         if (topics.Count == 0)
@@ -136,14 +136,14 @@ internal sealed class ClassicConsumer : OwnerClient
 
         if (_isCooperative)
         {
-            GiveUp();
+            Revoke();
         }
         else
         {
             LoseAll();
         }
 
-        var said = ClassicLeader.Subscribe(
+        var subscription = ClassicAssignor.Subscribe(
             topics, Owned.Select(at => (World.Topics.Find(topic => topic.Id == at.Topic)!.Name, at.Partition)), Epoch);
         var request = new JoinGroupRequest
         {
@@ -153,36 +153,36 @@ internal sealed class ClassicConsumer : OwnerClient
             ProtocolType = "consumer",
             SessionTimeoutMs = 800 + Random.Next(1_000),
             RebalanceTimeoutMs = 600 + Random.Next(1_500),
-            Protocols = [.. _protocols.Select(name => new JoinGroupRequest.JoinGroupRequestProtocol { Name = name, Metadata = said })],
+            Protocols = [.. _protocols.Select(name => new JoinGroupRequest.JoinGroupRequestProtocol { Name = name, Metadata = subscription })],
         };
         var sentUs = World.Clock.MonotonicUs;
-        Ask<JoinGroupResponse>(request, 9, reply =>
+        SendRequest<JoinGroupResponse>(request, 9, reply =>
         {
             if (reply.ErrorCode == ErrorCode.MemberIdRequired)
             {
                 MemberId = reply.MemberId;
             }
-            else if (Heed(reply.ErrorCode, $"joining with {Owned.Count} partitions"))
+            else if (HandleError(reply.ErrorCode, $"joining with {Owned.Count} partitions"))
             {
-                Joined(reply);
-                _patienceMs = Math.Min(request.SessionTimeoutMs, request.RebalanceTimeoutMs);
-                _countedUntilUs = sentUs + (_patienceMs * 1000L);
+                OnJoined(reply);
+                _timeoutMs = Math.Min(request.SessionTimeoutMs, request.RebalanceTimeoutMs);
+                _memberUntilUs = sentUs + (_timeoutMs * 1000L);
             }
         });
     }
 
-    private void Joined(JoinGroupResponse reply)
+    private void OnJoined(JoinGroupResponse reply)
     {
         // Without a group leader, the coordinator computes the assignment.
-        var isLed = reply.Leader.Length > 0;
-        if (World.Clock.MonotonicUs >= _countedUntilUs || (isLed && reply.GenerationId > Epoch + 1))
+        var hasLeader = reply.Leader.Length > 0;
+        if (World.Clock.MonotonicUs >= _memberUntilUs || (hasLeader && reply.GenerationId > Epoch + 1))
         {
             // The member may have been removed in the meantime, and its partitions reassigned.
             LoseAll();
         }
 
         MemberId = reply.MemberId;
-        Epoch = isLed ? Epoch : reply.GenerationId;
+        Epoch = hasLeader ? Epoch : reply.GenerationId;
         var request = new SyncGroupRequest
         {
             GroupId = Group.Name,
@@ -194,33 +194,33 @@ internal sealed class ClassicConsumer : OwnerClient
         };
         if (reply.Members.Count > 0 && !reply.SkipAssignment)
         {
-            var topics = World.Topics.Where(topic => topic is { NeedsId: false, IsDeleteAsked: false });
-            request.Assignments.AddRange(ClassicLeader.Share(reply.Members, topics, _isCooperative));
+            var topics = World.Topics.Where(topic => topic is { NeedsId: false, IsDeleteRequested: false });
+            request.Assignments.AddRange(ClassicAssignor.Assign(reply.Members, topics, _isCooperative));
         }
 
-        Ask<SyncGroupResponse>(request, 5, answer =>
+        SendRequest<SyncGroupResponse>(request, 5, result =>
         {
-            if (Heed(answer.ErrorCode, "syncing"))
+            if (HandleError(result.ErrorCode, "syncing"))
             {
-                Synced(reply.GenerationId, isLed, answer);
+                OnSynced(reply.GenerationId, hasLeader, result);
             }
         });
     }
 
-    private void Synced(int generation, bool isLed, SyncGroupResponse reply)
+    private void OnSynced(int generation, bool hasLeader, SyncGroupResponse reply)
     {
         Epoch = generation;
         _mustJoin = false;
-        Take(ClassicLeader.Read(reply.Assignment)
+        ApplyAssignment(ClassicAssignor.Read(reply.Assignment)
             .Select(at => (World.Topics.FindLast(each => each.Name == at.Topic)!.Id, at.Partition)));
-        var keeps = Wanted!.SetEquals(Owned);
-        if (keeps || isLed)
+        var keepsAll = Target!.SetEquals(Owned);
+        if (keepsAll || hasLeader)
         {
             // A coordinator waits for revocations that it requests. It does not wait for a leader's if the group changes its protocol.
-            GiveUp();
-            _mustJoin = !keeps;
+            Revoke();
+            _mustJoin = !keepsAll;
         }
 
-        Group.Told(this);
+        Group.OnAssigned(this);
     }
 }

@@ -17,7 +17,7 @@ internal sealed class ConsumerClient : OwnerClient
     private readonly string? _assignor;
     private List<string> _names = [];
     private string? _pattern;
-    private bool _saysAll;
+    private bool _sendsFullState;
 
     public ConsumerClient(SimWorld world, string name, OwnershipModel group, Randomness workload)
         : base(world, name, group, workload) =>
@@ -31,7 +31,7 @@ internal sealed class ConsumerClient : OwnerClient
     protected override void OnDisconnected()
     {
         base.OnDisconnected();
-        _saysAll = true;
+        _sendsFullState = true;
     }
 
     /// <inheritdoc/>
@@ -39,7 +39,7 @@ internal sealed class ConsumerClient : OwnerClient
     {
         if (Epoch == 0)
         {
-            Enter();
+            Join();
         }
         else if (Random.Next(100) < World.Scenario.LeavePercent)
         {
@@ -53,96 +53,96 @@ internal sealed class ConsumerClient : OwnerClient
         {
             if (Random.Chance(0.08))
             {
-                Choose();
-                _saysAll = true;
+                ChooseSubscription();
+                _sendsFullState = true;
             }
 
-            Beat();
+            Heartbeat();
         }
     }
 
     /// <inheritdoc/>
-    protected override bool HeedAsMember(ErrorCode error)
+    protected override bool HandleMemberError(ErrorCode error)
     {
         switch (error)
         {
             case ErrorCode.StaleMemberEpoch:
                 // The response that raised the epoch was lost.
-                _saysAll = true;
+                _sendsFullState = true;
                 return true;
             case ErrorCode.FencedMemberEpoch or ErrorCode.UnknownMemberId or ErrorCode.FencedInstanceId or ErrorCode.GroupIdNotFound
                 or ErrorCode.UnreleasedInstanceId:
-                Forget();
+                Reset();
                 return true;
             default:
                 return false;
         }
     }
 
-    private void Choose()
+    private void ChooseSubscription()
     {
         _names = ChooseTopics(0.7);
         _pattern = Random.Chance(0.15) ? "topic.*" : "";
     }
 
-    private void Enter()
+    private void Join()
     {
-        Choose();
+        ChooseSubscription();
         if (_names.Count > 0)
         {
             MemberId = Random.NextUuid().ToString();
-            Beat();
+            Heartbeat();
         }
     }
 
-    private void Beat()
+    private void Heartbeat()
     {
-        if (Wanted is not null && Random.Chance(0.6))
+        if (Target is not null && Random.Chance(0.6))
         {
-            GiveUp();
+            Revoke();
         }
 
         var joins = Epoch == 0;
-        var saysAll = joins || _saysAll || Random.Chance(0.1);
-        _saysAll = false;
+        var sendsFullState = joins || _sendsFullState || Random.Chance(0.1);
+        _sendsFullState = false;
         var request = new ConsumerGroupHeartbeatRequest
         {
             GroupId = Group.Name,
             MemberId = MemberId,
             InstanceId = Instance,
             MemberEpoch = Epoch,
-            RebalanceTimeoutMs = saysAll ? 1_000 + Random.Next(1_500) : -1,
-            SubscribedTopicNames = saysAll ? _names : null,
-            SubscribedTopicRegex = saysAll ? _pattern : null,
-            ServerAssignor = saysAll ? _assignor : null,
-            TopicPartitions = joins ? [] : saysAll || Random.Chance(0.7) ? SayOwned() : null,
+            RebalanceTimeoutMs = sendsFullState ? 1_000 + Random.Next(1_500) : -1,
+            SubscribedTopicNames = sendsFullState ? _names : null,
+            SubscribedTopicRegex = sendsFullState ? _pattern : null,
+            ServerAssignor = sendsFullState ? _assignor : null,
+            TopicPartitions = joins ? [] : sendsFullState || Random.Chance(0.7) ? GetOwnedPartitions() : null,
         };
         var id = MemberId;
-        Ask<ConsumerGroupHeartbeatResponse>(request, 1, reply =>
+        SendRequest<ConsumerGroupHeartbeatResponse>(request, 1, reply =>
         {
-            if (!Heed(reply.ErrorCode, $"a heartbeat in epoch {request.MemberEpoch}"))
+            if (!HandleError(reply.ErrorCode, $"a heartbeat in epoch {request.MemberEpoch}"))
             {
                 // The coordinator may or may not have processed the heartbeat.
-                _saysAll = true;
+                _sendsFullState = true;
             }
             else if (id == MemberId)
             {
-                Heard(reply);
+                OnHeartbeatResponse(reply);
             }
         }, repeatable: request.TopicPartitions is null);
     }
 
-    private void Heard(ConsumerGroupHeartbeatResponse reply)
+    private void OnHeartbeatResponse(ConsumerGroupHeartbeatResponse reply)
     {
         Invariant.EpochsMonotonic.Require(
             reply.MemberEpoch >= Epoch, $"{Name}: the member epoch decreased from {Epoch} to {reply.MemberEpoch}");
         Epoch = reply.MemberEpoch;
         if (reply.Assignment is { } assignment)
         {
-            Take(assignment.TopicPartitions.SelectMany(topic => topic.Partitions.Select(at => (topic.TopicId, at))));
+            ApplyAssignment(assignment.TopicPartitions.SelectMany(topic => topic.Partitions.Select(at => (topic.TopicId, at))));
         }
 
-        Group.Told(this);
+        Group.OnAssigned(this);
     }
 
     private void Leave(int epoch)
@@ -151,11 +151,11 @@ internal sealed class ConsumerClient : OwnerClient
         {
             GroupId = Group.Name, MemberId = MemberId, InstanceId = Instance, MemberEpoch = epoch,
         };
-        Forget();
-        Ask<ConsumerGroupHeartbeatResponse>(request, 1, reply => Heed(reply.ErrorCode, "leaving"));
+        Reset();
+        SendRequest<ConsumerGroupHeartbeatResponse>(request, 1, reply => HandleError(reply.ErrorCode, "leaving"));
     }
 
-    private List<OwnedTopic> SayOwned() =>
+    private List<OwnedTopic> GetOwnedPartitions() =>
         [.. Owned.GroupBy(at => at.Topic).OrderBy(topic => topic.Key.ToString(), StringComparer.Ordinal).Select(topic => new OwnedTopic
         {
             TopicId = topic.Key, Partitions = [.. topic.Select(at => at.Partition).Order()],

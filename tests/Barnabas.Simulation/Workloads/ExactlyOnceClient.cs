@@ -13,71 +13,71 @@ namespace Barnabas.Simulation.Workloads;
 /// </summary>
 internal sealed class ExactlyOnceClient : SimClient
 {
-    private const short OlderProduce = 11, NewProduce = 12;
-    private readonly ProducerIdentity _who;
-    private readonly bool _isOlder;
+    private const short ProduceVersionV1 = 11, ProduceVersionV2 = 12;
+    private readonly ProducerIdentity _identity;
+    private readonly bool _usesV1;
     private readonly Queue<TransactionStep> _plan = new();
     private readonly Dictionary<(string Topic, int Partition), int> _sequences = [];
-    private TransactionUnit? _unit;
-    private bool _waits;
-    private bool _knowsCoordinators;
+    private TrackedTransaction? _transaction;
+    private bool _isWaiting;
+    private bool _hasCoordinators;
     private bool _lingers;
-    private bool _hasJoined;
-    private bool _beginsAnew;
+    private bool _hasAddedPartition;
+    private bool _needsNewEpoch;
     private bool _wasFenced;
     private int _timeoutMs;
-    private int _begun;
+    private int _initNumber;
     private int _number;
 
     public ExactlyOnceClient(SimWorld world, string name, ProducerEpochs epochs, string id, Randomness workload)
         : base(world, name, workload)
     {
-        _who = new ProducerIdentity(world, id, epochs);
-        _isOlder = workload.Next(100) < world.Scenario.TransactionV1Percent;
+        _identity = new ProducerIdentity(world, id, epochs);
+        _usesV1 = workload.Next(100) < world.Scenario.TransactionV1Percent;
     }
 
     /// <inheritdoc/>
-    public override bool IsDone => !_waits && _unit is null;
+    public override bool IsDone => !_isWaiting && _transaction is null;
 
     /// <inheritdoc/>
     protected override int ThinkUs() => World.IsHealing ? 100_000
-        : _unit is not null && _lingers ? Random.Next(1_500_000)
-        : Random.Next(_unit is null && Random.Chance(0.3) ? 600_000 : 20_000);
+        : _transaction is not null && _lingers ? Random.Next(1_500_000)
+        : Random.Next(_transaction is null && Random.Chance(0.3) ? 600_000 : 20_000);
 
     /// <inheritdoc/>
-    protected override void OnDisconnected() => _waits = false;
+    protected override void OnDisconnected() => _isWaiting = false;
 
     /// <inheritdoc/>
     protected override void Act()
     {
-        if (_waits || (World.IsHealing && _unit is null))
+        if (_isWaiting || (World.IsHealing && _transaction is null))
         {
             return;
         }
 
-        if (!_knowsCoordinators)
+        if (!_hasCoordinators)
         {
             FindCoordinators();
         }
-        else if (_who.ProducerId < 0)
+        else if (_identity.ProducerId < 0)
         {
-            BeginAnew();
+            InitProducerId();
         }
-        else if (_unit is null)
+        else if (_transaction is null)
         {
-            Between();
+            ActBetweenTransactions();
         }
         else if (World.IsHealing && _plan.Peek() is not TransactionStep.End)
         {
-            GiveUp();
+            Abort();
         }
         else
         {
-            Do(_unit, _plan.Peek());
+            RunStep(_transaction, _plan.Peek());
         }
     }
 
-    private void Between()
+    private void ActBetweenTransactions()
     {
         if (Random.Chance(0.3))
         {
@@ -86,17 +86,17 @@ internal sealed class ExactlyOnceClient : SimClient
         else if (Random.Chance(0.05))
         {
             // Simulate a restart of the producer.
-            _who.Forget();
+            _identity.Reset();
         }
         else
         {
-            MakePlan();
+            PlanTransaction();
         }
     }
 
-    private void MakePlan()
+    private void PlanTransaction()
     {
-        var unit = World.Ledger.Begin(_who);
+        var transaction = World.Ledger.Begin(_identity);
         _plan.Clear();
         var joined = new HashSet<(string, int)>();
         for (var i = Random.Next(5); i > 0; i--)
@@ -104,9 +104,9 @@ internal sealed class ExactlyOnceClient : SimClient
             if (World.ChooseTopic(Random) is { NeedsId: false, IsCompacted: false } topic)
             {
                 var partition = Random.Next(topic.Partitions);
-                if (_isOlder && joined.Add((topic.Name, partition)))
+                if (_usesV1 && joined.Add((topic.Name, partition)))
                 {
-                    _plan.Enqueue(new TransactionStep.Join(topic, partition));
+                    _plan.Enqueue(new TransactionStep.AddPartition(topic, partition));
                 }
 
                 _plan.Enqueue(new TransactionStep.Write(topic, partition));
@@ -115,264 +115,264 @@ internal sealed class ExactlyOnceClient : SimClient
 
         if (_plan.Count == 0 || Random.Chance(0.5))
         {
-            if (_isOlder)
+            if (_usesV1)
             {
-                _plan.Enqueue(new TransactionStep.JoinOffsets());
+                _plan.Enqueue(new TransactionStep.AddOffsets());
             }
 
-            var piece = Random.Next(GroupModel.Pieces);
-            _plan.Enqueue(new TransactionStep.Commit(piece, World.Ledger.NextOffset(TransactionLedger.GroupOf(_who.Id), piece, unit)));
+            var offsetPartition = Random.Next(GroupModel.PartitionCount);
+            _plan.Enqueue(new TransactionStep.Commit(offsetPartition, World.Ledger.NextOffset(TransactionLedger.GetGroupId(_identity.Id), offsetPartition, transaction)));
         }
 
         _plan.Enqueue(new TransactionStep.End(Random.Chance(0.65)));
         _lingers = Random.Chance(0.15);
-        _hasJoined = false;
-        _unit = unit;
+        _hasAddedPartition = false;
+        _transaction = transaction;
     }
 
     // With transaction version 1, EndTxn is invalid before a partition has been added.
-    private void GiveUp()
+    private void Abort()
     {
-        if (_isOlder && !_hasJoined)
+        if (_usesV1 && !_hasAddedPartition)
         {
-            _beginsAnew = false;
-            _unit = null;
-            _who.Forget();
+            _needsNewEpoch = false;
+            _transaction = null;
+            _identity.Reset();
             return;
         }
 
         // It is unknown which batches were written, so the next transaction needs a new epoch.
-        _beginsAnew = _isOlder;
+        _needsNewEpoch = _usesV1;
         _plan.Clear();
         _plan.Enqueue(new TransactionStep.End(IsCommit: false));
     }
 
-    private void FindCoordinators() => Ask<FindCoordinatorResponse>(
-        new FindCoordinatorRequest { KeyType = 1, CoordinatorKeys = [_who.Id] }, 4, "finding the coordinator", reply =>
+    private void FindCoordinators() => SendRequest<FindCoordinatorResponse>(
+        new FindCoordinatorRequest { KeyType = 1, CoordinatorKeys = [_identity.Id] }, 4, "finding the coordinator", reply =>
         {
-            Ask<FindCoordinatorResponse>(
-                new FindCoordinatorRequest { KeyType = 0, CoordinatorKeys = [TransactionLedger.GroupOf(_who.Id)] }, 4, "finding the group coordinator",
-                group => _knowsCoordinators = Heed(reply.Coordinators[0].ErrorCode, "finding") is Outcome.Done
-                    && Heed(group.Coordinators[0].ErrorCode, "finding the group coordinator") is Outcome.Done);
+            SendRequest<FindCoordinatorResponse>(
+                new FindCoordinatorRequest { KeyType = 0, CoordinatorKeys = [TransactionLedger.GetGroupId(_identity.Id)] }, 4, "finding the group coordinator",
+                group => _hasCoordinators = HandleError(reply.Coordinators[0].ErrorCode, "finding") is Outcome.Done
+                    && HandleError(group.Coordinators[0].ErrorCode, "finding the group coordinator") is Outcome.Done);
         });
 
-    private void BeginAnew()
+    private void InitProducerId()
     {
-        var newestThen = _who.Epochs.Newest;
-        _begun = _who.Epochs.Begin(World.Clock.MonotonicUs);
+        var latestWhenSent = _identity.Epochs.Latest;
+        _initNumber = _identity.Epochs.OnInitSent(World.Clock.MonotonicUs);
         _timeoutMs = 300 + Random.Next(1_200);
         _sequences.Clear();
-        Ask<InitProducerIdResponse>(ExactlyOnceRequests.Begin(_who.Id, _timeoutMs), _isOlder ? (short)4 : (short)5, "beginning", reply =>
+        SendRequest<InitProducerIdResponse>(ExactlyOnceRequests.InitProducerId(_identity.Id, _timeoutMs), _usesV1 ? (short)4 : (short)5, "beginning", reply =>
         {
-            if (Heed(reply.ErrorCode, "beginning") == Outcome.Done)
+            if (HandleError(reply.ErrorCode, "beginning") == Outcome.Done)
             {
-                _who.Become(reply.ProducerId, reply.ProducerEpoch);
-                _who.Epochs.Give(reply.ProducerId, reply.ProducerEpoch, newestThen);
+                _identity.Adopt(reply.ProducerId, reply.ProducerEpoch);
+                _identity.Epochs.OnAssigned(reply.ProducerId, reply.ProducerEpoch, latestWhenSent);
             }
         });
     }
 
     private void FetchOffset()
     {
-        var piece = Random.Next(GroupModel.Pieces);
-        var group = TransactionLedger.GroupOf(_who.Id);
-        var atLeast = World.Ledger.AtLeast(group, piece);
-        Ask<OffsetFetchResponse>(ExactlyOnceRequests.Fetch(_who.Id, piece, Random.Chance(0.5)), 8, "fetching offsets", reply =>
+        var offsetPartition = Random.Next(GroupModel.PartitionCount);
+        var group = TransactionLedger.GetGroupId(_identity.Id);
+        var lowerBound = World.Ledger.GetLowerBound(group, offsetPartition);
+        SendRequest<OffsetFetchResponse>(ExactlyOnceRequests.Fetch(_identity.Id, offsetPartition, Random.Chance(0.5)), 8, "fetching offsets", reply =>
         {
-            if (Heed(reply.Groups[0].ErrorCode, "fetching offsets") == Outcome.Done)
+            if (HandleError(reply.Groups[0].ErrorCode, "fetching offsets") == Outcome.Done)
             {
-                var answer = reply.Groups[0].Topics[0].Partitions[0];
-                if (answer.ErrorCode != ErrorCode.UnstableOffsetCommit)
+                var result = reply.Groups[0].Topics[0].Partitions[0];
+                if (result.ErrorCode != ErrorCode.UnstableOffsetCommit)
                 {
-                    World.Ledger.Fetched(group, piece, answer.CommittedOffset, atLeast);
+                    World.Ledger.OnOffsetFetched(group, offsetPartition, result.CommittedOffset, lowerBound);
                 }
             }
         });
     }
 
-    private void Do(TransactionUnit unit, TransactionStep step)
+    private void RunStep(TrackedTransaction transaction, TransactionStep step)
     {
         switch (step)
         {
-            case TransactionStep.Join join:
-                Ask<AddPartitionsToTxnResponse>(
-                    ExactlyOnceRequests.Join(_who, join.Topic.Name, join.Partition), 3, $"adding {join.Topic.Name}-{join.Partition}",
-                    reply => Took(unit, step, reply.ResultsByTopicV3AndBelow[0].ResultsByPartition[0].PartitionErrorCode), isSafe: true);
+            case TransactionStep.AddPartition join:
+                SendRequest<AddPartitionsToTxnResponse>(
+                    ExactlyOnceRequests.AddPartition(_identity, join.Topic.Name, join.Partition), 3, $"adding {join.Topic.Name}-{join.Partition}",
+                    reply => OnStepResponse(transaction, step, reply.ResultsByTopicV3AndBelow[0].ResultsByPartition[0].PartitionErrorCode), isRepeatable: true);
                 break;
-            case TransactionStep.JoinOffsets:
-                Ask<AddOffsetsToTxnResponse>(
-                    ExactlyOnceRequests.JoinOffsets(_who), 4, "adding offsets", reply => Took(unit, step, reply.ErrorCode), isSafe: true);
+            case TransactionStep.AddOffsets:
+                SendRequest<AddOffsetsToTxnResponse>(
+                    ExactlyOnceRequests.AddOffsets(_identity), 4, "adding offsets", reply => OnStepResponse(transaction, step, reply.ErrorCode), isRepeatable: true);
                 break;
             case TransactionStep.Write write:
-                Write(unit, write);
+                Write(transaction, write);
                 break;
             case TransactionStep.Commit commit:
-                Ask<TxnOffsetCommitResponse>(
-                    ExactlyOnceRequests.Commit(_who, commit.Piece, commit.Offset), _isOlder ? (short)4 : (short)5, "committing offsets",
-                    reply => Took(unit, step, reply.Topics[0].Partitions[0].ErrorCode), isSafe: !_isOlder);
+                SendRequest<TxnOffsetCommitResponse>(
+                    ExactlyOnceRequests.Commit(_identity, commit.Partition, commit.Offset), _usesV1 ? (short)4 : (short)5, "committing offsets",
+                    reply => OnStepResponse(transaction, step, reply.Topics[0].Partitions[0].ErrorCode), isRepeatable: !_usesV1);
                 break;
             case TransactionStep.End end:
-                End(unit, end);
+                End(transaction, end);
                 break;
         }
     }
 
-    private void Write(TransactionUnit unit, TransactionStep.Write write)
+    private void Write(TrackedTransaction transaction, TransactionStep.Write write)
     {
         if (write.Batch is null)
         {
             var values = new string[1 + Random.Next(3)];
             for (var i = 0; i < values.Length; i++)
             {
-                values[i] = $"{unit.Key}/{_number++}-{new string('x', Random.Next(120))}";
+                values[i] = $"{transaction.Key}/{_number++}-{new string('x', Random.Next(120))}";
             }
 
             var sequence = _sequences.GetValueOrDefault((write.Topic.Name, write.Partition));
             write.Values = values;
-            write.Batch = ExactlyOnceRequests.Batch(_who, sequence, World.Clock.WallMs, values);
-            World.Sent.Sent(values, isIdempotent: true);
+            write.Batch = ExactlyOnceRequests.CreateBatch(_identity, sequence, World.Clock.WallMs, values);
+            World.Sent.OnSent(values, isIdempotent: true);
         }
 
-        var request = ExactlyOnceRequests.Produce(_who.Id, write.Topic.Name, write.Partition, write.Batch, 500 + Random.Next(2_000));
-        Ask<ProduceResponse>(request, _isOlder ? OlderProduce : NewProduce, $"{write.Values[0].TrimEnd('x')}", reply =>
+        var request = ExactlyOnceRequests.Produce(_identity.Id, write.Topic.Name, write.Partition, write.Batch, 500 + Random.Next(2_000));
+        SendRequest<ProduceResponse>(request, _usesV1 ? ProduceVersionV1 : ProduceVersionV2, $"{write.Values[0].TrimEnd('x')}", reply =>
         {
-            var answer = reply.Responses[0].PartitionResponses[0];
-            if (Took(unit, write, answer.ErrorCode))
+            var result = reply.Responses[0].PartitionResponses[0];
+            if (OnStepResponse(transaction, write, result.ErrorCode))
             {
-                var history = World.HistoryOf(write.Topic.Id, write.Partition, write.Topic.Name);
-                history.MatchAcknowledged(answer.BaseOffset, write.Values);
+                var history = World.GetHistory(write.Topic.Id, write.Partition, write.Topic.Name);
+                history.VerifyAcknowledged(result.BaseOffset, write.Values);
                 _sequences[(write.Topic.Name, write.Partition)] =
                     _sequences.GetValueOrDefault((write.Topic.Name, write.Partition)) + write.Values.Length;
-                unit.Written.Add((write.Topic, history));
+                transaction.Written.Add((write.Topic, history));
                 World.Acknowledged++;
             }
-        }, isSafe: true);
+        }, isRepeatable: true);
     }
 
-    private void End(TransactionUnit unit, TransactionStep.End end)
+    private void End(TrackedTransaction transaction, TransactionStep.End end)
     {
-        var (producerId, epoch) = (_who.ProducerId, _who.Epoch);
-        var what = end.IsCommit ? "committing" : "aborting";
-        Ask<EndTxnResponse>(
-            ExactlyOnceRequests.End(_who.Id, producerId, epoch, end.IsCommit), _isOlder ? (short)4 : (short)5, what, reply =>
+        var (producerId, epoch) = (_identity.ProducerId, _identity.Epoch);
+        var description = end.IsCommit ? "committing" : "aborting";
+        SendRequest<EndTxnResponse>(
+            ExactlyOnceRequests.EndTxn(_identity.Id, producerId, epoch, end.IsCommit), _usesV1 ? (short)4 : (short)5, description, reply =>
             {
-                if (!Took(unit, end, reply.ErrorCode))
+                if (!OnStepResponse(transaction, end, reply.ErrorCode))
                 {
                     return;
                 }
 
-                World.Ledger.Tell(unit, end.IsCommit);
+                World.Ledger.OnOutcomeReported(transaction, end.IsCommit);
                 World.Acknowledged++;
-                _unit = null;
-                if (_beginsAnew)
+                _transaction = null;
+                if (_needsNewEpoch)
                 {
-                    _beginsAnew = false;
-                    _who.Forget();
+                    _needsNewEpoch = false;
+                    _identity.Reset();
                     return;
                 }
 
-                if (!_isOlder)
+                if (!_usesV1)
                 {
                     _sequences.Clear();
-                    _who.Become(reply.ProducerId, reply.ProducerEpoch);
-                    _who.Epochs.See(reply.ProducerId, reply.ProducerEpoch);
+                    _identity.Adopt(reply.ProducerId, reply.ProducerEpoch);
+                    _identity.Epochs.Observe(reply.ProducerId, reply.ProducerEpoch);
                 }
 
                 if (Random.Chance(0.1))
                 {
-                    EndOnceMore(producerId, epoch, end.IsCommit, reply);
+                    RetryEndTxn(producerId, epoch, end.IsCommit, reply);
                 }
-            }, isSafe: !_isOlder);
+            }, isRepeatable: !_usesV1);
     }
 
     // Retry as if the response had been lost. No other request was sent in between.
-    private void EndOnceMore(long producerId, short epoch, bool isCommit, EndTxnResponse first)
+    private void RetryEndTxn(long producerId, short epoch, bool isCommit, EndTxnResponse first)
     {
-        Ask<EndTxnResponse>(
-            ExactlyOnceRequests.End(_who.Id, producerId, epoch, isCommit), _isOlder ? (short)4 : (short)5, "retrying EndTxn", reply =>
+        SendRequest<EndTxnResponse>(
+            ExactlyOnceRequests.EndTxn(_identity.Id, producerId, epoch, isCommit), _usesV1 ? (short)4 : (short)5, "retrying EndTxn", reply =>
             {
                 var isSame = reply.ProducerId == first.ProducerId && reply.ProducerEpoch == first.ProducerEpoch;
-                var isOtherwise = reply.ErrorCode is ErrorCode.ConcurrentTransactions or ErrorCode.NotCoordinator
+                var isRetriable = reply.ErrorCode is ErrorCode.ConcurrentTransactions or ErrorCode.NotCoordinator
                     or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress;
                 Invariant.IdempotentEndTxn.Require(
-                    isOtherwise || (reply.ErrorCode == ErrorCode.None && isSame) || _who.Epochs.MayHaveFenced(_begun),
-                    $"{Name}: the retried EndTxn of {_who.Id} returned {reply.ErrorCode} with epoch {reply.ProducerEpoch}");
+                    isRetriable || (reply.ErrorCode == ErrorCode.None && isSame) || _identity.Epochs.MayHaveFenced(_initNumber),
+                    $"{Name}: the retried EndTxn of {_identity.Id} returned {reply.ErrorCode} with epoch {reply.ProducerEpoch}");
             });
     }
 
     // Returns whether the step succeeded. A fatal error aborts the transaction or resets the producer.
-    private bool Took(TransactionUnit unit, TransactionStep step, ErrorCode error)
+    private bool OnStepResponse(TrackedTransaction transaction, TransactionStep step, ErrorCode error)
     {
-        if (unit != _unit || _plan.Count == 0 || !ReferenceEquals(_plan.Peek(), step))
+        if (transaction != _transaction || _plan.Count == 0 || !ReferenceEquals(_plan.Peek(), step))
         {
             return false;
         }
 
-        switch (Heed(error, $"{step} of {unit}"))
+        switch (HandleError(error, $"{step} of {transaction}"))
         {
             case Outcome.Done:
-                Invariant.Fencing.Require(!_wasFenced, $"{Name}: {step} of {unit} was accepted from a fenced producer");
+                Invariant.Fencing.Require(!_wasFenced, $"{Name}: {step} of {transaction} was accepted from a fenced producer");
                 _plan.Dequeue();
-                _hasJoined = true;
+                _hasAddedPartition = true;
                 if (step is TransactionStep.Commit commit)
                 {
                     World.Shadows.CheckCommitted(
-                        TransactionLedger.GroupOf(_who.Id), GroupPartition.Topic, commit.Piece, commit.Offset);
-                    unit.Offsets[commit.Piece] = commit.Offset;
+                        TransactionLedger.GetGroupId(_identity.Id), GroupPartition.Topic, commit.Partition, commit.Offset);
+                    transaction.Offsets[commit.Partition] = commit.Offset;
                 }
 
                 return true;
             case Outcome.Abort:
             case Outcome.Fenced when error == ErrorCode.InvalidTxnState && step is TransactionStep.Commit:
                 // The second case also occurs if the group's partition changed its leader during transaction verification.
-                GiveUp();
+                Abort();
                 break;
             case Outcome.Fenced:
-                CheckMayBeFenced(unit, error);
-                _beginsAnew = false;
-                _unit = null;
-                _who.Forget();
+                CheckMayBeFenced(transaction, error);
+                _needsNewEpoch = false;
+                _transaction = null;
+                _identity.Reset();
                 break;
         }
 
         return false;
     }
 
-    private void CheckMayBeFenced(TransactionUnit unit, ErrorCode error)
+    private void CheckMayBeFenced(TrackedTransaction transaction, ErrorCode error)
     {
-        var hadMs = (World.Clock.MonotonicUs - unit.BegunUs) / 1000;
+        var elapsedMs = (World.Clock.MonotonicUs - transaction.StartedUs) / 1000;
         Invariant.Fencing.Require(
-            _who.Epochs.MayHaveFenced(_begun) || hadMs >= _timeoutMs || World.Faults.Has("clock jump"),
-            $"{Name}: {error} for {unit}, which has no rival and used only {hadMs} of {_timeoutMs} ms");
+            _identity.Epochs.MayHaveFenced(_initNumber) || elapsedMs >= _timeoutMs || World.Faults.Has("clock jump"),
+            $"{Name}: {error} for {transaction}, which has no rival and used only {elapsedMs} of {_timeoutMs} ms");
     }
 
     // Sends one request at a time, and records whether the producer was already fenced.
-    private void Ask<TResponse>(IMessage request, short version, string what, Action<TResponse> done, bool isSafe = false)
+    private void SendRequest<TResponse>(IMessage request, short version, string description, Action<TResponse> done, bool isRepeatable = false)
         where TResponse : IMessage<TResponse>
     {
-        _waits = true;
-        _wasFenced = _unit is not null && _who.IsFenced;
-        World.Trace.Say(World.Clock.MonotonicUs, $"{Name}: {what} as ({_who.ProducerId}, {_who.Epoch})");
+        _isWaiting = true;
+        _wasFenced = _transaction is not null && _identity.IsFenced;
+        World.Trace.Log(World.Clock.MonotonicUs, $"{Name}: {description} as ({_identity.ProducerId}, {_identity.Epoch})");
         Call<TResponse>(request, version, reply =>
         {
-            _waits = false;
+            _isWaiting = false;
             done(reply);
-        }, isSafe);
+        }, isRepeatable);
     }
 
-    private Outcome Heed(ErrorCode error, string what)
+    private Outcome HandleError(ErrorCode error, string description)
     {
-        World.Trace.Say(World.Clock.MonotonicUs, $"{Name}: {error} for {what}");
+        World.Trace.Log(World.Clock.MonotonicUs, $"{Name}: {error} for {description}");
         switch (error)
         {
             case ErrorCode.None:
                 return Outcome.Done;
             case ErrorCode.NotCoordinator or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress:
-                _knowsCoordinators = false;
-                return Outcome.Again;
+                _hasCoordinators = false;
+                return Outcome.Retry;
             case ErrorCode.ConcurrentTransactions or ErrorCode.NotLeaderOrFollower or ErrorCode.KafkaStorageError
                 or ErrorCode.RequestTimedOut or ErrorCode.NotEnoughReplicas:
-                return Outcome.Again;
+                return Outcome.Retry;
             case ErrorCode.UnknownTopicOrPartition or ErrorCode.OutOfOrderSequenceNumber or ErrorCode.InvalidTimestamp
                 or ErrorCode.TransactionAbortable:
                 return Outcome.Abort;
@@ -380,14 +380,14 @@ internal sealed class ExactlyOnceClient : SimClient
                 or ErrorCode.InvalidProducerIdMapping:
                 return Outcome.Fenced;
             default:
-                throw new ViolationException(Invariant.ExpectedErrors, $"{Name}: {error} for {what}");
+                throw new ViolationException(Invariant.ExpectedErrors, $"{Name}: {error} for {description}");
         }
     }
 
     private enum Outcome
     {
         Done,
-        Again,
+        Retry,
         Abort,
         Fenced,
     }

@@ -10,35 +10,35 @@ namespace Barnabas.Simulation.Workloads;
 /// <summary>Creates the requests of a transactional producer. Stateless.</summary>
 internal static class ExactlyOnceRequests
 {
-    public static InitProducerIdRequest Begin(string id, int timeoutMs) => new()
+    public static InitProducerIdRequest InitProducerId(string id, int timeoutMs) => new()
     {
         TransactionalId = id, ProducerId = -1, ProducerEpoch = -1, TransactionTimeoutMs = timeoutMs,
     };
 
-    public static AddPartitionsToTxnRequest Join(ProducerIdentity who, string topic, int partition) => new()
+    public static AddPartitionsToTxnRequest AddPartition(ProducerIdentity identity, string topic, int partition) => new()
     {
-        V3AndBelowTransactionalId = who.Id,
-        V3AndBelowProducerId = who.ProducerId,
-        V3AndBelowProducerEpoch = who.Epoch,
+        V3AndBelowTransactionalId = identity.Id,
+        V3AndBelowProducerId = identity.ProducerId,
+        V3AndBelowProducerEpoch = identity.Epoch,
         V3AndBelowTopics = [new() { Name = topic, Partitions = [partition] }],
     };
 
-    public static AddOffsetsToTxnRequest JoinOffsets(ProducerIdentity who) => new()
+    public static AddOffsetsToTxnRequest AddOffsets(ProducerIdentity identity) => new()
     {
-        TransactionalId = who.Id, ProducerId = who.ProducerId, ProducerEpoch = who.Epoch, GroupId = TransactionLedger.GroupOf(who.Id),
+        TransactionalId = identity.Id, ProducerId = identity.ProducerId, ProducerEpoch = identity.Epoch, GroupId = TransactionLedger.GetGroupId(identity.Id),
     };
 
-    public static EndTxnRequest End(string id, long producerId, short epoch, bool isCommit) => new()
+    public static EndTxnRequest EndTxn(string id, long producerId, short epoch, bool isCommit) => new()
     {
         TransactionalId = id, ProducerId = producerId, ProducerEpoch = epoch, Committed = isCommit,
     };
 
-    public static TxnOffsetCommitRequest Commit(ProducerIdentity who, int piece, long offset) => new()
+    public static TxnOffsetCommitRequest Commit(ProducerIdentity identity, int partition, long offset) => new()
     {
-        TransactionalId = who.Id,
-        GroupId = TransactionLedger.GroupOf(who.Id),
-        ProducerId = who.ProducerId,
-        ProducerEpoch = who.Epoch,
+        TransactionalId = identity.Id,
+        GroupId = TransactionLedger.GetGroupId(identity.Id),
+        ProducerId = identity.ProducerId,
+        ProducerEpoch = identity.Epoch,
         GenerationIdOrMemberEpoch = -1,
         MemberId = "",
         Topics =
@@ -46,20 +46,20 @@ internal static class ExactlyOnceRequests
             new()
             {
                 Name = GroupPartition.Topic,
-                Partitions = [new() { PartitionIndex = piece, CommittedOffset = offset, CommittedMetadata = "" }],
+                Partitions = [new() { PartitionIndex = partition, CommittedOffset = offset, CommittedMetadata = "" }],
             },
         ],
     };
 
-    public static OffsetFetchRequest Fetch(string id, int piece, bool requireStable) => new()
+    public static OffsetFetchRequest Fetch(string id, int partition, bool requireStable) => new()
     {
         RequireStable = requireStable,
         Groups =
         [
             new()
             {
-                GroupId = TransactionLedger.GroupOf(id),
-                Topics = [new() { Name = GroupPartition.Topic, PartitionIndexes = [piece] }],
+                GroupId = TransactionLedger.GetGroupId(id),
+                Topics = [new() { Name = GroupPartition.Topic, PartitionIndexes = [partition] }],
             },
         ],
     };
@@ -73,13 +73,13 @@ internal static class ExactlyOnceRequests
     };
 
     /// <summary>Creates a transactional batch.</summary>
-    public static byte[] Batch(ProducerIdentity who, int sequence, long nowMs, string[] values)
+    public static byte[] CreateBatch(ProducerIdentity identity, int sequence, long nowMs, string[] values)
     {
         using var writer = new ByteWriter();
         using var builder = new RecordBatchBuilder(writer);
         builder.Begin(new BatchOptions
         {
-            ProducerId = who.ProducerId, ProducerEpoch = who.Epoch, BaseSequence = sequence, IsTransactional = true,
+            ProducerId = identity.ProducerId, ProducerEpoch = identity.Epoch, BaseSequence = sequence, IsTransactional = true,
         });
         foreach (var value in values)
         {

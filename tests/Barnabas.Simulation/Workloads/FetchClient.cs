@@ -16,27 +16,27 @@ internal sealed class FetchClient : SimClient
     private readonly List<Cursor> _cursors = [];
     private readonly bool _usesSession;
     private readonly bool _readsCommitted;
-    private readonly short _namingVersion;
+    private readonly short _preferredVersion;
     private short _version;
     private int _sessionId;
     private int _sessionEpoch;
-    private FetchRequest? _waiting;
+    private FetchRequest? _pending;
 
     public FetchClient(SimWorld world, string name, Randomness workload)
         : base(world, name, workload)
     {
         _usesSession = workload.Chance(0.5);
         _readsCommitted = workload.Chance(0.5);
-        _namingVersion = (short)(workload.Chance(0.5) ? 12 : 13 + workload.Next(5));
+        _preferredVersion = (short)(workload.Chance(0.5) ? 12 : 13 + workload.Next(5));
     }
 
     /// <summary>After the faults stop, the client must read up to the high watermarks.</summary>
-    public override bool IsDone => _waiting is null && _cursors.TrueForAll(IsThrough);
+    public override bool IsDone => _pending is null && _cursors.TrueForAll(IsAtEnd);
 
     /// <summary>Called when the node is idle. Verifies that no fetch is parked although enough data is available.</summary>
-    public void CheckNotForgotten()
+    public void CheckWakeUp()
     {
-        if (_waiting is null)
+        if (_pending is null)
         {
             return;
         }
@@ -46,25 +46,25 @@ internal sealed class FetchClient : SimClient
         {
             var replica = World.FindReplica(cursor.Topic.Id, cursor.Partition);
             Invariant.FetchWakeUp.Require(replica is not null, $"{Name}: a fetch is parked for {cursor}, which does not exist");
-            var slice = replica!.View.Slice(cursor.Offset, cursor.BytesMax, Limit, minOneBatch: true);
-            bytes += Math.Min(slice.Bytes.Length, cursor.BytesMax);
+            var slice = replica!.View.Slice(cursor.Offset, cursor.MaxBytes, Limit, minOneBatch: true);
+            bytes += Math.Min(slice.Bytes.Length, cursor.MaxBytes);
             slice.Bytes.Release();
         }
 
         Invariant.FetchWakeUp.Require(
-            bytes == 0 || bytes < _waiting.MinBytes,
-            $"{Name}: a fetch is parked for {_waiting.MinBytes} bytes although {bytes} are available");
+            bytes == 0 || bytes < _pending.MinBytes,
+            $"{Name}: a fetch is parked for {_pending.MinBytes} bytes although {bytes} are available");
     }
 
     /// <inheritdoc/>
     protected override void Act()
     {
-        if (_waiting is not null)
+        if (_pending is not null)
         {
             return;
         }
 
-        if (_cursors.RemoveAll(cursor => cursor.Topic.IsDeleteAsked) > 0)
+        if (_cursors.RemoveAll(cursor => cursor.Topic.IsDeleteRequested) > 0)
         {
             _sessionEpoch = 0;
         }
@@ -83,7 +83,7 @@ internal sealed class FetchClient : SimClient
     /// <inheritdoc/>
     protected override void OnDisconnected()
     {
-        _waiting = null;
+        _pending = null;
         _sessionId = 0;
         _sessionEpoch = 0;
         if (_cursors.TrueForAll(cursor => cursor.Offset == 0))
@@ -93,9 +93,9 @@ internal sealed class FetchClient : SimClient
         }
     }
 
-    private bool IsThrough(Cursor cursor) =>
-        cursor.Topic.IsDeleteAsked
-        || World.FindReplica(cursor.Topic.Id, cursor.Partition) is not { } replica || cursor.Offset >= replica.View.OffsetOf(Limit);
+    private bool IsAtEnd(Cursor cursor) =>
+        cursor.Topic.IsDeleteRequested
+        || World.FindReplica(cursor.Topic.Id, cursor.Partition) is not { } replica || cursor.Offset >= replica.View.GetOffset(Limit);
 
     private ReadLimit Limit => _readsCommitted ? ReadLimit.LastStable : ReadLimit.HighWatermark;
 
@@ -110,7 +110,7 @@ internal sealed class FetchClient : SimClient
                 var partition = Random.Next(topic.Partitions);
                 if (!_cursors.Exists(cursor => cursor.Topic == topic && cursor.Partition == partition))
                 {
-                    _cursors.Add(new Cursor(topic, partition) { BytesMax = Random.Chance(0.8) ? 1 << 20 : 200 + Random.Next(2_000) });
+                    _cursors.Add(new Cursor(topic, partition) { MaxBytes = Random.Chance(0.8) ? 1 << 20 : 200 + Random.Next(2_000) });
                 }
             }
         }
@@ -118,7 +118,7 @@ internal sealed class FetchClient : SimClient
 
     private void Fetch()
     {
-        var version = _cursors.Exists(cursor => cursor.Topic.NeedsId) ? Math.Max((short)13, _namingVersion) : _namingVersion;
+        var version = _cursors.Exists(cursor => cursor.Topic.NeedsId) ? Math.Max((short)13, _preferredVersion) : _preferredVersion;
         if (version != _version)
         {
             // A session uses either topic names or topic IDs.
@@ -147,18 +147,18 @@ internal sealed class FetchClient : SimClient
                     Partition = cursor.Partition,
                     FetchOffset = cursor.Offset,
                     CurrentLeaderEpoch = -1,
-                    PartitionMaxBytes = cursor.BytesMax,
+                    PartitionMaxBytes = cursor.MaxBytes,
                 })],
             });
         }
 
-        _waiting = request;
-        Call<FetchResponse>(request, _version, Answered);
+        _pending = request;
+        Call<FetchResponse>(request, _version, OnResponse);
     }
 
-    private void Answered(FetchResponse reply)
+    private void OnResponse(FetchResponse reply)
     {
-        _waiting = null;
+        _pending = null;
         World.Fetched++;
         if (reply.ErrorCode is ErrorCode.FetchSessionIdNotFound or ErrorCode.InvalidFetchSessionEpoch)
         {
@@ -178,22 +178,22 @@ internal sealed class FetchClient : SimClient
                     && (_version >= 13 ? c.Topic.Id == topic.TopicId : c.Topic.Name == topic.Topic));
                 Invariant.FetchResult.Require(
                     cursor is not null, $"{Name}: {topic.Topic}{topic.TopicId}-{partition.PartitionIndex} was not requested");
-                Take(cursor!, partition);
+                HandlePartition(cursor!, partition);
             }
         }
     }
 
-    private void Take(Cursor cursor, FetchResponse.PartitionData reply)
+    private void HandlePartition(Cursor cursor, FetchResponse.PartitionData reply)
     {
-        var history = World.HistoryOf(cursor.Topic.Id, cursor.Partition, cursor.Topic.Name);
+        var history = World.GetHistory(cursor.Topic.Id, cursor.Partition, cursor.Topic.Name);
         if (reply.ErrorCode != ErrorCode.None)
         {
-            TakeError(cursor, reply, history);
+            HandleError(cursor, reply, history);
             return;
         }
 
         Invariant.LastStableOffset.Require(
-            reply.LastStableOffset == history.Transactions.StableAt(reply.HighWatermark, reply.LogStartOffset),
+            reply.LastStableOffset == history.Transactions.GetLastStableOffset(reply.HighWatermark, reply.LogStartOffset),
             $"{history.Name}: a fetch returned the wrong last stable offset {reply.LastStableOffset} for HW {reply.HighWatermark}");
         Invariant.FetchResult.Require(
             reply.HighWatermark <= history.End,
@@ -202,7 +202,7 @@ internal sealed class FetchClient : SimClient
         var aborted = new AbortedFilter(reply.AbortedTransactions ?? []);
         foreach (var batch in LoggedBatch.Read(reply.Records ?? [], $"{Name}, {history.Name}"))
         {
-            history.Match(batch, "a fetch");
+            history.Verify(batch, "a fetch");
             Invariant.FetchResult.Require(
                 !_readsCommitted || aborted.Drops(batch) == history.Transactions.IsAborted(batch),
                 $"{history.Name}: the aborted transactions of a read_committed fetch misclassify {batch}");
@@ -218,7 +218,7 @@ internal sealed class FetchClient : SimClient
     // A batch that exists now also existed at the time of the fetch.
     private static bool IsGap(PartitionHistory history, long from, long to) => history.Compaction?.HasAny(from, to) == false;
 
-    private void TakeError(Cursor cursor, FetchResponse.PartitionData reply, PartitionHistory history)
+    private void HandleError(Cursor cursor, FetchResponse.PartitionData reply, PartitionHistory history)
     {
         switch (reply.ErrorCode)
         {
@@ -230,7 +230,7 @@ internal sealed class FetchClient : SimClient
                 cursor.Losses = history.Losses;
                 break;
             case ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId or ErrorCode.InconsistentTopicId:
-                Invariant.ExpectedErrors.Require(World.MayBeGone(cursor.Topic), $"{Name}: {reply.ErrorCode} for {cursor}, which exists");
+                Invariant.ExpectedErrors.Require(World.MayBeMissing(cursor.Topic), $"{Name}: {reply.ErrorCode} for {cursor}, which exists");
                 break;
             case ErrorCode.NotLeaderOrFollower or ErrorCode.KafkaStorageError:
                 break;
@@ -268,7 +268,7 @@ internal sealed class FetchClient : SimClient
 
         public int Partition => partition;
 
-        public int BytesMax { get; init; }
+        public int MaxBytes { get; init; }
 
         public long Offset { get; set; }
 

@@ -15,7 +15,7 @@ internal sealed class GroupMember : MemberClient
 {
     private readonly GroupModel _group;
     private readonly string? _instance;
-    private readonly List<int> _work = [];
+    private readonly List<int> _assignment = [];
     private string _id = "";
     private int _generation = -1;
     private bool _isSynced;
@@ -62,11 +62,11 @@ internal sealed class GroupMember : MemberClient
     protected override void OnDisconnected()
     {
         base.OnDisconnected();
-        Forget();
+        Reset();
     }
 
     /// <inheritdoc/>
-    protected override bool HeedAsMember(ErrorCode error)
+    protected override bool HandleMemberError(ErrorCode error)
     {
         switch (error)
         {
@@ -74,7 +74,7 @@ internal sealed class GroupMember : MemberClient
                 _generation = -1;
                 return true;
             case ErrorCode.UnknownMemberId or ErrorCode.FencedInstanceId:
-                Forget();
+                Reset();
                 return true;
             default:
                 return error == ErrorCode.KafkaStorageError;
@@ -93,7 +93,7 @@ internal sealed class GroupMember : MemberClient
             RebalanceTimeoutMs = 600 + Random.Next(1_500),
             Protocols = [new() { Name = "range", Metadata = [(byte)Random.Next(2)] }],
         };
-        Ask<JoinGroupResponse>(request, 9, reply =>
+        SendRequest<JoinGroupResponse>(request, 9, reply =>
         {
             if (reply.ErrorCode == ErrorCode.MemberIdRequired)
             {
@@ -101,14 +101,14 @@ internal sealed class GroupMember : MemberClient
             }
             else if (reply.ErrorCode != ErrorCode.None)
             {
-                Heed(reply.ErrorCode, "joining");
+                HandleError(reply.ErrorCode, "joining");
             }
             else
             {
                 _id = reply.MemberId;
                 _generation = reply.GenerationId;
                 _isSynced = false;
-                _work.Clear();
+                _assignment.Clear();
                 Sync(reply);
             }
         });
@@ -129,50 +129,50 @@ internal sealed class GroupMember : MemberClient
         {
             for (var i = 0; i < joined.Members.Count; i++)
             {
-                var share = Enumerable.Range(0, GroupModel.Pieces).Where(piece => piece % joined.Members.Count == i);
-                var work = share.Select(piece => (byte)piece).ToArray();
-                request.Assignments.Add(new() { MemberId = joined.Members[i].MemberId, Assignment = work });
+                var share = Enumerable.Range(0, GroupModel.PartitionCount).Where(partitionIndex => partitionIndex % joined.Members.Count == i);
+                var assignment = share.Select(partitionIndex => (byte)partitionIndex).ToArray();
+                request.Assignments.Add(new() { MemberId = joined.Members[i].MemberId, Assignment = assignment });
             }
         }
 
-        Ask<SyncGroupResponse>(request, 5, reply =>
+        SendRequest<SyncGroupResponse>(request, 5, reply =>
         {
-            if (Heed(reply.ErrorCode, "syncing"))
+            if (HandleError(reply.ErrorCode, "syncing"))
             {
                 _isSynced = true;
-                foreach (var piece in reply.Assignment)
+                foreach (var partitionIndex in reply.Assignment)
                 {
-                    _work.Add(piece);
-                    _group.Assigned(_generation, piece, _instance ?? _id);
+                    _assignment.Add(partitionIndex);
+                    _group.OnAssigned(_generation, partitionIndex, _instance ?? _id);
                 }
             }
         });
     }
 
-    private void Heartbeat() => Ask<HeartbeatResponse>(
+    private void Heartbeat() => SendRequest<HeartbeatResponse>(
         new HeartbeatRequest { GroupId = _group.Name, GenerationId = _generation, MemberId = _id, GroupInstanceId = _instance }, 4, reply =>
         {
-            Heed(reply.ErrorCode, "a heartbeat");
+            HandleError(reply.ErrorCode, "a heartbeat");
         });
 
-    private void Leave() => Ask<LeaveGroupResponse>(
+    private void Leave() => SendRequest<LeaveGroupResponse>(
         new LeaveGroupRequest { GroupId = _group.Name, Members = [new() { MemberId = _id, GroupInstanceId = _instance }] }, 5, reply =>
         {
-            Heed(reply.ErrorCode, "leaving");
-            Forget();
+            HandleError(reply.ErrorCode, "leaving");
+            Reset();
         });
 
     private void Commit()
     {
-        if (_work.Count == 0)
+        if (_assignment.Count == 0)
         {
             Heartbeat();
             return;
         }
 
-        var piece = _work[Random.Next(_work.Count)];
-        var offset = _group.NextOffset(piece);
-        var (generation, newest) = (_generation, _group.Newest);
+        var partitionIndex = _assignment[Random.Next(_assignment.Count)];
+        var offset = _group.NextOffset(partitionIndex);
+        var (generation, latestGeneration) = (_generation, _group.LatestGeneration);
         var request = new OffsetCommitRequest
         {
             GroupId = _group.Name,
@@ -181,15 +181,15 @@ internal sealed class GroupMember : MemberClient
             GroupInstanceId = _instance,
             Topics =
             [
-                new() { Name = GroupPartition.Topic, Partitions = [new() { PartitionIndex = piece, CommittedOffset = offset }] },
+                new() { Name = GroupPartition.Topic, Partitions = [new() { PartitionIndex = partitionIndex, CommittedOffset = offset }] },
             ],
         };
-        Ask<OffsetCommitResponse>(request, 9, reply =>
+        SendRequest<OffsetCommitResponse>(request, 9, reply =>
         {
-            if (Heed(reply.Topics[0].Partitions[0].ErrorCode, "a commit"))
+            if (HandleError(reply.Topics[0].Partitions[0].ErrorCode, "a commit"))
             {
-                World.Shadows.CheckCommitted(_group.Name, GroupPartition.Topic, piece, offset);
-                _group.Committed(piece, offset, generation, newest);
+                World.Shadows.CheckCommitted(_group.Name, GroupPartition.Topic, partitionIndex, offset);
+                _group.OnCommitted(partitionIndex, offset, generation, latestGeneration);
                 World.Acknowledged++;
             }
         });
@@ -197,7 +197,7 @@ internal sealed class GroupMember : MemberClient
 
     private void Fetch()
     {
-        var atLeast = _group.AtLeast();
+        var lowerBounds = _group.GetLowerBounds();
         var losses = _group.Losses;
         var request = new OffsetFetchRequest
         {
@@ -207,31 +207,31 @@ internal sealed class GroupMember : MemberClient
                 new()
                 {
                     GroupId = _group.Name,
-                    Topics = [new() { Name = GroupPartition.Topic, PartitionIndexes = [.. Enumerable.Range(0, GroupModel.Pieces)] }],
+                    Topics = [new() { Name = GroupPartition.Topic, PartitionIndexes = [.. Enumerable.Range(0, GroupModel.PartitionCount)] }],
                 },
             ],
         };
-        Ask<OffsetFetchResponse>(request, 8, reply =>
+        SendRequest<OffsetFetchResponse>(request, 8, reply =>
         {
-            var answer = reply.Groups[0];
-            if (!Heed(answer.ErrorCode, "fetching offsets"))
+            var result = reply.Groups[0];
+            if (!HandleError(result.ErrorCode, "fetching offsets"))
             {
                 return;
             }
 
-            foreach (var partition in answer.Topics[0].Partitions)
+            foreach (var partition in result.Topics[0].Partitions)
             {
                 Invariant.ExpectedErrors.Require(partition.ErrorCode == ErrorCode.None, $"{Name}: {partition.ErrorCode} for a committed offset");
-                _group.Fetched(partition.PartitionIndex, partition.CommittedOffset, atLeast[partition.PartitionIndex], losses);
+                _group.OnFetched(partition.PartitionIndex, partition.CommittedOffset, lowerBounds[partition.PartitionIndex], losses);
             }
         });
     }
 
-    private void Forget()
+    private void Reset()
     {
         _id = "";
         _generation = -1;
         _isSynced = false;
-        _work.Clear();
+        _assignment.Clear();
     }
 }

@@ -10,33 +10,33 @@ namespace Barnabas.Simulation.Workloads;
 internal sealed class LookupClient(SimWorld world, string name, Randomness workload) : SimClient(world, name, workload)
 {
     private const short Version = 7;
-    private bool _waits;
+    private bool _isWaiting;
 
     /// <inheritdoc/>
-    public override bool IsDone => !_waits;
+    public override bool IsDone => !_isWaiting;
 
     /// <inheritdoc/>
     protected override int ThinkUs() => World.IsHealing ? 100_000 : Random.Next(50_000);
 
     /// <inheritdoc/>
-    protected override void OnDisconnected() => _waits = false;
+    protected override void OnDisconnected() => _isWaiting = false;
 
     /// <inheritdoc/>
     protected override void Act()
     {
-        if (_waits || World.IsHealing || World.ChooseTopic(Random) is not { NeedsId: false, IsCompacted: false } topic)
+        if (_isWaiting || World.IsHealing || World.ChooseTopic(Random) is not { NeedsId: false, IsCompacted: false } topic)
         {
             return;
         }
 
         var partition = Random.Next(topic.Partitions);
-        var history = World.HistoryOf(topic.Id, partition, topic.Name);
-        var timestamp = history.SomeTimestamp(Random);
+        var history = World.GetHistory(topic.Id, partition, topic.Name);
+        var timestamp = history.PickTimestamp(Random);
         var (start, end) = World.FindReplica(topic.Id, partition) is { } replica
             ? (replica.View.LogStartOffset, replica.View.HighWatermark)
             : (0, 0);
         var losses = history.Losses;
-        _waits = true;
+        _isWaiting = true;
         var request = new ListOffsetsRequest
         {
             ReplicaId = -1,
@@ -51,18 +51,18 @@ internal sealed class LookupClient(SimWorld world, string name, Randomness workl
         };
         Call<ListOffsetsResponse>(request, Version, reply =>
         {
-            _waits = false;
-            var answer = reply.Topics[0].Partitions[0];
-            World.Trace.Say(World.Clock.MonotonicUs, $"{Name}: {answer.ErrorCode}, {answer.Offset} for {timestamp} in {history.Name}");
-            if (answer.ErrorCode == ErrorCode.None && history.Losses == losses)
+            _isWaiting = false;
+            var result = reply.Topics[0].Partitions[0];
+            World.Trace.Log(World.Clock.MonotonicUs, $"{Name}: {result.ErrorCode}, {result.Offset} for {timestamp} in {history.Name}");
+            if (result.ErrorCode == ErrorCode.None && history.Losses == losses)
             {
-                history.MatchLookup(timestamp, answer.Timestamp, answer.Offset, start, end);
+                history.VerifyLookup(timestamp, result.Timestamp, result.Offset, start, end);
             }
 
             Invariant.ExpectedErrors.Require(
-                answer.ErrorCode is ErrorCode.None or ErrorCode.NotLeaderOrFollower or ErrorCode.KafkaStorageError
-                    or ErrorCode.OffsetNotAvailable || World.MayBeGone(topic),
-                $"{Name}: {answer.ErrorCode} for {history.Name}");
+                result.ErrorCode is ErrorCode.None or ErrorCode.NotLeaderOrFollower or ErrorCode.KafkaStorageError
+                    or ErrorCode.OffsetNotAvailable || World.MayBeMissing(topic),
+                $"{Name}: {result.ErrorCode} for {history.Name}");
         });
     }
 }

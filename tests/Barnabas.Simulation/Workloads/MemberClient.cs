@@ -9,13 +9,13 @@ namespace Barnabas.Simulation.Workloads;
 /// <summary>A group member that finds its coordinator and then sends one request at a time. Owned by the world.</summary>
 internal abstract class MemberClient(SimWorld world, string name, string group, Randomness workload) : SimClient(world, name, workload)
 {
-    private bool _knowsCoordinator;
+    private bool _hasCoordinator;
 
     /// <inheritdoc/>
-    public override bool IsDone => !Waits;
+    public override bool IsDone => !IsWaiting;
 
     /// <summary>Whether a request is in flight.</summary>
-    protected bool Waits { get; private set; }
+    protected bool IsWaiting { get; private set; }
 
     /// <summary>The member's identity, for the trace.</summary>
     protected abstract string Identity { get; }
@@ -23,16 +23,16 @@ internal abstract class MemberClient(SimWorld world, string name, string group, 
     /// <inheritdoc/>
     protected override void Act()
     {
-        if (Waits || World.IsHealing)
+        if (IsWaiting || World.IsHealing)
         {
             return;
         }
 
-        if (!_knowsCoordinator)
+        if (!_hasCoordinator)
         {
-            Ask<FindCoordinatorResponse>(
+            SendRequest<FindCoordinatorResponse>(
                 new FindCoordinatorRequest { KeyType = 0, CoordinatorKeys = [group] }, 4,
-                reply => _knowsCoordinator = Heed(reply.Coordinators[0].ErrorCode, "finding the coordinator"));
+                reply => _hasCoordinator = HandleError(reply.Coordinators[0].ErrorCode, "finding the coordinator"));
         }
         else
         {
@@ -44,35 +44,35 @@ internal abstract class MemberClient(SimWorld world, string name, string group, 
     protected abstract void ActAsMember();
 
     /// <inheritdoc/>
-    protected override void OnDisconnected() => Waits = false;
+    protected override void OnDisconnected() => IsWaiting = false;
 
     /// <summary>Sends a request to the coordinator.</summary>
-    protected void Ask<TResponse>(IMessage request, short version, Action<TResponse> done, bool repeatable = false)
+    protected void SendRequest<TResponse>(IMessage request, short version, Action<TResponse> done, bool repeatable = false)
         where TResponse : IMessage<TResponse>
     {
-        Waits = true;
+        IsWaiting = true;
         Call<TResponse>(request, version, reply =>
         {
-            Waits = false;
+            IsWaiting = false;
             done(reply);
         }, repeatable);
     }
 
     /// <summary>Handles an error as a client library would. Returns true if there was no error.</summary>
-    protected bool Heed(ErrorCode error, string what)
+    protected bool HandleError(ErrorCode error, string description)
     {
-        World.Trace.Say(World.Clock.MonotonicUs, $"{Name}: {error} for {what} {Identity}");
+        World.Trace.Log(World.Clock.MonotonicUs, $"{Name}: {error} for {description} {Identity}");
         switch (error)
         {
             case ErrorCode.None:
                 return true;
             case ErrorCode.NotCoordinator or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress:
-                _knowsCoordinator = false;
+                _hasCoordinator = false;
                 break;
             case ErrorCode.RequestTimedOut:
                 break;
             default:
-                Invariant.ExpectedErrors.Require(HeedAsMember(error), $"{Name}: {error} for {what}");
+                Invariant.ExpectedErrors.Require(HandleMemberError(error), $"{Name}: {error} for {description}");
                 break;
         }
 
@@ -80,5 +80,5 @@ internal abstract class MemberClient(SimWorld world, string name, string group, 
     }
 
     /// <summary>Handles a membership error, usually by rejoining. Returns false for an unexpected error.</summary>
-    protected abstract bool HeedAsMember(ErrorCode error);
+    protected abstract bool HandleMemberError(ErrorCode error);
 }

@@ -34,27 +34,27 @@ internal abstract class OwnerClient : MemberClient
     protected string? Instance { get; }
 
     /// <summary>The latest assignment while a revocation may be pending, otherwise null.</summary>
-    protected HashSet<(Uuid Topic, int Partition)>? Wanted { get; private set; }
+    protected HashSet<(Uuid Topic, int Partition)>? Target { get; private set; }
 
     /// <inheritdoc/>
     protected override string Identity => $"as {MemberId} in epoch {Epoch}";
 
     /// <summary>Applies an assignment. New partitions are owned immediately, and revoked ones are released later.</summary>
-    protected void Take(IEnumerable<(Uuid Topic, int Partition)> assigned)
+    protected void ApplyAssignment(IEnumerable<(Uuid Topic, int Partition)> assigned)
     {
-        Wanted = [.. assigned];
-        Owned.UnionWith(Wanted);
+        Target = [.. assigned];
+        Owned.UnionWith(Target);
         World.Acknowledged++;
     }
 
     /// <summary>Releases the partitions that are not in the latest assignment.</summary>
-    protected void GiveUp()
+    protected void Revoke()
     {
-        if (Wanted is not null)
+        if (Target is not null)
         {
             Owned.Clear();
-            Owned.UnionWith(Wanted);
-            Wanted = null;
+            Owned.UnionWith(Target);
+            Target = null;
         }
     }
 
@@ -62,11 +62,11 @@ internal abstract class OwnerClient : MemberClient
     protected void LoseAll()
     {
         Owned.Clear();
-        Wanted = null;
+        Target = null;
     }
 
     /// <summary>Discards the membership.</summary>
-    protected virtual void Forget()
+    protected virtual void Reset()
     {
         Epoch = 0;
         LoseAll();
@@ -75,7 +75,7 @@ internal abstract class OwnerClient : MemberClient
     /// <summary>Returns the names of a random subset of the topics.</summary>
     protected List<string> ChooseTopics(double chance) =>
     [
-        .. World.Topics.Where(topic => topic is { NeedsId: false, IsDeleteAsked: false } && Random.Chance(chance))
+        .. World.Topics.Where(topic => topic is { NeedsId: false, IsDeleteRequested: false } && Random.Chance(chance))
             .Select(topic => topic.Name),
     ];
 
@@ -87,27 +87,27 @@ internal abstract class OwnerClient : MemberClient
             return false;
         }
 
-        var (topic, at) = chosen;
-        var (offset, id, epoch, newest) = (Group.NextOffset(at), MemberId, Epoch, Group.NewestOwner(at));
+        var (topic, owned) = chosen;
+        var (offset, id, epoch, latestOwner) = (Group.NextOffset(owned), MemberId, Epoch, Group.GetLatestOwner(owned));
         var request = new OffsetCommitRequest
         {
             GroupId = Group.Name,
             GenerationIdOrMemberEpoch = epoch,
             MemberId = id,
             GroupInstanceId = Instance,
-            Topics = [new() { Name = topic.Name, Partitions = [new() { PartitionIndex = at.Partition, CommittedOffset = offset }] }],
+            Topics = [new() { Name = topic.Name, Partitions = [new() { PartitionIndex = owned.Partition, CommittedOffset = offset }] }],
         };
-        Ask<OffsetCommitResponse>(request, 9, reply =>
+        SendRequest<OffsetCommitResponse>(request, 9, reply =>
         {
             var error = reply.Topics[0].Partitions[0].ErrorCode;
             if (error == ErrorCode.UnknownTopicOrPartition)
             {
-                Invariant.ExpectedErrors.Require(World.MayBeGone(topic), $"{Name}: {error} for {topic.Name}, which exists");
+                Invariant.ExpectedErrors.Require(World.MayBeMissing(topic), $"{Name}: {error} for {topic.Name}, which exists");
             }
-            else if (Heed(error, $"a commit of {offset} for {topic.Name}-{at.Partition}") && !topic.IsDeleteAsked)
+            else if (HandleError(error, $"a commit of {offset} for {topic.Name}-{owned.Partition}") && !topic.IsDeleteRequested)
             {
-                World.Shadows.CheckCommitted(Group.Name, topic.Name, at.Partition, offset);
-                Group.Committed(at, offset, id, epoch, newest);
+                World.Shadows.CheckCommitted(Group.Name, topic.Name, owned.Partition, offset);
+                Group.OnCommitted(owned, offset, id, epoch, latestOwner);
                 World.Acknowledged++;
             }
         });
@@ -122,23 +122,23 @@ internal abstract class OwnerClient : MemberClient
             return false;
         }
 
-        var (topic, at) = chosen;
-        var atLeast = Group.AtLeast(at);
+        var (topic, owned) = chosen;
+        var lowerBound = Group.GetLowerBound(owned);
         var request = new OffsetFetchRequest
         {
             Groups =
             [
                 new()
                 {
-                    GroupId = Group.Name, MemberEpoch = -1, Topics = [new() { Name = topic.Name, PartitionIndexes = [at.Partition] }],
+                    GroupId = Group.Name, MemberEpoch = -1, Topics = [new() { Name = topic.Name, PartitionIndexes = [owned.Partition] }],
                 },
             ],
         };
-        Ask<OffsetFetchResponse>(request, 9, reply =>
+        SendRequest<OffsetFetchResponse>(request, 9, reply =>
         {
-            if (Heed(reply.Groups[0].ErrorCode, "fetching offsets") && !topic.IsDeleteAsked)
+            if (HandleError(reply.Groups[0].ErrorCode, "fetching offsets") && !topic.IsDeleteRequested)
             {
-                Group.Fetched(at, reply.Groups[0].Topics[0].Partitions[0].CommittedOffset, atLeast);
+                Group.OnFetched(owned, reply.Groups[0].Topics[0].Partitions[0].CommittedOffset, lowerBound);
             }
         });
         return true;
@@ -147,7 +147,7 @@ internal abstract class OwnerClient : MemberClient
     // Offsets are committed by topic name, so topics with a reused name are skipped.
     private (TopicModel Topic, (Uuid Topic, int Partition) At)? Choose()
     {
-        var at = Owned.OrderBy(each => each.Partition).ElementAt(Random.Next(Owned.Count));
-        return World.Topics.Find(topic => topic.Id == at.Topic) is { NeedsId: false } topic ? (topic, at) : null;
+        var owned = Owned.OrderBy(each => each.Partition).ElementAt(Random.Next(Owned.Count));
+        return World.Topics.Find(topic => topic.Id == owned.Topic) is { NeedsId: false } topic ? (topic, owned) : null;
     }
 }

@@ -12,9 +12,9 @@ namespace Barnabas.Simulation.Workloads;
 /// <summary>Produces to one partition at a time with up to three batches in flight, and retries in order. Owned by the world.</summary>
 internal sealed class ProducerClient : SimClient
 {
-    private const int InFlightMax = 3;
-    private const int Keys = 40;
-    private readonly List<Sent> _outstanding = [];
+    private const int MaxInFlight = 3;
+    private const int KeyCount = 40;
+    private readonly List<PendingBatch> _outstanding = [];
     private readonly bool _isIdempotent;
     private readonly short _acks;
     private readonly short _version;
@@ -22,7 +22,7 @@ internal sealed class ProducerClient : SimClient
     private PartitionHistory _history = null!;
     private int _partition;
     private long _producerId = -1;
-    private bool _asksForId;
+    private bool _isInitPending;
     private int _nextSequence;
     private int _nextValue;
     private int _lossesAtStart;
@@ -54,7 +54,7 @@ internal sealed class ProducerClient : SimClient
 
         if (_isIdempotent && _producerId < 0)
         {
-            AskForId();
+            InitProducerId();
             return;
         }
 
@@ -63,16 +63,16 @@ internal sealed class ProducerClient : SimClient
             Send(batch);
         }
 
-        if (!World.IsHealing && _outstanding.Count < InFlightMax)
+        if (!World.IsHealing && _outstanding.Count < MaxInFlight)
         {
-            Send(Make());
+            Send(CreateBatch());
         }
     }
 
     /// <inheritdoc/>
     protected override void OnDisconnected()
     {
-        _asksForId = false;
+        _isInitPending = false;
         foreach (var batch in _outstanding)
         {
             batch.IsInFlight = false;
@@ -94,30 +94,30 @@ internal sealed class ProducerClient : SimClient
         if (_topic is not null)
         {
             _partition = Random.Next(_topic.Partitions);
-            _history = World.HistoryOf(_topic.Id, _partition, _topic.Name);
+            _history = World.GetHistory(_topic.Id, _partition, _topic.Name);
         }
     }
 
-    private void AskForId()
+    private void InitProducerId()
     {
-        if (_asksForId)
+        if (_isInitPending)
         {
             return;
         }
 
-        _asksForId = true;
+        _isInitPending = true;
         var request = new InitProducerIdRequest
         {
             TransactionalId = null, ProducerId = -1, ProducerEpoch = -1, TransactionTimeoutMs = 60_000,
         };
         Call<InitProducerIdResponse>(request, 4, reply =>
         {
-            _asksForId = false;
+            _isInitPending = false;
             Invariant.ExpectedErrors.Require(
                 reply.ErrorCode is ErrorCode.None or ErrorCode.CoordinatorLoadInProgress, $"{Name}: {reply.ErrorCode} for InitProducerId");
             if (reply.ErrorCode == ErrorCode.None)
             {
-                World.Metadata.GaveProducerId(reply.ProducerId);
+                World.Metadata.OnProducerIdAssigned(reply.ProducerId);
                 _producerId = reply.ProducerId;
                 _nextSequence = 0;
                 _lossesAtStart = _history.Losses;
@@ -125,7 +125,7 @@ internal sealed class ProducerClient : SimClient
         });
     }
 
-    private Sent Make()
+    private PendingBatch CreateBatch()
     {
         var values = new string[1 + Random.Next(4)];
         for (var i = 0; i < values.Length; i++)
@@ -143,7 +143,7 @@ internal sealed class ProducerClient : SimClient
         });
         for (var i = 0; i < values.Length; i++)
         {
-            OptionalBytes key = _topic!.IsCompacted ? Encoding.UTF8.GetBytes($"key{Random.Next(Keys)}") : default;
+            OptionalBytes key = _topic!.IsCompacted ? Encoding.UTF8.GetBytes($"key{Random.Next(KeyCount)}") : default;
             if (_topic.IsCompacted && Random.Chance(0.15))
             {
                 values[i] = LoggedBatch.Tombstone;
@@ -157,12 +157,12 @@ internal sealed class ProducerClient : SimClient
 
         builder.End();
         _nextSequence += values.Length;
-        var batch = new Sent(writer.Written.ToArray(), values, _nextSequence - values.Length) { Life = World.Life };
+        var batch = new PendingBatch(writer.Written.ToArray(), values, _nextSequence - values.Length) { Incarnation = World.Incarnation };
         _outstanding.Add(batch);
         return batch;
     }
 
-    private void Send(Sent batch)
+    private void Send(PendingBatch batch)
     {
         var request = new ProduceRequest
         {
@@ -178,41 +178,41 @@ internal sealed class ProducerClient : SimClient
                 },
             ],
         };
-        World.Sent.Sent(batch.Values, _isIdempotent);
+        World.Sent.OnSent(batch.Values, _isIdempotent);
         batch.IsInFlight = true;
         if (_acks == 0)
         {
             _outstanding.Remove(batch);
-            Tell(request, Version);
+            SendOneWay(request, Version);
             return;
         }
 
-        Call<ProduceResponse>(request, Version, reply => Answered(batch, reply.Responses[0].PartitionResponses[0]));
+        Call<ProduceResponse>(request, Version, reply => OnResponse(batch, reply.Responses[0].PartitionResponses[0]));
     }
 
-    private void Answered(Sent batch, ProduceResponse.PartitionProduceResponse reply)
+    private void OnResponse(PendingBatch batch, ProduceResponse.PartitionProduceResponse reply)
     {
         if (!_outstanding.Contains(batch))
         {
             return;
         }
 
-        World.Trace.Say(World.Clock.MonotonicUs, $"{Name}: {reply.ErrorCode} for {batch} at {reply.BaseOffset}");
+        World.Trace.Log(World.Clock.MonotonicUs, $"{Name}: {reply.ErrorCode} for {batch} at {reply.BaseOffset}");
         switch (reply.ErrorCode)
         {
             case ErrorCode.None:
-                Acknowledged(batch, reply.BaseOffset);
+                OnAcknowledged(batch, reply.BaseOffset);
                 break;
             case ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId:
-                Invariant.ExpectedErrors.Require(World.MayBeGone(_topic!), $"{Name}: {reply.ErrorCode} for {_topic!.Name}, which exists");
+                Invariant.ExpectedErrors.Require(World.MayBeMissing(_topic!), $"{Name}: {reply.ErrorCode} for {_topic!.Name}, which exists");
                 ChooseTopic();
                 break;
             case ErrorCode.OutOfOrderSequenceNumber:
                 // Like Kafka, a restarted node remembers only the last batch of each producer, and rejects retries of earlier batches.
                 Invariant.ProducerState.Require(
-                    _history.Losses > _lossesAtStart || World.Scenario.RefusesBatches
-                    || (batch.Life != World.Life && _history.Has(batch.Values)),
-                    $"{Name}: {reply.ErrorCode} for {batch} of {_producerId} although nothing was lost; {_history.Tail(_producerId)}");
+                    _history.Losses > _lossesAtStart || World.Scenario.MayRejectBatches
+                    || (batch.Incarnation != World.Incarnation && _history.Has(batch.Values)),
+                    $"{Name}: {reply.ErrorCode} for {batch} of {_producerId} although nothing was lost; {_history.DescribeProducer(_producerId)}");
                 ChooseTopic();
                 break;
             case ErrorCode.InvalidTimestamp:
@@ -228,12 +228,12 @@ internal sealed class ProducerClient : SimClient
         }
     }
 
-    private void Acknowledged(Sent batch, long baseOffset)
+    private void OnAcknowledged(PendingBatch batch, long baseOffset)
     {
         Invariant.ResponseOrder.Require(ReferenceEquals(_outstanding[0], batch), $"{Name}: {batch} was acknowledged out of order");
         _outstanding.RemoveAt(0);
         World.Acknowledged++;
-        _history.MatchAcknowledged(baseOffset, batch.Values);
+        _history.VerifyAcknowledged(baseOffset, batch.Values);
         var end = baseOffset + batch.Values.Length;
         if (_acks == -1 && World.FindReplica(_topic!.Id, _partition) is { } replica)
         {
@@ -244,12 +244,12 @@ internal sealed class ProducerClient : SimClient
 
         if (_topic!.FlushesOnAck)
         {
-            _history.MakeDurable(end);
+            _history.MarkDurable(end);
         }
     }
 
     /// <summary>A batch that is not acknowledged yet.</summary>
-    private sealed class Sent(byte[] bytes, string[] values, int sequence)
+    private sealed class PendingBatch(byte[] bytes, string[] values, int sequence)
     {
         public byte[] Bytes => bytes;
 
@@ -258,7 +258,7 @@ internal sealed class ProducerClient : SimClient
         public bool IsInFlight { get; set; }
 
         /// <summary>The node's incarnation when the batch was first sent.</summary>
-        public int Life { get; init; }
+        public int Incarnation { get; init; }
 
         /// <inheritdoc/>
         public override string ToString() => $"{values.Length} from {values[0].TrimEnd('x')} with sequence {sequence}";

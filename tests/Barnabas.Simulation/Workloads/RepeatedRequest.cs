@@ -13,12 +13,12 @@ internal sealed class RepeatedRequest : ISimPeer
     private readonly SimWorld _world;
     private readonly List<byte> _received = [];
     private SimSocket? _socket;
-    private bool _isOver;
+    private bool _isComplete;
 
     private RepeatedRequest(SimWorld world)
     {
         _world = world;
-        _world.RepeatsUnderWay++;
+        _world.RepeatsInFlight++;
     }
 
     /// <summary>Sends a frame after a delay, if the node accepts clients at that time.</summary>
@@ -57,10 +57,10 @@ internal sealed class RepeatedRequest : ISimPeer
 
     private void End()
     {
-        if (!_isOver)
+        if (!_isComplete)
         {
-            _isOver = true;
-            _world.RepeatsUnderWay--;
+            _isComplete = true;
+            _world.RepeatsInFlight--;
         }
     }
 }

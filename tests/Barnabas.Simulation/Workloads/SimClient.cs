@@ -14,7 +14,7 @@ namespace Barnabas.Simulation.Workloads;
 /// </summary>
 internal abstract class SimClient
 {
-    private Connected? _connection;
+    private ClientConnection? _connection;
     private int _lastCorrelationId;
 
     protected SimClient(SimWorld world, string name, Randomness workload)
@@ -60,12 +60,12 @@ internal abstract class SimClient
         where TResponse : IMessage<TResponse>
     {
         var correlationId = Send(request, version, repeatable);
-        World.Trace.Say(World.Clock.MonotonicUs, $"{Name}: {request.Schema.Name} {correlationId}");
+        World.Trace.Log(World.Clock.MonotonicUs, $"{Name}: {request.Schema.Name} {correlationId}");
         _connection!.Pending.Enqueue((correlationId, frame => done(FrameCodec.DecodeResponse<TResponse>(frame, version, out _))));
     }
 
     /// <summary>Sends a request that has no response.</summary>
-    protected void Tell(IMessage request, short version) => Send(request, version);
+    protected void SendOneWay(IMessage request, short version) => Send(request, version);
 
     /// <summary>Closes the connection. The server still reads the data that was sent.</summary>
     protected void Disconnect()
@@ -82,7 +82,7 @@ internal abstract class SimClient
         writer.WriteInt32(0);
         FrameCodec.WriteRequest(writer, request, version, ++_lastCorrelationId, Name);
         BinaryPrimitives.WriteInt32BigEndian(writer.At(0, 4), writer.Length - 4);
-        _connection!.Socket!.SendToServer(writer.Written, HeldUpUs());
+        _connection!.Socket!.SendToServer(writer.Written, PickExtraDelayUs());
         if (repeatable && World.Scenario.RepeatPercent > 0 && Random.Next(100) < World.Scenario.RepeatPercent)
         {
             World.Faults.Add("request repeated");
@@ -92,7 +92,7 @@ internal abstract class SimClient
         return _lastCorrelationId;
     }
 
-    private int HeldUpUs()
+    private int PickExtraDelayUs()
     {
         if (World.Scenario.DelayPercent == 0 || World.IsHealing || Random.Next(100) >= World.Scenario.DelayPercent)
         {
@@ -107,7 +107,7 @@ internal abstract class SimClient
     {
         if (_connection is null && World.Node is { IsOpen: true })
         {
-            var connection = new Connected(this);
+            var connection = new ClientConnection(this);
             connection.Socket = World.Wire.Connect(connection);
             _connection = connection.Socket is null ? null : connection;
         }
@@ -124,7 +124,7 @@ internal abstract class SimClient
     });
 
     /// <summary>The client end of one connection.</summary>
-    private sealed class Connected(SimClient client) : ISimPeer
+    private sealed class ClientConnection(SimClient client) : ISimPeer
     {
         private readonly List<byte> _received = [];
 
@@ -148,7 +148,7 @@ internal abstract class SimClient
                 var correlationId = BinaryPrimitives.ReadInt32BigEndian(frame);
                 var isNext = Pending.TryDequeue(out var next) && next.CorrelationId == correlationId;
                 Invariant.ResponseOrder.Require(isNext, $"{client.Name}: received response {correlationId}, expected {next.CorrelationId}");
-                client.World.Trace.Say(client.World.Clock.MonotonicUs, $"{client.Name}: response {correlationId}");
+                client.World.Trace.Log(client.World.Clock.MonotonicUs, $"{client.Name}: response {correlationId}");
                 next.Done(frame);
             }
         }

@@ -22,7 +22,7 @@ internal sealed class TransactionClient(SimWorld world, string name, Randomness 
     private int _sequence;
     private int _number;
     private int _batchesLeft;
-    private bool _waits;
+    private bool _isWaiting;
     private bool _isOpen;
     private bool _commits;
     private bool _lingers;
@@ -30,7 +30,7 @@ internal sealed class TransactionClient(SimWorld world, string name, Randomness 
     private byte[] _batch = [];
 
     /// <inheritdoc/>
-    public override bool IsDone => !_waits && !_isOpen;
+    public override bool IsDone => !_isWaiting && !_isOpen;
 
     /// <inheritdoc/>
     protected override int ThinkUs() =>
@@ -39,24 +39,24 @@ internal sealed class TransactionClient(SimWorld world, string name, Randomness 
         : Random.Next(Random.Chance(0.1) ? 400_000 : 20_000);
 
     /// <inheritdoc/>
-    protected override void OnDisconnected() => _waits = false;
+    protected override void OnDisconnected() => _isWaiting = false;
 
     /// <inheritdoc/>
     protected override void Act()
     {
-        if (_topic is { IsDeleteAsked: true })
+        if (_topic is { IsDeleteRequested: true })
         {
-            Leave();
+            Reset();
         }
 
-        if (_waits)
+        if (_isWaiting)
         {
             return;
         }
 
         if (_isOpen && (_batchesLeft == 0 || World.IsHealing))
         {
-            End();
+            WriteMarker();
         }
         else if (World.IsHealing)
         {
@@ -64,11 +64,11 @@ internal sealed class TransactionClient(SimWorld world, string name, Randomness 
         }
         else if (_topic is null)
         {
-            Choose();
+            ChoosePartition();
         }
         else if (_producerId < 0)
         {
-            AskForId();
+            InitProducerId();
         }
         else
         {
@@ -76,39 +76,39 @@ internal sealed class TransactionClient(SimWorld world, string name, Randomness 
         }
     }
 
-    private void Leave()
+    private void Reset()
     {
         _topic = null;
         _isOpen = false;
-        _waits = false;
+        _isWaiting = false;
         _producerId = -1;
         _values = null;
     }
 
-    private void Choose()
+    private void ChoosePartition()
     {
         // Markers address topics by name.
         _topic = World.ChooseTopic(Random) is { NeedsId: false, IsCompacted: false } topic ? topic : null;
         if (_topic is not null)
         {
             _partition = Random.Next(_topic.Partitions);
-            _history = World.HistoryOf(_topic.Id, _partition, _topic.Name);
+            _history = World.GetHistory(_topic.Id, _partition, _topic.Name);
         }
     }
 
-    private void AskForId()
+    private void InitProducerId()
     {
-        _waits = true;
+        _isWaiting = true;
         var request = new InitProducerIdRequest
         {
             TransactionalId = null, ProducerId = -1, ProducerEpoch = -1, TransactionTimeoutMs = 60_000,
         };
         Call<InitProducerIdResponse>(request, 4, reply =>
         {
-            _waits = false;
+            _isWaiting = false;
             if (reply.ErrorCode == ErrorCode.None)
             {
-                World.Metadata.GaveProducerId(reply.ProducerId);
+                World.Metadata.OnProducerIdAssigned(reply.ProducerId);
                 _producerId = reply.ProducerId;
                 _sequence = 0;
                 _batchesLeft = 1 + Random.Next(4);
@@ -122,13 +122,13 @@ internal sealed class TransactionClient(SimWorld world, string name, Randomness 
     {
         if (_values is null)
         {
-            Make();
+            CreateBatch();
         }
 
-        _waits = true;
+        _isWaiting = true;
         _isOpen = true;
         var (topic, values) = (_topic!, _values!);
-        World.Sent.Sent(values, isIdempotent: true);
+        World.Sent.OnSent(values, isIdempotent: true);
         var request = new ProduceRequest
         {
             TransactionalId = Name,
@@ -143,10 +143,10 @@ internal sealed class TransactionClient(SimWorld world, string name, Randomness 
                 },
             ],
         };
-        Call<ProduceResponse>(request, 9, reply => Produced(topic, values, reply.Responses[0].PartitionResponses[0]));
+        Call<ProduceResponse>(request, 9, reply => OnProduceResponse(topic, values, reply.Responses[0].PartitionResponses[0]));
     }
 
-    private void Make()
+    private void CreateBatch()
     {
         _values = new string[1 + Random.Next(3)];
         using var writer = new ByteWriter();
@@ -165,20 +165,20 @@ internal sealed class TransactionClient(SimWorld world, string name, Randomness 
         _batch = writer.Written.ToArray();
     }
 
-    private void Produced(TopicModel topic, string[] values, ProduceResponse.PartitionProduceResponse reply)
+    private void OnProduceResponse(TopicModel topic, string[] values, ProduceResponse.PartitionProduceResponse reply)
     {
         if (topic != _topic)
         {
             return;
         }
 
-        _waits = false;
-        World.Trace.Say(World.Clock.MonotonicUs, $"{Name}: {reply.ErrorCode} for {values[0].TrimEnd('x')} at {reply.BaseOffset}");
+        _isWaiting = false;
+        World.Trace.Log(World.Clock.MonotonicUs, $"{Name}: {reply.ErrorCode} for {values[0].TrimEnd('x')} at {reply.BaseOffset}");
         switch (reply.ErrorCode)
         {
             case ErrorCode.None:
                 World.Acknowledged++;
-                _history.MatchAcknowledged(reply.BaseOffset, values);
+                _history.VerifyAcknowledged(reply.BaseOffset, values);
                 _sequence += values.Length;
                 _values = null;
                 _batchesLeft--;
@@ -189,7 +189,7 @@ internal sealed class TransactionClient(SimWorld world, string name, Randomness 
                 _commits = false;
                 break;
             case ErrorCode.UnknownTopicOrPartition:
-                Invariant.ExpectedErrors.Require(World.MayBeGone(topic), $"{Name}: {reply.ErrorCode} for {topic.Name}, which exists");
+                Invariant.ExpectedErrors.Require(World.MayBeMissing(topic), $"{Name}: {reply.ErrorCode} for {topic.Name}, which exists");
                 break;
             case ErrorCode.NotLeaderOrFollower or ErrorCode.KafkaStorageError or ErrorCode.RequestTimedOut or ErrorCode.NotEnoughReplicas:
                 break;
@@ -198,9 +198,9 @@ internal sealed class TransactionClient(SimWorld world, string name, Randomness 
         }
     }
 
-    private void End()
+    private void WriteMarker()
     {
-        _waits = true;
+        _isWaiting = true;
         var topic = _topic!;
         var request = new WriteTxnMarkersRequest
         {
@@ -222,18 +222,18 @@ internal sealed class TransactionClient(SimWorld world, string name, Randomness 
                 return;
             }
 
-            _waits = false;
+            _isWaiting = false;
             var error = reply.Markers[0].Topics[0].Partitions[0].ErrorCode;
-            World.Trace.Say(World.Clock.MonotonicUs, $"{Name}: {error} for {(_commits ? "commit" : "abort")} of {_producerId}");
+            World.Trace.Log(World.Clock.MonotonicUs, $"{Name}: {error} for {(_commits ? "commit" : "abort")} of {_producerId}");
             switch (error)
             {
                 case ErrorCode.None:
                     Invariant.MarkersComplete.Require(
                         !_history.Transactions.IsOpen(_producerId), $"{Name}: the marker of {_producerId} was acknowledged, but the transaction is still open");
-                    Leave();
+                    Reset();
                     break;
                 case ErrorCode.UnknownTopicOrPartition:
-                    Invariant.ExpectedErrors.Require(World.MayBeGone(topic), $"{Name}: {error} for {topic.Name}, which exists");
+                    Invariant.ExpectedErrors.Require(World.MayBeMissing(topic), $"{Name}: {error} for {topic.Name}, which exists");
                     break;
                 case ErrorCode.NotLeaderOrFollower or ErrorCode.KafkaStorageError or ErrorCode.RequestTimedOut
                     or ErrorCode.NotEnoughReplicas:

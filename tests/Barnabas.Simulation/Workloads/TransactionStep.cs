@@ -6,14 +6,14 @@ namespace Barnabas.Simulation.Workloads;
 internal abstract record TransactionStep
 {
     /// <summary>Adds a partition to the transaction, as transaction version 1 requires.</summary>
-    internal sealed record Join(TopicModel Topic, int Partition) : TransactionStep
+    internal sealed record AddPartition(TopicModel Topic, int Partition) : TransactionStep
     {
         /// <inheritdoc/>
         public override string ToString() => $"adding {Topic.Name}-{Partition}";
     }
 
     /// <summary>Adds the group's offsets to the transaction, as transaction version 1 requires.</summary>
-    internal sealed record JoinOffsets : TransactionStep;
+    internal sealed record AddOffsets : TransactionStep;
 
     /// <summary>Writes a batch. Retries send the same bytes.</summary>
     internal sealed record Write(TopicModel Topic, int Partition) : TransactionStep
@@ -27,7 +27,7 @@ internal abstract record TransactionStep
     }
 
     /// <summary>Commits an offset of the group.</summary>
-    internal sealed record Commit(int Piece, long Offset) : TransactionStep;
+    internal sealed record Commit(int Partition, long Offset) : TransactionStep;
 
     /// <summary>Ends the transaction.</summary>
     internal sealed record End(bool IsCommit) : TransactionStep;

@@ -21,8 +21,8 @@ public sealed class ControllerPortTests : IDisposable
     [Fact]
     public void Default_controller_port_changes_when_it_is_in_use()
     {
-        using var taken = new TcpListener(IPAddress.Loopback, 0);
-        var port = TakeAbove(taken);
+        using var occupied = new TcpListener(IPAddress.Loopback, 0);
+        var port = OccupyNextPort(occupied);
         Start(new ConfigInputs { Listen = $"127.0.0.1:{port}", Data = _folder.Path });
         Assert.Equal(port, _broker!.Clients[0].Port);
         var shown = Describe();
@@ -36,14 +36,14 @@ public sealed class ControllerPortTests : IDisposable
     [Fact]
     public void Configured_controller_port_in_use_is_reported()
     {
-        using var taken = new TcpListener(IPAddress.Loopback, 0);
-        taken.Start();
-        var port = ((IPEndPoint)taken.LocalEndpoint).Port;
+        using var occupied = new TcpListener(IPAddress.Loopback, 0);
+        occupied.Start();
+        var port = ((IPEndPoint)occupied.LocalEndpoint).Port;
         var listeners = $"PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{port}";
         var inputs = new ConfigInputs { Data = _folder.Path, Flags = [new("listeners", listeners)] };
-        var fault = Assert.Throws<StartupException>(() => Start(inputs));
+        var exception = Assert.Throws<StartupException>(() => Start(inputs));
         Assert.StartsWith($"the controller cannot listen on 127.0.0.1:{port}: the port is in use; stop the process that uses it, or give "
-            + "CONTROLLER another port", fault.Message);
+            + "CONTROLLER another port", exception.Message);
     }
 
     [Fact]
@@ -65,17 +65,17 @@ public sealed class ControllerPortTests : IDisposable
     }
 
     /// <summary>Returns a free port, and binds the listener to the next port.</summary>
-    private static int TakeAbove(TcpListener taken)
+    private static int OccupyNextPort(TcpListener occupied)
     {
-        for (var tries = 0; tries < 50; tries++)
+        for (var attempt = 0; attempt < 50; attempt++)
         {
             using var below = new TcpListener(IPAddress.Loopback, 0);
             below.Start();
             var port = ((IPEndPoint)below.LocalEndpoint).Port;
             try
             {
-                taken.Server.Bind(new IPEndPoint(IPAddress.Loopback, port + 1));
-                taken.Server.Listen();
+                occupied.Server.Bind(new IPEndPoint(IPAddress.Loopback, port + 1));
+                occupied.Server.Listen();
                 return port;
             }
             catch (SocketException)

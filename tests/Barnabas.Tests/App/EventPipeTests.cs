@@ -12,7 +12,7 @@ namespace Barnabas.Tests.App;
 /// <summary>Reads the meters of the running process over EventPipe, as dotnet-counters does.</summary>
 public sealed class EventPipeTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
     private readonly string _folder = Directory.CreateTempSubdirectory("barnabas-eventpipe-").FullName;
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
@@ -21,14 +21,14 @@ public sealed class EventPipeTests : IDisposable
     public async Task Meters_are_readable_over_EventPipe()
     {
         using var process = ProgramTests.Start("start", "--listen", "127.0.0.1:0", "--data", Path.Combine(_folder, "d"));
-        var line = await process.StandardOutput.ReadLineAsync().WaitAsync(Patience);
+        var line = await process.StandardOutput.ReadLineAsync().WaitAsync(Timeout);
         while (JsonDocument.Parse(line!).RootElement.GetProperty("message").GetString() != "ready")
         {
-            line = await process.StandardOutput.ReadLineAsync().WaitAsync(Patience);
+            line = await process.StandardOutput.ReadLineAsync().WaitAsync(Timeout);
         }
 
-        Assert.True(HostAndPort.TryParse(JsonDocument.Parse(line!).RootElement.GetProperty("clients")[0].GetString()!, out var at));
-        using var client = new TestClient(new System.Net.IPEndPoint(System.Net.IPAddress.Loopback, at.Port));
+        Assert.True(HostAndPort.TryParse(JsonDocument.Parse(line!).RootElement.GetProperty("clients")[0].GetString()!, out var address));
+        using var client = new TestClient(new System.Net.IPEndPoint(System.Net.IPAddress.Loopback, address.Port));
         client.Send(TestClient.Frame(ApiKey.ApiVersions, 0, 1, []));
         client.Receive();
 
@@ -40,11 +40,11 @@ public sealed class EventPipeTests : IDisposable
             ["MaxTimeSeries"] = "1000",
             ["MaxHistograms"] = "10",
         });
-        var session = await Task.Run(() => new DiagnosticsClient(process.Id).StartEventPipeSession(provider)).WaitAsync(Patience);
-        await ReadUntil(session.EventStream, "barnabas.requests", "ApiVersions", "barnabas.loop.turns").WaitAsync(Patience);
+        var session = await Task.Run(() => new DiagnosticsClient(process.Id).StartEventPipeSession(provider)).WaitAsync(Timeout);
+        await ReadUntil(session.EventStream, "barnabas.requests", "ApiVersions", "barnabas.loop.turns").WaitAsync(Timeout);
 
         process.Kill();
-        await process.WaitForExitAsync().WaitAsync(Patience);
+        await process.WaitForExitAsync().WaitAsync(Timeout);
         session.Dispose();
     }
 

@@ -34,10 +34,10 @@ public sealed class NetworkKeyTests : IAsyncLifetime
     {
         var broker = Start("listeners=A://127.0.0.1:0,B://127.0.0.1:0", "listener.security.protocol.map=A:PLAINTEXT,B:PLAINTEXT");
         Assert.Equal(2, broker.Clients.Count);
-        foreach (var at in broker.Clients)
+        foreach (var address in broker.Clients)
         {
-            using var client = Connect(at);
-            Assert.True(Answers(client));
+            using var client = Connect(address);
+            Assert.True(Responds(client));
         }
     }
 
@@ -57,7 +57,7 @@ public sealed class NetworkKeyTests : IAsyncLifetime
     {
         var broker = Start("socket.request.max.bytes=200");
         using var client = Connect(broker.Clients[0]);
-        Assert.True(Answers(client));
+        Assert.True(Responds(client));
         client.Send(TestClient.Frame(ApiKey.ApiVersions, 0, 2, new byte[300]));
         Assert.Null(client.Receive());
     }
@@ -71,10 +71,10 @@ public sealed class NetworkKeyTests : IAsyncLifetime
     {
         var broker = Start(setting);
         using var first = Connect(broker.Clients[0]);
-        Assert.True(Answers(first));
+        Assert.True(Responds(first));
         using var second = Connect(broker.Clients[0]);
-        Assert.False(Answers(second));
-        Assert.True(Answers(first));
+        Assert.False(Responds(second));
+        Assert.True(Responds(first));
     }
 
     [Fact]
@@ -86,9 +86,9 @@ public sealed class NetworkKeyTests : IAsyncLifetime
         Assert.Null(client.Receive());
     }
 
-    private static TestClient Connect(HostAndPort at) => new(new IPEndPoint(IPAddress.Loopback, at.Port));
+    private static TestClient Connect(HostAndPort address) => new(new IPEndPoint(IPAddress.Loopback, address.Port));
 
-    private static bool Answers(TestClient client)
+    private static bool Responds(TestClient client)
     {
         try
         {

@@ -9,7 +9,7 @@ namespace Barnabas.Tests.App;
 /// <summary>Runs the executable in separate processes.</summary>
 public sealed class ProgramTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
     private readonly string _folder = Directory.CreateTempSubdirectory("barnabas-app-").FullName;
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
@@ -57,9 +57,9 @@ public sealed class ProgramTests : IDisposable
         {
             using var process = Start([new("CLUSTER_ID", id)], arguments);
             var messages = new List<string>();
-            await Ready(process, messages.Add);
+            await WaitUntilReady(process, messages.Add);
             process.Kill();
-            await process.WaitForExitAsync().WaitAsync(Patience);
+            await process.WaitForExitAsync().WaitAsync(Timeout);
             Assert.Contains("--config: unknown key 'foo.bar' has no effect", messages);
             Assert.Equal(warnings - 1, messages.Count(message =>
                 message.StartsWith($"CLUSTER_ID is another, but {data} belongs to cluster MkU3OEVBNTcwNTJENDM2Qk and keeps that ID")));
@@ -84,14 +84,14 @@ public sealed class ProgramTests : IDisposable
     public async Task Broker_logs_ready_as_json_accepts_connections_and_stops_on_SIGTERM()
     {
         using var process = Start("start", "--listen", "127.0.0.1:0", "--data", Path.Combine(_folder, "d"));
-        var address = await Ready(process);
+        var address = await WaitUntilReady(process);
         using (var client = new TcpClient())
         {
-            await client.ConnectAsync(address).WaitAsync(Patience);
+            await client.ConnectAsync(address).WaitAsync(Timeout);
         }
 
         using var kill = Programs.Start("kill", ["-TERM", process.Id.ToString()]);
-        await process.WaitForExitAsync().WaitAsync(Patience);
+        await process.WaitForExitAsync().WaitAsync(Timeout);
         Assert.Equal(0, process.ExitCode);
         Assert.Equal("", await process.StandardError.ReadToEndAsync());
     }
@@ -100,22 +100,22 @@ public sealed class ProgramTests : IDisposable
     [InlineData("epoll", true)]
     [InlineData("sockets", false)]
     [ConfigKey("barnabas.network.transport")]
-    public async Task Network_threads_wait_in_epoll_only_with_the_epoll_transport(string wire, bool waitsInEpoll)
+    public async Task Network_threads_wait_in_epoll_only_with_the_epoll_transport(string transport, bool waitsInEpoll)
     {
         using var process = Start(
-            "start", "--listen", "127.0.0.1:0", "--data", Path.Combine(_folder, "d"), "--config", $"barnabas.network.transport={wire}");
-        var address = await Ready(process);
+            "start", "--listen", "127.0.0.1:0", "--data", Path.Combine(_folder, "d"), "--config", $"barnabas.network.transport={transport}");
+        var address = await WaitUntilReady(process);
         using var client = new TcpClient();
-        await client.ConnectAsync(address).WaitAsync(Patience);
+        await client.ConnectAsync(address).WaitAsync(Timeout);
         var thread = Directory.GetDirectories($"/proc/{process.Id}/task").First(t => File.ReadAllText(Path.Combine(t, "comm")) == "io-0\n");
 
         // The thread may be about to wait, or briefly blocked on a lock.
-        var waiting = Patiently.Ask(
+        var waiting = Polling.Retry(
             () => File.ReadAllText(Path.Combine(thread, "wchan")),
-            where => where == "0" || (waitsInEpoll && !where.Contains("epoll", StringComparison.Ordinal)));
+            channel => channel == "0" || (waitsInEpoll && !channel.Contains("epoll", StringComparison.Ordinal)));
         Assert.Equal(waitsInEpoll, waiting.Contains("epoll", StringComparison.Ordinal));
         process.Kill();
-        await process.WaitForExitAsync().WaitAsync(Patience);
+        await process.WaitForExitAsync().WaitAsync(Timeout);
     }
 
     [PeerFact(Need.Linux)]
@@ -127,20 +127,20 @@ public sealed class ProgramTests : IDisposable
         using var process = Launch("/bin/sh", [
             "-c", $"sleep {BeforeMs / 1000}; exec \"$0\" \"$@\"",
             Program, "start", "--listen", "127.0.0.1:0", "--data", Path.Combine(_folder, "d")]);
-        var readyMs = (await ReadyLine(process)).GetProperty("readyMs").GetInt64();
+        var readyMs = (await ReadReadyLine(process)).GetProperty("readyMs").GetInt64();
         Assert.InRange(readyMs, 0, clock.ElapsedMilliseconds - BeforeMs + 20); // The kernel counts in steps of 10 ms.
         process.Kill();
-        await process.WaitForExitAsync().WaitAsync(Patience);
+        await process.WaitForExitAsync().WaitAsync(Timeout);
     }
 
-    private static async Task<IPEndPoint> Ready(Process process, Action<string>? onMessage = null) =>
-        IPEndPoint.Parse((await ReadyLine(process, onMessage)).GetProperty("clients")[0].GetString()!);
+    private static async Task<IPEndPoint> WaitUntilReady(Process process, Action<string>? onMessage = null) =>
+        IPEndPoint.Parse((await ReadReadyLine(process, onMessage)).GetProperty("clients")[0].GetString()!);
 
-    private static async Task<JsonElement> ReadyLine(Process process, Action<string>? onMessage = null)
+    private static async Task<JsonElement> ReadReadyLine(Process process, Action<string>? onMessage = null)
     {
         while (true)
         {
-            var line = JsonDocument.Parse((await process.StandardOutput.ReadLineAsync().WaitAsync(Patience))!).RootElement;
+            var line = JsonDocument.Parse((await process.StandardOutput.ReadLineAsync().WaitAsync(Timeout))!).RootElement;
             onMessage?.Invoke(line.GetProperty("message").GetString()!);
             if (line.GetProperty("message").GetString() == "ready")
             {
@@ -181,7 +181,7 @@ public sealed class ProgramTests : IDisposable
         using var process = Start(arguments);
         var output = process.StandardOutput.ReadToEndAsync();
         var errors = process.StandardError.ReadToEndAsync();
-        await process.WaitForExitAsync().WaitAsync(Patience);
+        await process.WaitForExitAsync().WaitAsync(Timeout);
         return (process.ExitCode, await output, await errors);
     }
 }

@@ -15,18 +15,18 @@ public sealed class ScriptTests : IDisposable
 
     public ScriptTests()
     {
-        Directory.CreateDirectory(At("checkout/src"));
-        Directory.CreateDirectory(At("checkout/bench"));
-        Directory.CreateDirectory(At("bin"));
+        Directory.CreateDirectory(GetPath("checkout/src"));
+        Directory.CreateDirectory(GetPath("checkout/bench"));
+        Directory.CreateDirectory(GetPath("bin"));
         foreach (var name in new[] { "barnabas", "test", "package", "bench/cleaner-latency", "bench/coordinators", "global.json",
             "Directory.Build.props", "Directory.Packages.props", ".editorconfig" })
         {
-            File.Copy(Checkout.At(name), At($"checkout/{name}"));
+            File.Copy(Checkout.At(name), GetPath($"checkout/{name}"));
         }
 
         // The fake build produces a script that prints its arguments. A managed build also produces a DLL. A marker file makes native
         // builds fail.
-        Script("bin/dotnet", """
+        WriteScript("bin/dotnet", """
             echo "dotnet $*" >>"$CALLS"
             [ "$1" = publish ] || exit 0
             case $* in *Native=true*) native=1; [ ! -e "$CALLS.no-native" ] || { echo 'error: no compiler'; exit 1; } ;; esac
@@ -48,7 +48,7 @@ public sealed class ScriptTests : IDisposable
         Assert.Contains("built in ", first);
         Assert.EndsWith("\"ready\": version\n", first);
         Assert.Equal("\"ready\": version\n", Run("checkout/barnabas", "version"));
-        File.SetLastWriteTimeUtc(At("checkout/global.json"), DateTime.UtcNow.AddMinutes(1));
+        File.SetLastWriteTimeUtc(GetPath("checkout/global.json"), DateTime.UtcNow.AddMinutes(1));
         Assert.Matches(@"rebuilding; the previous build took \d+ s", Run("checkout/barnabas", "version"));
     }
 
@@ -56,7 +56,7 @@ public sealed class ScriptTests : IDisposable
     public void Build_logs_each_stage_to_standard_error_and_leaves_no_process_after_Ctrl_C()
     {
         // The fake compiler advances only after the launcher has reported the stage. It then signals its process group, as Ctrl-C does.
-        Script("bin/dotnet", """
+        WriteScript("bin/dotnet", """
             await() { until grep -q "$1" "$CALLS.stderr"; do sleep 0.05; done; }
             await 'restoring packages'
             echo '  Barnabas.Base -> Barnabas.Base.dll'
@@ -65,7 +65,7 @@ public sealed class ScriptTests : IDisposable
             await 'generating native code'
             kill -INT 0
             """);
-        Script("bin/interrupt", """
+        WriteScript("bin/interrupt", """
             setsid env --default-signal=INT checkout/barnabas version 2>"$CALLS.stderr" &
             wait $!
             echo "exit code $?"
@@ -74,7 +74,7 @@ public sealed class ScriptTests : IDisposable
         Assert.Equal("exit code 130\n", Run("bin/interrupt"));
         Assert.Equal(
             ["[1/3] restoring packages", "[2/3] compiling C#", "[3/3] generating native code"],
-            File.ReadLines(At("calls.stderr")).Skip(1).Select(line => Regex.Match(line, @"^barnabas: (.*), \d+ s elapsed$").Groups[1].Value)
+            File.ReadLines(GetPath("calls.stderr")).Skip(1).Select(line => Regex.Match(line, @"^barnabas: (.*), \d+ s elapsed$").Groups[1].Value)
                 .Distinct());
     }
 
@@ -84,8 +84,8 @@ public sealed class ScriptTests : IDisposable
         foreach (var name in new[] { "barnabas", "test", "package", "bench/cleaner-latency", "bench/coordinators" })
         {
             var link = $"bin/{Path.GetFileName(name)}";
-            File.CreateSymbolicLink(At(link + "-first"), At($"checkout/{name}"));
-            File.CreateSymbolicLink(At(link), Path.GetFileName(link) + "-first");
+            File.CreateSymbolicLink(GetPath(link + "-first"), GetPath($"checkout/{name}"));
+            File.CreateSymbolicLink(GetPath(link), Path.GetFileName(link) + "-first");
         }
 
         Assert.EndsWith("\"ready\": version\n", Run("bin/barnabas", "version"));
@@ -94,9 +94,9 @@ public sealed class ScriptTests : IDisposable
         Assert.Contains("there is no package 'windows'", Run("bin/package", "windows"));
         Run("bin/cleaner-latency");
         Run("bin/coordinators");
-        var project = At("checkout/bench/Barnabas.Bench");
-        Assert.Equal(2, Calls().Count(call => call.Contains($"--project {project} --", StringComparison.Ordinal)));
-        Assert.False(Directory.Exists(At("bin/artifacts")));
+        var project = GetPath("checkout/bench/Barnabas.Bench");
+        Assert.Equal(2, ReadCalls().Count(call => call.Contains($"--project {project} --", StringComparison.Ordinal)));
+        Assert.False(Directory.Exists(GetPath("bin/artifacts")));
     }
 
     [PeerTheory(Need.Linux)]
@@ -106,21 +106,21 @@ public sealed class ScriptTests : IDisposable
     [InlineData("Darwin", "arm64", "", "osx-arm64")]
     public void Launcher_builds_for_the_host_platform(string system, string machine, string library, string platform)
     {
-        Script("bin/uname", $"if [ \"$1\" = -s ]; then echo {system}; else echo {machine}; fi");
-        Script("bin/ldd", $"echo '{library}' >&2; exit 1");
+        WriteScript("bin/uname", $"if [ \"$1\" = -s ]; then echo {system}; else echo {machine}; fi");
+        WriteScript("bin/ldd", $"echo '{library}' >&2; exit 1");
         Run("checkout/barnabas", "version");
-        Assert.Contains($"-r {platform} -p:Native=true", Assert.Single(Calls()));
+        Assert.Contains($"-r {platform} -p:Native=true", Assert.Single(ReadCalls()));
     }
 
     [PeerFact(Need.Linux)]
     public void Launcher_falls_back_to_one_managed_build_when_native_build_fails()
     {
-        File.WriteAllText(At("calls.no-native"), "");
+        File.WriteAllText(GetPath("calls.no-native"), "");
         var first = Run("checkout/barnabas", "version");
         Assert.Contains("using a managed build because the Native AOT compiler failed", first);
         Assert.EndsWith("\"ready\": version\n", first);
         Assert.Equal("\"ready\": version\n", Run("checkout/barnabas", "version"));
-        Assert.Equal(2, Calls().Length);
+        Assert.Equal(2, ReadCalls().Length);
         Assert.Contains("cannot build a native executable", Run([new("BARNABAS_BUILD", "native")], "checkout/barnabas", "version"));
     }
 
@@ -129,25 +129,25 @@ public sealed class ScriptTests : IDisposable
     {
         Run([new("BARNABAS_BUILD", "managed")], "checkout/barnabas", "version");
         Run([new("BARNABAS_BUILD", "managed")], "checkout/barnabas", "version");
-        Assert.DoesNotContain("Native", Assert.Single(Calls()));
+        Assert.DoesNotContain("Native", Assert.Single(ReadCalls()));
         Run("checkout/barnabas", "version");
-        Assert.Contains("Native", Calls()[1]);
+        Assert.Contains("Native", ReadCalls()[1]);
         Run([new("BARNABAS_BUILD", "managed")], "checkout/barnabas", "version");
-        Assert.Equal(2, Calls().Length);
+        Assert.Equal(2, ReadCalls().Length);
     }
 
     [PeerFact(Need.Linux)]
     public void Filter_that_matches_no_test_is_reported()
     {
-        var said = Run("checkout/test", "--only", "tests", "--filter", "NoSuchTest");
-        Assert.Contains("no test matches 'NoSuchTest'", said);
-        Assert.EndsWith("0 passed, 0 failed, 0 skipped\n", said);
+        var output = Run("checkout/test", "--only", "tests", "--filter", "NoSuchTest");
+        Assert.Contains("no test matches 'NoSuchTest'", output);
+        Assert.EndsWith("0 passed, 0 failed, 0 skipped\n", output);
     }
 
     [PeerFact(Need.Linux)]
     public void Hanging_test_is_named()
     {
-        Script("bin/dotnet", """
+        WriteScript("bin/dotnet", """
             [ "$1" = test ] || exit 0
             while [ "$1" != --results-directory ]; do shift; done
             mkdir -p "$2/1"
@@ -155,41 +155,41 @@ public sealed class ScriptTests : IDisposable
             echo '<Test Name="T.Hangs" DisplayName="T.Hangs" Source="t.dll" Completed="False" />' >>"$2/1/Sequence_1.xml"
             exit 1
             """);
-        Directory.CreateDirectory(At("checkout/artifacts/barnabas"));
-        Script("checkout/artifacts/barnabas/barnabas", "");
-        var said = Run("checkout/test", "--only", "tests");
-        Assert.Contains("these tests were running: T.Hangs\n", said);
-        Assert.DoesNotContain("T.Good", said);
+        Directory.CreateDirectory(GetPath("checkout/artifacts/barnabas"));
+        WriteScript("checkout/artifacts/barnabas/barnabas", "");
+        var output = Run("checkout/test", "--only", "tests");
+        Assert.Contains("these tests were running: T.Hangs\n", output);
+        Assert.DoesNotContain("T.Good", output);
     }
 
     [PeerFact(Need.Linux)]
     public void Skipped_tests_are_counted_by_reason_and_named_in_a_file()
     {
-        Script("bin/dotnet", """
+        WriteScript("bin/dotnet", """
             [ "$1" = test ] || exit 0
             while [ "$1" != --logger ]; do shift; done
             skip() { echo "<UnitTestResult testName=\"$1\" outcome=\"NotExecuted\"><Message>$2</Message></UnitTestResult>"; }
             { echo '<UnitTestResult testName="T.Good" outcome="Passed" />'; skip T.A 'needs x'; skip T.B 'needs y'; skip T.C 'needs x'; } >"${2#*=}"
             """);
-        var said = Run("checkout/test", "--quick", "--only", "tests");
-        Assert.Matches(" 2 needs x\n +1 needs y\n1 passed, 0 failed, 3 skipped\n$", said);
-        Assert.Equal(["needs x\tT.A", "needs x\tT.C", "needs y\tT.B"], File.ReadAllLines(At("checkout/artifacts/test-results/skipped.txt")));
+        var output = Run("checkout/test", "--quick", "--only", "tests");
+        Assert.Matches(" 2 needs x\n +1 needs y\n1 passed, 0 failed, 3 skipped\n$", output);
+        Assert.Equal(["needs x\tT.A", "needs x\tT.C", "needs y\tT.B"], File.ReadAllLines(GetPath("checkout/artifacts/test-results/skipped.txt")));
     }
 
     [PeerFact(Need.Linux)]
     public void Package_builds_supported_targets_and_reports_the_others()
     {
-        Directory.CreateDirectory(At("checkout/packaging"));
-        Script("checkout/packaging/archive.sh", "echo $1 >>\"$CALLS\"; [ $1 != osx-x64 ]");
-        Script("checkout/packaging/nuget.sh", "echo nuget >>\"$CALLS\"");
-        Script("bin/uname", "echo Linux aarch64");
-        Script("bin/gcc", "");
+        Directory.CreateDirectory(GetPath("checkout/packaging"));
+        WriteScript("checkout/packaging/archive.sh", "echo $1 >>\"$CALLS\"; [ $1 != osx-x64 ]");
+        WriteScript("checkout/packaging/nuget.sh", "echo nuget >>\"$CALLS\"");
+        WriteScript("bin/uname", "echo Linux aarch64");
+        WriteScript("bin/gcc", "");
         Assert.Equal("package: cannot build linux-x64: it cannot be built on Linux aarch64\n", Run("checkout/package", "nuget", "linux-x64"));
-        Assert.False(File.Exists(At("calls")));
+        Assert.False(File.Exists(GetPath("calls")));
 
-        var said = Run("checkout/package");
-        Assert.Equal(["linux-arm64", "linux-musl-x64", "osx-arm64", "osx-x64", "win-x64", "win-arm64", "nuget"], Calls());
-        Assert.Matches("^package: skipped linux-x64: .*\npackage: failed to build osx-x64: .*\n$", said);
+        var output = Run("checkout/package");
+        Assert.Equal(["linux-arm64", "linux-musl-x64", "osx-arm64", "osx-x64", "win-x64", "win-arm64", "nuget"], ReadCalls());
+        Assert.Matches("^package: skipped linux-x64: .*\npackage: failed to build osx-x64: .*\n$", output);
     }
 
     [Fact]
@@ -200,16 +200,16 @@ public sealed class ScriptTests : IDisposable
         string[] arguments = ["msbuild", Checkout.At("src/Barnabas.Messages.Generator"), "-getProperty:IsRidAgnostic"];
         using var process = Programs.Start(new ProcessStartInfo("dotnet", arguments) { RedirectStandardOutput = true })!;
         Assert.Equal("true", process.StandardOutput.ReadToEnd().Trim());
-        Assert.True(process.WaitForExit(Patiently.Limit));
+        Assert.True(process.WaitForExit(Polling.Limit));
     }
 
-    private string At(string path) => _folder.At(path);
+    private string GetPath(string path) => _folder.At(path);
 
-    private string[] Calls() => File.ReadAllLines(At("calls"));
+    private string[] ReadCalls() => File.ReadAllLines(GetPath("calls"));
 
-    private void Script(string path, string text)
+    private void WriteScript(string path, string text)
     {
-        File.WriteAllText(At(path), $"#!/bin/sh\n{text}\n");
+        File.WriteAllText(GetPath(path), $"#!/bin/sh\n{text}\n");
         _folder.SetMode(path, 0x1C0);
     }
 
@@ -218,13 +218,13 @@ public sealed class ScriptTests : IDisposable
 
     private string Run(KeyValuePair<string, string>[] environment, string script, params string[] arguments)
     {
-        var start = new ProcessStartInfo("/bin/sh", ["-c", "exec \"$0\" \"$@\" 2>&1", At(script), .. arguments])
+        var start = new ProcessStartInfo("/bin/sh", ["-c", "exec \"$0\" \"$@\" 2>&1", GetPath(script), .. arguments])
         {
             RedirectStandardOutput = true,
             WorkingDirectory = _folder.Path,
         };
-        start.Environment["PATH"] = $"{At("bin")}:{start.Environment["PATH"]}";
-        start.Environment["CALLS"] = At("calls");
+        start.Environment["PATH"] = $"{GetPath("bin")}:{start.Environment["PATH"]}";
+        start.Environment["CALLS"] = GetPath("calls");
         start.Environment.Remove("BARNABAS_BUILD");
         foreach (var (name, value) in environment)
         {
@@ -232,8 +232,8 @@ public sealed class ScriptTests : IDisposable
         }
 
         using var process = Programs.Start(start);
-        var said = process.StandardOutput.ReadToEnd();
-        Assert.True(process.WaitForExit(Patiently.Limit), said);
-        return said;
+        var output = process.StandardOutput.ReadToEnd();
+        Assert.True(process.WaitForExit(Polling.Limit), output);
+        return output;
     }
 }

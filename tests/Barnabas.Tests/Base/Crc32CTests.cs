@@ -9,7 +9,7 @@ public sealed class Crc32CTests
     private delegate uint Kernel(uint state, ReadOnlySpan<byte> bytes);
 
     [Fact]
-    public void KnownAnswers()
+    public void Known_test_vectors_match()
     {
         Assert.Equal(0u, Crc32C.Compute([]));
         Assert.Equal(0xE3069283u, Crc32C.Compute(Encoding.ASCII.GetBytes("123456789")));
@@ -18,7 +18,7 @@ public sealed class Crc32CTests
     }
 
     [Fact]
-    public void EveryLengthUpTo4096AgreesWithTheBitwiseDefinition()
+    public void Every_length_up_to_4096_matches_the_bitwise_definition()
     {
         var bytes = SeededBytes(4096 + 7);
         for (var shift = 0; shift < 8; shift += 7)
@@ -33,7 +33,7 @@ public sealed class Crc32CTests
     }
 
     [Fact]
-    public void AnySplitGivesTheChecksumOfTheWhole()
+    public void Appending_any_split_gives_the_same_checksum()
     {
         var random = new Random(7);
         var bytes = SeededBytes(20_000);
@@ -48,9 +48,9 @@ public sealed class Crc32CTests
     }
 
     [Fact]
-    public void EachKernelThatThisProcessorHasAgreesWithTheBitwiseDefinition()
+    public void Every_supported_kernel_matches_the_bitwise_definition()
     {
-        var kernels = new List<(Kernel Kernel, int BytesMin)> { (Crc32C.Serial, 0) };
+        var kernels = new List<(Kernel Kernel, int MinBytes)> { (Crc32C.Serial, 0) };
         if (Pclmulqdq.IsSupported && Sse42.X64.IsSupported)
         {
             kernels.Add((Crc32C.Fold128, 192));
@@ -67,9 +67,9 @@ public sealed class Crc32CTests
             var state = start;
             for (var length = 0; length <= 1500; length++)
             {
-                foreach (var (kernel, bytesMin) in kernels)
+                foreach (var (kernel, minBytes) in kernels)
                 {
-                    if (length >= bytesMin)
+                    if (length >= minBytes)
                     {
                         Assert.Equal(state, kernel(start, bytes.AsSpan(0, length)));
                     }

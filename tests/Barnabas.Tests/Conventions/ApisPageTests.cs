@@ -27,7 +27,7 @@ public sealed class ApisPageTests
     [Fact]
     public async Task Page_is_up_to_date()
     {
-        var controllerPort = Peer.FreePort();
+        var controllerPort = KafkaServerProcess.TakeFreePort();
         await using var node = TestNode.With(["data"], $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{controllerPort}");
         node.OpensController = true;
         await node.Start();

@@ -61,9 +61,9 @@ public sealed class BannedTests
             from file in Sources.CSharp(Deterministic)
             where !file.Path.StartsWith("src/Barnabas.Base/Loops/", StringComparison.Ordinal)
             from node in file.Tree.DescendantNodes()
-            let name = NameOfUse(node)
-            where name is not null && !IsHashCodeOfAKey(node, name)
-            select $"{file.At(node)}: {name}";
+            let name = GetBannedName(node)
+            where name is not null && !IsHashCodeInOverride(node, name)
+            select $"{file.GetLocation(node)}: {name}";
         Sources.AssertNone("Use IClock, IDisk, IWire and loops for time, randomness, files, sockets and threads:", findings);
     }
 
@@ -71,11 +71,11 @@ public sealed class BannedTests
     public void Simulated_broker_code_reaches_the_platform_only_through_seams()
     {
         var uses = (
-            from file in SimulatedBrokerFiles()
+            from file in GetSimulatedBrokerFiles()
             from node in file.Tree.DescendantNodes()
-            let name = NameOfUse(node)
-            where name is not null && !IsHashCodeOfAKey(node, name)
-            select (Location: file.At(node), Name: name)).ToList();
+            let name = GetBannedName(node)
+            where name is not null && !IsHashCodeInOverride(node, name)
+            select (Location: file.GetLocation(node), Name: name)).ToList();
         static bool Covers((string Folder, string Name) exception, (string Location, string Name) use) =>
             use.Name == exception.Name && use.Location.StartsWith($"{Broker}/{exception.Folder}", StringComparison.Ordinal);
 
@@ -91,10 +91,10 @@ public sealed class BannedTests
     public void Deterministic_code_does_not_call_GetHashCode()
     {
         var findings =
-            from file in Sources.CSharp(Deterministic).Concat(SimulatedBrokerFiles())
+            from file in Sources.CSharp(Deterministic).Concat(GetSimulatedBrokerFiles())
             from call in file.Tree.DescendantNodes().OfType<InvocationExpressionSyntax>()
-            where NameOf(call) == "GetHashCode" && !InsideGetHashCode(call)
-            select file.At(call);
+            where GetMethodName(call) == "GetHashCode" && !IsInsideGetHashCode(call)
+            select file.GetLocation(call);
         Sources.AssertNone("GetHashCode differs between runs; use murmur2 or CRC-32C for placement:", findings);
     }
 
@@ -106,8 +106,8 @@ public sealed class BannedTests
             from node in file.Tree.DescendantNodes()
             where node is LockStatementSyntax or AwaitExpressionSyntax
                 || (node is IdentifierNameSyntax { Identifier.Text: "Monitor" or "SemaphoreSlim" or "Lock" or "ReaderWriterLockSlim" })
-                || ModifiersOf(node).Any(SyntaxKind.AsyncKeyword)
-            select $"{file.At(node)}: {node.Kind()}";
+                || GetModifiers(node).Any(SyntaxKind.AsyncKeyword)
+            select $"{file.GetLocation(node)}: {node.Kind()}";
         Sources.AssertNone("State is owned by a loop, so Log and Cluster must not use lock or async:", findings);
     }
 
@@ -117,10 +117,10 @@ public sealed class BannedTests
         var findings =
             from file in Sources.CSharp("src", "fixture")
             from call in file.Tree.DescendantNodes().OfType<InvocationExpressionSyntax>()
-            let name = NameOf(call)
+            let name = GetMethodName(call)
             let flushesTrue = call.ArgumentList.Arguments.Any(argument => argument.Expression.IsKind(SyntaxKind.TrueLiteralExpression))
             where name == "FlushToDisk" || (name == "Flush" && flushesTrue)
-            select $"{file.At(call)}: {call}";
+            select $"{file.GetLocation(call)}: {call}";
         Sources.AssertNone("These return normally when fsync fails; call fsync or fdatasync and check the result:", findings);
     }
 
@@ -132,11 +132,11 @@ public sealed class BannedTests
         var findings =
             from file in Sources.CSharp("src/Barnabas.Broker/Security", "src/Barnabas.Cluster/Security", "src/Barnabas.Cluster/Controller", "src/Barnabas.Protocol/Sasl")
             from node in file.Tree.DescendantNodes()
-            let compared = node is InvocationExpressionSyntax call && NameOf(call) is "SequenceEqual" or "Equals" or "SequenceCompareTo" ? node.ToString()
+            let compared = node is InvocationExpressionSyntax call && GetMethodName(call) is "SequenceEqual" or "Equals" or "SequenceCompareTo" ? node.ToString()
                 : node is BinaryExpressionSyntax { RawKind: (int)SyntaxKind.EqualsExpression or (int)SyntaxKind.NotEqualsExpression, Right: not LiteralExpressionSyntax } ? node.ToString()
                 : ""
             where Array.Exists(secrets, secret => compared.Contains(secret, StringComparison.OrdinalIgnoreCase)) && !compared.Contains("Length", StringComparison.Ordinal)
-            select $"{file.At(node)}: {compared}";
+            select $"{file.GetLocation(node)}: {compared}";
         Sources.AssertNone("Compare secrets with CryptographicOperations.FixedTimeEquals:", findings);
     }
 
@@ -149,7 +149,7 @@ public sealed class BannedTests
             from node in file.Tree.DescendantNodes().OfType<MemberAccessExpressionSyntax>()
             where $"{LastName(node.Expression)}.{node.Name.Identifier.Text}" is "Type.GetType" or "Activator.CreateInstance" or "Assembly.Load" or "Assembly.LoadFrom"
                 or "Assembly.LoadFile" or "AssemblyLoadContext.Default"
-            select $"{file.At(node)}: {node}";
+            select $"{file.GetLocation(node)}: {node}";
         Sources.AssertNone("Settings and requests must not be able to load code:", findings);
     }
 
@@ -160,7 +160,7 @@ public sealed class BannedTests
             from file in Sources.CSharp("src", "fixture")
             from attribute in file.Tree.DescendantNodes().OfType<AttributeSyntax>()
             where attribute.Name.ToString() is "DllImport" or "DllImportAttribute"
-            select file.At(attribute);
+            select file.GetLocation(attribute);
         Sources.AssertNone("Use LibraryImport instead of DllImport:", findings);
     }
 
@@ -170,15 +170,15 @@ public sealed class BannedTests
         var findings =
             from file in Sources.CSharp()
             from type in file.Tree.DescendantNodes().OfType<TypeDeclarationSyntax>()
-            where type.Modifiers.Any(SyntaxKind.PartialKeyword) && !HasGeneratedHalf(type)
-            select $"{file.At(type)}: {type.Identifier.Text}";
+            where type.Modifiers.Any(SyntaxKind.PartialKeyword) && !HasGeneratedPart(type)
+            select $"{file.GetLocation(type)}: {type.Identifier.Text}";
         Sources.AssertNone("Keep each type in one file, unless a source generator writes a part of it:", findings);
     }
 
-    private static IEnumerable<SourceFile> SimulatedBrokerFiles() =>
+    private static IEnumerable<SourceFile> GetSimulatedBrokerFiles() =>
         Sources.CSharp(Broker).Where(file => !NotSimulated.Any(part => file.Path.StartsWith($"{Broker}/{part}", StringComparison.Ordinal)));
 
-    private static string? NameOfUse(SyntaxNode node)
+    private static string? GetBannedName(SyntaxNode node)
     {
         if (node is MemberAccessExpressionSyntax access && Members.Contains($"{LastName(access.Expression)}.{access.Name.Identifier.Text}"))
         {
@@ -209,9 +209,9 @@ public sealed class BannedTests
         _ => false,
     });
 
-    private static bool IsHashCodeOfAKey(SyntaxNode node, string name) => name == "HashCode" && InsideGetHashCode(node);
+    private static bool IsHashCodeInOverride(SyntaxNode node, string name) => name == "HashCode" && IsInsideGetHashCode(node);
 
-    private static bool InsideGetHashCode(SyntaxNode node) =>
+    private static bool IsInsideGetHashCode(SyntaxNode node) =>
         node.FirstAncestorOrSelf<MethodDeclarationSyntax>() is { Identifier.Text: "GetHashCode" };
 
     private static string? LastName(ExpressionSyntax expression) => expression switch
@@ -221,9 +221,9 @@ public sealed class BannedTests
         _ => null,
     };
 
-    private static string? NameOf(InvocationExpressionSyntax call) => LastName(call.Expression);
+    private static string? GetMethodName(InvocationExpressionSyntax call) => LastName(call.Expression);
 
-    private static SyntaxTokenList ModifiersOf(SyntaxNode node) => node switch
+    private static SyntaxTokenList GetModifiers(SyntaxNode node) => node switch
     {
         MemberDeclarationSyntax member => member.Modifiers,
         LocalFunctionStatementSyntax local => local.Modifiers,
@@ -231,9 +231,9 @@ public sealed class BannedTests
         _ => default,
     };
 
-    private static bool HasGeneratedHalf(TypeDeclarationSyntax type) =>
+    private static bool HasGeneratedPart(TypeDeclarationSyntax type) =>
         type.DescendantNodes().OfType<AttributeSyntax>()
             .Any(attribute => attribute.Name.ToString() is "LibraryImport" or "GeneratedRegex" or "JsonSerializable" or "LoggerMessage")
-        || type.DescendantNodes().OfType<TypeDeclarationSyntax>().Any(HasGeneratedHalf)
+        || type.DescendantNodes().OfType<TypeDeclarationSyntax>().Any(HasGeneratedPart)
         || (type.BaseList?.Types.Any(t => t.ToString() == "JsonSerializerContext") ?? false);
 }

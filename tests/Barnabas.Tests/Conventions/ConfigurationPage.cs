@@ -148,7 +148,7 @@ internal static class ConfigurationPage
         AppendTable(page, GetDocumentedKeys(ConfigTable.Group), "Broker key", key => Code(key.Synonym), []);
 
         page.Append(UnsupportedSection);
-        foreach (var key in ProtectingKeys.All)
+        foreach (var key in SafetyCriticalKeys.Unsupported)
         {
             var accepted = key.Equivalents.Prepend(key.Harmless).Where(value => value.Length > 0).Select(Code);
             page.Append($"| `{key.Name}` | {string.Join(", ", accepted)} | {key.Consequence} |\n");
@@ -183,9 +183,9 @@ internal static class ConfigurationPage
             ? Code(setting.Value)
             : $"{FormatValue(ConfigTable.Broker.Find(setting.Key)!.Default)}; without a file, {FormatValue(setting.Value)}");
 
-        var sasl = LoginReader.Read(BrokerConfig.Of(KeyValuePair.Create("sasl.enabled.mechanisms", "SCRAM-SHA-512")), "PLAINTEXT");
-        defaults["sasl.server.max.receive.size"] = $"`{sasl.FrameBytesMax}`";
-        defaults["queued.max.request.bytes"] = $"`-1` ({NetworkLimits.RequestBytesHeldDefault >> 20} MiB)";
+        var sasl = SaslConfigReader.Read(BrokerConfig.FromSettings(KeyValuePair.Create("sasl.enabled.mechanisms", "SCRAM-SHA-512")), "PLAINTEXT");
+        defaults["sasl.server.max.receive.size"] = $"`{sasl.MaxFrameBytes}`";
+        defaults["queued.max.request.bytes"] = $"`-1` ({NetworkLimits.DefaultMaxQueuedRequestBytes >> 20} MiB)";
         defaults["broker.id"] = "`node.id`";
         defaults["log.dir"] = "";
         defaults["offsets.topic.replication.factor"] = "`3`, or the number of brokers if that is smaller";
@@ -201,13 +201,13 @@ internal static class ConfigurationPage
         foreach (var key in keys)
         {
             var defaultValue = defaults.GetValueOrDefault(key.Name) ?? FormatValue(key.Default);
-            page.Append($"| `{key.Name}` | {FormatType(key)} | {defaultValue} | {cell(key)} | {key.Doc.Replace("*", "`*`")} |\n");
+            page.Append($"| `{key.Name}` | {FormatType(key)} | {defaultValue} | {cell(key)} | {key.Description.Replace("*", "`*`")} |\n");
         }
     }
 
     private static string FormatType(ConfigKey key)
     {
-        var valid = Regex.Replace(key.Valid, @"^\[(\S+),\.\.\.\]$", "at least $1");
+        var valid = Regex.Replace(key.ValidValues, @"^\[(\S+),\.\.\.\]$", "at least $1");
         valid = Regex.Replace(valid, @"^\[(\S+),\.\.\.,(\S+)\]", "$1 to $2");
         valid = Regex.Replace(valid, @"^(?:any case )?\[([^\]]+)\]$", "$1");
         var type = key.Type.ToString().ToLowerInvariant();

@@ -70,8 +70,8 @@ public sealed class ConfigurationPageTests
     public void Implemented_keys_are_not_listed_as_unsupported()
     {
         var proven = ProvenKeys();
-        Sources.AssertNone($"Remove implemented keys from {nameof(ProtectingKeys)}:",
-            ProtectingKeys.All.Select(key => key.Name).Where(proven.Contains));
+        Sources.AssertNone($"Remove implemented keys from {nameof(SafetyCriticalKeys)}:",
+            SafetyCriticalKeys.Unsupported.Select(key => key.Name).Where(proven.Contains));
     }
 
     [Fact]
@@ -82,8 +82,8 @@ public sealed class ConfigurationPageTests
         HashSet<string> working = [.. ProvenKeys(), .. Unproven];
         var ignored = ConfigurationPage.Tables.SelectMany(table => table.Keys)
             .Where(key => !working.Contains(key.Name) && !(key.IsInternal && code.Contains($"\"{key.Name}\"", StringComparison.Ordinal)))
-            .Select(key => key.Name).Except(ProtectingKeys.All.Select(key => key.Name)).Except(TieredStorageSwitches).ToList();
-        Sources.AssertNone($"A key without effect belongs in {nameof(ProtectingKeys)}, or with its reason in HarmlessKeys:",
+            .Select(key => key.Name).Except(SafetyCriticalKeys.Unsupported.Select(key => key.Name)).Except(TieredStorageSwitches).ToList();
+        Sources.AssertNone($"A key without effect belongs in {nameof(SafetyCriticalKeys)}, or with its reason in HarmlessKeys:",
             ignored.Except(HarmlessKeys.All));
         Sources.AssertNone("Remove implemented and rejected keys from HarmlessKeys:", HarmlessKeys.All.Except(ignored));
     }

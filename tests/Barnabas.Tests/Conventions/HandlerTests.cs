@@ -23,11 +23,11 @@ public sealed class HandlerTests
         var apis = Enum.GetNames<ApiKey>().ToHashSet(StringComparer.Ordinal);
         var misplaced = Handlers.Where(handler => Path.GetFileNameWithoutExtension(handler.Path) != handler.Class)
             .Select(handler => $"{handler.Path}: {handler.Class} belongs in a file of the same name");
-        var nameless = Handlers.Where(handler => !apis.Contains(ApiOf(NameOf(handler.Class))))
-            .Select(handler => $"{handler.Path}: there is no API {ApiOf(NameOf(handler.Class))}");
-        var twice = Handlers.GroupBy(handler => handler.Class).Where(group => group.Count() > 1)
+        var unknown = Handlers.Where(handler => !apis.Contains(GetApiName(TrimSuffix(handler.Class))))
+            .Select(handler => $"{handler.Path}: there is no API {GetApiName(TrimSuffix(handler.Class))}");
+        var duplicated = Handlers.GroupBy(handler => handler.Class).Where(group => group.Count() > 1)
             .Select(group => $"{group.Key} is declared twice: {string.Join(", ", group.Select(handler => handler.Path))}");
-        Sources.AssertNone("One handler file per API:", misplaced.Concat(nameless).Concat(twice));
+        Sources.AssertNone("One handler file per API:", misplaced.Concat(unknown).Concat(duplicated));
     }
 
     [Fact]
@@ -35,12 +35,12 @@ public sealed class HandlerTests
     {
         var list = Sources.CSharp("src/Barnabas.Broker/Handlers").Single(file => Path.GetFileName(file.Path) == "ApiHandlers.cs");
         var listed = Regex.Matches(list.Text, @"=> new (\w+)Handler\(").Select(line => line.Groups[1].Value).ToList();
-        Assert.Equal(listed.OrderBy(name => Enum.Parse<ApiKey>(ApiOf(name))), listed);
-        Sources.AssertNone("Not registered in ApiHandlers.cs:", Handlers.Select(h => NameOf(h.Class)).Except(listed));
+        Assert.Equal(listed.OrderBy(name => Enum.Parse<ApiKey>(GetApiName(name))), listed);
+        Sources.AssertNone("Not registered in ApiHandlers.cs:", Handlers.Select(h => TrimSuffix(h.Class)).Except(listed));
     }
 
-    private static string NameOf(string handler) => handler[..^"Handler".Length];
+    private static string TrimSuffix(string handler) => handler[..^"Handler".Length];
 
     // Fetch on the controller listener replicates the metadata log, and has a separate handler.
-    private static string ApiOf(string name) => name == "QuorumFetch" ? "Fetch" : name;
+    private static string GetApiName(string name) => name == "QuorumFetch" ? "Fetch" : name;
 }

@@ -2,7 +2,7 @@ namespace Barnabas.Tests.Conventions;
 
 /// <summary>
 /// The keys that Barnabas accepts and ignores, each under the reason why that cannot weaken security or lose data. A key without effect
-/// that is not listed here belongs in <see cref="Barnabas.Broker.Config.Security.ProtectingKeys"/>.
+/// that is not listed here belongs in <see cref="Barnabas.Broker.Config.Security.SafetyCriticalKeys"/>.
 /// </summary>
 internal static class HarmlessKeys
 {

@@ -38,7 +38,7 @@ public sealed class LayeringTests
         ["Barnabas.App"] = ["System.CommandLine"],
     };
 
-    private static readonly Dictionary<string, string[]> NamespacesOutOfReach = new()
+    private static readonly Dictionary<string, string[]> ForbiddenNamespaces = new()
     {
         ["src/Barnabas.Cluster/Raft"] = ["Barnabas.Cluster.Groups", "Barnabas.Cluster.Transactions"],
         ["src/Barnabas.Cluster/Groups"] = ["Barnabas.Cluster.Raft", "Barnabas.Cluster.Transactions"],
@@ -84,9 +84,9 @@ public sealed class LayeringTests
     {
         var page = File.ReadAllText(Checkout.At("docs/internals/dependencies.md"));
         var versions = XDocument.Load(Checkout.At("Directory.Packages.props")).Descendants("PackageVersion");
-        var lacking = versions.Select(package => (string)package.Attribute("Include")!)
+        var missing = versions.Select(package => (string)package.Attribute("Include")!)
             .Where(id => !page.Contains($"| {id} |", StringComparison.Ordinal));
-        Sources.AssertNone("Add the license and purpose of these packages to docs/internals/dependencies.md:", lacking);
+        Sources.AssertNone("Add the license and purpose of these packages to docs/internals/dependencies.md:", missing);
     }
 
     [Fact]
@@ -94,22 +94,22 @@ public sealed class LayeringTests
     {
         var solution = File.ReadAllText(Checkout.At("Barnabas.slnx"));
         var projects = Sources.All.Select(file => file.Path).Where(path => path.EndsWith(".csproj", StringComparison.Ordinal)).ToList();
-        var lacking = projects.Where(path => !File.Exists(Checkout.At(Path.GetDirectoryName(path) + "/packages.lock.json")))
+        var missing = projects.Where(path => !File.Exists(Checkout.At(Path.GetDirectoryName(path) + "/packages.lock.json")))
             .Select(path => $"{path}: packages.lock.json is missing");
         var outside = projects.Where(path => !solution.Contains($"\"{path}\"", StringComparison.Ordinal))
             .Select(path => $"{path}: not in Barnabas.slnx");
-        Sources.AssertNone("Every project needs a lock file and an entry in the solution:", lacking.Concat(outside));
+        Sources.AssertNone("Every project needs a lock file and an entry in the solution:", missing.Concat(outside));
     }
 
     [Fact]
     public void Independent_namespaces_do_not_reference_each_other()
     {
         var findings =
-            from rule in NamespacesOutOfReach
+            from rule in ForbiddenNamespaces
             from file in Sources.CSharp(rule.Key)
             from name in file.Tree.DescendantNodes().OfType<NameSyntax>()
-            where name is QualifiedNameSyntax && rule.Value.Any(outOfReach => IsWithin(name.ToString(), outOfReach))
-            select $"{file.At(name)} references {name}";
+            where name is QualifiedNameSyntax && rule.Value.Any(forbidden => IsWithin(name.ToString(), forbidden))
+            select $"{file.GetLocation(name)} references {name}";
         Sources.AssertNone("Raft, Groups and Transactions must be independent, and the simulator must not use the platform layer:", findings);
     }
 
@@ -119,13 +119,13 @@ public sealed class LayeringTests
         var findings =
             from file in Sources.CSharp()
             from declared in file.Tree.DescendantNodes().OfType<BaseNamespaceDeclarationSyntax>()
-            let expected = NamespaceOf(file.Path)
+            let expected = GetExpectedNamespace(file.Path)
             where declared.Name.ToString() != expected || declared is NamespaceDeclarationSyntax
-            select $"{file.At(declared)}: namespace {declared.Name}, expected file-scoped {expected}";
+            select $"{file.GetLocation(declared)}: namespace {declared.Name}, expected file-scoped {expected}";
         Sources.AssertNone("Each namespace must match its folder:", findings);
     }
 
-    private static string NamespaceOf(string path)
+    private static string GetExpectedNamespace(string path)
     {
         var folders = path.Split('/')[1..^1];
         return folders[0] == "Shared" ? "Barnabas.Shared" : string.Join('.', folders);

@@ -6,11 +6,11 @@ namespace Barnabas.Tests.Conventions;
 
 public sealed class NeedsTests
 {
-    private static readonly Regex Bypass = new(@"\bProcess\.Start\(|new Process\b|SharedTools\.Folder|""\.\./shared|""shared""|tests/kafka/run");
+    private static readonly Regex DirectUse = new(@"\bProcess\.Start\(|new Process\b|SharedTools\.Folder|""\.\./shared|""shared""|tests/kafka/run");
 
     [Fact]
     public void A_need_that_is_met_gives_no_reason_to_skip() =>
-        Assert.Equal(OperatingSystem.IsLinux() ? null : "runs on Linux only", Needs.Missing([Need.Linux]));
+        Assert.Equal(OperatingSystem.IsLinux() ? null : "runs on Linux only", Needs.GetSkipReason([Need.Linux]));
 
     [Fact]
     public void The_checkout_is_found_from_the_test_binaries() => Assert.True(File.Exists(Checkout.At("src/Barnabas.Base/Check.cs")));
@@ -20,7 +20,7 @@ public sealed class NeedsTests
         "Use Programs.Start, ApacheKafka or SharedTools, which skip the test where the program is absent:",
         from file in Sources.CSharp("tests")
         where !file.Path.StartsWith("tests/Shared/", StringComparison.Ordinal) && !file.Path.EndsWith("/NeedsTests.cs", StringComparison.Ordinal)
-        from match in Bypass.Matches(file.Text)
+        from match in DirectUse.Matches(file.Text)
         select $"{file.Path}: {match.Value}");
 
     /// <summary>Declares no need on purpose. The next test runs it without Kafka.</summary>

@@ -19,7 +19,7 @@ public sealed class OwnershipTests
             from file in Sources.CSharp(Folders)
             from type in file.Tree.DescendantNodes().OfType<ClassDeclarationSyntax>()
             where IsStateful(type) && type.Parent is not ClassDeclarationSyntax && !NamesAnOwner(type)
-            select $"{file.At(type)}: {type.Identifier.Text}";
+            select $"{file.GetLocation(type)}: {type.Identifier.Text}";
         Sources.AssertNone("Add \"Owned by ...\", \"Immutable\", \"Stateless\", \"Thread-safe\" or \"Any thread\" to the summary of:", findings);
     }
 

@@ -29,32 +29,32 @@ public sealed class SnippetTests
     [Fact]
     public void Every_code_block_is_used_by_a_test_or_exempted()
     {
-        var taken = (
+        var tested = (
             from file in Sources.CSharp("tests")
             where file.Text.Contains(nameof(Snippets), StringComparison.Ordinal)
             from call in file.Tree.DescendantNodes().OfType<InvocationExpressionSyntax>()
-            let words = call.ArgumentList.Arguments.Select(argument => (argument.Expression as LiteralExpressionSyntax)?.Token.Value as string).ToArray()
-            where words is [not null, not null]
-            from text in Take(call.Expression.ToString(), words[0]!, words[1]!)
-            select (Page: words[0]!, Text: text)).ToHashSet();
+            let arguments = call.ArgumentList.Arguments.Select(argument => (argument.Expression as LiteralExpressionSyntax)?.Token.Value as string).ToArray()
+            where arguments is [not null, not null]
+            from text in Extract(call.Expression.ToString(), arguments[0]!, arguments[1]!)
+            select (Page: arguments[0]!, Text: text)).ToHashSet();
         var blocks = Sources.All.Select(file => file.Path)
             .Where(path => path == "README.md" || (path.StartsWith("docs/", StringComparison.Ordinal) && path.EndsWith(".md", StringComparison.Ordinal)))
-            .SelectMany(Snippets.Of).Where(block => block.Language != "mermaid").ToList();
-        var named = NotRun.ToLookup(
+            .SelectMany(Snippets.ReadAll).Where(block => block.Language != "mermaid").ToList();
+        var exempted = NotRun.ToLookup(
             entry => entry, entry => blocks.FindAll(block => block.Page == entry.Page && block.Text.Contains(entry.Text, StringComparison.Ordinal)));
 
         Sources.AssertNone(
             $"Run these blocks in a test through {nameof(Snippets)}, or exempt them in {nameof(NotRun)}:",
-            blocks.Except(named.SelectMany(entry => entry.Single())).Where(block => !taken.Contains((block.Page, block.Text)))
+            blocks.Except(exempted.SelectMany(entry => entry.Single())).Where(block => !tested.Contains((block.Page, block.Text)))
                 .Select(block => $"{block.Page}:{block.Line}"));
-        Sources.AssertNone("These exemptions match no code block:", named.Where(entry => entry.Single().Count == 0).Select(entry => $"{entry.Key}"));
+        Sources.AssertNone("These exemptions match no code block:", exempted.Where(entry => entry.Single().Count == 0).Select(entry => $"{entry.Key}"));
     }
 
-    private static string[] Take(string method, string page, string which) => method switch
+    private static string[] Extract(string method, string page, string selector) => method switch
     {
-        $"{nameof(Snippets)}.{nameof(Snippets.With)}" => [Snippets.With(page, which)],
-        $"{nameof(Snippets)}.{nameof(Snippets.In)}" => Snippets.In(page, which),
-        $"{nameof(Snippets)}.{nameof(Snippets.Under)}" => Snippets.Under(page, which),
+        $"{nameof(Snippets)}.{nameof(Snippets.With)}" => [Snippets.With(page, selector)],
+        $"{nameof(Snippets)}.{nameof(Snippets.In)}" => Snippets.In(page, selector),
+        $"{nameof(Snippets)}.{nameof(Snippets.Under)}" => Snippets.Under(page, selector),
         _ => [],
     };
 }

@@ -17,7 +17,7 @@ internal sealed record SourceFile(string Path, string Text)
     public int Lines { get; } = Text.Count(c => c == '\n') + (Text.EndsWith('\n') || Text.Length == 0 ? 0 : 1);
 
     /// <summary>Returns the location of <paramref name="node"/> as <c>path:line</c>.</summary>
-    public string At(SyntaxNode node) => $"{Path}:{node.GetLocation().GetLineSpan().StartLinePosition.Line + 1}";
+    public string GetLocation(SyntaxNode node) => $"{Path}:{node.GetLocation().GetLineSpan().StartLinePosition.Line + 1}";
 }
 
 /// <summary>The text files of the checkout, excluding build output. They are read and parsed once per run.</summary>
@@ -25,7 +25,7 @@ internal static class Sources
 {
     public static readonly CSharpParseOptions Parsing = new(LanguageVersion.Preview, DocumentationMode.Parse);
 
-    private static readonly string[] FoldersLeftOut =
+    private static readonly string[] ExcludedFolders =
         [".git", ".vs", ".idea", "bin", "obj", "artifacts", "data", "node_modules", "TestResults", "__pycache__"];
 
     private static readonly Lazy<SourceFile[]> Files = new(Read);
@@ -72,7 +72,7 @@ internal static class Sources
 
         foreach (var child in Directory.EnumerateDirectories(folder))
         {
-            if (!FoldersLeftOut.Contains(Path.GetFileName(child)))
+            if (!ExcludedFolders.Contains(Path.GetFileName(child)))
             {
                 foreach (var file in Walk(child))
                 {

@@ -9,7 +9,7 @@ public sealed class TextTests
     private static readonly Regex Unfinished = new($@"\b({"TO" + "DO"}|{"FIX" + "ME"}|{"HA" + "CK"})\b|{"NotImpl" + "emented"}Exception");
 
     // The excluded directory is where Kafka's container image keeps its settings.
-    private static readonly Regex ThisMachine =
+    private static readonly Regex LocalPath =
         new($@"(?<![\w./~-])/({"wo" + "rk"}|{"ho" + "me"}|{"ro" + "ot"}|{"Us" + "ers"}|mnt(?!/shared/config))/\w");
 
     [Fact]
@@ -18,7 +18,7 @@ public sealed class TextTests
 
     [Fact]
     public void No_file_contains_a_local_path() =>
-        Sources.AssertNone("Use paths relative to the checkout:", Lines(ThisMachine, file => !file.Path.EndsWith("-lock.json")));
+        Sources.AssertNone("Use paths relative to the checkout:", Lines(LocalPath, file => !file.Path.EndsWith("-lock.json")));
 
     [Fact]
     public void Text_files_end_with_one_newline_and_have_no_tabs_or_trailing_spaces()
@@ -34,9 +34,9 @@ public sealed class TextTests
         Sources.AssertNone("Indent with spaces, remove trailing whitespace, and end each file with one newline:", findings);
     }
 
-    private static IEnumerable<string> Lines(Regex pattern, Func<SourceFile, bool> isRead) =>
+    private static IEnumerable<string> Lines(Regex pattern, Func<SourceFile, bool> isIncluded) =>
         from file in Sources.All
-        where isRead(file) && pattern.IsMatch(file.Text)
+        where isIncluded(file) && pattern.IsMatch(file.Text)
         from line in file.Text.Split('\n').Select((text, index) => (Text: text, Number: index + 1))
         where pattern.IsMatch(line.Text)
         select $"{file.Path}:{line.Number}: {line.Text.Trim()}";

@@ -19,7 +19,7 @@ public sealed class CorpusTests
     {
         using var folder = new TempFolder();
         var entry = Corpus.Unpack(name, folder.At("corpus"));
-        Assert.Contains(entry.Picture, line => line.StartsWith("record ", StringComparison.Ordinal));
+        Assert.Contains(entry.Dump, line => line.StartsWith("record ", StringComparison.Ordinal));
 
         // The clock is set to the time of the archive, because retention, producer expiration and offset expiration depend on it.
         var time = new ManualTime();
@@ -27,9 +27,9 @@ public sealed class CorpusTests
         var log = new MemoryStream();
         await using var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
         {
-            DataDirectory = entry.DataDirectory, TimeProvider = time, LogOutput = log, Config = HistorySettings.OfBroker,
+            DataDirectory = entry.DataDirectory, TimeProvider = time, LogOutput = log, Config = HistorySettings.BrokerSettings,
         });
-        var difference = PictureDifference.AfterRestart(entry.Picture, BrokerPicture.Take(broker.Port));
+        var difference = DumpComparison.AfterRestart(entry.Dump, BrokerDump.Capture(broker.Port));
         Assert.True(difference.Length == 0, $"{name}:\n{difference}\n{System.Text.Encoding.UTF8.GetString(log.ToArray())}");
     }
 
@@ -39,7 +39,7 @@ public sealed class CorpusTests
         using var folder = new TempFolder();
         var name = Environment.GetEnvironmentVariable("BARNABAS_MAKE_CORPUS");
         var history = new BrokerHistory(new HistoryOptions(1, DateTimeOffset.UtcNow.AddMinutes(-30).ToUnixTimeMilliseconds(), false));
-        var options = new EmbeddedBrokerOptions { DataDirectory = folder.At("data"), Config = HistorySettings.OfBroker };
+        var options = new EmbeddedBrokerOptions { DataDirectory = folder.At("data"), Config = HistorySettings.BrokerSettings };
 
         // The broker runs twice, so that there are multiple leader epochs and the killed directory has an earlier clean shutdown.
         await using (var first = await EmbeddedBroker.StartAsync(options))
@@ -52,8 +52,8 @@ public sealed class CorpusTests
         await using (var second = await EmbeddedBroker.StartAsync(options))
         {
             history.Run(60, second.Port);
-            history.AwaitLogStarts(options.DataDirectory);
-            picture = BrokerPicture.Take(second.Port);
+            history.WaitForLogStartCheckpoint(options.DataDirectory);
+            picture = BrokerDump.Capture(second.Port);
             nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
 
             // The files contain every byte that the process has written, as they would after SIGKILL.

@@ -96,16 +96,16 @@ public sealed class DataCheckTests : IDisposable
         _opened.Write(name, "x");
         var damage = Assert.Single(Check(""));
         Assert.Equal("fails and changes nothing", damage.Start);
-        Assert.Equal(await _opened.RefusalAsync(), damage.Damage);
+        Assert.Equal(await _opened.GetStartupErrorAsync(), damage.Damage);
     }
 
-    private List<DataDamage> Check(string name)
+    private List<DataProblem> Check(string name)
     {
-        var before = FolderPicture.Of(_opened!.At(""));
+        var before = FolderFingerprint.Compute(_opened!.At(""));
         var check = new DataCheck(_opened.At(name));
         var found = check.Run(CancellationToken.None).ToList();
-        Assert.Equal(before, FolderPicture.Of(_opened.At("")));
-        Assert.True(check.Logs > 0 || found.Count > 0);
+        Assert.Equal(before, FolderFingerprint.Compute(_opened.At("")));
+        Assert.True(check.LogCount > 0 || found.Count > 0);
         return found;
     }
 }

@@ -31,20 +31,20 @@ internal sealed class TouchedFiles
 /// </summary>
 internal sealed class DirectoryMutation(WrittenDirectory written, MemoryDisk disk, Random random)
 {
-    private readonly List<string> _told = [];
+    private readonly List<string> _descriptions = [];
 
     public TouchedFiles Touched { get; } = new();
 
     /// <summary>Describes the changes.</summary>
-    public override string ToString() => string.Join("; ", _told);
+    public override string ToString() => string.Join("; ", _descriptions);
 
     /// <summary>Classifies a file by its name and directory.</summary>
-    public static string KindOf(string path)
+    public static string GetKind(string path)
     {
         var name = Path.GetFileName(path);
         var folder = Path.GetFileName(Path.GetDirectoryName(path))!;
-        var place = folder == "__cluster_metadata-0" ? "metadata" : folder.StartsWith("__", StringComparison.Ordinal) ? "internal" : "";
-        return char.IsDigit(name[0]) ? $"{place}{Path.GetExtension(name)}" : name;
+        var prefix = folder == "__cluster_metadata-0" ? "metadata" : folder.StartsWith("__", StringComparison.Ordinal) ? "internal" : "";
+        return char.IsDigit(name[0]) ? $"{prefix}{Path.GetExtension(name)}" : name;
     }
 
     /// <summary>Corrupts one file, or occasionally two or three.</summary>
@@ -91,7 +91,7 @@ internal sealed class DirectoryMutation(WrittenDirectory written, MemoryDisk dis
             case 4:
                 var length = random.Next(bytes.Length);
                 disk.Put(path, bytes[..length]);
-                Tell($"truncated {path} to {length} bytes");
+                Describe($"truncated {path} to {length} bytes");
                 Touched.Add(path, length, long.MaxValue);
                 break;
             case 5:
@@ -109,7 +109,7 @@ internal sealed class DirectoryMutation(WrittenDirectory written, MemoryDisk dis
     private void Delete(string path, byte[] bytes)
     {
         disk.Delete(path);
-        Tell($"deleted {path}");
+        Describe($"deleted {path}");
         Touched.Add(path, 0, bytes.Length + 1);
     }
 
@@ -122,7 +122,7 @@ internal sealed class DirectoryMutation(WrittenDirectory written, MemoryDisk dis
             _ => RandomBytes(random.Next(5000)),
         };
         disk.Put(path, foreign);
-        Tell($"replaced {path} with {foreign.Length} unrelated bytes");
+        Describe($"replaced {path} with {foreign.Length} unrelated bytes");
         Touched.Replaced.Add(path);
         Touched.Add(path, 0, Math.Max(bytes.Length, foreign.Length) + 1);
     }
@@ -131,20 +131,20 @@ internal sealed class DirectoryMutation(WrittenDirectory written, MemoryDisk dis
     {
         var tail = random.Next(2) == 0 ? new byte[random.Next(1, 5000)] : RandomBytes(random.Next(1, 300));
         disk.Put(path, [.. bytes, .. tail]);
-        Tell($"extended {path} by {tail.Length} bytes");
+        Describe($"extended {path} by {tail.Length} bytes");
         Touched.Add(path, bytes.Length, long.MaxValue);
     }
 
     private void Swap(string path, byte[] bytes)
     {
         // The other file is either of the same kind or arbitrary.
-        var alike = written.Kinds.First(kind => kind.Contains(path));
-        var other = alike[random.Next(alike.Length)];
+        var sameKind = written.Kinds.First(kind => kind.Contains(path));
+        var other = sameKind[random.Next(sameKind.Length)];
         other = random.Next(2) == 0 && disk.FileExists(other) ? other : Pick();
         var others = disk.Get(other);
         disk.Put(path, others);
         disk.Put(other, bytes);
-        Tell($"swapped {path} and {other}");
+        Describe($"swapped {path} and {other}");
         Touched.Replaced.UnionWith([path, other]);
         Touched.Add(path, 0, Math.Max(bytes.Length, others.Length) + 1);
         Touched.Add(other, 0, Math.Max(bytes.Length, others.Length) + 1);
@@ -164,7 +164,7 @@ internal sealed class DirectoryMutation(WrittenDirectory written, MemoryDisk dis
         }
 
         disk.Put(path, bytes);
-        Tell($"{(isRandom ? "random bytes" : "zeros")} in {path} from {from} to {from + count}");
+        Describe($"{(isRandom ? "random bytes" : "zeros")} in {path} from {from} to {from + count}");
         Touched.Add(path, from, from + count);
     }
 
@@ -174,7 +174,7 @@ internal sealed class DirectoryMutation(WrittenDirectory written, MemoryDisk dis
         {
             var at = random.Next(bytes.Length);
             bytes[at] ^= (byte)(1 << random.Next(8));
-            Tell($"flipped a bit of byte {at} of {path}");
+            Describe($"flipped a bit of byte {at} of {path}");
             Touched.Add(path, at, at + 1);
         }
 
@@ -188,5 +188,5 @@ internal sealed class DirectoryMutation(WrittenDirectory written, MemoryDisk dis
         return bytes;
     }
 
-    private void Tell(string text) => _told.Add(text);
+    private void Describe(string text) => _descriptions.Add(text);
 }

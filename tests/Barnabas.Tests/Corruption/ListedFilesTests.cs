@@ -33,7 +33,7 @@ public sealed class ListedFilesTests : IDisposable
     {
         var directory = Unpack(Clean);
         Directory.CreateDirectory(directory.At("holiday pictures"));
-        Assert.Contains(directory.At("holiday pictures"), await directory.RefusalAsync());
+        Assert.Contains(directory.At("holiday pictures"), await directory.GetStartupErrorAsync());
     }
 
     [Fact]
@@ -42,9 +42,9 @@ public sealed class ListedFilesTests : IDisposable
         var directory = Unpack(Clean);
         CorpusTests.CopyFolder(directory.At(Rolling), directory.At("unknown-7"));
         Assert.Equal("", await directory.OpenAsync());
-        var aside = Assert.Single(Directory.GetDirectories(directory.At(""), "unknown-7.*-stray"));
-        Assert.NotEmpty(Directory.GetFiles(aside, "*.log"));
-        Assert.Contains(aside, directory.Log);
+        var stray = Assert.Single(Directory.GetDirectories(directory.At(""), "unknown-7.*-stray"));
+        Assert.NotEmpty(Directory.GetFiles(stray, "*.log"));
+        Assert.Contains(stray, directory.Log);
     }
 
     [Fact]
@@ -80,7 +80,7 @@ public sealed class ListedFilesTests : IDisposable
     {
         var directory = Unpack(Clean);
         directory.Write(name, "0\n2\nrolling 0 five\n");
-        Assert.Contains(directory.At(name), await directory.RefusalAsync());
+        Assert.Contains(directory.At(name), await directory.GetStartupErrorAsync());
     }
 
     [Theory]
@@ -163,7 +163,7 @@ public sealed class ListedFilesTests : IDisposable
     {
         var directory = Unpack(Clean);
         directory.Write($"{Metadata}/quorum-state", "{\"leaderId\":1,\"lead");
-        Assert.Contains(directory.At($"{Metadata}/quorum-state"), await directory.RefusalAsync());
+        Assert.Contains(directory.At($"{Metadata}/quorum-state"), await directory.GetStartupErrorAsync());
     }
 
     [Fact]
@@ -173,7 +173,7 @@ public sealed class ListedFilesTests : IDisposable
         var log = Path.Join(Metadata, "00000000000000000000.log");
         var length = new FileInfo(directory.At(log)).Length;
         directory.Flip(log, (int)(length / 2));
-        Assert.Contains(directory.At(Metadata), await directory.RefusalAsync());
+        Assert.Contains(directory.At(Metadata), await directory.GetStartupErrorAsync());
         Assert.Equal(length, new FileInfo(directory.At(log)).Length);
     }
 
@@ -195,7 +195,7 @@ public sealed class ListedFilesTests : IDisposable
             File.Delete(file);
         }
 
-        Assert.Contains(directory.At(Metadata), await directory.RefusalAsync());
+        Assert.Contains(directory.At(Metadata), await directory.GetStartupErrorAsync());
         Assert.True(Directory.Exists(directory.At(Rolling)));
     }
 

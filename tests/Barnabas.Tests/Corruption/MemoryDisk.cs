@@ -63,7 +63,7 @@ internal sealed class MemoryDisk : IDisk
         ? node.Bytes[..node.Length]
         : throw new FileNotFoundException($"open {path}: no such file", path);
 
-    public void Put(string path, byte[] bytes) => FolderOf(path)[Path.GetFileName(path)] =
+    public void Put(string path, byte[] bytes) => GetParentFolder(path)[Path.GetFileName(path)] =
         new Node { Bytes = bytes, Length = bytes.Length, IsShared = true };
 
     /// <inheritdoc/>
@@ -81,7 +81,7 @@ internal sealed class MemoryDisk : IDisk
                 throw new FileNotFoundException($"open {path}: no such file", path);
             }
 
-            FolderOf(path)[Path.GetFileName(path)] = node = new Node();
+            GetParentFolder(path)[Path.GetFileName(path)] = node = new Node();
         }
         else if (mode == FileOpen.CreateOrTruncate)
         {
@@ -103,7 +103,7 @@ internal sealed class MemoryDisk : IDisk
     /// <inheritdoc/>
     public IReadOnlyList<DiskEntry> List(string path)
     {
-        var entries = FolderAt(path).Select(file => new DiskEntry(file.Key, false, file.Value.Length, 0)).ToList();
+        var entries = GetFolder(path).Select(file => new DiskEntry(file.Key, false, file.Value.Length, 0)).ToList();
         var below = path + "/";
         foreach (var folder in _folders.Keys)
         {
@@ -122,19 +122,19 @@ internal sealed class MemoryDisk : IDisk
     {
         if (Find(from) is { } node)
         {
-            FolderOf(from).Remove(Path.GetFileName(from));
-            FolderOf(to)[Path.GetFileName(to)] = node;
+            GetParentFolder(from).Remove(Path.GetFileName(from));
+            GetParentFolder(to)[Path.GetFileName(to)] = node;
         }
         else
         {
-            var files = FolderAt(from);
+            var files = GetFolder(from);
             _folders.Remove(from);
             _folders[to] = files;
         }
     }
 
     /// <inheritdoc/>
-    public void Delete(string path) => FolderOf(path).Remove(Path.GetFileName(path));
+    public void Delete(string path) => GetParentFolder(path).Remove(Path.GetFileName(path));
 
     /// <inheritdoc/>
     public void DeleteDirectory(string path) => _folders.Remove(path);
@@ -145,17 +145,17 @@ internal sealed class MemoryDisk : IDisk
     }
 
     /// <inheritdoc/>
-    public (long FreeBytes, long TotalBytes) Space(string path) => (1L << 40, 1L << 41);
+    public (long FreeBytes, long TotalBytes) GetSpace(string path) => (1L << 40, 1L << 41);
 
     /// <inheritdoc/>
-    public IDisposable? TryLock(string path) => _locks.Add(path) ? new Held(() => _locks.Remove(path)) : null;
+    public IDisposable? TryLock(string path) => _locks.Add(path) ? new LockHandle(() => _locks.Remove(path)) : null;
 
     private Node? Find(string path) =>
         _folders.TryGetValue(Path.GetDirectoryName(path)!, out var files) ? files.GetValueOrDefault(Path.GetFileName(path)) : null;
 
-    private SortedDictionary<string, Node> FolderOf(string path) => FolderAt(Path.GetDirectoryName(path)!);
+    private SortedDictionary<string, Node> GetParentFolder(string path) => GetFolder(Path.GetDirectoryName(path)!);
 
-    private SortedDictionary<string, Node> FolderAt(string path) =>
+    private SortedDictionary<string, Node> GetFolder(string path) =>
         _folders.TryGetValue(path, out var files) ? files : throw new DirectoryNotFoundException($"{path}: no such directory");
 
     private sealed class Node
@@ -184,7 +184,7 @@ internal sealed class MemoryDisk : IDisk
         }
     }
 
-    private sealed class Held(Action release) : IDisposable
+    private sealed class LockHandle(Action release) : IDisposable
     {
         public void Dispose() => release();
     }

@@ -25,9 +25,9 @@ public sealed class MutationTests
     public void Corrupted_directories_serve_only_written_data_and_lose_only_corrupted_data()
     {
         var directories = Directories();
-        var seeds = Only is { } one ? [int.Parse(one, CultureInfo.InvariantCulture)] : Enumerable.Range(0, Count).ToArray();
+        var seeds = Only is { } onlySeed ? [int.Parse(onlySeed, CultureInfo.InvariantCulture)] : Enumerable.Range(0, Count).ToArray();
         var failures = new ConcurrentBag<string>();
-        var (opened, refused, whole) = (0, 0, 0);
+        var (opened, rejected, rejectedDirectories) = (0, 0, 0);
         Parallel.ForEach(Partitioner.Create(seeds, loadBalance: true), (seed, loop) =>
         {
             var written = directories[seed % directories.Count];
@@ -35,11 +35,11 @@ public sealed class MutationTests
             var mutation = new DirectoryMutation(written, copy, new Random(seed)).Apply();
             try
             {
-                var damaged = new DamagedDirectory(written, copy, Root, mutation.Touched);
-                damaged.Check();
-                Interlocked.Add(ref opened, damaged.Logs.Opened);
-                Interlocked.Add(ref refused, damaged.Logs.Refused);
-                Interlocked.Add(ref whole, damaged.IsOpen ? 0 : 1);
+                var corrupted = new CorruptedDirectory(written, copy, Root, mutation.Touched);
+                corrupted.Check();
+                Interlocked.Add(ref opened, corrupted.Logs.Opened);
+                Interlocked.Add(ref rejected, corrupted.Logs.Rejected);
+                Interlocked.Add(ref rejectedDirectories, corrupted.IsOpen ? 0 : 1);
             }
             catch (Exception e)
             {
@@ -53,8 +53,8 @@ public sealed class MutationTests
         Assert.True(failures.IsEmpty, string.Join("\n", failures.Order(StringComparer.Ordinal)));
 
         // Nearly all partitions and most directories must remain usable.
-        var isMostUsable = opened > 10 * refused && whole < seeds.Length / 4;
-        Assert.True(Only is not null || isMostUsable, $"{opened} partitions opened, {refused} partitions and {whole} directories rejected");
+        var isMostUsable = opened > 10 * rejected && rejectedDirectories < seeds.Length / 4;
+        Assert.True(Only is not null || isMostUsable, $"{opened} partitions opened, {rejected} partitions and {rejectedDirectories} directories rejected");
     }
 
     private static List<WrittenDirectory> Directories()
@@ -65,13 +65,13 @@ public sealed class MutationTests
         {
             var entry = Corpus.Unpack(name, folder.At(name));
             var written = new WrittenDirectory(MemoryDisk.Load(entry.DataDirectory, Root));
-            var sound = written.Disk.Copy();
-            using var directory = LogDirectory.Open(sound, Root, new Uuid(1, 2));
+            var intact = written.Disk.Copy();
+            using var directory = LogDirectory.Open(intact, Root, new Uuid(1, 2));
             foreach (var found in directory.Partitions)
             {
                 var log = directory.OpenLog(found, LogConfig.Default, 1).Log;
                 var view = log.Publish(log.LogEndOffset);
-                written.Sound[found.Path] = (view.LogStartOffset, view.AbortedBetween(view.LogStartOffset, view.LogEndOffset));
+                written.IntactState[found.Path] = (view.LogStartOffset, view.GetAbortedTransactions(view.LogStartOffset, view.LogEndOffset));
                 log.Abandon();
             }
 

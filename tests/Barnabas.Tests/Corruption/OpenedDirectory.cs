@@ -40,19 +40,19 @@ internal sealed class OpenedDirectory : IDisposable
     });
 
     /// <summary>
-    /// Starts a broker at the time of the archive, and returns the <see cref="PictureDifference"/> from the recorded state, or an empty
+    /// Starts a broker at the time of the archive, and returns the <see cref="DumpComparison"/> from the recorded state, or an empty
     /// string.
     /// </summary>
     public async Task<string> OpenAsync(Func<string, bool>? isNotCompared = null)
     {
         var picture = await PictureAsync();
-        IReadOnlyList<string> Kept(IReadOnlyList<string> lines) =>
+        IReadOnlyList<string> Filter(IReadOnlyList<string> lines) =>
             isNotCompared is null ? lines : [.. lines.Where(line => !isNotCompared(line))];
-        return PictureDifference.AfterRestart(Kept(_entry.Picture), Kept(picture));
+        return DumpComparison.AfterRestart(Filter(_entry.Dump), Filter(picture));
     }
 
     /// <summary>The state that was recorded when the directory was written.</summary>
-    public IReadOnlyList<string> Written => _entry.Picture;
+    public IReadOnlyList<string> Written => _entry.Dump;
 
     /// <summary>Starts a broker at the time of the archive, and returns everything that it serves.</summary>
     public async Task<List<string>> PictureAsync()
@@ -62,9 +62,9 @@ internal sealed class OpenedDirectory : IDisposable
         {
             await using var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
             {
-                DataDirectory = _entry.DataDirectory, TimeProvider = TimeOfThen(), LogOutput = log, Config = HistorySettings.OfBroker,
+                DataDirectory = _entry.DataDirectory, TimeProvider = CreateArchiveClock(), LogOutput = log, Config = HistorySettings.BrokerSettings,
             });
-            return BrokerPicture.Take(broker.Port);
+            return BrokerDump.Capture(broker.Port);
         }
         finally
         {
@@ -73,18 +73,18 @@ internal sealed class OpenedDirectory : IDisposable
     }
 
     /// <summary>Asserts that startup fails without modifying the directory, and returns the error message.</summary>
-    public async Task<string> RefusalAsync()
+    public async Task<string> GetStartupErrorAsync()
     {
-        var before = FolderPicture.Of(_entry.DataDirectory);
-        var refused = await Assert.ThrowsAnyAsync<Exception>(PictureAsync);
-        Assert.True(refused is StartupException or IOException, refused.ToString());
-        Assert.Equal(before, FolderPicture.Of(_entry.DataDirectory));
-        return refused.Message;
+        var before = FolderFingerprint.Compute(_entry.DataDirectory);
+        var error = await Assert.ThrowsAnyAsync<Exception>(PictureAsync);
+        Assert.True(error is StartupException or IOException, error.ToString());
+        Assert.Equal(before, FolderFingerprint.Compute(_entry.DataDirectory));
+        return error.Message;
     }
 
     public void Dispose() => _folder.Dispose();
 
-    private ManualTime TimeOfThen()
+    private ManualTime CreateArchiveClock()
     {
         var time = new ManualTime();
         time.Advance(DateTimeOffset.FromUnixTimeMilliseconds(_entry.NowMs) - time.GetUtcNow());

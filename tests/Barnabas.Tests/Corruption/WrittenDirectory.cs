@@ -27,7 +27,7 @@ internal sealed class WrittenDirectory
     {
         Disk = disk;
         Files = [.. disk.Files];
-        var kinds = Files.GroupBy(DirectoryMutation.KindOf).OrderBy(kind => kind.Key, StringComparer.Ordinal);
+        var kinds = Files.GroupBy(DirectoryMutation.GetKind).OrderBy(kind => kind.Key, StringComparer.Ordinal);
         Kinds = [.. kinds.Select(kind => kind.ToArray())];
         foreach (var path in Files)
         {
@@ -54,7 +54,7 @@ internal sealed class WrittenDirectory
     public ILookup<long, WrittenBatch> ByOffset { get; }
 
     /// <summary>The log start offset and aborted transactions of each intact partition. The test fills this in.</summary>
-    public Dictionary<string, (long Start, IReadOnlyList<AbortedTransaction> Aborted)> Sound { get; } = new(StringComparer.Ordinal);
+    public Dictionary<string, (long Start, IReadOnlyList<AbortedTransaction> Aborted)> IntactState { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Reads the batches of a file. Auxiliary files and directories that await deletion do not count toward a partition.</summary>
     private void Read(string path)

@@ -42,15 +42,15 @@ public sealed class BrokerKeyTests : IAsyncLifetime
     public async Task Topic_is_auto_created_only_if_enabled()
     {
         var client = await Start("auto.create.topics.enable=false");
-        Assert.Equal(ErrorCode.UnknownTopicOrPartition, Ask("t"));
+        Assert.Equal(ErrorCode.UnknownTopicOrPartition, GetTopicError("t"));
         Create(client, "u");
-        Assert.Equal((ErrorCode.None, ErrorCode.UnknownTopicOrPartition), (Ask("u"), Ask("t")));
+        Assert.Equal((ErrorCode.None, ErrorCode.UnknownTopicOrPartition), (GetTopicError("u"), GetTopicError("t")));
         await DisposeAsync();
 
         client = await Start();
-        await TestServer.Until(() => Ask("t") == ErrorCode.None);
+        await TestServer.Until(() => GetTopicError("t") == ErrorCode.None);
 
-        ErrorCode Ask(string topic) => client.Call<MetadataResponse>(
+        ErrorCode GetTopicError(string topic) => client.Call<MetadataResponse>(
             new MetadataRequest { AllowAutoTopicCreation = true, Topics = [new() { Name = topic }] }, 12).Topics[0].ErrorCode;
     }
 
@@ -90,10 +90,10 @@ public sealed class BrokerKeyTests : IAsyncLifetime
     [ConfigKey("max.message.bytes")]
     [ConfigKey("log.cleanup.policy")]
     [ConfigKey("cleanup.policy")]
-    public async Task Produce_is_validated_against_broker_and_topic_settings(string? ofBroker, string? ofTopic, ErrorCode expected)
+    public async Task Produce_is_validated_against_broker_and_topic_settings(string? brokerSetting, string? topicSetting, ErrorCode expected)
     {
-        var client = await Start(ofBroker is null ? [] : [ofBroker]);
-        var topic = Create(client, "t", ofTopic is null ? [] : [ofTopic]);
+        var client = await Start(brokerSetting is null ? [] : [brokerSetting]);
+        var topic = Create(client, "t", topicSetting is null ? [] : [topicSetting]);
         Assert.Equal(expected, ProduceTo(client, topic.TopicId).ErrorCode);
     }
 
@@ -102,10 +102,10 @@ public sealed class BrokerKeyTests : IAsyncLifetime
     [InlineData(null, "message.timestamp.type=LogAppendTime")]
     [ConfigKey("log.message.timestamp.type")]
     [ConfigKey("message.timestamp.type")]
-    public async Task LogAppendTime_makes_the_broker_stamp_records(string? ofBroker, string? ofTopic)
+    public async Task LogAppendTime_makes_the_broker_stamp_records(string? brokerSetting, string? topicSetting)
     {
-        var client = await Start(ofBroker is null ? [] : [ofBroker]);
-        var topic = Create(client, "t", ofTopic is null ? [] : [ofTopic]);
+        var client = await Start(brokerSetting is null ? [] : [brokerSetting]);
+        var topic = Create(client, "t", topicSetting is null ? [] : [topicSetting]);
         Assert.NotEqual(-1, ProduceTo(client, topic.TopicId).LogAppendTimeMs);
         Assert.Equal(-1, ProduceTo(client, Create(client, "u", "message.timestamp.type=CreateTime").TopicId).LogAppendTimeMs);
     }
@@ -115,10 +115,10 @@ public sealed class BrokerKeyTests : IAsyncLifetime
     [InlineData(null, "segment.bytes=1048576")]
     [ConfigKey("log.segment.bytes")]
     [ConfigKey("segment.bytes")]
-    public async Task Segment_rolls_at_its_size_limit(string? ofBroker, string? ofTopic)
+    public async Task Segment_rolls_at_its_size_limit(string? brokerSetting, string? topicSetting)
     {
-        var client = await Start(ofBroker is null ? [] : [ofBroker]);
-        var topic = Create(client, "t", ofTopic is null ? [] : [ofTopic]);
+        var client = await Start(brokerSetting is null ? [] : [brokerSetting]);
+        var topic = Create(client, "t", topicSetting is null ? [] : [topicSetting]);
         for (var i = 0; i < 3; i++)
         {
             Assert.Equal(ErrorCode.None, ProduceTo(client, topic.TopicId, new string('x', 600_000)).ErrorCode);
@@ -141,8 +141,8 @@ public sealed class BrokerKeyTests : IAsyncLifetime
             GroupId = "g", ProtocolType = "consumer", SessionTimeoutMs = sessionTimeoutMs, RebalanceTimeoutMs = 1000,
             Protocols = [new() { Name = "range", Metadata = [] }],
         };
-        var error = Patiently.Ask(
-            () => client.Call<JoinGroupResponse>(join, 5).ErrorCode, answer => answer == ErrorCode.CoordinatorLoadInProgress);
+        var error = Polling.Retry(
+            () => client.Call<JoinGroupResponse>(join, 5).ErrorCode, error => error == ErrorCode.CoordinatorLoadInProgress);
 
         Assert.Equal(ErrorCode.InvalidSessionTimeout, error);
     }
@@ -153,8 +153,8 @@ public sealed class BrokerKeyTests : IAsyncLifetime
     {
         var client = await Start("offsets.topic.num.partitions=7");
         FindCoordinator(client);
-        var asked = new MetadataRequest { Topics = [new() { Name = "__consumer_offsets" }] };
-        Assert.Equal(7, client.Call<MetadataResponse>(asked, 12).Topics[0].Partitions.Count);
+        var request = new MetadataRequest { Topics = [new() { Name = "__consumer_offsets" }] };
+        Assert.Equal(7, client.Call<MetadataResponse>(request, 12).Topics[0].Partitions.Count);
     }
 
     private static CreateTopicsResponse.CreatableTopicResult Create(TestClient client, string name, params string[] settings)
@@ -185,10 +185,10 @@ public sealed class BrokerKeyTests : IAsyncLifetime
     /// <summary>Retries until a coordinator is available. The first request creates the offsets topic.</summary>
     private static void FindCoordinator(TestClient client)
     {
-        var error = Patiently.Ask(
+        var error = Polling.Retry(
             () => client.Call<FindCoordinatorResponse>(
                 new FindCoordinatorRequest { CoordinatorKeys = ["g"] }, 4).Coordinators[0].ErrorCode,
-            answer => answer == ErrorCode.CoordinatorNotAvailable);
+            error => error == ErrorCode.CoordinatorNotAvailable);
         Assert.Equal(ErrorCode.None, error);
     }
 

@@ -55,14 +55,14 @@ public sealed class ClockJumpTests : IAsyncLifetime
         for (var i = 0; i < 3; i++)
         {
             Produce();
-            await Pass(TimeSpan.FromHours(2), steps: 4);
+            await AdvanceTime(TimeSpan.FromHours(2), steps: 4);
         }
 
         _time.Jump(Day * direction);
-        await Pass(TimeSpan.FromMinutes(50), steps: 10);
+        await AdvanceTime(TimeSpan.FromMinutes(50), steps: 10);
         Produce();
         _time.Jump(-Day * direction);
-        await Pass(TimeSpan.FromMinutes(50), steps: 10);
+        await AdvanceTime(TimeSpan.FromMinutes(50), steps: 10);
         Assert.Equal(0, Offset(-2));
 
         // Retention may be delayed, but not indefinitely.
@@ -77,7 +77,7 @@ public sealed class ClockJumpTests : IAsyncLifetime
         Assert.Equal((ErrorCode.None, 0L), ProduceBatch(topic, batch));
         await TestServer.Until(() => Commit(5) == ErrorCode.None);
         _time.Jump(Day * 2);
-        await Pass(TimeSpan.FromMinutes(50), steps: 50);
+        await AdvanceTime(TimeSpan.FromMinutes(50), steps: 50);
         Assert.Equal((ErrorCode.None, 0L), ProduceBatch(topic, batch));
         Assert.Equal(1, Offset(-1));
         Assert.Equal(5, Committed());
@@ -113,7 +113,7 @@ public sealed class ClockJumpTests : IAsyncLifetime
         for (var i = 0; i < 20; i++)
         {
             _time.Jump(Day * (i % 2 == 0 ? direction : -direction));
-            await Pass(Second * 5, steps: 5);
+            await AdvanceTime(Second * 5, steps: 5);
             Assert.Equal(ErrorCode.None, Heartbeat(joined));
         }
 
@@ -148,8 +148,8 @@ public sealed class ClockJumpTests : IAsyncLifetime
     {
         var request = PartitionServer.Produce(-1, (0, batch));
         request.TopicData[0].TopicId = topic?.TopicId ?? _topicId;
-        var answer = _client.Call<ProduceResponse>(request, 13).Responses[0].PartitionResponses[0];
-        return (answer.ErrorCode, answer.BaseOffset);
+        var response = _client.Call<ProduceResponse>(request, 13).Responses[0].PartitionResponses[0];
+        return (response.ErrorCode, response.BaseOffset);
     }
 
     private long Offset(long timestamp)
@@ -203,7 +203,7 @@ public sealed class ClockJumpTests : IAsyncLifetime
         _client.Call<DescribeGroupsResponse>(new DescribeGroupsRequest { Groups = ["g"] }, 5).Groups[0].GroupState;
 
     // Advances time in steps. A request after each step gives the loops time to run their due timers.
-    private async Task Pass(TimeSpan time, int steps)
+    private async Task AdvanceTime(TimeSpan time, int steps)
     {
         for (var i = 0; i < steps; i++)
         {
@@ -213,6 +213,6 @@ public sealed class ClockJumpTests : IAsyncLifetime
         }
     }
 
-    private Task Until(Func<bool> condition, TimeSpan step, [CallerArgumentExpression(nameof(condition))] string what = "") =>
-        Patiently.Until(condition, () => _time.Advance(step), what);
+    private Task Until(Func<bool> condition, TimeSpan step, [CallerArgumentExpression(nameof(condition))] string description = "") =>
+        Polling.Until(condition, () => _time.Advance(step), description);
 }

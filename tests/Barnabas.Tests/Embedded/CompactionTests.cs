@@ -36,12 +36,12 @@ public sealed class CompactionTests : IDisposable
             Assert.Equal(ErrorCode.None, client.Call<ProduceResponse>(request, 13).Responses[0].PartitionResponses[0].ErrorCode);
         }
 
-        for (var looks = 0; LogBytes("t-0") > 1_500_000 && (isEnabled == "true" || looks < 20); looks++)
+        for (var attempts = 0; LogBytes("t-0") > 1_500_000 && (isEnabled == "true" || attempts < 20); attempts++)
         {
-            Pass(client);
+            AdvanceCleaner(client);
         }
 
-        Assert.Equal(isEnabled == "true" ? 2 : 5, Fetched(client, topic));
+        Assert.Equal(isEnabled == "true" ? 2 : 5, CountFetchedRecords(client, topic));
     }
 
     [Fact]
@@ -51,7 +51,7 @@ public sealed class CompactionTests : IDisposable
         {
             using var client = Connect(broker);
             Create(client);
-            await TestServer.Until(() => Find(client) == ErrorCode.None);
+            await TestServer.Until(() => FindCoordinator(client) == ErrorCode.None);
             for (var offset = 0; offset < 700; offset++)
             {
                 var error = Commit(client, offset);
@@ -59,19 +59,19 @@ public sealed class CompactionTests : IDisposable
             }
 
             Assert.True(LogBytes("__consumer_offsets-0") > 2_500_000);
-            await Patiently.Until(() => LogBytes("__consumer_offsets-0") <= 1_500_000, () => Pass(client));
+            await Polling.Until(() => LogBytes("__consumer_offsets-0") <= 1_500_000, () => AdvanceCleaner(client));
         }
 
-        await using var again = await Start();
-        using var asking = Connect(again);
-        await TestServer.Until(() => Find(asking) == ErrorCode.None);
-        await TestServer.Until(() => Fetch(asking).ErrorCode == ErrorCode.None);
-        Assert.Equal(699, Fetch(asking).Topics[0].Partitions[0].CommittedOffset);
+        await using var restarted = await Start();
+        using var secondClient = Connect(restarted);
+        await TestServer.Until(() => FindCoordinator(secondClient) == ErrorCode.None);
+        await TestServer.Until(() => Fetch(secondClient).ErrorCode == ErrorCode.None);
+        Assert.Equal(699, Fetch(secondClient).Topics[0].Partitions[0].CommittedOffset);
     }
 
     private static TestClient Connect(EmbeddedBroker broker) => new(new IPEndPoint(IPAddress.Loopback, broker.Port));
 
-    private static ErrorCode Find(TestClient client) =>
+    private static ErrorCode FindCoordinator(TestClient client) =>
         client.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { CoordinatorKeys = ["g"] }, 6).Coordinators[0].ErrorCode;
 
     private static ErrorCode Commit(TestClient client, long offset)
@@ -107,7 +107,7 @@ public sealed class CompactionTests : IDisposable
     }
 
     /// <summary>Counts the records that a consumer receives.</summary>
-    private static int Fetched(TestClient client, Uuid topic)
+    private static int CountFetchedRecords(TestClient client, Uuid topic)
     {
         var count = 0;
         for (var offset = 0L; offset < 5;)
@@ -136,7 +136,7 @@ public sealed class CompactionTests : IDisposable
     }
 
     /// <summary>Advances time far enough for another cleaner pass and for deleted files to be removed.</summary>
-    private void Pass(TestClient client)
+    private void AdvanceCleaner(TestClient client)
     {
         _time.Advance(TimeSpan.FromSeconds(61));
         client.Call<ListGroupsResponse>(new ListGroupsRequest(), 5);

@@ -24,10 +24,10 @@ public sealed class ConsumerGroupKeyTests
         await using var broker = await Start(
             ("group.consumer.heartbeat.interval.ms", "7000"), ("group.consumer.assignors", "range"), ("group.consumer.max.size", "1"));
         using var client = Connect(broker);
-        Assert.Equal(7_000, Enter(client, "m1").HeartbeatIntervalMs);
-        Assert.Equal("range", Look(client).AssignorName);
-        Assert.Equal("ServerAssignor uniform is not supported. Supported assignors: range.", Enter(client, "m1", "uniform").ErrorMessage);
-        Assert.Equal(ErrorCode.GroupMaxSizeReached, Enter(client, "m2").ErrorCode);
+        Assert.Equal(7_000, Join(client, "m1").HeartbeatIntervalMs);
+        Assert.Equal("range", Describe(client).AssignorName);
+        Assert.Equal("ServerAssignor uniform is not supported. Supported assignors: range.", Join(client, "m1", "uniform").ErrorMessage);
+        Assert.Equal(ErrorCode.GroupMaxSizeReached, Join(client, "m2").ErrorCode);
     }
 
     [Fact]
@@ -38,10 +38,10 @@ public sealed class ConsumerGroupKeyTests
         await using var broker = await Start(
             ("group.consumer.session.timeout.ms", "6000"), ("group.consumer.min.session.timeout.ms", "5500"));
         using var client = Connect(broker);
-        Enter(client, "m1");
+        Join(client, "m1");
         _time.Advance(TimeSpan.FromMilliseconds(5_900));
-        Assert.Single(Look(client).Members);
-        await Passes(() => Look(client).Members.Count == 0, TimeSpan.FromMilliseconds(100));
+        Assert.Single(Describe(client).Members);
+        await AdvanceUntil(() => Describe(client).Members.Count == 0, TimeSpan.FromMilliseconds(100));
         Assert.Equal(
             "consumer.session.timeout.ms must be greater than or equal to group.consumer.min.session.timeout.ms",
             Alter(client, "consumer.session.timeout.ms", "5400"));
@@ -76,15 +76,15 @@ public sealed class ConsumerGroupKeyTests
         Assert.Null(Alter(client, "consumer.heartbeat.interval.ms", "2000"));
         Assert.Null(Alter(client, "consumer.session.timeout.ms", "46000"));
         Assert.Null(Alter(client, "consumer.assignment.interval.ms", "7000"));
-        Assert.Equal(2_000, Enter(client, "m1").HeartbeatIntervalMs);
-        Assert.Equal(2, Enter(client, "m2").MemberEpoch);
+        Assert.Equal(2_000, Join(client, "m1").HeartbeatIntervalMs);
+        Assert.Equal(2, Join(client, "m2").MemberEpoch);
         _time.Advance(TimeSpan.FromMilliseconds(6_900));
-        Assert.Equal(2, Beat(client, "m2", 2).MemberEpoch);
-        await Passes(() => Beat(client, "m2", 2).MemberEpoch == 3, TimeSpan.FromMilliseconds(100));
-        Beat(client, "m1", 2);
+        Assert.Equal(2, Heartbeat(client, "m2", 2).MemberEpoch);
+        await AdvanceUntil(() => Heartbeat(client, "m2", 2).MemberEpoch == 3, TimeSpan.FromMilliseconds(100));
+        Heartbeat(client, "m1", 2);
         _time.Advance(TimeSpan.FromMilliseconds(45_500));
-        Assert.Equal(2, Look(client).Members.Count);
-        await Passes(() => Look(client).Members.Count == 0, TimeSpan.FromMilliseconds(1_000));
+        Assert.Equal(2, Describe(client).Members.Count);
+        await AdvanceUntil(() => Describe(client).Members.Count == 0, TimeSpan.FromMilliseconds(1_000));
     }
 
     [Fact]
@@ -93,10 +93,10 @@ public sealed class ConsumerGroupKeyTests
     {
         await using var broker = await Start(("group.consumer.assignment.interval.ms", "10000"));
         using var client = Connect(broker);
-        Enter(client, "m1");
-        Assert.Equal(2, Enter(client, "m2").MemberEpoch);
+        Join(client, "m1");
+        Assert.Equal(2, Join(client, "m2").MemberEpoch);
         Assert.Null(Alter(client, "group.consumer.assignment.interval.ms", "0", resourceType: 4, resource: ""));
-        await TestServer.Until(() => Beat(client, "m2", 2).MemberEpoch == 3);
+        await TestServer.Until(() => Heartbeat(client, "m2", 2).MemberEpoch == 3);
     }
 
     [Fact]
@@ -105,8 +105,8 @@ public sealed class ConsumerGroupKeyTests
     {
         await using var broker = await Start(("group.coordinator.rebalance.protocols", "classic"));
         using var client = Connect(broker);
-        Assert.Equal(ErrorCode.UnsupportedVersion, Enter(client, "m1").ErrorCode);
-        Assert.Equal(ErrorCode.UnsupportedVersion, Look(client).ErrorCode);
+        Assert.Equal(ErrorCode.UnsupportedVersion, Join(client, "m1").ErrorCode);
+        Assert.Equal(ErrorCode.UnsupportedVersion, Describe(client).ErrorCode);
     }
 
     [Theory]
@@ -121,9 +121,9 @@ public sealed class ConsumerGroupKeyTests
         await using var broker = await Start(("group.consumer.migration.policy", policy));
         using var client = Connect(broker);
         client.SendMessage(GroupFixture.Request("g", sessionMs: 1_800_000, rebalanceMs: 1_800_000), 3);
-        using var asking = Connect(broker);
-        await Passes(() => State(asking) == "CompletingRebalance", TimeSpan.FromMilliseconds(1));
-        Assert.Equal(error, Enter(asking, "m1").ErrorCode);
+        using var observer = Connect(broker);
+        await AdvanceUntil(() => State(observer) == "CompletingRebalance", TimeSpan.FromMilliseconds(1));
+        Assert.Equal(error, Join(observer, "m1").ErrorCode);
     }
 
     [Fact]
@@ -131,24 +131,24 @@ public sealed class ConsumerGroupKeyTests
     {
         await using var broker = await Start();
         using var client = Connect(broker);
-        Assert.Equal(ErrorCode.None, Enter(client, "m1").ErrorCode);
-        Assert.Equal(ErrorCode.None, Raise(client, 0, 2));
-        Assert.Equal(ErrorCode.UnsupportedVersion, Beat(client, "m1", 2).ErrorCode);
-        Assert.Equal(ErrorCode.None, Raise(client, 1, 1));
-        Assert.Equal(ErrorCode.None, Beat(client, "m1", 2).ErrorCode);
+        Assert.Equal(ErrorCode.None, Join(client, "m1").ErrorCode);
+        Assert.Equal(ErrorCode.None, SetGroupVersion(client, 0, 2));
+        Assert.Equal(ErrorCode.UnsupportedVersion, Heartbeat(client, "m1", 2).ErrorCode);
+        Assert.Equal(ErrorCode.None, SetGroupVersion(client, 1, 1));
+        Assert.Equal(ErrorCode.None, Heartbeat(client, "m1", 2).ErrorCode);
     }
 
     private static string State(TestClient client) =>
         client.Call<DescribeGroupsResponse>(new DescribeGroupsRequest { Groups = ["g"] }, 6).Groups[0].GroupState;
 
-    private static ErrorCode Raise(TestClient client, short level, sbyte type)
+    private static ErrorCode SetGroupVersion(TestClient client, short level, sbyte type)
     {
         var request = new UpdateFeaturesRequest { TimeoutMs = 5_000 };
         request.FeatureUpdates.Add(new() { Feature = "group.version", MaxVersionLevel = level, UpgradeType = type });
         return client.Call<UpdateFeaturesResponse>(request, 1).ErrorCode;
     }
 
-    private static ConsumerGroupHeartbeatResponse Enter(TestClient client, string member, string? assignor = null) =>
+    private static ConsumerGroupHeartbeatResponse Join(TestClient client, string member, string? assignor = null) =>
         client.Call<ConsumerGroupHeartbeatResponse>(
             new ConsumerGroupHeartbeatRequest
             {
@@ -157,11 +157,11 @@ public sealed class ConsumerGroupKeyTests
             },
             1);
 
-    private static ConsumerGroupHeartbeatResponse Beat(TestClient client, string member, int epoch) =>
+    private static ConsumerGroupHeartbeatResponse Heartbeat(TestClient client, string member, int epoch) =>
         client.Call<ConsumerGroupHeartbeatResponse>(
             new ConsumerGroupHeartbeatRequest { GroupId = "g", MemberId = member, MemberEpoch = epoch }, 1);
 
-    private static ConsumerGroupDescribeResponse.DescribedGroup Look(TestClient client) =>
+    private static ConsumerGroupDescribeResponse.DescribedGroup Describe(TestClient client) =>
         client.Call<ConsumerGroupDescribeResponse>(new ConsumerGroupDescribeRequest { GroupIds = ["g"] }, 1).Groups[0];
 
     private static string? Alter(TestClient client, string key, string value, sbyte resourceType = 32, string resource = "g")
@@ -177,20 +177,20 @@ public sealed class ConsumerGroupKeyTests
     // Starts a broker with a topic "t", and waits until its coordinators have loaded.
     private async Task<EmbeddedBroker> Start(params (string Key, string Value)[] settings)
     {
-        var config = settings.ToDictionary(each => each.Key, each => each.Value);
+        var config = settings.ToDictionary(setting => setting.Key, setting => setting.Value);
         config["connections.max.idle.ms"] = "-1";
         var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions { TimeProvider = _time, Config = config });
         using var client = Connect(broker);
         EmbeddedBrokerTests.CreateTopic(client, "t", partitions: 1);
         var find = new FindCoordinatorRequest { CoordinatorKeys = ["g"] };
         await TestServer.Until(() => client.Call<FindCoordinatorResponse>(find, 6).Coordinators[0].ErrorCode == ErrorCode.None);
-        await TestServer.Until(() => Look(client).ErrorCode is ErrorCode.GroupIdNotFound or ErrorCode.UnsupportedVersion);
+        await TestServer.Until(() => Describe(client).ErrorCode is ErrorCode.GroupIdNotFound or ErrorCode.UnsupportedVersion);
         return broker;
     }
 
     private static TestClient Connect(EmbeddedBroker broker) => new(new IPEndPoint(IPAddress.Loopback, broker.Port));
 
     // The timer is set in a turn that this thread cannot observe, so time advances until it has fired.
-    private Task Passes(Func<bool> condition, TimeSpan step, [CallerArgumentExpression(nameof(condition))] string what = "") =>
-        Patiently.Until(condition, () => _time.Advance(step), what);
+    private Task AdvanceUntil(Func<bool> condition, TimeSpan step, [CallerArgumentExpression(nameof(condition))] string description = "") =>
+        Polling.Until(condition, () => _time.Advance(step), description);
 }

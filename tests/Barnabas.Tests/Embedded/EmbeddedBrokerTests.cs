@@ -31,9 +31,9 @@ public class EmbeddedBrokerTests
             }
         }
 
-        await using var again = await EmbeddedBroker.StartAsync(options);
-        Assert.Equal(clusterId, again.ClusterId);
-        using var reader = new TestClient(new IPEndPoint(IPAddress.Loopback, again.Port));
+        await using var restarted = await EmbeddedBroker.StartAsync(options);
+        Assert.Equal(clusterId, restarted.ClusterId);
+        using var reader = new TestClient(new IPEndPoint(IPAddress.Loopback, restarted.Port));
         Assert.Equal(["v0", "v1", "v2"], Enumerable.Range(0, 3).SelectMany(i => Read(reader, topicId, i)));
     }
 
@@ -83,8 +83,8 @@ public class EmbeddedBrokerTests
         using var folder = new TempFolder();
         var options = new EmbeddedBrokerOptions { DataDirectory = folder.At("data") };
         await using var broker = await EmbeddedBroker.StartAsync(options);
-        var refused = await Assert.ThrowsAsync<StartupException>(() => EmbeddedBroker.StartAsync(options));
-        Assert.Contains("in use by another broker", refused.Message);
+        var exception = await Assert.ThrowsAsync<StartupException>(() => EmbeddedBroker.StartAsync(options));
+        Assert.Contains("in use by another broker", exception.Message);
     }
 
     [Fact]
@@ -96,7 +96,7 @@ public class EmbeddedBrokerTests
         await using var other = await EmbeddedBroker.StartAsync();
         for (var round = 0; round < 3; round++)
         {
-            await using (var broker = await KeyBroker.Start(settings))
+            await using (var broker = await ConfiguredBroker.Start(settings))
             {
                 broker.Create("t", "internal.segment.bytes=300 retention.bytes=200 file.delete.delay.ms=1000000000", partitions: 2);
                 broker.Create("gone", "internal.segment.bytes=300");
@@ -106,13 +106,13 @@ public class EmbeddedBrokerTests
                     broker.Produce("gone");
                 }
 
-                await broker.Passes(() => broker.Files("t-0", "*.log.deleted").Length > 0, TimeSpan.FromSeconds(1));
+                await broker.AdvanceUntil(() => broker.Files("t-0", "*.log.deleted").Length > 0, TimeSpan.FromSeconds(1));
                 var request = new DeleteTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "gone" }] };
                 broker.Client.Call<DeleteTopicsResponse>(request, 6);
 
                 // The broker stops while the offsets topic is being created and rolled segments are being flushed.
-                using var asking = broker.Connect();
-                asking.SendMessage(new FindCoordinatorRequest { CoordinatorKeys = ["g"] }, 4);
+                using var pendingClient = broker.Connect();
+                pendingClient.SendMessage(new FindCoordinatorRequest { CoordinatorKeys = ["g"] }, 4);
                 broker.Produce("t");
                 var data = broker.Broker.DataDirectory;
                 Assert.NotEmpty(OpenFilesUnder(data));

@@ -25,22 +25,22 @@ public sealed class EmbeddedClusterTests
             3, new EmbeddedClusterOptions { DataDirectory = folder.At("data"), LogOutput = log });
         var topic = Create(cluster, "kept");
         var acknowledged = new List<string>();
-        using var ending = new CancellationTokenSource();
-        var load = Task.Run(() => Produce(cluster, topic, acknowledged, ending.Token));
+        using var stopping = new CancellationTokenSource();
+        var load = Task.Run(() => Produce(cluster, topic, acknowledged, stopping.Token));
         for (var node = 1; node <= 3; node++)
         {
-            await Grow(acknowledged, load);
+            await WaitForMoreRecords(acknowledged, load);
             await cluster.KillAsync(node);
 
             // A clean shutdown would have written these files.
             Assert.False(File.Exists(folder.At($"data/node-{node}/.kafka_cleanshutdown")));
             Assert.False(File.Exists(folder.At($"data/node-{node}/recovery-point-offset-checkpoint")));
-            await Grow(acknowledged, load);
+            await WaitForMoreRecords(acknowledged, load);
             await cluster.RestartAsync(node);
-            Patiently.Until(() => Ask(cluster, 1 + (node % 3)).Topics[0].Partitions[0].IsrNodes.Count == 3);
+            Polling.Until(() => GetMetadata(cluster, 1 + (node % 3)).Topics[0].Partitions[0].IsrNodes.Count == 3);
         }
 
-        await ending.CancelAsync();
+        await stopping.CancelAsync();
         await load;
         var read = Read(cluster, topic, acknowledged.Count);
         Assert.Empty(acknowledged.Except(read));
@@ -54,10 +54,10 @@ public sealed class EmbeddedClusterTests
         await using var cluster = await EmbeddedCluster.StartAsync(3, new EmbeddedClusterOptions { DataDirectory = folder.At("data") });
         var topic = Create(cluster, "kept");
         var acknowledged = new List<string>();
-        using var ending = new CancellationTokenSource();
-        var load = Task.Run(() => Produce(cluster, topic, acknowledged, ending.Token));
-        await Grow(acknowledged, load);
-        await ending.CancelAsync();
+        using var stopping = new CancellationTokenSource();
+        var load = Task.Run(() => Produce(cluster, topic, acknowledged, stopping.Token));
+        await WaitForMoreRecords(acknowledged, load);
+        await stopping.CancelAsync();
         await load;
         await cluster.KillAsync(3);
 
@@ -67,7 +67,7 @@ public sealed class EmbeddedClusterTests
         await File.WriteAllBytesAsync(path, [.. intact[..4096], .. new byte[4096], .. intact[8192..]]);
 
         await cluster.RestartAsync(3);
-        Patiently.Until(() => File.ReadAllBytes(path).AsSpan().StartsWith(intact));
+        Polling.Until(() => File.ReadAllBytes(path).AsSpan().StartsWith(intact));
     }
 
     [Fact]
@@ -79,9 +79,9 @@ public sealed class EmbeddedClusterTests
         {
             var other = 1 + (node % 3);
             cluster.Isolate(node);
-            Patiently.Until(() => !Ask(cluster, other).Brokers.Select(broker => broker.NodeId).Contains(node));
+            Polling.Until(() => !GetMetadata(cluster, other).Brokers.Select(broker => broker.NodeId).Contains(node));
             cluster.Heal();
-            Patiently.Until(() => Ask(cluster, other).Brokers.Count == 3);
+            Polling.Until(() => GetMetadata(cluster, other).Brokers.Count == 3);
         }
     }
 
@@ -99,10 +99,10 @@ public sealed class EmbeddedClusterTests
             Create(cluster, "kept");
             await cluster.StopAsync(2);
             await cluster.StopAsync(2);
-            Assert.Throws<SocketException>(() => Ask(cluster, 2));
-            Patiently.Until(() => Ask(cluster, 1).Brokers.Select(broker => broker.NodeId).Order().SequenceEqual([1, 3]), "the other nodes have removed node 2");
+            Assert.Throws<SocketException>(() => GetMetadata(cluster, 2));
+            Polling.Until(() => GetMetadata(cluster, 1).Brokers.Select(broker => broker.NodeId).Order().SequenceEqual([1, 3]), "the other nodes have removed node 2");
             await cluster.RestartAsync(2);
-            Assert.Equal(3, Ask(cluster, 2).Topics[0].Partitions[0].ReplicaNodes.Count);
+            Assert.Equal(3, GetMetadata(cluster, 2).Topics[0].Partitions[0].ReplicaNodes.Count);
         }
 
         for (var node = 1; node <= 3; node++)
@@ -112,7 +112,7 @@ public sealed class EmbeddedClusterTests
 
         await using var again = await EmbeddedCluster.StartAsync(3, options);
         Assert.Equal(id, again.ClusterId);
-        Assert.Equal(ErrorCode.None, Ask(again, 1).Topics[0].ErrorCode);
+        Assert.Equal(ErrorCode.None, GetMetadata(again, 1).Topics[0].ErrorCode);
     }
 
     [Fact]
@@ -120,12 +120,12 @@ public sealed class EmbeddedClusterTests
     public async Task Elections_and_session_timeouts_use_the_given_clock()
     {
         var time = new ManualTime();
-        using var ending = new CancellationTokenSource();
+        using var stopping = new CancellationTokenSource();
 
         // Time must not run much faster than the nodes respond, or their sessions would time out.
-        var passing = Task.Run(async () =>
+        var clockTask = Task.Run(async () =>
         {
-            while (!ending.IsCancellationRequested)
+            while (!stopping.IsCancellationRequested)
             {
                 await Task.Delay(5);
                 time.Advance(TimeSpan.FromMilliseconds(10));
@@ -135,20 +135,20 @@ public sealed class EmbeddedClusterTests
         {
             // The quorum leader reports its followers' last fetch times, which the manual clock puts in 1970.
             var request = new DescribeQuorumRequest { Topics = [new() { TopicName = "__cluster_metadata", Partitions = [new()] }] };
-            var heard = Patiently.Ask(
+            var fetchTimes = Polling.Retry(
                 () => Enumerable.Range(1, 3).SelectMany(node =>
                 {
                     using var client = Connect(cluster, node);
                     return client.Call<DescribeQuorumResponse>(request, 1).Topics[0].Partitions[0].CurrentVoters;
                 }).Select(voter => voter.LastFetchTimestamp).ToList(),
                 times => times.Count < 3);
-            Assert.InRange(heard.Max(), 0, time.GetUtcNow().ToUnixTimeMilliseconds());
+            Assert.InRange(fetchTimes.Max(), 0, time.GetUtcNow().ToUnixTimeMilliseconds());
             await cluster.KillAsync(3);
-            Patiently.Until(() => Ask(cluster, 1).Brokers.Count == 2);
+            Polling.Until(() => GetMetadata(cluster, 1).Brokers.Count == 2);
 
             // Disposing the cluster must not depend on the clock advancing.
-            await ending.CancelAsync();
-            await passing;
+            await stopping.CancelAsync();
+            await clockTask;
         }
     }
 
@@ -158,15 +158,15 @@ public sealed class EmbeddedClusterTests
         await Assert.ThrowsAsync<ArgumentOutOfRangeException>(() => EmbeddedCluster.StartAsync(2));
         var options = new EmbeddedClusterOptions { Config = new Dictionary<string, string> { ["node.id"] = "7" } };
         Assert.Contains("node.id cannot be set for 3 nodes", (await Assert.ThrowsAsync<StartupException>(() => EmbeddedCluster.StartAsync(3, options))).Message);
-        await using var one = await EmbeddedCluster.StartAsync(1);
-        Assert.Throws<ArgumentOutOfRangeException>(() => one.GetPort(2));
-        Assert.Throws<ArgumentOutOfRangeException>(() => one.Isolate(0));
+        await using var singleNode = await EmbeddedCluster.StartAsync(1);
+        Assert.Throws<ArgumentOutOfRangeException>(() => singleNode.GetPort(2));
+        Assert.Throws<ArgumentOutOfRangeException>(() => singleNode.Isolate(0));
 
         // The data directory is in use, which each node detects when it tries to lock it.
-        var again = new EmbeddedClusterOptions { DataDirectory = one.DataDirectory };
+        var again = new EmbeddedClusterOptions { DataDirectory = singleNode.DataDirectory };
         Assert.Contains("in use by another broker", (await Assert.ThrowsAsync<StartupException>(() => EmbeddedCluster.StartAsync(1, again))).Message);
-        await one.DisposeAsync();
-        Assert.False(Directory.Exists(one.DataDirectory));
+        await singleNode.DisposeAsync();
+        Assert.False(Directory.Exists(singleNode.DataDirectory));
     }
 
     private static Uuid Create(EmbeddedCluster cluster, string topic)
@@ -177,13 +177,13 @@ public sealed class EmbeddedClusterTests
 
     private static WireClient Connect(EmbeddedCluster cluster, int node) => new(cluster.GetPort(node));
 
-    private static MetadataResponse Ask(EmbeddedCluster cluster, int node)
+    private static MetadataResponse GetMetadata(EmbeddedCluster cluster, int node)
     {
         using var client = Connect(cluster, node);
         return client.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = "kept" }] }, 12);
     }
 
-    private static async Task Grow(List<string> acknowledged, Task load)
+    private static async Task WaitForMoreRecords(List<string> acknowledged, Task load)
     {
         var goal = acknowledged.Count + PerRound;
         await TestServer.Until(() => load.IsCompleted || acknowledged.Count >= goal);
@@ -194,16 +194,16 @@ public sealed class EmbeddedClusterTests
     }
 
     // Sends one record at a time to the current leader, and retries it until it is acknowledged.
-    private static void Produce(EmbeddedCluster cluster, Uuid topic, List<string> acknowledged, CancellationToken ending)
+    private static void Produce(EmbeddedCluster cluster, Uuid topic, List<string> acknowledged, CancellationToken stopping)
     {
-        for (var asked = 1; !ending.IsCancellationRequested; asked = 1 + (asked % 3))
+        for (var node = 1; !stopping.IsCancellationRequested; node = 1 + (node % 3))
         {
             try
             {
-                var leader = Ask(cluster, asked).Topics[0].Partitions[0].LeaderId;
-                using var client = Connect(cluster, leader > 0 ? leader : asked);
+                var leader = GetMetadata(cluster, node).Topics[0].Partitions[0].LeaderId;
+                using var client = Connect(cluster, leader > 0 ? leader : node);
                 var value = $"v{acknowledged.Count}";
-                while (!ending.IsCancellationRequested)
+                while (!stopping.IsCancellationRequested)
                 {
                     var request = PartitionServer.Produce(-1, (0, PartitionServer.Batch(value)));
                     request.TopicData[0].TopicId = topic;
@@ -216,7 +216,7 @@ public sealed class EmbeddedClusterTests
                     value = $"v{acknowledged.Count}";
                 }
             }
-            catch (Exception fault) when (fault is SocketException or IOException)
+            catch (Exception exception) when (exception is SocketException or IOException)
             {
                 // That node is down; try the next one.
             }
@@ -225,7 +225,7 @@ public sealed class EmbeddedClusterTests
 
     private static HashSet<string> Read(EmbeddedCluster cluster, Uuid topic, int atLeast)
     {
-        using var client = Connect(cluster, Ask(cluster, 1).Topics[0].Partitions[0].LeaderId);
+        using var client = Connect(cluster, GetMetadata(cluster, 1).Topics[0].Partitions[0].LeaderId);
         var read = new HashSet<string>();
         for (long offset = 0; read.Count < atLeast;)
         {

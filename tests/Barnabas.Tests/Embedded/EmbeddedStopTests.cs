@@ -17,11 +17,11 @@ public sealed class EmbeddedStopTests
     private const int LongerThanTheTest = 600_000;
 
     [Theory, InlineData("epoll"), InlineData("sockets")]
-    public async Task Stop_completes_all_pending_requests(string wire)
+    public async Task Stop_completes_all_pending_requests(string transport)
     {
         var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
         {
-            Config = new Dictionary<string, string> { ["barnabas.network.transport"] = wire, ["group.initial.rebalance.delay.ms"] = "0" },
+            Config = new Dictionary<string, string> { ["barnabas.network.transport"] = transport, ["group.initial.rebalance.delay.ms"] = "0" },
         });
         TestClient Connect() => new(new IPEndPoint(IPAddress.Loopback, broker.Port));
         using var polling = Connect();
@@ -45,8 +45,8 @@ public sealed class EmbeddedStopTests
         await TestServer.Until(() => broker.Faults.Pending == 0);
 
         var stop = broker.DisposeAsync();
-        Assert.Equal(1, TestClient.CorrelationIdOf(polling.Receive()));
-        Assert.Equal(2, TestClient.CorrelationIdOf(polling.Receive()));
+        Assert.Equal(1, TestClient.GetCorrelationId(polling.Receive()));
+        Assert.Equal(2, TestClient.GetCorrelationId(polling.Receive()));
         Assert.Null(polling.Receive());
         Assert.Equal(ErrorCode.NotCoordinator, joining.ReceiveMessage<JoinGroupResponse>(5).ErrorCode);
         Assert.NotNull(delayed.Receive());
@@ -56,7 +56,7 @@ public sealed class EmbeddedStopTests
     [Fact]
     public async Task Long_polls_complete_with_a_custom_time_provider()
     {
-        await using var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions { TimeProvider = new OwnTime() });
+        await using var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions { TimeProvider = new CustomTimeProvider() });
         using var client = new TestClient(new IPEndPoint(IPAddress.Loopback, broker.Port));
         var topic = EmbeddedBrokerTests.CreateTopic(client, "t", partitions: 1);
         for (var waitMs = 1; waitMs < 40; waitMs++)
@@ -75,8 +75,8 @@ public sealed class EmbeddedStopTests
         other.SendMessage(Join(""), 3);
 
         // Once the other member has joined, the leader's heartbeat signals a rebalance.
-        var beat = new HeartbeatRequest { GroupId = "g", GenerationId = first.GenerationId, MemberId = first.MemberId };
-        Patiently.Ask(() => leader.Call<HeartbeatResponse>(beat, 3).ErrorCode, error => error != ErrorCode.RebalanceInProgress);
+        var heartbeat = new HeartbeatRequest { GroupId = "g", GenerationId = first.GenerationId, MemberId = first.MemberId };
+        Polling.Retry(() => leader.Call<HeartbeatResponse>(heartbeat, 3).ErrorCode, error => error != ErrorCode.RebalanceInProgress);
         Assert.Equal(first.MemberId, leader.Call<JoinGroupResponse>(Join(first.MemberId), 3).Leader);
         other.ReceiveMessage<JoinGroupResponse>(3);
         return first.MemberId;
@@ -89,5 +89,5 @@ public sealed class EmbeddedStopTests
     };
 
     /// <summary>A custom provider that uses the system time.</summary>
-    private sealed class OwnTime : TimeProvider;
+    private sealed class CustomTimeProvider : TimeProvider;
 }

@@ -35,9 +35,9 @@ public class FaultTests
         foreach (var fault in new[] { new RequestFault { LosesResponse = true }, new RequestFault { DropsConnection = true } })
         {
             broker.Faults.Add(ApiKey.Produce, fault);
-            using var unlucky = Connect(broker);
-            unlucky.SendMessage(ProduceTo(topicId, "x"), 13);
-            Assert.Null(unlucky.Receive());
+            using var faultyClient = Connect(broker);
+            faultyClient.SendMessage(ProduceTo(topicId, "x"), 13);
+            Assert.Null(faultyClient.Receive());
         }
 
         Assert.Equal(1, Send(client, ProduceTo(topicId, "y")).BaseOffset);
@@ -50,9 +50,9 @@ public class FaultTests
         using var client = Connect(broker);
         broker.Faults.Add(ApiKey.Metadata, new RequestFault { TruncatesResponseAfterBytes = 7 });
         client.SendMessage(new MetadataRequest { Topics = [] }, 9);
-        var got = new byte[64];
+        var buffer = new byte[64];
         var count = 0;
-        for (var read = client.Socket.Receive(got); read > 0; read = client.Socket.Receive(got.AsSpan(count)))
+        for (var read = client.Socket.Receive(buffer); read > 0; read = client.Socket.Receive(buffer.AsSpan(count)))
         {
             count += read;
         }
@@ -76,11 +76,11 @@ public class FaultTests
         await TestServer.Until(() => broker.Faults.Pending == 0);
         quick.Call<MetadataResponse>(new MetadataRequest { Topics = [] }, 9);
         Assert.Equal(0, slow.Socket.Available);
-        var answer = Task.Run(() => slow.ReceiveMessage<MetadataResponse>(9));
+        var response = Task.Run(() => slow.ReceiveMessage<MetadataResponse>(9));
 
         // The timer is set in a turn that this thread cannot observe, so time advances until it has fired.
-        await Patiently.Until(() => answer.IsCompleted, () => time.Advance(TimeSpan.FromSeconds(5)));
-        Assert.NotEmpty((await answer).Brokers);
+        await Polling.Until(() => response.IsCompleted, () => time.Advance(TimeSpan.FromSeconds(5)));
+        Assert.NotEmpty((await response).Brokers);
     }
 
     [Fact]
@@ -90,8 +90,8 @@ public class FaultTests
         using var client = Connect(broker);
         broker.Faults.Add("Heartbeat", RequestFault.WithError(ClientsErrorCode.NotCoordinatorForGroup), times: 2);
         Assert.Equal(2, broker.Faults.Pending);
-        var answer = client.Call<HeartbeatResponse>(new HeartbeatRequest { GroupId = "g", MemberId = "m" }, 4);
-        Assert.Equal(ErrorCode.NotCoordinator, answer.ErrorCode);
+        var response = client.Call<HeartbeatResponse>(new HeartbeatRequest { GroupId = "g", MemberId = "m" }, 4);
+        Assert.Equal(ErrorCode.NotCoordinator, response.ErrorCode);
 
         Assert.Throws<ArgumentException>(() => broker.Faults.Add("Hartbeat", new RequestFault()));
         Assert.Throws<ArgumentException>(() => broker.Faults.Add("12", new RequestFault()));

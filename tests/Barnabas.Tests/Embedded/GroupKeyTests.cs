@@ -24,14 +24,14 @@ public sealed class GroupKeyTests
         using var other = Connect(broker);
         client.SendMessage(GroupFixture.Request("g", rebalanceMs: 300_000), 3);
         other.SendMessage(GroupFixture.Request("g", rebalanceMs: 300_000), 3);
-        using var asking = Connect(broker);
-        await TestServer.Until(() => Describe(asking, "g").Members.Count == 2);
+        using var observer = Connect(broker);
+        await TestServer.Until(() => Describe(observer, "g").Members.Count == 2);
         _time.Advance(TimeSpan.FromSeconds(59));
-        Assert.Equal("PreparingRebalance", Describe(asking, "g").GroupState);
+        Assert.Equal("PreparingRebalance", Describe(observer, "g").GroupState);
 
         // Each request runs a turn of the coordinator's loop, so time never gets ahead of its timers.
-        await Passes(
-            () => Describe(asking, "g").GroupState == "CompletingRebalance" || client.Socket.Available > 0, TimeSpan.FromSeconds(1));
+        await AdvanceUntil(
+            () => Describe(observer, "g").GroupState == "CompletingRebalance" || client.Socket.Available > 0, TimeSpan.FromSeconds(1));
         var members = client.ReceiveMessage<JoinGroupResponse>(3).Members.Count + other.ReceiveMessage<JoinGroupResponse>(3).Members.Count;
         Assert.Equal(2, members);
     }
@@ -55,8 +55,8 @@ public sealed class GroupKeyTests
         await using var broker = await Start(("group.max.size", "1"));
         using var client = Connect(broker);
         client.SendMessage(GroupFixture.Request("g", sessionMs: 1_800_000, rebalanceMs: 1_800_000), 3);
-        using var asking = Connect(broker);
-        await Passes(() => Describe(asking, "g").GroupState == "CompletingRebalance", TimeSpan.FromMilliseconds(1));
+        using var observer = Connect(broker);
+        await AdvanceUntil(() => Describe(observer, "g").GroupState == "CompletingRebalance", TimeSpan.FromMilliseconds(1));
         Assert.Equal(1, client.ReceiveMessage<JoinGroupResponse>(3).GenerationId);
         Assert.Equal(ErrorCode.GroupMaxSizeReached, Join(client, GroupFixture.Request("g", sessionMs: 60_000), 3).ErrorCode);
     }
@@ -81,7 +81,7 @@ public sealed class GroupKeyTests
         Commit(client, "g", "");
         _time.Advance(TimeSpan.FromSeconds(170));
         Assert.Equal("Empty", Describe(client, "g").GroupState);
-        await Passes(() => Describe(client, "g").GroupState == "Dead", TimeSpan.FromSeconds(30));
+        await AdvanceUntil(() => Describe(client, "g").GroupState == "Dead", TimeSpan.FromSeconds(30));
     }
 
     [Fact]
@@ -104,14 +104,14 @@ public sealed class GroupKeyTests
         Assert.Equal("1100000", configs.Results[0].Configs.Single(c => c.Name == "segment.bytes").Value);
 
         // With more replicas than brokers, the topic cannot be created, so there is no coordinator.
-        await using var lone = await EmbeddedBroker.StartAsync(Options(("offsets.topic.replication.factor", "2")));
-        using var lost = Connect(lone);
-        Assert.All(Enumerable.Range(0, 20), _ => Assert.Equal(ErrorCode.CoordinatorNotAvailable, Find(lost)));
+        await using var singleBroker = await EmbeddedBroker.StartAsync(Options(("offsets.topic.replication.factor", "2")));
+        using var singleClient = Connect(singleBroker);
+        Assert.All(Enumerable.Range(0, 20), _ => Assert.Equal(ErrorCode.CoordinatorNotAvailable, FindCoordinator(singleClient)));
     }
 
     private static TestClient Connect(EmbeddedBroker broker) => new(new IPEndPoint(IPAddress.Loopback, broker.Port));
 
-    private static ErrorCode Find(TestClient client) =>
+    private static ErrorCode FindCoordinator(TestClient client) =>
         client.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { CoordinatorKeys = ["g"] }, 6).Coordinators[0].ErrorCode;
 
     private static JoinGroupResponse Join(TestClient client, JoinGroupRequest request, short version) =>
@@ -147,13 +147,13 @@ public sealed class GroupKeyTests
         var broker = await EmbeddedBroker.StartAsync(Options(settings));
         using var client = Connect(broker);
         EmbeddedBrokerTests.CreateTopic(client, "t", partitions: 1);
-        await TestServer.Until(() => Find(client) == ErrorCode.None);
+        await TestServer.Until(() => FindCoordinator(client) == ErrorCode.None);
         await TestServer.Until(() => Commit(client, "warm", "") is ErrorCode.None);
         await TestServer.Until(() => client.Call<ListGroupsResponse>(new ListGroupsRequest(), 5).ErrorCode == ErrorCode.None);
         return broker;
     }
 
     // The timer is set in a turn that this thread cannot observe, so time advances until it has fired.
-    private Task Passes(Func<bool> condition, TimeSpan step, [CallerArgumentExpression(nameof(condition))] string what = "") =>
-        Patiently.Until(condition, () => _time.Advance(step), what);
+    private Task AdvanceUntil(Func<bool> condition, TimeSpan step, [CallerArgumentExpression(nameof(condition))] string description = "") =>
+        Polling.Until(condition, () => _time.Advance(step), description);
 }

@@ -41,17 +41,17 @@ public sealed class LogKeyTests
         var (fast, small) = (Stored(client, "fast"), Stored(client, "small"));
         var (plain, theirs) = (Stored(client, "plain"), Stored(client, "theirs"));
         Assert.Equal([codec, codec, CompressionType.None, CompressionType.None],
-            new[] { fast, small, plain, theirs }.Select(batch => HeaderOf(batch).Compression));
-        Assert.All(new[] { fast, small, plain, theirs }, batch => Assert.Equal(Values, ValuesOf(batch)));
+            new[] { fast, small, plain, theirs }.Select(batch => ReadHeader(batch).Compression));
+        Assert.All(new[] { fast, small, plain, theirs }, batch => Assert.Equal(Values, ReadValues(batch)));
         Assert.True(small.Length < fast.Length && fast.Length < plain.Length, $"{small.Length} {fast.Length} {plain.Length}");
 
         // A compressed batch is decompressed or recompressed to match the topic's codec.
         Create(client, "opened", ("compression.type", "uncompressed"));
         Create(client, "changed", ("compression.type", "snappy"));
         Assert.All(["opened", "changed"], topic => Assert.Equal(ErrorCode.None, Send(client, topic, fast)));
-        Assert.Equal(CompressionType.None, HeaderOf(Stored(client, "opened")).Compression);
-        Assert.Equal(CompressionType.Snappy, HeaderOf(Stored(client, "changed")).Compression);
-        Assert.All(["opened", "changed"], topic => Assert.Equal(Values, ValuesOf(Stored(client, topic))));
+        Assert.Equal(CompressionType.None, ReadHeader(Stored(client, "opened")).Compression);
+        Assert.Equal(CompressionType.Snappy, ReadHeader(Stored(client, "changed")).Compression);
+        Assert.All(["opened", "changed"], topic => Assert.Equal(Values, ReadValues(Stored(client, topic))));
     }
 
     [Fact]
@@ -69,7 +69,7 @@ public sealed class LogKeyTests
         Assert.Equal(ErrorCode.None, Send(client, "t", Batch(["v"], producerId: 8, isTransactional: true)));
         var began = _time.GetUtcNow();
         Assert.Equal([7L, 8L], Producers(client));
-        await Patiently.Until(() => !Producers(client).Contains(7), () => _time.Advance(TimeSpan.FromSeconds(1)));
+        await Polling.Until(() => !Producers(client).Contains(7), () => _time.Advance(TimeSpan.FromSeconds(1)));
         Assert.True(_time.GetUtcNow() - began >= TimeSpan.FromSeconds(60));
         Assert.Equal([8L], Producers(client));
     }
@@ -78,10 +78,10 @@ public sealed class LogKeyTests
     {
         using var writer = new ByteWriter();
         using var builder = new RecordBatchBuilder(writer);
-        var isNumbered = producerId >= 0;
+        var isIdempotent = producerId >= 0;
         builder.Begin(new BatchOptions
         {
-            ProducerId = producerId, ProducerEpoch = (short)(isNumbered ? 0 : -1), BaseSequence = isNumbered ? 0 : -1,
+            ProducerId = producerId, ProducerEpoch = (short)(isIdempotent ? 0 : -1), BaseSequence = isIdempotent ? 0 : -1,
             IsTransactional = isTransactional,
         });
         var time = _time.GetUtcNow().ToUnixTimeMilliseconds();
@@ -97,15 +97,15 @@ public sealed class LogKeyTests
     private static ErrorCode Send(TestClient client, string topic, byte[] batch) => client.Call<ProduceResponse>(
         new ProduceRequest
         {
-            TransactionalId = HeaderOf(batch).IsTransactional ? "x" : null,
+            TransactionalId = ReadHeader(batch).IsTransactional ? "x" : null,
             Acks = -1,
             TimeoutMs = 30_000,
-            TopicData = [new() { Name = topic, PartitionData = [new() { Index = 0, Records = Fresh(batch) }] }],
+            TopicData = [new() { Name = topic, PartitionData = [new() { Index = 0, Records = ResetBaseOffset(batch) }] }],
         },
         11).Responses[0].PartitionResponses[0].ErrorCode;
 
     // Resets the base offset of a fetched batch, so that it looks like a producer's batch.
-    private static byte[] Fresh(byte[] batch)
+    private static byte[] ResetBaseOffset(byte[] batch)
     {
         var fresh = batch.ToArray();
         BatchStamp.SetBaseOffset(fresh, 0);
@@ -119,16 +119,16 @@ public sealed class LogKeyTests
         return client.Call<FetchResponse>(request, 11).Responses[0].Partitions[0].Records!;
     }
 
-    private static RecordBatchHeader HeaderOf(byte[] batch)
+    private static RecordBatchHeader ReadHeader(byte[] batch)
     {
         Assert.True(RecordBatchHeader.TryRead(batch, out var header));
         Assert.Equal(BatchStamp.ComputeCrc(batch), header.Crc);
         return header;
     }
 
-    private static List<string> ValuesOf(byte[] batch)
+    private static List<string> ReadValues(byte[] batch)
     {
-        var header = HeaderOf(batch);
+        var header = ReadHeader(batch);
         using var plain = new ByteWriter();
         var body = batch.AsSpan(RecordBatchHeader.HeaderBytes);
         if (header.Compression != CompressionType.None)

@@ -17,15 +17,15 @@ public sealed class QuotaTests
     [Fact]
     public async Task Producer_is_limited_to_its_rate_in_the_long_run()
     {
-        await using var broker = await KeyBroker.Start("");
+        await using var broker = await ConfiguredBroker.Start("");
         broker.Create("t");
         Set(broker, Produced, 100_000, clientId: "test");
         var (sent, passedMs) = (0L, 0L);
         while (passedMs < 600_000)
         {
-            var answer = Produce(broker.Client, broker, valueBytes: 50_000);
+            var response = Produce(broker.Client, broker, valueBytes: 50_000);
             sent += 50_000;
-            passedMs += await Wait(broker, answer.ThrottleTimeMs);
+            passedMs += await Wait(broker, response.ThrottleTimeMs);
         }
 
         // The initial burst of ten seconds adds slightly to the rate.
@@ -36,7 +36,7 @@ public sealed class QuotaTests
     [Fact]
     public async Task Consumer_gets_its_rate_even_if_one_fetch_exceeds_it()
     {
-        await using var broker = await KeyBroker.Start("");
+        await using var broker = await ConfiguredBroker.Start("");
         broker.Create("t");
         for (var i = 0; i < 60; i++)
         {
@@ -44,29 +44,29 @@ public sealed class QuotaTests
         }
 
         Set(broker, Fetched, Megabyte, clientId: "test");
-        var (got, offset, passedMs, putOff) = (0L, 0L, 0L, 0);
+        var (receivedBytes, offset, passedMs, throttledCount) = (0L, 0L, 0L, 0);
         while (offset < 60)
         {
-            var answer = broker.Client.Call<FetchResponse>(Fetch(offset, bytesMax: 50 * Megabyte), 12);
-            var records = answer.Responses.Count == 0 ? null : answer.Responses[0].Partitions[0].Records;
+            var response = broker.Client.Call<FetchResponse>(Fetch(offset, maxBytes: 50 * Megabyte), 12);
+            var records = response.Responses.Count == 0 ? null : response.Responses[0].Partitions[0].Records;
             Assert.InRange(records?.Length ?? 0, 0, 10 * Megabyte);
 
             // As in Kafka, a throttled response is empty, and a response with records is not throttled.
-            Assert.Equal(answer.ThrottleTimeMs > 0, records is null);
-            putOff += records is null ? 1 : 0;
-            got += records?.Length ?? 0;
+            Assert.Equal(response.ThrottleTimeMs > 0, records is null);
+            throttledCount += records is null ? 1 : 0;
+            receivedBytes += records?.Length ?? 0;
             offset += records is null ? 0 : Batches(records);
-            passedMs += await Wait(broker, answer.ThrottleTimeMs);
+            passedMs += await Wait(broker, response.ThrottleTimeMs);
         }
 
-        Assert.NotEqual(0, putOff);
-        Assert.InRange(got - (20L * Megabyte), passedMs * 900, passedMs * 1_100);
+        Assert.NotEqual(0, throttledCount);
+        Assert.InRange(receivedBytes - (20L * Megabyte), passedMs * 900, passedMs * 1_100);
     }
 
     [Fact]
     public async Task Quota_changes_apply_immediately_and_survive_a_restart()
     {
-        await using var broker = await KeyBroker.Start("");
+        await using var broker = await ConfiguredBroker.Start("");
         broker.Create("t");
         Assert.Equal(0, Produce(broker.Client, broker, valueBytes: 200_000).ThrottleTimeMs);
         Set(broker, Produced, 10_000, user: "ANONYMOUS");
@@ -88,21 +88,21 @@ public sealed class QuotaTests
     [Fact]
     public async Task Pipelined_request_waits_for_the_throttle_time()
     {
-        await using var broker = await KeyBroker.Start("");
+        await using var broker = await ConfiguredBroker.Start("");
         broker.Create("t");
         Set(broker, Produced, 100, clientId: "test");
-        var request = PartitionServer.Produce(1, (0, KeyBroker.Batch(valueBytes: 2_000, broker.NowMs, new BatchOptions())));
+        var request = PartitionServer.Produce(1, (0, ConfiguredBroker.Batch(valueBytes: 2_000, broker.NowMs, new BatchOptions())));
         broker.Client.Send(TestClientMessages.Frames(9, request, request));
         var waitMs = broker.Client.ReceiveMessage<ProduceResponse>(9).ThrottleTimeMs;
         Assert.InRange(broker.Files("t-0", "*.log").Single().Length, 2_000, 3_000);
-        await broker.Passes(() => broker.Client.Socket.Available > 0, TimeSpan.FromMilliseconds(waitMs));
+        await broker.AdvanceUntil(() => broker.Client.Socket.Available > 0, TimeSpan.FromMilliseconds(waitMs));
         Assert.Equal(1, broker.Client.ReceiveMessage<ProduceResponse>(9).Responses[0].PartitionResponses[0].BaseOffset);
     }
 
     [Fact]
     public async Task Fetch_session_continues_after_a_throttled_fetch()
     {
-        await using var broker = await KeyBroker.Start("");
+        await using var broker = await ConfiguredBroker.Start("");
         broker.Create("t");
         Produce(broker.Client, broker, valueBytes: 50_000);
         Set(broker, Fetched, 1_000, clientId: "test");
@@ -117,24 +117,24 @@ public sealed class QuotaTests
         Assert.NotEmpty(third.Responses[0].Partitions[0].Records!);
 
         // A throttled fetch does not create a new session.
-        var refused = broker.Client.Call<FetchResponse>(Fetch(0, sessionEpoch: 0), 12);
-        Assert.Equal((0, 0, ErrorCode.None), (refused.SessionId, refused.Responses.Count, refused.ErrorCode));
-        Assert.NotEqual(0, refused.ThrottleTimeMs);
+        var throttled = broker.Client.Call<FetchResponse>(Fetch(0, sessionEpoch: 0), 12);
+        Assert.Equal((0, 0, ErrorCode.None), (throttled.SessionId, throttled.Responses.Count, throttled.ErrorCode));
+        Assert.NotEqual(0, throttled.ThrottleTimeMs);
     }
 
     [Fact]
     public async Task Followers_are_not_throttled_by_client_quotas()
     {
-        await using var broker = await KeyBroker.Start("");
+        await using var broker = await ConfiguredBroker.Start("");
         broker.Create("t");
         Produce(broker.Client, broker, valueBytes: 50_000);
         Set(broker, Fetched, 10, clientId: "test");
         Set(broker, "request_percentage", 0.0001, clientId: "test");
         for (var i = 0; i < 3; i++)
         {
-            var asked = Fetch(0);
-            asked.ReplicaId = 1;
-            Assert.Equal(0, broker.Client.Call<FetchResponse>(asked, 12).ThrottleTimeMs);
+            var request = Fetch(0);
+            request.ReplicaId = 1;
+            Assert.Equal(0, broker.Client.Call<FetchResponse>(request, 12).ThrottleTimeMs);
         }
     }
 
@@ -145,12 +145,12 @@ public sealed class QuotaTests
     [InlineData(ApiKey.Produce), InlineData(ApiKey.ListOffsets), InlineData(ApiKey.DescribeLogDirs)]
     public async Task Background_work_counts_toward_the_request_time_quota(ApiKey api)
     {
-        await using var broker = await KeyBroker.Start("");
+        await using var broker = await ConfiguredBroker.Start("");
         broker.Create("t");
         Set(broker, "request_percentage", 0.001, clientId: "test");
-        var looks = 0;
+        var clockReads = 0;
         broker.Time.Ahead = () => TimeSpan.FromMilliseconds(
-            Thread.CurrentThread.Name?.StartsWith("background", StringComparison.Ordinal) == true ? Interlocked.Increment(ref looks) : 0);
+            Thread.CurrentThread.Name?.StartsWith("background", StringComparison.Ordinal) == true ? Interlocked.Increment(ref clockReads) : 0);
         Assert.Equal(0, Produce(broker.Client, broker, valueBytes: 100).ThrottleTimeMs);
         var waitMs = api switch
         {
@@ -169,12 +169,12 @@ public sealed class QuotaTests
     [InlineData("quota.window.num=1 quota.window.size.seconds=4", 4_000)]
     [ConfigKey("quota.window.num")]
     [ConfigKey("quota.window.size.seconds")]
-    public async Task Burst_size_follows_the_quota_window(string settings, int atOnceMs)
+    public async Task Burst_size_follows_the_quota_window(string settings, int burstMs)
     {
-        await using var broker = await KeyBroker.Start(settings);
+        await using var broker = await ConfiguredBroker.Start(settings);
         broker.Create("t");
         Set(broker, Produced, 10_000, clientId: "test");
-        Assert.InRange(Produce(broker.Client, broker, valueBytes: 120_000).ThrottleTimeMs, 12_000 - atOnceMs, 12_100 - atOnceMs);
+        Assert.InRange(Produce(broker.Client, broker, valueBytes: 120_000).ThrottleTimeMs, 12_000 - burstMs, 12_100 - burstMs);
     }
 
     [Theory]
@@ -182,11 +182,11 @@ public sealed class QuotaTests
     [InlineData("controller.quota.window.num=3 controller.quota.window.size.seconds=2", 6)]
     [ConfigKey("controller.quota.window.num")]
     [ConfigKey("controller.quota.window.size.seconds")]
-    public async Task Partition_mutations_beyond_the_quota_are_rejected_with_a_throttle_time(string settings, int atOnce)
+    public async Task Partition_mutations_beyond_the_quota_are_rejected_with_a_throttle_time(string settings, int burst)
     {
-        await using var broker = await KeyBroker.Start(settings);
+        await using var broker = await ConfiguredBroker.Start(settings);
         Set(broker, "controller_mutation_rate", 1, clientId: "test");
-        Assert.Equal((ErrorCode.None, 0), Create(broker, "a", atOnce));
+        Assert.Equal((ErrorCode.None, 0), Create(broker, "a", burst));
         Assert.Equal((ErrorCode.None, 0), Create(broker, "b", 5));
         Assert.Equal((ErrorCode.ThrottlingQuotaExceeded, 5_000), Create(broker, "c", 1));
         await WaitForController(broker, 5_000);
@@ -206,7 +206,7 @@ public sealed class QuotaTests
     [Fact]
     public async Task Old_clients_exceed_the_mutation_quota_and_are_throttled()
     {
-        await using var broker = await KeyBroker.Start("");
+        await using var broker = await ConfiguredBroker.Start("");
         Set(broker, "controller_mutation_rate", 1, clientId: "test");
         Assert.Equal((ErrorCode.None, 4_000), Create(broker, "a", 15, version: 5));
         await WaitForController(broker, 4_000);
@@ -218,7 +218,7 @@ public sealed class QuotaTests
     [ConfigKey("max.connection.creation.rate")]
     public async Task Thousand_simultaneous_connections_are_all_accepted_at_the_configured_rate()
     {
-        await using var broker = await KeyBroker.Start("max.connection.creation.rate=50 socket.listen.backlog.size=1000");
+        await using var broker = await ConfiguredBroker.Start("max.connection.creation.rate=50 socket.listen.backlog.size=1000");
         var clients = new List<TestClient>();
         for (var i = 0; i < 1_000; i++)
         {
@@ -227,8 +227,8 @@ public sealed class QuotaTests
         }
 
         // The burst covers ten seconds, and one more connection is accepted before the listener pauses. The broker already has one client.
-        await TestServer.Until(() => Served(clients) == 500);
-        var passed = await broker.Passes(() => Served(clients) == 1_000, TimeSpan.FromMilliseconds(100), paceMs: 1);
+        await TestServer.Until(() => CountServed(clients) == 500);
+        var passed = await broker.AdvanceUntil(() => CountServed(clients) == 1_000, TimeSpan.FromMilliseconds(100), paceMs: 1);
         Assert.True(passed >= TimeSpan.FromSeconds(9.9), $"{passed}");
         clients.ForEach(client => Assert.NotNull(client.Receive()));
         clients.ForEach(client => client.Dispose());
@@ -237,12 +237,12 @@ public sealed class QuotaTests
     [Fact]
     public async Task Address_over_its_connection_rate_is_delayed_and_then_served()
     {
-        await using var broker = await KeyBroker.Start("");
+        await using var broker = await ConfiguredBroker.Start("");
         Set(broker, Connections, 1, ip: "127.0.0.1");
         var clients = Enumerable.Range(0, 13).Select(_ => broker.Connect()).ToList();
         clients.ForEach(client => client.SendMessage(new ApiVersionsRequest(), 0));
-        await TestServer.Until(() => Served(clients) == 10);
-        var passed = await broker.Passes(() => Served(clients) == 13, TimeSpan.FromMilliseconds(100), paceMs: 1);
+        await TestServer.Until(() => CountServed(clients) == 10);
+        var passed = await broker.AdvanceUntil(() => CountServed(clients) == 13, TimeSpan.FromMilliseconds(100), paceMs: 1);
         Assert.True(passed >= TimeSpan.FromSeconds(2.9), $"{passed}");
         clients.ForEach(client => client.Dispose());
     }
@@ -250,8 +250,8 @@ public sealed class QuotaTests
     [Fact]
     public async Task Connections_that_would_wait_over_five_seconds_are_closed()
     {
-        await using var broker = await KeyBroker.Start("");
-        Set(broker, Connections, 1, ip: null, isForOthers: true);
+        await using var broker = await ConfiguredBroker.Start("");
+        Set(broker, Connections, 1, ip: null, isDefault: true);
         var clients = Enumerable.Range(0, 20).Select(_ => broker.Connect()).ToList();
         await TestServer.Until(() => clients.Count(client => client.Socket.Poll(0, System.Net.Sockets.SelectMode.SelectRead)) == 5);
         clients.ForEach(client => client.Dispose());
@@ -265,27 +265,27 @@ public sealed class QuotaTests
             "listener.name.other.max.connections=2");
         var clients = Enumerable.Range(0, 3).Select(_ => node.Connect(1)).ToList();
         clients.ForEach(client => client.SendMessage(new ApiVersionsRequest(), 0));
-        await TestServer.Until(() => Served(clients) == 2);
+        await TestServer.Until(() => CountServed(clients) == 2);
         using var elsewhere = node.Connect();
         elsewhere.SendMessage(new ApiVersionsRequest(), 0);
         Assert.NotNull(elsewhere.Receive());
-        Assert.Equal(2, Served(clients));
+        Assert.Equal(2, CountServed(clients));
         clients.First(client => client.Socket.Available > 0).Dispose();
-        await TestServer.Until(() => Served(clients.Where(client => client.Socket.Connected)) == 2);
+        await TestServer.Until(() => CountServed(clients.Where(client => client.Socket.Connected)) == 2);
         clients.ForEach(client => client.Dispose());
     }
 
-    private static (ErrorCode Error, int ThrottleTimeMs) Create(KeyBroker broker, string topic, int partitions, short version = 7)
+    private static (ErrorCode Error, int ThrottleTimeMs) Create(ConfiguredBroker broker, string topic, int partitions, short version = 7)
     {
-        var answer = broker.Client.Call<CreateTopicsResponse>(
+        var response = broker.Client.Call<CreateTopicsResponse>(
             new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = topic, NumPartitions = partitions, ReplicationFactor = 1 }] }, version);
-        return (answer.Topics[0].ErrorCode, answer.ThrottleTimeMs);
+        return (response.Topics[0].ErrorCode, response.ThrottleTimeMs);
     }
 
-    private static int Served(IEnumerable<TestClient> clients) => clients.Count(client => client.Socket.Available > 0);
+    private static int CountServed(IEnumerable<TestClient> clients) => clients.Count(client => client.Socket.Available > 0);
 
     /// <summary>Advances the clock by a throttle time.</summary>
-    private static async Task<int> Wait(KeyBroker broker, int waitMs)
+    private static async Task<int> Wait(ConfiguredBroker broker, int waitMs)
     {
         if (waitMs > 0)
         {
@@ -299,26 +299,26 @@ public sealed class QuotaTests
     /// <summary>
     /// Advances the clock, and waits until the controller sees the new time. A turn that has already started keeps the old time.
     /// </summary>
-    private static async Task WaitForController(KeyBroker broker, int waitMs)
+    private static async Task WaitForController(ConfiguredBroker broker, int waitMs)
     {
         await Wait(broker, waitMs);
         broker.Client.Quorum();
     }
 
-    private static ProduceResponse Produce(TestClient client, KeyBroker broker, int valueBytes, CompressionType compression = default) => client.Call<ProduceResponse>(
+    private static ProduceResponse Produce(TestClient client, ConfiguredBroker broker, int valueBytes, CompressionType compression = default) => client.Call<ProduceResponse>(
         new ProduceRequest
         {
             Acks = -1,
             TimeoutMs = 30_000,
-            TopicData = [new() { Name = "t", PartitionData = [new() { Index = 0, Records = KeyBroker.Batch(valueBytes, broker.NowMs, new BatchOptions { Compression = compression }) }] }],
+            TopicData = [new() { Name = "t", PartitionData = [new() { Index = 0, Records = ConfiguredBroker.Batch(valueBytes, broker.NowMs, new BatchOptions { Compression = compression }) }] }],
         },
         9);
 
-    private static FetchRequest Fetch(long offset, int sessionEpoch = -1, int sessionId = 0, int bytesMax = int.MaxValue)
+    private static FetchRequest Fetch(long offset, int sessionEpoch = -1, int sessionId = 0, int maxBytes = int.MaxValue)
     {
         var request = PartitionServer.Fetch(maxWaitMs: 0, (0, offset));
-        (request.SessionEpoch, request.SessionId, request.MaxBytes) = (sessionEpoch, sessionId, bytesMax);
-        request.Topics.ForEach(topic => topic.Partitions.ForEach(partition => partition.PartitionMaxBytes = bytesMax));
+        (request.SessionEpoch, request.SessionId, request.MaxBytes) = (sessionEpoch, sessionId, maxBytes);
+        request.Topics.ForEach(topic => topic.Partitions.ForEach(partition => partition.PartitionMaxBytes = maxBytes));
         return request;
     }
 
@@ -334,17 +334,17 @@ public sealed class QuotaTests
     }
 
     private static void Set(
-        KeyBroker broker, string key, double? value, string? user = null, string? clientId = null, string? ip = null, bool isForOthers = false)
+        ConfiguredBroker broker, string key, double? value, string? user = null, string? clientId = null, string? ip = null, bool isDefault = false)
     {
         var entity = new[] { ("user", user), ("client-id", clientId), ("ip", ip) }.Where(part => part.Item2 is not null)
             .Select(part => new AlterClientQuotasRequest.EntityData { EntityType = part.Item1, EntityName = part.Item2 }).ToList();
-        if (isForOthers)
+        if (isDefault)
         {
             entity.Add(new() { EntityType = "ip", EntityName = null });
         }
 
-        var answer = broker.Client.Call<AlterClientQuotasResponse>(
+        var response = broker.Client.Call<AlterClientQuotasResponse>(
             new AlterClientQuotasRequest { Entries = [new() { Entity = entity, Ops = [new() { Key = key, Value = value ?? 0, Remove = value is null }] }] }, 1);
-        Assert.Equal((ErrorCode.None, null), (answer.Entries[0].ErrorCode, answer.Entries[0].ErrorMessage));
+        Assert.Equal((ErrorCode.None, null), (response.Entries[0].ErrorCode, response.Entries[0].ErrorMessage));
     }
 }

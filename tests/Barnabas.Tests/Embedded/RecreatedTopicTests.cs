@@ -11,7 +11,7 @@ public sealed class RecreatedTopicTests
     [Theory, InlineData(13), InlineData(17)]
     public async Task Session_by_topic_id_detects_a_recreated_topic(short version)
     {
-        await using var broker = await KeyBroker.Start("");
+        await using var broker = await ConfiguredBroker.Start("");
         var client = broker.Client;
         var old = broker.Create("t");
         broker.Produce("t");
@@ -19,36 +19,36 @@ public sealed class RecreatedTopicTests
         Assert.Equal(ErrorCode.None, Error(opened));
         Delete(client);
         var epoch = 1;
-        Assert.Equal(ErrorCode.UnknownTopicOrPartition, ErrorOnceGone(client, version, old, opened.SessionId, ref epoch));
+        Assert.Equal(ErrorCode.UnknownTopicOrPartition, WaitForDeletionError(client, version, old, opened.SessionId, ref epoch));
         Assert.Equal(ErrorCode.UnknownTopicId, Error(Fetch(client, version, old)));
         Assert.Equal(ErrorCode.UnknownTopicId, Error(Fetch(client, version, Uuid.Zero)));
 
-        var made = broker.Create("t");
+        var recreated = broker.Create("t");
         broker.Produce("t");
         Assert.Equal(ErrorCode.InconsistentTopicId, Error(Fetch(client, version, old, epoch, opened.SessionId)));
         Assert.Equal(ErrorCode.InconsistentTopicId, Error(Fetch(client, version, null, epoch + 1, opened.SessionId)));
         Assert.Equal(ErrorCode.UnknownTopicId, Error(Fetch(client, version, old)));
-        Assert.Equal(ErrorCode.None, Error(Fetch(client, version, made)));
+        Assert.Equal(ErrorCode.None, Error(Fetch(client, version, recreated)));
 
         // A missing partition of an existing topic is not reported as an unknown topic ID.
-        Assert.Equal(ErrorCode.UnknownTopicOrPartition, Error(Fetch(client, version, made, partition: 5)));
+        Assert.Equal(ErrorCode.UnknownTopicOrPartition, Error(Fetch(client, version, recreated, partition: 5)));
     }
 
     [Fact]
     public async Task Session_by_topic_name_continues_with_the_recreated_topic()
     {
-        await using var broker = await KeyBroker.Start("");
+        await using var broker = await ConfiguredBroker.Start("");
         broker.Create("t");
         broker.Produce("t");
         var opened = Fetch(broker.Client, 12, Uuid.Zero, sessionEpoch: 0);
         Delete(broker.Client);
         var epoch = 1;
-        Assert.Equal(ErrorCode.UnknownTopicOrPartition, ErrorOnceGone(broker.Client, 12, null, opened.SessionId, ref epoch));
+        Assert.Equal(ErrorCode.UnknownTopicOrPartition, WaitForDeletionError(broker.Client, 12, null, opened.SessionId, ref epoch));
         broker.Create("t");
         broker.Produce("t");
-        var again = Fetch(broker.Client, 12, null, epoch, opened.SessionId);
-        Assert.Equal(ErrorCode.None, Error(again));
-        Assert.NotEmpty(again.Responses[0].Partitions[0].Records!);
+        var response = Fetch(broker.Client, 12, null, epoch, opened.SessionId);
+        Assert.Equal(ErrorCode.None, Error(response));
+        Assert.NotEmpty(response.Responses[0].Partitions[0].Records!);
     }
 
     private static ErrorCode Error(FetchResponse response)
@@ -61,11 +61,11 @@ public sealed class RecreatedTopicTests
     /// Returns the error that a session receives for a deleted topic. The session keeps the partition until its owner retires it, one turn
     /// after other requests stop finding it. Until then, the response is empty.
     /// </summary>
-    private static ErrorCode ErrorOnceGone(TestClient client, short version, Uuid? topic, int sessionId, ref int epoch)
+    private static ErrorCode WaitForDeletionError(TestClient client, short version, Uuid? topic, int sessionId, ref int epoch)
     {
         var next = epoch;
-        var error = Barnabas.Shared.Patiently.Ask(
-            () => Fetch(client, version, topic, next++, sessionId).Responses is [var told] ? told.Partitions[0].ErrorCode : ErrorCode.None,
+        var error = Barnabas.Shared.Polling.Retry(
+            () => Fetch(client, version, topic, next++, sessionId).Responses is [var topicResponse] ? topicResponse.Partitions[0].ErrorCode : ErrorCode.None,
             error => error == ErrorCode.None);
         epoch = next;
         return error;
@@ -94,7 +94,7 @@ public sealed class RecreatedTopicTests
         Assert.Equal(ErrorCode.None, client.Call<DeleteTopicsResponse>(request, 6).Responses[0].ErrorCode);
 
         // The response is sent at the commit, before the partition's owner has applied the deletion.
-        Barnabas.Shared.Patiently.Ask(
+        Barnabas.Shared.Polling.Retry(
             () => Error(client.Call<FetchResponse>(PartitionServer.Fetch(0, (0, 0)), 12)), error => error != ErrorCode.UnknownTopicOrPartition);
     }
 }

@@ -12,7 +12,7 @@ public sealed class RefusedTopicsTests
     [Theory]
     [InlineData(0, "offsets.topic.replication.factor", "cannot create topic __consumer_offsets, and consumer groups are waiting for it")]
     [InlineData(1, "transaction.state.log.replication.factor", "cannot create topic __transaction_state, and transactions are waiting for it")]
-    public async Task Reason_is_logged_once(sbyte kind, string key, string said)
+    public async Task Reason_is_logged_once(sbyte kind, string key, string expected)
     {
         using var log = new MemoryStream();
         var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
@@ -22,14 +22,14 @@ public sealed class RefusedTopicsTests
         await using (broker)
         {
             using var client = new WireClient(broker.Port);
-            Patiently.Ask(() => Find(client, kind), _ => !Text(log).Contains(said));
+            Polling.Retry(() => Find(client, kind), _ => !Text(log).Contains(expected));
             for (var i = 0; i < 5; i++)
             {
                 Assert.Equal(ErrorCode.CoordinatorNotAvailable, Find(client, kind));
             }
         }
 
-        var line = Assert.Single(Text(log).Split('\n'), each => each.Contains(said));
+        var line = Assert.Single(Text(log).Split('\n'), entry => entry.Contains(expected));
         Assert.EndsWith($"{key} is 3, which exceeds the number of brokers; set it to 1 and restart", line.TrimEnd());
     }
 

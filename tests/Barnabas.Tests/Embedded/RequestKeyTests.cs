@@ -19,14 +19,14 @@ public sealed class RequestKeyTests
     [ConfigKey("max.connections")]
     public async Task Connections_beyond_the_limit_wait_until_one_closes_or_the_limit_is_raised()
     {
-        await using var broker = await KeyBroker.Start("max.connections=1");
-        using var second = Ask(broker);
-        using var third = Ask(broker);
-        Assert.All(Enumerable.Range(0, 100), _ => Assert.True(IsAnswered(broker.Client)));
+        await using var broker = await ConfiguredBroker.Start("max.connections=1");
+        using var second = ConnectAndSend(broker);
+        using var third = ConnectAndSend(broker);
+        Assert.All(Enumerable.Range(0, 100), _ => Assert.True(Responds(broker.Client)));
         Assert.Equal(0, second.Socket.Available + third.Socket.Available);
         Set(broker, "max.connections", "2");
         Assert.NotNull(second.Receive());
-        Assert.All(Enumerable.Range(0, 100), _ => Assert.True(IsAnswered(broker.Client)));
+        Assert.All(Enumerable.Range(0, 100), _ => Assert.True(Responds(broker.Client)));
         Assert.Equal(0, third.Socket.Available);
         second.Dispose();
         Assert.NotNull(third.Receive());
@@ -37,22 +37,22 @@ public sealed class RequestKeyTests
     [InlineData("max.connections.per.ip.overrides", "127.0.0.1:1")]
     public async Task Per_address_limit_can_be_set_dynamically(string key, string value)
     {
-        await using var broker = await KeyBroker.Start("");
-        using (var other = Ask(broker))
+        await using var broker = await ConfiguredBroker.Start("");
+        using (var other = ConnectAndSend(broker))
         {
             Assert.NotNull(other.Receive());
         }
 
         Set(broker, key, value);
-        using var refused = Ask(broker);
-        Assert.Null(refused.Receive());
+        using var rejected = ConnectAndSend(broker);
+        Assert.Null(rejected.Receive());
     }
 
     [Fact]
     [ConfigKey("socket.listen.backlog.size")]
     public async Task Listen_backlog_limits_pending_connections()
     {
-        await using var broker = await KeyBroker.Start("max.connections=1 socket.listen.backlog.size=4");
+        await using var broker = await ConfiguredBroker.Start("max.connections=1 socket.listen.backlog.size=4");
         var sockets = Enumerable.Range(0, 30).Select(_ => new Socket(SocketType.Stream, ProtocolType.Tcp)).ToList();
         var connects = sockets.ConvertAll(s => s.ConnectAsync(IPAddress.Loopback, broker.Broker.Port));
         await Task.WhenAll(connects.Take(4));
@@ -65,7 +65,7 @@ public sealed class RequestKeyTests
     [ConfigKey("queued.max.requests")]
     public async Task Queued_request_limit_stops_reading_from_sockets()
     {
-        await using var broker = await KeyBroker.Start("queued.max.requests=1");
+        await using var broker = await ConfiguredBroker.Start("queued.max.requests=1");
         using var slow = broker.Connect();
         using var other = broker.Connect();
         broker.Broker.Faults.Add(ApiKey.Metadata, new RequestFault { Delay = TimeSpan.FromSeconds(5) });
@@ -80,7 +80,7 @@ public sealed class RequestKeyTests
         while (other.Socket.Poll(TimeSpan.FromMilliseconds(100), SelectMode.SelectRead) && other.Receive() is not null);
         broker.Client.SendMessage(new ApiVersionsRequest(), 0);
         Assert.False(broker.Client.Socket.Poll(TimeSpan.FromMilliseconds(100), SelectMode.SelectRead));
-        await broker.Passes(() => slow.Socket.Available > 0, TimeSpan.FromSeconds(1));
+        await broker.AdvanceUntil(() => slow.Socket.Available > 0, TimeSpan.FromSeconds(1));
         Assert.NotNull(slow.Receive());
         Assert.NotNull(other.Receive());
         Assert.NotNull(broker.Client.Receive());
@@ -90,7 +90,7 @@ public sealed class RequestKeyTests
     [ConfigKey("queued.max.request.bytes")]
     public async Task Queued_bytes_limit_stops_reading_from_sockets()
     {
-        await using var broker = await KeyBroker.Start("queued.max.request.bytes=70000 socket.request.max.bytes=70000");
+        await using var broker = await ConfiguredBroker.Start("queued.max.request.bytes=70000 socket.request.max.bytes=70000");
         using var first = broker.Connect();
         using var second = broker.Connect();
         using var other = broker.Connect();
@@ -113,7 +113,7 @@ public sealed class RequestKeyTests
     [ConfigKey("fetch.max.bytes")]
     public async Task Fetch_response_size_is_limited()
     {
-        await using var broker = await KeyBroker.Start("fetch.max.bytes=3000");
+        await using var broker = await ConfiguredBroker.Start("fetch.max.bytes=3000");
         broker.Create("t");
         for (var i = 0; i < 10; i++)
         {
@@ -127,7 +127,7 @@ public sealed class RequestKeyTests
     [ConfigKey("max.incremental.fetch.session.cache.slots")]
     public async Task Number_of_fetch_sessions_is_limited()
     {
-        await using var broker = await KeyBroker.Start("max.incremental.fetch.session.cache.slots=1");
+        await using var broker = await ConfiguredBroker.Start("max.incremental.fetch.session.cache.slots=1");
         broker.Create("t");
         broker.Produce("t");
         Assert.NotEqual(0, Fetch(broker, sessionEpoch: 0).SessionId);
@@ -138,12 +138,12 @@ public sealed class RequestKeyTests
     [ConfigKey("max.request.partition.size.limit")]
     public async Task DescribeTopicPartitions_page_size_is_limited()
     {
-        await using var broker = await KeyBroker.Start("max.request.partition.size.limit=3");
+        await using var broker = await ConfiguredBroker.Start("max.request.partition.size.limit=3");
         broker.Create("t", partitions: 5);
-        var answer = broker.Client.Call<DescribeTopicPartitionsResponse>(
+        var response = broker.Client.Call<DescribeTopicPartitionsResponse>(
             new DescribeTopicPartitionsRequest { ResponsePartitionLimit = 100, Topics = [new() { Name = "t" }] }, 0);
-        Assert.Equal(3, answer.Topics[0].Partitions.Count);
-        Assert.Equal(3, answer.NextCursor!.PartitionIndex);
+        Assert.Equal(3, response.Topics[0].Partitions.Count);
+        Assert.Equal(3, response.NextCursor!.PartitionIndex);
     }
 
     [Theory]
@@ -155,10 +155,10 @@ public sealed class RequestKeyTests
     [ConfigKey("message.timestamp.before.max.ms")]
     [ConfigKey("log.message.timestamp.after.max.ms")]
     [ConfigKey("message.timestamp.after.max.ms")]
-    public async Task Record_timestamps_outside_the_bounds_are_rejected(string ofBroker, string ofTopic, int beyondMs)
+    public async Task Record_timestamps_outside_the_bounds_are_rejected(string brokerSetting, string topicSetting, int beyondMs)
     {
-        await using var broker = await KeyBroker.Start(ofBroker);
-        broker.Create("t", ofTopic);
+        await using var broker = await ConfiguredBroker.Start(brokerSetting);
+        broker.Create("t", topicSetting);
         broker.Create("wide", "message.timestamp.before.max.ms=5000 message.timestamp.after.max.ms=5000");
         Assert.Equal(ErrorCode.InvalidTimestamp, broker.Produce("t", timestampMs: broker.NowMs + beyondMs).ErrorCode);
         Assert.Equal(ErrorCode.None, broker.Produce("t", timestampMs: broker.NowMs + beyondMs - Math.Sign(beyondMs)).ErrorCode);
@@ -169,24 +169,24 @@ public sealed class RequestKeyTests
     [ConfigKey("barnabas.produce.check")]
     public async Task Compressed_batches_are_validated_unless_the_check_is_header()
     {
-        await using var broker = await KeyBroker.Start("");
+        await using var broker = await ConfiguredBroker.Start("");
         broker.Create("t");
-        var spoiled = KeyBroker.Batch(100, broker.NowMs, new BatchOptions { Compression = CompressionType.Lz4 });
-        spoiled.AsSpan(RecordBatchHeader.HeaderBytes).Fill(0x55);
-        BatchStamp.SetCrc(spoiled);
-        Assert.Equal(ErrorCode.UnknownServerError, broker.Client.Produce("t", 0, spoiled).ErrorCode);
+        var corrupt = ConfiguredBroker.Batch(100, broker.NowMs, new BatchOptions { Compression = CompressionType.Lz4 });
+        corrupt.AsSpan(RecordBatchHeader.HeaderBytes).Fill(0x55);
+        BatchStamp.SetCrc(corrupt);
+        Assert.Equal(ErrorCode.UnknownServerError, broker.Client.Produce("t", 0, corrupt).ErrorCode);
         Set(broker, "barnabas.produce.check", "header");
-        Assert.Equal(ErrorCode.None, broker.Client.Produce("t", 0, spoiled).ErrorCode);
+        Assert.Equal(ErrorCode.None, broker.Client.Produce("t", 0, corrupt).ErrorCode);
     }
 
     [Theory]
     [InlineData("max.decompressed.message.bytes=1000", "")]
     [InlineData("barnabas.produce.check=header", "max.decompressed.message.bytes=1000")]
     [ConfigKey("max.decompressed.message.bytes")]
-    public async Task Compressed_batch_with_an_oversized_record_is_rejected(string ofBroker, string ofTopic)
+    public async Task Compressed_batch_with_an_oversized_record_is_rejected(string brokerSetting, string topicSetting)
     {
-        await using var broker = await KeyBroker.Start(ofBroker);
-        broker.Create("t", ofTopic);
+        await using var broker = await ConfiguredBroker.Start(brokerSetting);
+        broker.Create("t", topicSetting);
         var zstd = new BatchOptions { Compression = CompressionType.Zstd };
         Assert.Equal(
             [ErrorCode.None, ErrorCode.None, ErrorCode.InvalidRecord],
@@ -194,12 +194,12 @@ public sealed class RequestKeyTests
             {
                 broker.Produce("t", valueBytes: 5_000), broker.Produce("t", valueBytes: 900, options: zstd),
                 broker.Produce("t", valueBytes: 5_000, options: zstd),
-            }.Select(answer => answer.ErrorCode));
+            }.Select(response => response.ErrorCode));
     }
 
-    private static void Set(KeyBroker broker, string key, string value)
+    private static void Set(ConfiguredBroker broker, string key, string value)
     {
-        var answer = broker.Client.Call<IncrementalAlterConfigsResponse>(
+        var response = broker.Client.Call<IncrementalAlterConfigsResponse>(
             new IncrementalAlterConfigsRequest
             {
                 Resources =
@@ -208,24 +208,24 @@ public sealed class RequestKeyTests
                 ],
             },
             1);
-        Assert.Equal(ErrorCode.None, answer.Responses[0].ErrorCode);
+        Assert.Equal(ErrorCode.None, response.Responses[0].ErrorCode);
     }
 
-    private static FetchResponse Fetch(KeyBroker broker, int sessionEpoch)
+    private static FetchResponse Fetch(ConfiguredBroker broker, int sessionEpoch)
     {
         var request = PartitionServer.Fetch(maxWaitMs: 0, (0, 0));
         request.SessionEpoch = sessionEpoch;
         return broker.Client.Call<FetchResponse>(request, 12);
     }
 
-    private static TestClient Ask(KeyBroker broker)
+    private static TestClient ConnectAndSend(ConfiguredBroker broker)
     {
         var client = broker.Connect();
         client.SendMessage(new ApiVersionsRequest(), 0);
         return client;
     }
 
-    private static bool IsAnswered(TestClient client)
+    private static bool Responds(TestClient client)
     {
         client.SendMessage(new ApiVersionsRequest(), 0);
         return client.Receive() is not null;

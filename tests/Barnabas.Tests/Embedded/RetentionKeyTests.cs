@@ -20,19 +20,19 @@ public sealed class RetentionKeyTests
     [ConfigKey("log.retention.minutes")]
     [ConfigKey("log.retention.ms")]
     [ConfigKey("retention.ms")]
-    public async Task Retention_time_comes_from_the_most_specific_key(string ofBroker, string ofTopic, int keptSeconds)
+    public async Task Retention_time_comes_from_the_most_specific_key(string brokerSetting, string topicSetting, int keptSeconds)
     {
-        await using var broker = await KeyBroker.Start(ofBroker + " log.initial.task.delay.ms=1000 log.retention.check.interval.ms=1000");
-        broker.Create("kept", ofTopic);
+        await using var broker = await ConfiguredBroker.Start(brokerSetting + " log.initial.task.delay.ms=1000 log.retention.check.interval.ms=1000");
+        broker.Create("kept", topicSetting);
         broker.Create("short", "retention.ms=1");
         broker.Produce("kept");
         broker.Produce("short");
 
         // One retention pass checks both topics, in name order.
-        var passed = await broker.Passes(() => broker.Earliest("short") == 1, OneSecond, paceMs: 10);
+        var passed = await broker.AdvanceUntil(() => broker.Earliest("short") == 1, OneSecond, paceMs: 10);
         Assert.True(passed.TotalSeconds < keptSeconds, "the test's clock advanced faster than the broker could follow");
         Assert.Equal(0, broker.Earliest("kept"));
-        passed += await broker.Passes(() => broker.Earliest("kept") == 1, TimeSpan.FromMinutes(1));
+        passed += await broker.AdvanceUntil(() => broker.Earliest("kept") == 1, TimeSpan.FromMinutes(1));
         Assert.True(passed.TotalSeconds > keptSeconds);
     }
 
@@ -41,14 +41,14 @@ public sealed class RetentionKeyTests
     [InlineData("log.retention.minutes=-1", "")]
     [InlineData("log.retention.hours=-1", "")]
     [InlineData("", "retention.ms=-1")]
-    public async Task Negative_retention_time_keeps_records_forever(string ofBroker, string ofTopic)
+    public async Task Negative_retention_time_keeps_records_forever(string brokerSetting, string topicSetting)
     {
-        await using var broker = await KeyBroker.Start(ofBroker + " log.initial.task.delay.ms=1000");
-        broker.Create("kept", ofTopic);
+        await using var broker = await ConfiguredBroker.Start(brokerSetting + " log.initial.task.delay.ms=1000");
+        broker.Create("kept", topicSetting);
         broker.Create("short", "retention.ms=1");
         broker.Produce("kept");
         broker.Produce("short");
-        await broker.Passes(() => broker.Earliest("short") == 1, TimeSpan.FromDays(100));
+        await broker.AdvanceUntil(() => broker.Earliest("short") == 1, TimeSpan.FromDays(100));
         Assert.Equal(0, broker.Earliest("kept"));
     }
 
@@ -58,16 +58,16 @@ public sealed class RetentionKeyTests
     [InlineData("log.retention.bytes=1000", "retention.bytes=3000", 3000)]
     [ConfigKey("log.retention.bytes")]
     [ConfigKey("retention.bytes")]
-    public async Task Records_are_retained_up_to_the_size_limit(string ofBroker, string ofTopic, int keptBytes)
+    public async Task Records_are_retained_up_to_the_size_limit(string brokerSetting, string topicSetting, int keptBytes)
     {
-        await using var broker = await KeyBroker.Start(ofBroker + " log.initial.task.delay.ms=1000");
-        broker.Create("t", ofTopic + " internal.segment.bytes=300 retention.ms=-1 file.delete.delay.ms=0");
+        await using var broker = await ConfiguredBroker.Start(brokerSetting + " log.initial.task.delay.ms=1000");
+        broker.Create("t", topicSetting + " internal.segment.bytes=300 retention.ms=-1 file.delete.delay.ms=0");
         for (var i = 0; i < 40; i++)
         {
             broker.Produce("t", valueBytes: 100);
         }
 
-        await broker.Passes(() => broker.Earliest("t") > 0, OneSecond);
+        await broker.AdvanceUntil(() => broker.Earliest("t") > 0, OneSecond);
         var bytes = broker.Files("t-0", "*.log").Where(f => long.Parse(f.Name[..20]) >= broker.Earliest("t")).Sum(f => f.Length);
         Assert.InRange(bytes, keptBytes, keptBytes + 300);
     }
@@ -76,12 +76,12 @@ public sealed class RetentionKeyTests
     [ConfigKey("log.retention.check.interval.ms")]
     public async Task Retention_runs_at_the_configured_interval()
     {
-        await using var broker = await KeyBroker.Start("log.initial.task.delay.ms=0 log.retention.check.interval.ms=36000000");
+        await using var broker = await ConfiguredBroker.Start("log.initial.task.delay.ms=0 log.retention.check.interval.ms=36000000");
         broker.Create("t", "retention.ms=1");
         broker.Produce("t");
-        await broker.Passes(() => broker.Earliest("t") == 1, TimeSpan.FromMinutes(1));
+        await broker.AdvanceUntil(() => broker.Earliest("t") == 1, TimeSpan.FromMinutes(1));
         broker.Produce("t");
-        var passed = await broker.Passes(() => broker.Earliest("t") == 2, TimeSpan.FromMinutes(1));
+        var passed = await broker.AdvanceUntil(() => broker.Earliest("t") == 2, TimeSpan.FromMinutes(1));
         Assert.True(passed > TimeSpan.FromHours(9), $"after {passed}");
     }
 
@@ -90,19 +90,19 @@ public sealed class RetentionKeyTests
     [InlineData("", "file.delete.delay.ms=36000000")]
     [ConfigKey("log.segment.delete.delay.ms")]
     [ConfigKey("file.delete.delay.ms")]
-    public async Task Deleted_files_are_removed_after_the_configured_delay(string ofBroker, string ofTopic)
+    public async Task Deleted_files_are_removed_after_the_configured_delay(string brokerSetting, string topicSetting)
     {
-        await using var broker = await KeyBroker.Start(ofBroker + " log.initial.task.delay.ms=1000");
-        broker.Create("t", ofTopic + " retention.ms=1");
+        await using var broker = await ConfiguredBroker.Start(brokerSetting + " log.initial.task.delay.ms=1000");
+        broker.Create("t", topicSetting + " retention.ms=1");
         broker.Produce("t");
-        await broker.Passes(() => broker.Files("t-0", "*.log.deleted").Length == 1, OneSecond, paceMs: 1);
-        var passed = await broker.Passes(() => broker.Files("t-0", "*.deleted").Length == 0, TimeSpan.FromMinutes(1));
+        await broker.AdvanceUntil(() => broker.Files("t-0", "*.log.deleted").Length == 1, OneSecond, paceMs: 1);
+        var passed = await broker.AdvanceUntil(() => broker.Files("t-0", "*.deleted").Length == 0, TimeSpan.FromMinutes(1));
         Assert.True(passed > TimeSpan.FromHours(9), $"after {passed}");
 
         var request = new DeleteTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "t" }] };
         Assert.Equal(ErrorCode.None, broker.Client.Call<DeleteTopicsResponse>(request, 6).Responses[0].ErrorCode);
         await TestServer.Until(() => broker.Directories("t-0.*-delete").Length == 1);
-        passed = await broker.Passes(() => broker.Directories("t-0.*-delete").Length == 0, TimeSpan.FromMinutes(1));
+        passed = await broker.AdvanceUntil(() => broker.Directories("t-0.*-delete").Length == 0, TimeSpan.FromMinutes(1));
         Assert.True(passed > TimeSpan.FromHours(9), $"after {passed}");
     }
 
@@ -111,11 +111,11 @@ public sealed class RetentionKeyTests
     [ConfigKey("producer.id.expiration.check.interval.ms")]
     public async Task Inactive_producers_expire()
     {
-        await using var broker = await KeyBroker.Start("producer.id.expiration.ms=7200000 producer.id.expiration.check.interval.ms=1000");
+        await using var broker = await ConfiguredBroker.Start("producer.id.expiration.ms=7200000 producer.id.expiration.check.interval.ms=1000");
         broker.Create("t");
         broker.Produce("t", options: new() { ProducerId = 7, ProducerEpoch = 0, BaseSequence = 0 });
         Assert.Equal(1, Producers());
-        var passed = await broker.Passes(() => Producers() == 0, TimeSpan.FromMinutes(1));
+        var passed = await broker.AdvanceUntil(() => Producers() == 0, TimeSpan.FromMinutes(1));
         Assert.True(passed > TimeSpan.FromHours(1.9), $"after {passed}");
 
         int Producers() => broker.Client.Call<DescribeProducersResponse>(

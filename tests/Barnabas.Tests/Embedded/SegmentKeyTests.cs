@@ -20,10 +20,10 @@ public sealed class SegmentKeyTests
     [ConfigKey("log.roll.hours")]
     [ConfigKey("log.roll.ms")]
     [ConfigKey("segment.ms")]
-    public async Task Segment_rolls_at_its_age_limit(string ofBroker, string ofTopic, int ageSeconds)
+    public async Task Segment_rolls_at_its_age_limit(string brokerSetting, string topicSetting, int ageSeconds)
     {
-        await using var broker = await KeyBroker.Start(ofBroker);
-        broker.Create("t", ofTopic);
+        await using var broker = await ConfiguredBroker.Start(brokerSetting);
+        broker.Create("t", topicSetting);
         broker.Produce("t");
         broker.Time.Advance(TimeSpan.FromSeconds(ageSeconds));
         broker.Produce("t");
@@ -41,10 +41,10 @@ public sealed class SegmentKeyTests
     [ConfigKey("log.roll.jitter.ms")]
     [ConfigKey("segment.jitter.ms")]
     [Trait("Category", "Slow")]
-    public async Task Jitter_spreads_the_roll_times(string ofBroker, string ofTopic)
+    public async Task Jitter_spreads_the_roll_times(string brokerSetting, string topicSetting)
     {
-        await using var broker = await KeyBroker.Start("log.roll.hours=2 " + ofBroker);
-        Assert.InRange(RolledAfter90Minutes(broker, "t", ofTopic), 1, 39);
+        await using var broker = await ConfiguredBroker.Start("log.roll.hours=2 " + brokerSetting);
+        Assert.InRange(RolledAfter90Minutes(broker, "t", topicSetting), 1, 39);
         Assert.Equal(0, RolledAfter90Minutes(broker, "u", "segment.jitter.ms=0"));
     }
 
@@ -54,10 +54,10 @@ public sealed class SegmentKeyTests
     [InlineData("", "", 0)]
     [ConfigKey("log.index.interval.bytes")]
     [ConfigKey("index.interval.bytes")]
-    public async Task Index_entries_follow_the_index_interval(string ofBroker, string ofTopic, int entries)
+    public async Task Index_entries_follow_the_index_interval(string brokerSetting, string topicSetting, int entries)
     {
-        await using var broker = await KeyBroker.Start(ofBroker);
-        broker.Create("t", ofTopic);
+        await using var broker = await ConfiguredBroker.Start(brokerSetting);
+        broker.Create("t", topicSetting);
         for (var i = 0; i < 20; i++)
         {
             broker.Produce("t");
@@ -72,10 +72,10 @@ public sealed class SegmentKeyTests
     [InlineData("", "segment.index.bytes=96")]
     [ConfigKey("log.index.size.max.bytes")]
     [ConfigKey("segment.index.bytes")]
-    public async Task Segment_rolls_when_its_index_is_full(string ofBroker, string ofTopic)
+    public async Task Segment_rolls_when_its_index_is_full(string brokerSetting, string topicSetting)
     {
-        await using var broker = await KeyBroker.Start(ofBroker);
-        broker.Create("t", ofTopic + " index.interval.bytes=0");
+        await using var broker = await ConfiguredBroker.Start(brokerSetting);
+        broker.Create("t", topicSetting + " index.interval.bytes=0");
         for (var i = 0; i < 40; i++)
         {
             broker.Time.Advance(OneSecond);
@@ -92,10 +92,10 @@ public sealed class SegmentKeyTests
     [InlineData("", "preallocate=true")]
     [ConfigKey("log.preallocate")]
     [ConfigKey("preallocate")]
-    public async Task Preallocated_space_is_reserved_and_the_unused_part_released(string ofBroker, string ofTopic)
+    public async Task Preallocated_space_is_reserved_and_the_unused_part_released(string brokerSetting, string topicSetting)
     {
-        await using var broker = await KeyBroker.Start(ofBroker);
-        broker.Create("t", ofTopic + " segment.bytes=2097152");
+        await using var broker = await ConfiguredBroker.Start(brokerSetting);
+        broker.Create("t", topicSetting + " segment.bytes=2097152");
         broker.Create("u", "preallocate=false");
         broker.Produce("t");
         broker.Produce("u");
@@ -115,8 +115,8 @@ public sealed class SegmentKeyTests
         {
             var path = broker.Files($"{topic}-0", "*.log").OrderBy(f => f.Name).ElementAt(index).FullName;
             using var stat = Programs.Start(new ProcessStartInfo("stat", ["-c", "%b %B", path]) { RedirectStandardOutput = true })!;
-            var words = stat.StandardOutput.ReadToEnd().Split(' ');
-            return long.Parse(words[0]) * long.Parse(words[1]);
+            var fields = stat.StandardOutput.ReadToEnd().Split(' ');
+            return long.Parse(fields[0]) * long.Parse(fields[1]);
         }
     }
 
@@ -126,19 +126,19 @@ public sealed class SegmentKeyTests
     [ConfigKey("log.flush.interval.messages")]
     [ConfigKey("flush.messages")]
     [ConfigKey("log.flush.offset.checkpoint.interval.ms")]
-    public async Task Partition_is_flushed_after_the_configured_record_count(string ofBroker, string ofTopic)
+    public async Task Partition_is_flushed_after_the_configured_record_count(string brokerSetting, string topicSetting)
     {
-        await using var broker = await KeyBroker.Start(ofBroker + " log.flush.offset.checkpoint.interval.ms=7200000");
-        broker.Create("t", ofTopic);
+        await using var broker = await ConfiguredBroker.Start(brokerSetting + " log.flush.offset.checkpoint.interval.ms=7200000");
+        broker.Create("t", topicSetting);
         broker.Create("u", "flush.messages=1");
         broker.Produce("t");
         broker.Produce("t");
         broker.Produce("u");
-        var passed = await broker.Passes(() => RecoveryPoint(broker, "u") == 1, OneMinute);
+        var passed = await broker.AdvanceUntil(() => RecoveryPoint(broker, "u") == 1, OneMinute);
         Assert.Equal(0, RecoveryPoint(broker, "t"));
         Assert.True(passed > TimeSpan.FromHours(1.9), $"after {passed}");
         broker.Produce("t");
-        await broker.Passes(() => RecoveryPoint(broker, "t") == 3, OneMinute);
+        await broker.AdvanceUntil(() => RecoveryPoint(broker, "t") == 3, OneMinute);
     }
 
     [Theory]
@@ -148,14 +148,14 @@ public sealed class SegmentKeyTests
     [ConfigKey("log.flush.interval.ms")]
     [ConfigKey("log.flush.scheduler.interval.ms")]
     [ConfigKey("flush.ms")]
-    public async Task Partition_is_flushed_after_the_configured_time(string ofBroker, string ofTopic)
+    public async Task Partition_is_flushed_after_the_configured_time(string brokerSetting, string topicSetting)
     {
-        await using var broker = await KeyBroker.Start(ofBroker + " log.flush.offset.checkpoint.interval.ms=1000");
-        broker.Create("t", ofTopic);
+        await using var broker = await ConfiguredBroker.Start(brokerSetting + " log.flush.offset.checkpoint.interval.ms=1000");
+        broker.Create("t", topicSetting);
         broker.Create("never", $"flush.ms={long.MaxValue}");
         broker.Produce("t");
         broker.Produce("never");
-        var passed = await broker.Passes(() => RecoveryPoint(broker, "t") == 1, OneMinute);
+        var passed = await broker.AdvanceUntil(() => RecoveryPoint(broker, "t") == 1, OneMinute);
         Assert.True(passed > TimeSpan.FromHours(1.9), $"after {passed}");
         Assert.Equal(0, RecoveryPoint(broker, "never"));
     }
@@ -164,12 +164,12 @@ public sealed class SegmentKeyTests
     [ConfigKey("barnabas.flush.on.ack")]
     public async Task Flush_on_ack_flushes_acknowledged_records()
     {
-        await using var broker = await KeyBroker.Start("log.flush.offset.checkpoint.interval.ms=1000 barnabas.flush.on.ack=true");
+        await using var broker = await ConfiguredBroker.Start("log.flush.offset.checkpoint.interval.ms=1000 barnabas.flush.on.ack=true");
         broker.Create("t");
         broker.Create("u", "barnabas.flush.on.ack=false");
         broker.Produce("u");
         broker.Produce("t");
-        await broker.Passes(() => RecoveryPoint(broker, "t") == 1, OneSecond);
+        await broker.AdvanceUntil(() => RecoveryPoint(broker, "t") == 1, OneSecond);
         Assert.Equal(0, RecoveryPoint(broker, "u"));
     }
 
@@ -178,7 +178,7 @@ public sealed class SegmentKeyTests
     [InlineData("log.flush.interval.messages=1")]
     public async Task Acknowledged_records_are_readable_immediately_after_a_crash(string settings)
     {
-        await using var broker = await KeyBroker.Start(settings);
+        await using var broker = await ConfiguredBroker.Start(settings);
         broker.Create("t");
         for (var i = 0; i < 3; i++)
         {
@@ -186,7 +186,7 @@ public sealed class SegmentKeyTests
         }
 
         // The copy looks like a crashed broker's directory: no checkpoint records the flushed or committed offsets yet.
-        await using var killed = await KeyBroker.Start(settings, copyOf: broker);
+        await using var killed = await ConfiguredBroker.Start(settings, copyOf: broker);
         var request = PartitionServer.Fetch(maxWaitMs: 60_000, (0, 0));
         var partition = killed.Client.Call<FetchResponse>(request, 12).Responses[0].Partitions[0];
         Assert.Equal((ErrorCode.None, 3L), (partition.ErrorCode, partition.HighWatermark));
@@ -196,12 +196,12 @@ public sealed class SegmentKeyTests
     [ConfigKey("log.flush.start.offset.checkpoint.interval.ms")]
     public async Task Log_start_offsets_are_checkpointed_at_the_configured_interval()
     {
-        await using var broker = await KeyBroker.Start("log.flush.start.offset.checkpoint.interval.ms=7200000");
+        await using var broker = await ConfiguredBroker.Start("log.flush.start.offset.checkpoint.interval.ms=7200000");
         broker.Create("t");
         broker.Produce("t");
         broker.Produce("t");
         Delete(broker, "t", 1);
-        var passed = await broker.Passes(() => broker.Checkpoint("log-start-offset-checkpoint", "t") == 1, OneMinute);
+        var passed = await broker.AdvanceUntil(() => broker.Checkpoint("log-start-offset-checkpoint", "t") == 1, OneMinute);
         Assert.True(passed > TimeSpan.FromHours(1.9), $"after {passed}");
     }
 
@@ -209,27 +209,27 @@ public sealed class SegmentKeyTests
     [ConfigKey("replica.high.watermark.checkpoint.interval.ms")]
     public async Task High_watermarks_are_checkpointed_at_the_configured_interval()
     {
-        await using var broker = await KeyBroker.Start("replica.high.watermark.checkpoint.interval.ms=7200000");
+        await using var broker = await ConfiguredBroker.Start("replica.high.watermark.checkpoint.interval.ms=7200000");
         broker.Create("t");
         broker.Produce("t");
-        var passed = await broker.Passes(() => broker.Checkpoint("replication-offset-checkpoint", "t") == 1, OneMinute);
+        var passed = await broker.AdvanceUntil(() => broker.Checkpoint("replication-offset-checkpoint", "t") == 1, OneMinute);
         Assert.True(passed > TimeSpan.FromHours(1.9), $"after {passed}");
     }
 
-    private static void Delete(KeyBroker broker, string topic, long before)
+    private static void Delete(ConfiguredBroker broker, string topic, long before)
     {
-        var answer = broker.Client.Call<DeleteRecordsResponse>(
+        var response = broker.Client.Call<DeleteRecordsResponse>(
             new DeleteRecordsRequest
             {
                 TimeoutMs = 30_000, Topics = [new() { Name = topic, Partitions = [new() { PartitionIndex = 0, Offset = before }] }],
             },
             2);
-        Assert.Equal(ErrorCode.None, answer.Topics[0].Partitions[0].ErrorCode);
+        Assert.Equal(ErrorCode.None, response.Topics[0].Partitions[0].ErrorCode);
     }
 
-    private static long RecoveryPoint(KeyBroker broker, string topic) => broker.Checkpoint("recovery-point-offset-checkpoint", topic);
+    private static long RecoveryPoint(ConfiguredBroker broker, string topic) => broker.Checkpoint("recovery-point-offset-checkpoint", topic);
 
-    private static int RolledAfter90Minutes(KeyBroker broker, string topic, string settings)
+    private static int RolledAfter90Minutes(ConfiguredBroker broker, string topic, string settings)
     {
         broker.Create(topic, settings, partitions: 40);
         for (var round = 0; round < 2; round++)

@@ -15,7 +15,7 @@ public sealed class TlsKeyTests : IAsyncLifetime
     private const string KeyStore = "listener.name.ssl.ssl.keystore.location";
 
     private readonly TempFolder _folder = new();
-    private readonly TestAuthority _authority = new();
+    private readonly TestCertificateAuthority _authority = new();
     private readonly ManualTime _time = new();
     private readonly MemoryStream _log = new();
     private EmbeddedBroker? _broker;
@@ -27,7 +27,7 @@ public sealed class TlsKeyTests : IAsyncLifetime
         foreach (var version in (string[])["old", "new"])
         {
             Directory.CreateDirectory(_folder.At(version));
-            Write($"{version}/node.pem", new TestCertificate { Subject = $"CN={version}" });
+            Write($"{version}/node.pem", new TestCertificateOptions { Subject = $"CN={version}" });
         }
 
         Directory.CreateSymbolicLink(_folder.At("data"), "old");
@@ -37,7 +37,7 @@ public sealed class TlsKeyTests : IAsyncLifetime
         Assert.Equal("CN=old", before.Server);
         Directory.Delete(_folder.At("data"));
         Directory.CreateSymbolicLink(_folder.At("data"), "new");
-        await Patiently.Until(() => Shown() == "CN=new", () => _time.Advance(TimeSpan.FromSeconds(10)));
+        await Polling.Until(() => GetServerSubject() == "CN=new", () => _time.Advance(TimeSpan.FromSeconds(10)));
         Assert.NotEmpty(before.Call<MetadataResponse>(new MetadataRequest { Topics = [] }, 12).Brokers);
     }
 
@@ -46,29 +46,29 @@ public sealed class TlsKeyTests : IAsyncLifetime
     [ConfigKey("ssl.allow.san.changes")]
     public async Task Dynamic_keystore_is_accepted_only_for_the_same_identity()
     {
-        Write("node.pem", new TestCertificate());
-        Write("renewed.pem", new TestCertificate { Subject = "CN=NODE", MoreHosts = ["added"] });
-        Write("strange.pem", new TestCertificate { Subject = "CN=strange" });
-        Write("moved.pem", new TestCertificate { Host = "elsewhere" });
+        Write("node.pem", new TestCertificateOptions());
+        Write("renewed.pem", new TestCertificateOptions { Subject = "CN=NODE", AdditionalHosts = ["added"] });
+        Write("strange.pem", new TestCertificateOptions { Subject = "CN=strange" });
+        Write("moved.pem", new TestCertificateOptions { Host = "elsewhere" });
         await Start();
         using var client = Connect();
         var first = client.Thumbprint;
-        Refused("strange.pem", "has the subject CN=strange instead of CN=node; set ssl.allow.dn.changes=true");
-        Refused("moved.pem", "lacks host names of the previous certificate; set ssl.allow.san.changes=true");
-        Refused("none.pem", "cannot be read");
+        AssertRejected("strange.pem", "has the subject CN=strange instead of CN=node; set ssl.allow.dn.changes=true");
+        AssertRejected("moved.pem", "lacks host names of the previous certificate; set ssl.allow.san.changes=true");
+        AssertRejected("none.pem", "cannot be read");
         File.WriteAllText(_folder.At("half.pem"), "hello");
-        Refused("half.pem", "half.pem");
+        AssertRejected("half.pem", "half.pem");
         Assert.Equal(first, Thumbprint());
-        Name(client, "renewed.pem");
+        SetKeystore(client, "renewed.pem");
         await TestServer.Until(() => Thumbprint() != first);
-        Refused("node.pem", "lacks host names");
+        AssertRejected("node.pem", "lacks host names");
         await _broker!.DisposeAsync();
         await Start(("ssl.allow.dn.changes", "true"), ("ssl.allow.san.changes", "true"));
         using var later = Connect();
-        Name(later, "strange.pem");
-        await TestServer.Until(() => Shown() == "CN=strange");
+        SetKeystore(later, "strange.pem");
+        await TestServer.Until(() => GetServerSubject() == "CN=strange");
 
-        void Refused(string file, string cause)
+        void AssertRejected(string file, string cause)
         {
             var (result, older) = (Alter(client, file), Replace(client, file));
             Assert.Equal((ErrorCode.InvalidRequest, ErrorCode.InvalidRequest), (result.ErrorCode, older.ErrorCode));
@@ -82,10 +82,10 @@ public sealed class TlsKeyTests : IAsyncLifetime
     [Fact]
     public async Task Duplicate_resource_in_a_request_is_rejected_in_both_entries()
     {
-        Write("node.pem", new TestCertificate());
+        Write("node.pem", new TestCertificateOptions());
         await Start();
         using var client = Connect();
-        var twice = client.Call<IncrementalAlterConfigsResponse>(new IncrementalAlterConfigsRequest { Resources = [Named("none.pem"), Named("none.pem")] }, 1).Responses;
+        var twice = client.Call<IncrementalAlterConfigsResponse>(new IncrementalAlterConfigsRequest { Resources = [CreateResource("none.pem"), CreateResource("none.pem")] }, 1).Responses;
         Assert.All(twice, result => Assert.Equal((ErrorCode.InvalidRequest, "Each resource must appear at most once."), (result.ErrorCode, result.ErrorMessage)));
     }
 
@@ -93,10 +93,10 @@ public sealed class TlsKeyTests : IAsyncLifetime
     [Fact]
     public async Task Metrics_report_which_subject_uses_which_CA()
     {
-        Write("node.pem", new TestCertificate());
+        Write("node.pem", new TestCertificateOptions());
         File.WriteAllText(_folder.At("trusted.pem"), _authority.Pem);
         await Start(("ssl.client.auth", "required"), ("ssl.truststore.location", _folder.At("trusted.pem")), ("barnabas.http.listen", "0"));
-        using var alice = new TlsClient(new IPEndPoint(IPAddress.Loopback, _broker!.Port), _authority.Issue(new TestCertificate { Subject = "CN=alice" }));
+        using var alice = new TlsClient(new IPEndPoint(IPAddress.Loopback, _broker!.Port), _authority.Issue(new TestCertificateOptions { Subject = "CN=alice" }));
         alice.Call<MetadataResponse>(new MetadataRequest { Topics = [] }, 12);
         using var http = new HttpClient();
         var line = (await http.GetStringAsync(new Uri(_broker.HttpAddress!, "/metrics"))).Split('\n').Single(line => line.Contains("subject=\"CN=alice\"", StringComparison.Ordinal));
@@ -116,7 +116,7 @@ public sealed class TlsKeyTests : IAsyncLifetime
         _folder.Dispose();
     }
 
-    private void Write(string file, TestCertificate certificate) => File.WriteAllText(_folder.At(file), _authority.Store(certificate));
+    private void Write(string file, TestCertificateOptions certificate) => File.WriteAllText(_folder.At(file), _authority.IssueKeystore(certificate));
 
     private async Task Start(params (string Key, string Value)[] settings)
     {
@@ -135,7 +135,7 @@ public sealed class TlsKeyTests : IAsyncLifetime
 
     private TlsClient Connect() => new(new IPEndPoint(IPAddress.Loopback, _broker!.Port));
 
-    private string Shown()
+    private string GetServerSubject()
     {
         using var client = Connect();
         return client.Server;
@@ -147,12 +147,12 @@ public sealed class TlsKeyTests : IAsyncLifetime
         return client.Thumbprint;
     }
 
-    private void Name(TlsClient client, string file) => Assert.Equal(ErrorCode.None, Alter(client, file).ErrorCode);
+    private void SetKeystore(TlsClient client, string file) => Assert.Equal(ErrorCode.None, Alter(client, file).ErrorCode);
 
     private IncrementalAlterConfigsResponse.AlterConfigsResourceResponse Alter(TlsClient client, string file) =>
-        client.Call<IncrementalAlterConfigsResponse>(new IncrementalAlterConfigsRequest { Resources = [Named(file)] }, 1).Responses[0];
+        client.Call<IncrementalAlterConfigsResponse>(new IncrementalAlterConfigsRequest { Resources = [CreateResource(file)] }, 1).Responses[0];
 
-    private IncrementalAlterConfigsRequest.AlterConfigsResource Named(string file) =>
+    private IncrementalAlterConfigsRequest.AlterConfigsResource CreateResource(string file) =>
         new() { ResourceType = 4, ResourceName = "1", Configs = [new() { Name = KeyStore, Value = _folder.At(file) }] };
 
     private AlterConfigsResponse.AlterConfigsResourceResponse Replace(TlsClient client, string file) => client.Call<AlterConfigsResponse>(

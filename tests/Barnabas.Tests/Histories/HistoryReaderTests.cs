@@ -24,8 +24,8 @@ public sealed class HistoryReaderTests
         var history = HistoryReader.Read(Lines);
         Assert.Equal(Lines.Length, history.Entries.Count);
         Assert.Equal(Fate.Open, history.Transactions["t1"].Fate);
-        Assert.Equal("x", history.All["a-0"].At(3));
-        Assert.Equal(new Holding("r/1", "g", "a-0", 2, long.MaxValue, null, 4, 4), Assert.Single(history.Holdings));
+        Assert.Equal("x", history.ReadUncommitted["a-0"].At(3));
+        Assert.Equal(new Ownership("r/1", "g", "a-0", 2, long.MaxValue, null, 4, 4), Assert.Single(history.Ownerships));
         Assert.Equal(["ChangedRecords"], Checker.Find(history).Select(anomaly => anomaly.Kind));
     }
 

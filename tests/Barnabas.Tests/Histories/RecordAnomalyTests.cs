@@ -16,19 +16,19 @@ public sealed class RecordAnomalyTests
     [InlineData("0:x 1:y")]
     [InlineData("0:y")]
     public void Unacknowledged_record_may_or_may_not_exist(string log) =>
-        Assert.Equal("", new HandMade().Producer("p").Send("p", "x", "a-0").Send("p", "y", "a-0").Final("a-0", log).Anomalies());
+        Assert.Equal("", new HistoryBuilder().Producer("p").Send("p", "x", "a-0").Send("p", "y", "a-0").Final("a-0", log).Anomalies());
 
     [Theory]
     [InlineData(true, "Duplicates")]
     [InlineData(false, "")]
     public void Idempotent_producer_writes_no_duplicates(bool isIdempotent, string anomalies) => Assert.Equal(anomalies,
-        new HandMade().Producer("p", idempotent: isIdempotent).Send("p", "x", "a-0", 0).Final("a-0", "0:x 3:x").Anomalies());
+        new HistoryBuilder().Producer("p", idempotent: isIdempotent).Send("p", "x", "a-0", 0).Final("a-0", "0:x 3:x").Anomalies());
 
     [Theory]
     [InlineData(true, "Reordering")]
     [InlineData(false, "")]
     public void Idempotent_producer_preserves_order(bool isIdempotent, string anomalies) => Assert.Equal(anomalies,
-        new HandMade().Producer("p", idempotent: isIdempotent).Send("p", "x", "a-0", 4).Send("p", "y", "a-0").Final("a-0", "3:y 4:x")
+        new HistoryBuilder().Producer("p", idempotent: isIdempotent).Send("p", "x", "a-0", 4).Send("p", "y", "a-0").Final("a-0", "3:y 4:x")
             .Anomalies());
 
     [Theory]
@@ -36,14 +36,14 @@ public sealed class RecordAnomalyTests
     [InlineData("0:y", "ChangedRecords")]
     [InlineData("", "ChangedRecords")]
     public void Consumed_record_stays_at_its_offset(string log, string anomalies) => Assert.Equal(anomalies,
-        new HandMade().Producer("p").Send("p", "x", "a-0").Send("p", "y", "a-0").Reader("r").Poll("r", "a-0", "0:x").Final("a-0", log)
+        new HistoryBuilder().Producer("p").Send("p", "x", "a-0").Send("p", "y", "a-0").Reader("r").Poll("r", "a-0", "0:x").Final("a-0", log)
             .Anomalies());
 
     [Theory]
     [InlineData("a-0", "")]
     [InlineData("a-1", "ChangedRecords")]
     public void Record_never_appears_in_a_partition_that_it_was_not_sent_to(string sentTo, string anomalies) => Assert.Equal(anomalies,
-        new HandMade().Producer("p").Send("p", "x", sentTo).Final("a-0", "0:x").Final("a-1", "").Anomalies());
+        new HistoryBuilder().Producer("p").Send("p", "x", sentTo).Final("a-0", "0:x").Final("a-1", "").Anomalies());
 
     [Theory]
     [InlineData("0:x 1:y", "")]
@@ -73,5 +73,5 @@ public sealed class RecordAnomalyTests
         TwoRecords().Reader("m", "g").CommitOffset("m", "g", "a-0", 1, commit).Callback(Operation.Assigned, "m", "a-0")
             .Poll("m", "a-0", "1:y").Final("a-0", "0:x 1:y").Anomalies());
 
-    private static HandMade TwoRecords() => new HandMade().Producer("p").Send("p", "x", "a-0", 0).Send("p", "y", "a-0", 1);
+    private static HistoryBuilder TwoRecords() => new HistoryBuilder().Producer("p").Send("p", "x", "a-0", 0).Send("p", "y", "a-0", 1);
 }

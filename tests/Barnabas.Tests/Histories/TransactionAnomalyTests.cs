@@ -25,7 +25,7 @@ public sealed class TransactionAnomalyTests
     [InlineData(Outcome.Failed, "AbortedReads")]
     [InlineData(Outcome.Unknown, "")]
     public void Record_whose_send_failed_is_never_read(Outcome sent, string anomalies) => Assert.Equal(anomalies,
-        new HandMade().Producer("p").Send("p", "x", "a-0", result: sent).Reader("r", committed: false).Poll("r", "a-0", "0:x")
+        new HistoryBuilder().Producer("p").Send("p", "x", "a-0", result: sent).Reader("r", committed: false).Poll("r", "a-0", "0:x")
             .Final("a-0", "0:x").Anomalies());
 
     [Theory]
@@ -59,7 +59,7 @@ public sealed class TransactionAnomalyTests
     [InlineData(9, "")]
     [InlineData(4, "HangingTransactions")]
     public void No_transaction_remains_open_at_the_end(long position, string anomalies) => Assert.Equal(anomalies,
-        new HandMade().Producer("p").Send("p", "x", "a-0", 0).Final("a-0", "0:x", position: position).Anomalies());
+        new HistoryBuilder().Producer("p").Send("p", "x", "a-0", 0).Final("a-0", "0:x", position: position).Anomalies());
 
     [Fact]
     public void Records_behind_a_hanging_transaction_are_not_reported_as_lost() => Assert.Equal("HangingTransactions",
@@ -82,7 +82,7 @@ public sealed class TransactionAnomalyTests
     [InlineData("0:c", 0, "TornTransactions")]
     public void Output_record_exists_if_and_only_if_its_input_offset_is_committed(string copies, long committed, string anomalies)
     {
-        var history = new HandMade().Producer("p").Send("p", "x", "a-0", 0).Producer("c", "t", group: "g").Init("c")
+        var history = new HistoryBuilder().Producer("p").Send("p", "x", "a-0", 0).Producer("c", "t", group: "g").Init("c")
             .Send("c", "c", "b-0", 0, "t1", "a-0@0").AddOffset("c", "t1", "g", "a-0", 1).Commit("c", "t1", Outcome.Unknown)
             .Producer("admin");
         history = committed == 0 ? history.CommitOffset("admin", "g", "a-0", 0) : history;
@@ -92,12 +92,12 @@ public sealed class TransactionAnomalyTests
 
     [Fact]
     public void Input_record_is_processed_exactly_once() => Assert.Equal("Duplicates",
-        new HandMade().Producer("p").Send("p", "x", "a-0", 0).Producer("c", "t", group: "g").Init("c")
+        new HistoryBuilder().Producer("p").Send("p", "x", "a-0", 0).Producer("c", "t", group: "g").Init("c")
             .Send("c", "c", "b-0", 0, "t1", "a-0@0").AddOffset("c", "t1", "g", "a-0", 1).Commit("c", "t1")
             .Send("c", "d", "b-0", 1, "t2", "a-0@0").AddOffset("c", "t2", "g", "a-0", 1).Commit("c", "t2")
             .Committed("c", "g", "a-0", 1).Final("a-0", "0:x").Final("b-0", "0:c 1:d").Anomalies());
 
     /// <summary>Starts a history with a transaction of two acknowledged records.</summary>
-    private static HandMade Sent() =>
-        new HandMade().Producer("p", "t").Init("p").Send("p", "x", "a-0", 0, "t1").Send("p", "y", "b-0", 0, "t1");
+    private static HistoryBuilder Sent() =>
+        new HistoryBuilder().Producer("p", "t").Init("p").Send("p", "x", "a-0", 0, "t1").Send("p", "y", "b-0", 0, "t1");
 }

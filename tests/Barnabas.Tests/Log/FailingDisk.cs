@@ -24,11 +24,11 @@ internal sealed class FailingDisk(IDisk inner) : IDisk
     public Action<string, string>? Before { get; set; }
 
     /// <summary>Called before each file is opened.</summary>
-    public Action<string>? Opening { get; set; }
+    public Action<string>? BeforeOpen { get; set; }
 
     public IDiskFile Open(string path, FileOpen mode)
     {
-        Opening?.Invoke(path);
+        BeforeOpen?.Invoke(path);
         if (mode is FileOpen.CreateOrTruncate || (mode is FileOpen.OpenOrCreate && !inner.FileExists(path)))
         {
             Change("open", path);
@@ -75,21 +75,21 @@ internal sealed class FailingDisk(IDisk inner) : IDisk
         }
     }
 
-    public (long FreeBytes, long TotalBytes) Space(string path) => inner.Space(path);
+    public (long FreeBytes, long TotalBytes) GetSpace(string path) => inner.GetSpace(path);
 
     public IDisposable? TryLock(string path) => inner.TryLock(path);
 
-    private void Change(string what, string path)
+    private void Change(string operation, string path)
     {
         if (IsFull)
         {
-            throw new DiskFullException($"{what} {path}: injected: the disk is full", 28);
+            throw new DiskFullException($"{operation} {path}: injected: the disk is full", 28);
         }
 
-        Before?.Invoke(what, path);
+        Before?.Invoke(operation, path);
         if (++Changes >= FailAt)
         {
-            throw new IOException($"{what} {path}: injected crash");
+            throw new IOException($"{operation} {path}: injected crash");
         }
     }
 

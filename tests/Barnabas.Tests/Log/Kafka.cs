@@ -67,7 +67,7 @@ internal sealed class Kafka : IDisposable
             Programs.Start("kill", ["-TERM", $"{_server!.Id}"]).WaitForExit();
         }
 
-        Assert.True(_server.WaitForExit(Patiently.Limit), "Kafka did not stop");
+        Assert.True(_server.WaitForExit(Polling.Limit), "Kafka did not stop");
         _server.Dispose();
         _server = null;
     }

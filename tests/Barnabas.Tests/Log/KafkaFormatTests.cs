@@ -11,7 +11,7 @@ namespace Barnabas.Tests.Log;
 [Trait("Category", "Slow")]
 public sealed class KafkaFormatTests : IDisposable
 {
-    private static readonly string[] Complaints =
+    private static readonly string[] ErrorMarkers =
         ["mismatch", "corrupt", "isvalid: false", "exception", "error", "does not have", "no message", "out of order", " is followed by "];
 
     private readonly LogFixture _fixture = new()
@@ -21,7 +21,7 @@ public sealed class KafkaFormatTests : IDisposable
 
     public void Dispose() => _fixture.Dispose();
 
-    [PeerTheory(Need.Peer), InlineData(false), InlineData(true)]
+    [PeerTheory(Need.Kafka), InlineData(false), InlineData(true)]
     public void Kafka_dump_log_finds_no_errors(bool recovered)
     {
         var records = Fill();
@@ -38,13 +38,13 @@ public sealed class KafkaFormatTests : IDisposable
         Assert.Contains(files, f => f.EndsWith(".txnindex", StringComparison.Ordinal));
         var list = string.Join(',', files);
         var dump = Kafka.Tool(0, null, "dump-log", "--files", list, "--print-data-log", "--deep-iteration");
-        AssertNoComplaint(dump);
+        AssertNoErrors(dump);
         var offsets = dump.Split('\n').Where(l => l.StartsWith("| offset: ", StringComparison.Ordinal))
             .Select(l => long.Parse(l.Split(' ')[2], CultureInfo.InvariantCulture));
         Assert.Equal(Enumerable.Range(0, records).Select(i => (long)i), offsets);
         var indexes = string.Join(',', files.Where(f => f.EndsWith("index", StringComparison.Ordinal)));
-        AssertNoComplaint(Kafka.Tool(0, null, "dump-log", "--files", indexes, "--index-sanity-check"));
-        AssertNoComplaint(Kafka.Tool(0, null, "dump-log", "--files", indexes, "--verify-index-only"));
+        AssertNoErrors(Kafka.Tool(0, null, "dump-log", "--files", indexes, "--index-sanity-check"));
+        AssertNoErrors(Kafka.Tool(0, null, "dump-log", "--files", indexes, "--verify-index-only"));
     }
 
     [PeerFact(Need.Tools)]
@@ -62,12 +62,12 @@ public sealed class KafkaFormatTests : IDisposable
         Assert.Contains("timeindex", output);
     }
 
-    private static void AssertNoComplaint(string dump)
+    private static void AssertNoErrors(string dump)
     {
         // dump-log reports the first offset of every later segment as non-consecutive: "-1 is followed by 506".
-        var complaint = dump.Split('\n').Where(l => !l.StartsWith('|') && !l.Trim().StartsWith("-1 is followed by "))
-            .FirstOrDefault(l => Complaints.Any(c => l.Contains(c, StringComparison.OrdinalIgnoreCase)));
-        Assert.True(complaint is null, complaint);
+        var errorLine = dump.Split('\n').Where(l => !l.StartsWith('|') && !l.Trim().StartsWith("-1 is followed by "))
+            .FirstOrDefault(l => ErrorMarkers.Any(c => l.Contains(c, StringComparison.OrdinalIgnoreCase)));
+        Assert.True(errorLine is null, errorLine);
     }
 
     /// <summary>

@@ -26,7 +26,7 @@ public sealed class KafkaRoundTripTests : IDisposable
         _folder.Dispose();
     }
 
-    [PeerFact(Need.Peer)]
+    [PeerFact(Need.Kafka)]
     public void Every_record_survives_each_switch_between_Kafka_and_Barnabas()
     {
         _kafka.Start();
@@ -69,14 +69,14 @@ public sealed class KafkaRoundTripTests : IDisposable
     private void Append(bool expectClean, bool closeClean)
     {
         using var directory = LogDirectory.Open(_disk, _folder.At("logs"), new Uuid(1, 1));
-        directory.Begin();
+        directory.ClearCleanShutdown();
         Assert.Equal(expectClean, directory.WasClean);
         var found = directory.Partitions.Single(p => p.Partition == Partition);
         Assert.NotNull(found.TopicId);
         var config = LogConfig.Default with { IndexIntervalBytes = 100 };
         var logs = directory.Partitions.Select(p => directory.OpenLog(p, config, NowMs)).ToList();
-        Assert.All(logs, l => Assert.Empty(l.Report.Damages));
-        Assert.All(logs, l => Assert.Equal(0, l.Report.BytesCut));
+        Assert.All(logs, l => Assert.Empty(l.Report.CorruptRanges));
+        Assert.All(logs, l => Assert.Equal(0, l.Report.BytesTruncated));
         Assert.Equal(expectClean ? 0 : 1, logs.Single(l => l.Log.Partition == Partition).Report.SegmentsScanned);
         var log = logs.Single(l => l.Log.Partition == Partition).Log;
         Assert.Equal(_expected.Count, log.LogEndOffset);
@@ -85,7 +85,7 @@ public sealed class KafkaRoundTripTests : IDisposable
         for (var i = 0; i < 20; i++)
         {
             var line = $"ours-{_expected.Count}";
-            Append(log, LogFixture.BatchOf(line, (CompressionType)(i % 2), NowMs));
+            Append(log, LogFixture.SingleRecordBatch(line, (CompressionType)(i % 2), NowMs));
             _expected.Add(line);
         }
 

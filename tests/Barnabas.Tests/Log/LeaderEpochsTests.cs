@@ -17,8 +17,8 @@ public sealed class LeaderEpochsTests
     [InlineData(9, 9, 50)] // The latest epoch ends at the log end offset.
     [InlineData(10, -1, -1)]
     [InlineData(-1, -1, -1)]
-    public void Epoch_ends_where_the_next_epoch_starts(int asked, int epoch, long end) =>
-        Assert.Equal(new EpochEntry(epoch, end), History.EndOffsetFor(asked, 50));
+    public void Epoch_ends_where_the_next_epoch_starts(int requestedEpoch, int epoch, long end) =>
+        Assert.Equal(new EpochEntry(epoch, end), History.GetEndOffset(requestedEpoch, 50));
 
     [Fact]
     public void Empty_epoch_is_replaced_by_the_next_epoch_at_its_offset() =>
@@ -42,7 +42,7 @@ public sealed class LeaderEpochsTests
 
     [Fact]
     public void Offset_belongs_to_the_last_epoch_that_starts_at_or_before_it() =>
-        Assert.Equal([-1, 2, 2, 7, 9], new long[] { 9, 10, 19, 20, 99 }.Select(History.EpochOf));
+        Assert.Equal([-1, 2, 2, 7, 9], new long[] { 9, 10, 19, 20, 99 }.Select(History.GetEpochAt));
 
     [Fact]
     public void Checkpoint_has_Kafkas_format()

@@ -28,7 +28,7 @@ public sealed class LogCopyTests : IDisposable
 
         // This offset is inside a batch, which is copied whole.
         _source.Log.AdvanceLogStart(4);
-        using var copy = new LogCopy(_target.Open(logStart: LogCopy.StartOf(() => _source.Log.View)).Log);
+        using var copy = new LogCopy(_target.Open(logStart: LogCopy.GetStartOffset(() => _source.Log.View)).Log);
         CopyAll(copy);
         copy.Complete(_source.Log.View);
         Assert.Equal(4, copy.View.LogStartOffset);
@@ -129,9 +129,9 @@ public sealed class LogCopyTests : IDisposable
         {
             var slice = log.Log.View.Slice(offset, 1 << 20, ReadLimit.LogEnd, minOneBatch: true);
             Assert.Equal(ErrorCode.None, slice.ErrorCode);
-            var read = LogFixture.BytesOf(slice);
+            var read = LogFixture.ReadBytes(slice);
             bytes.AddRange(read);
-            offset = LogFixture.HeadersOf(read)[^1].NextOffset;
+            offset = LogFixture.ParseHeaders(read)[^1].NextOffset;
         }
 
         return [.. bytes];

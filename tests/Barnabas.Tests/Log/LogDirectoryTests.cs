@@ -25,8 +25,8 @@ public sealed class LogDirectoryTests : IDisposable
         Assert.Equal(DirectoryKind.Kafka, LogDirectory.Inspect(_disk, _folder.Path));
         Directory.CreateDirectory(_folder.At("home"));
         File.WriteAllText(_folder.At("home/letter.txt"), "");
-        var refused = Assert.Throws<LogDirectoryException>(() => LogDirectory.Inspect(_disk, _folder.At("home")));
-        Assert.Contains("letter.txt", refused.Message);
+        var exception = Assert.Throws<LogDirectoryException>(() => LogDirectory.Inspect(_disk, _folder.At("home")));
+        Assert.Contains("letter.txt", exception.Message);
         Assert.Throws<LogDirectoryException>(() => LogDirectory.Inspect(_disk, _folder.At("home/letter.txt")));
     }
 
@@ -42,8 +42,8 @@ public sealed class LogDirectoryTests : IDisposable
             opened.Accept();
         }
 
-        using var again = LogDirectory.Open(_disk, _folder.Path, Topic);
-        Assert.Equal(Other, again.Meta.DirectoryId);
+        using var reopened = LogDirectory.Open(_disk, _folder.Path, Topic);
+        Assert.Equal(Other, reopened.Meta.DirectoryId);
     }
 
     [Theory, InlineData("version=0\nbroker.id=1\n"), InlineData("version=1\ncluster.id=x\n"), InlineData(""),
@@ -82,7 +82,7 @@ public sealed class LogDirectoryTests : IDisposable
         // That start was aborted before any log was opened, so the marker remains.
         var third = LogDirectory.Open(_disk, _folder.Path, Other);
         Assert.True(third.WasClean);
-        third.Begin();
+        third.ClearCleanShutdown();
         third.Dispose();
         using var fourth = LogDirectory.Open(_disk, _folder.Path, Other);
         Assert.False(fourth.WasClean);
@@ -103,7 +103,7 @@ public sealed class LogDirectoryTests : IDisposable
         using var second = LogDirectory.Open(_disk, _folder.Path, Other);
         var found = Assert.Single(second.Partitions);
         Assert.Equal((new TopicPartition("b-c", 12), (Uuid?)Topic), (found.Partition, found.TopicId));
-        second.Remove(Assert.Single(second.Leftovers));
+        second.Remove(Assert.Single(second.PendingDeletions));
         Assert.Equal(["b-c-12", "s-3.00000000000099990000000000001111-stray"],
             Directory.GetDirectories(_folder.Path).Select(Path.GetFileName).Order());
     }
@@ -111,7 +111,7 @@ public sealed class LogDirectoryTests : IDisposable
     [Fact]
     public void Long_topic_name_is_shortened_to_fit_the_delete_suffix()
     {
-        var name = DirectoryListing.AsideName(new(new string('x', 249), 0), Other, DirectoryListing.DeletedSuffix);
+        var name = DirectoryListing.CreateUniqueName(new(new string('x', 249), 0), Other, DirectoryListing.DeletedSuffix);
         Assert.Equal(255, name.Length);
         Assert.EndsWith(".00000000000099990000000000001111-delete", name);
     }
@@ -150,11 +150,11 @@ public sealed class LogDirectoryTests : IDisposable
 
         _folder.SetMode("", 0x1FF);
         _folder.SetMode("a-0", mode);
-        Stranger.Run(() =>
+        UnprivilegedUser.Run(() =>
         {
             using var second = LogDirectory.Open(_disk, _folder.Path, Other);
-            Assert.Contains(_folder.At("a-0"), second.Partitions[0].Fault);
-            Assert.Null(second.Partitions[1].Fault);
+            Assert.Contains(_folder.At("a-0"), second.Partitions[0].Error);
+            Assert.Null(second.Partitions[1].Error);
             Assert.Equal(Topic, second.Partitions[1].TopicId);
         });
         _folder.SetMode("a-0", 0x1C0);
@@ -167,9 +167,9 @@ public sealed class LogDirectoryTests : IDisposable
         Format();
         var disk = new FailingDisk(_disk)
         {
-            Before = (what, path) =>
+            Before = (operation, path) =>
             {
-                if (what == "rename" && Directory.Exists(path))
+                if (operation == "rename" && Directory.Exists(path))
                 {
                     throw new CrossDeviceException("injected: cross-device rename");
                 }
@@ -199,7 +199,7 @@ public sealed class LogDirectoryTests : IDisposable
         Assert.Equal("0\n2\na 0 0\nb 1 7\n", File.ReadAllText(_folder.At("recovery-point-offset-checkpoint")));
         File.WriteAllText(_folder.At("cleaner-offset-checkpoint"), "");
         using var second = LogDirectory.Open(_disk, _folder.Path, Other);
-        Assert.Equal(5, second.HighWatermarkOf(new("b", 1)));
+        Assert.Equal(5, second.GetHighWatermark(new("b", 1)));
         var log = second.OpenLog(second.Partitions[0], LogConfig.Default, 1).Log;
         Assert.Equal((3L, 3L), (log.View.LogStartOffset, log.View.LogEndOffset));
         log.Abandon();
@@ -215,7 +215,7 @@ public sealed class LogDirectoryTests : IDisposable
         first.Dispose();
         using (var second = LogDirectory.Open(_disk, _folder.Path, Other))
         {
-            second.KeepCheckpoints(new HashSet<TopicPartition> { new("b", 1) });
+            second.PruneCheckpoints(new HashSet<TopicPartition> { new("b", 1) });
         }
 
         Assert.Equal("0\n1\nb 1 7\n", File.ReadAllText(_folder.At("recovery-point-offset-checkpoint")));
@@ -229,10 +229,10 @@ public sealed class LogDirectoryTests : IDisposable
         File.WriteAllText(_folder.At("replication-offset-checkpoint"), "0\n2\na 0 1\n");
         Assert.Contains("replication-offset-checkpoint",
             Assert.ThrowsAny<IOException>(() => LogDirectory.Open(_disk, _folder.Path, Other)).Message);
-        LogDirectoryIsFree();
+        AssertUnlocked();
     }
 
-    private void LogDirectoryIsFree()
+    private void AssertUnlocked()
     {
         using var held = _disk.TryLock(_folder.At(".lock"));
         Assert.NotNull(held);

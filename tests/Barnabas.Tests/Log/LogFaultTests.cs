@@ -21,17 +21,17 @@ public sealed class LogFaultTests
         var disk = new FailingDisk(new FileDisk()) { TearsWrites = tears };
         using var fixture = new LogFixture { Disk = disk };
         fixture.Append(3);
-        var shown = fixture.Log.View;
+        var published = fixture.Log.View;
         disk.FailAt = disk.Changes + 1;
         Assert.Throws<IOException>(() => fixture.Append(2));
-        Assert.True(fixture.Log.IsBroken);
-        Assert.Same(shown, fixture.Log.View);
+        Assert.True(fixture.Log.IsFailed);
+        Assert.Same(published, fixture.Log.View);
         Assert.Equal(3, LogFixture.ReadAll(fixture.Log.View, 0).Sum(h => h.RecordCount));
         disk.FailAt = int.MaxValue;
         Assert.Equal(ErrorCode.KafkaStorageError, StageOnly(fixture.Log));
         fixture.Log.Abandon();
         var opened = fixture.Open();
-        Assert.Equal((3L, tears), (opened.Log.LogEndOffset, opened.Report.BytesCut > 0));
+        Assert.Equal((3L, tears), (opened.Log.LogEndOffset, opened.Report.BytesTruncated > 0));
     }
 
     [Fact]
@@ -121,15 +121,15 @@ public sealed class LogFaultTests
             _fixture.Log.Close();
         }
 
-        public void CheckAfterCrash(string where)
+        public void CheckAfterCrash(string context)
         {
             _fixture.Log.Abandon();
             var opened = _fixture.Open(clean: false, _recoveryPoint, _logStart);
-            Assert.True(opened.Report.Damages.Count == 0, where);
+            Assert.True(opened.Report.CorruptRanges.Count == 0, context);
             var view = opened.Log.View;
-            Assert.True(view.LogStartOffset <= _mustStart, $"{where}: starts at {view.LogStartOffset}, not {_mustStart}");
-            Assert.True(view.LogEndOffset >= _mustEnd, $"{where}: ends at {view.LogEndOffset}, not {_mustEnd}");
-            Assert.True(view.LogEndOffset <= _mayEnd, $"{where}: ends at {view.LogEndOffset}, beyond {_mayEnd}");
+            Assert.True(view.LogStartOffset <= _mustStart, $"{context}: starts at {view.LogStartOffset}, not {_mustStart}");
+            Assert.True(view.LogEndOffset >= _mustEnd, $"{context}: ends at {view.LogEndOffset}, not {_mustEnd}");
+            Assert.True(view.LogEndOffset <= _mayEnd, $"{context}: ends at {view.LogEndOffset}, beyond {_mayEnd}");
             var headers = LogFixture.ReadAll(view, view.LogStartOffset);
             var first = headers.Count > 0 ? headers[0].BaseOffset : view.LogEndOffset;
             Assert.Equal(view.LogEndOffset - first, headers.Sum(h => h.RecordCount));
@@ -138,7 +138,7 @@ public sealed class LogFaultTests
 
         public void Dispose()
         {
-            if (!_fixture.Log.IsBroken)
+            if (!_fixture.Log.IsFailed)
             {
                 _fixture.Log.Abandon();
             }
@@ -179,7 +179,7 @@ public sealed class LogFaultTests
 
         private void Retain()
         {
-            if (RetentionPlan.Make(_fixture.Log.View, Config, _fixture.NowMs) is not { } plan)
+            if (RetentionPlan.Create(_fixture.Log.View, Config, _fixture.NowMs) is not { } plan)
             {
                 return;
             }

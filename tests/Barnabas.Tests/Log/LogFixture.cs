@@ -41,7 +41,7 @@ internal sealed class LogFixture : IDisposable
             Config = Config,
             NowMs = NowMs,
             IsClean = clean,
-            ClosesHoles = ClosesHoles,
+            RemovesHoles = ClosesHoles,
             TruncatesAtHole = TruncatesAtHole,
             RecoveryPoint = recoveryPoint,
             LogStartOffset = logStart,
@@ -65,7 +65,7 @@ internal sealed class LogFixture : IDisposable
         return Open(clean: false, recoveryPoint, logStart);
     }
 
-    public string PathOf(long offset, string suffix) => Path.Join(Directory, offset.ToString("D20") + suffix);
+    public string GetPath(long offset, string suffix) => Path.Join(Directory, offset.ToString("D20") + suffix);
 
     /// <summary>Stages, writes and publishes one batch of <paramref name="count"/> records as the leader does.</summary>
     public AppendResult Append(int count = 1, BatchOptions? options = null, int valueBytes = 10, int epoch = 0, long? timestampMs = null)
@@ -118,7 +118,7 @@ internal sealed class LogFixture : IDisposable
     }
 
     /// <summary>Creates a batch with one record.</summary>
-    public static byte[] BatchOf(string value, CompressionType codec, long timestampMs)
+    public static byte[] SingleRecordBatch(string value, CompressionType codec, long timestampMs)
     {
         using var output = new ByteWriter();
         using var builder = new RecordBatchBuilder(output);
@@ -145,19 +145,19 @@ internal sealed class LogFixture : IDisposable
     }
 
     /// <summary>Reads from an offset to the end, slice by slice as a consumer does, and returns the batch headers.</summary>
-    public static List<RecordBatchHeader> ReadAll(LogView view, long offset, int bytesMax = 1 << 20, ReadLimit limit = ReadLimit.LogEnd)
+    public static List<RecordBatchHeader> ReadAll(LogView view, long offset, int maxBytes = 1 << 20, ReadLimit limit = ReadLimit.LogEnd)
     {
         var headers = new List<RecordBatchHeader>();
         while (true)
         {
-            var slice = view.Slice(offset, bytesMax, limit, minOneBatch: true);
+            var slice = view.Slice(offset, maxBytes, limit, minOneBatch: true);
             Assert.Equal(ErrorCode.None, slice.ErrorCode);
             if (slice.Bytes.IsEmpty)
             {
                 return headers;
             }
 
-            var batches = HeadersOf(BytesOf(slice));
+            var batches = ParseHeaders(ReadBytes(slice));
             Assert.True(batches[^1].NextOffset > offset);
             Assert.True(batches[0].LastOffset >= offset);
             offset = batches[^1].NextOffset;
@@ -170,7 +170,7 @@ internal sealed class LogFixture : IDisposable
         }
     }
 
-    public static byte[] BytesOf(LogSlice slice)
+    public static byte[] ReadBytes(LogSlice slice)
     {
         var bytes = new byte[slice.Bytes.Length];
         Assert.Equal(bytes.Length, slice.Bytes.Data.Read(bytes, slice.Bytes.Position));
@@ -179,7 +179,7 @@ internal sealed class LogFixture : IDisposable
     }
 
     /// <summary>Returns the headers of the batches in a buffer, and asserts that they are complete and valid.</summary>
-    public static List<RecordBatchHeader> HeadersOf(byte[] bytes)
+    public static List<RecordBatchHeader> ParseHeaders(byte[] bytes)
     {
         var headers = new List<RecordBatchHeader>();
         for (var at = 0; at < bytes.Length;)
@@ -195,7 +195,7 @@ internal sealed class LogFixture : IDisposable
 
     public void Dispose()
     {
-        if (_log is { IsBroken: false })
+        if (_log is { IsFailed: false })
         {
             _log.Abandon();
         }

@@ -34,7 +34,7 @@ public sealed class LogModelTests
             }
             catch (Exception e)
             {
-                throw new InvalidOperationException($"seed {seed} after {run.Trail}: {e.Message}", e);
+                throw new InvalidOperationException($"seed {seed} after {run.History}: {e.Message}", e);
             }
         }
     }
@@ -62,18 +62,18 @@ public sealed class LogModelTests
                     SegmentMs = 50_000,
                     RetentionMs = -1,
                     RetentionBytes = 8000,
-                    IndexBytesMax = _random.Next(3) == 0 ? 120 : 1 << 20,
+                    MaxIndexBytes = _random.Next(3) == 0 ? 120 : 1 << 20,
                 },
             };
         }
 
         /// <summary>The steps so far, each with the log's offset range.</summary>
-        public string Trail { get; private set; } = "";
+        public string History { get; private set; } = "";
 
         public void Step()
         {
             var kind = _random.Next(16);
-            Trail += $" {kind}@{_start}-{_end}";
+            History += $" {kind}@{_start}-{_end}";
             switch (kind)
             {
                 case 0:
@@ -167,7 +167,7 @@ public sealed class LogModelTests
 
         private void Retain()
         {
-            if (RetentionPlan.Make(_fixture.Log.View, _fixture.Config, _fixture.NowMs) is { } plan
+            if (RetentionPlan.Create(_fixture.Log.View, _fixture.Config, _fixture.NowMs) is { } plan
                 && _fixture.Log.Delete(plan, _fixture.NowMs) is { } job)
             {
                 job.Rename();
@@ -217,7 +217,7 @@ public sealed class LogModelTests
             }
 
             var opened = _fixture.Open(clean: false, recoveryPoint, _start);
-            Assert.Empty(opened.Report.Damages);
+            Assert.Empty(opened.Report.CorruptRanges);
             Adopt(true, opened.Log.LogEndOffset);
         }
 
@@ -231,10 +231,10 @@ public sealed class LogModelTests
             _fixture.Log.Publish(Math.Max(highWatermark, end));
         }
 
-        private void Forget(Predicate<Model> gone, long end)
+        private void Forget(Predicate<Model> isRemoved, long end)
         {
-            _batches.RemoveAll(gone);
-            _history.RemoveAll(gone);
+            _batches.RemoveAll(isRemoved);
+            _history.RemoveAll(isRemoved);
             _end = end;
             _start = Math.Min(_start, end);
         }
@@ -258,8 +258,8 @@ public sealed class LogModelTests
             var offset = _random.NextInt64(_start, _end);
             var at = _batches.Find(b => b.NextOffset > offset)!;
             var slice = view.Slice(offset, 1, ReadLimit.HighWatermark, minOneBatch: true);
-            Assert.Equal(at.BaseOffset, LogFixture.HeadersOf(LogFixture.BytesOf(slice)).Single().BaseOffset);
-            Assert.Equal(at.Epoch, view.Epochs.EpochOf(Math.Max(at.BaseOffset, _start)));
+            Assert.Equal(at.BaseOffset, LogFixture.ParseHeaders(LogFixture.ReadBytes(slice)).Single().BaseOffset);
+            Assert.Equal(at.Epoch, view.Epochs.GetEpochAt(Math.Max(at.BaseOffset, _start)));
             var late = _batches.Find(b => b.TimestampMs + b.Count - 1 >= at.TimestampMs && b.NextOffset > _start)!;
             var byTime = LogLookup.ByTimestamp(view, at.TimestampMs)!.Value;
             Assert.InRange(byTime.Offset, Math.Max(_start, late.BaseOffset), late.NextOffset - 1);

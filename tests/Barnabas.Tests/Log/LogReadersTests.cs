@@ -33,7 +33,7 @@ public sealed class LogReadersTests
         {
             fixture.NowMs++;
             fixture.Append(1 + (turn % 4), valueBytes: turn % 300);
-            if (turn % 50 == 0 && RetentionPlan.Make(log.View, fixture.Config, fixture.NowMs) is { } plan)
+            if (turn % 50 == 0 && RetentionPlan.Create(log.View, fixture.Config, fixture.NowMs) is { } plan)
             {
                 var job = log.Delete(plan, fixture.NowMs);
                 job?.Rename();
@@ -69,7 +69,7 @@ public sealed class LogReadersTests
         }
 
         Assert.Equal(ErrorCode.None, slice.ErrorCode);
-        var headers = LogFixture.HeadersOf(LogFixture.BytesOf(slice));
+        var headers = LogFixture.ParseHeaders(LogFixture.ReadBytes(slice));
         Assert.InRange(offset, headers[0].BaseOffset, headers[0].LastOffset);
         Assert.True(headers[^1].LastOffset < view.HighWatermark);
         if (!tail && LogLookup.ByTimestamp(view, headers[0].BaseTimestamp) is { } found)

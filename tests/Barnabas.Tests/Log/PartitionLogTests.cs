@@ -23,7 +23,7 @@ public sealed class PartitionLogTests : IDisposable
         Assert.Equal([4, 5], headers.Select(h => h.PartitionLeaderEpoch));
         Assert.Equal([3L], LogFixture.ReadAll(_fixture.Log.View, 4).Select(h => h.BaseOffset));
         Assert.Equal(5, _fixture.Log.View.LogEndOffset);
-        Assert.Equal(3, _fixture.Log.View.Epochs.EndOffsetFor(4, 5).StartOffset);
+        Assert.Equal(3, _fixture.Log.View.Epochs.GetEndOffset(4, 5).StartOffset);
     }
 
     [Fact]
@@ -74,7 +74,7 @@ public sealed class PartitionLogTests : IDisposable
         Assert.False(File.Exists(file));
 
         _fixture.ReopenAfterCrash();
-        Assert.Equal(3, _fixture.Log.View.Epochs.EndOffsetFor(4, 6).StartOffset);
+        Assert.Equal(3, _fixture.Log.View.Epochs.GetEndOffset(4, 6).StartOffset);
 
         var job = _fixture.Log.BeginFlush(includeActive: true);
         job.Run();
@@ -116,7 +116,7 @@ public sealed class PartitionLogTests : IDisposable
         for (var offset = 200 - 60; offset < 200; offset += 2)
         {
             Assert.True(view.TrySlice(offset, 1 << 20, ReadLimit.HighWatermark, true, out var slice));
-            Assert.Equal(offset, LogFixture.HeadersOf(LogFixture.BytesOf(slice))[0].BaseOffset);
+            Assert.Equal(offset, LogFixture.ParseHeaders(LogFixture.ReadBytes(slice))[0].BaseOffset);
             Assert.Equal(200, slice.EndOffset);
         }
 
@@ -161,7 +161,7 @@ public sealed class PartitionLogTests : IDisposable
     }
 
     [Theory, InlineData(1), InlineData(61), InlineData(5000), InlineData(100_000)]
-    public void Slices_contain_complete_batches_within_the_size_limit(int bytesMax)
+    public void Slices_contain_complete_batches_within_the_size_limit(int maxBytes)
     {
         for (var i = 0; i < 200; i++)
         {
@@ -169,14 +169,14 @@ public sealed class PartitionLogTests : IDisposable
         }
 
         var view = _fixture.Log.View;
-        var all = LogFixture.ReadAll(view, 0, bytesMax);
+        var all = LogFixture.ReadAll(view, 0, maxBytes);
         Assert.Equal(200, all.Count);
         for (var offset = 0L; offset < view.LogEndOffset; offset += 3)
         {
-            var slice = view.Slice(offset, bytesMax, ReadLimit.LogEnd, minOneBatch: false);
-            Assert.True(slice.Bytes.Length <= bytesMax);
+            var slice = view.Slice(offset, maxBytes, ReadLimit.LogEnd, minOneBatch: false);
+            Assert.True(slice.Bytes.Length <= maxBytes);
             slice.Bytes.Release();
-            var first = LogFixture.HeadersOf(LogFixture.BytesOf(view.Slice(offset, bytesMax, ReadLimit.LogEnd, minOneBatch: true)))[0];
+            var first = LogFixture.ParseHeaders(LogFixture.ReadBytes(view.Slice(offset, maxBytes, ReadLimit.LogEnd, minOneBatch: true)))[0];
             Assert.InRange(offset, first.BaseOffset, first.LastOffset);
         }
     }
@@ -244,12 +244,12 @@ public sealed class PartitionLogTests : IDisposable
             .. LogFixture.Batch(2, new BatchOptions { BaseOffset = 14, PartitionLeaderEpoch = 6 }),
         ];
         Assert.Equal((10L, 15L), (_fixture.AppendVerbatim(batches).BaseOffset, _fixture.Log.LogEndOffset - 1));
-        Assert.Equal(batches, File.ReadAllBytes(_fixture.PathOf(0, ".log")));
+        Assert.Equal(batches, File.ReadAllBytes(_fixture.GetPath(0, ".log")));
         Assert.Equal([(3, 10L), (6, 14L)], _fixture.Log.View.Epochs.Entries.Select(e => (e.Epoch, e.StartOffset)));
         Assert.Equal(ErrorCode.CorruptMessage, _fixture.AppendVerbatim(batches).ErrorCode);
-        var damaged = LogFixture.Batch(1, new BatchOptions { BaseOffset = 16 });
-        damaged[^1] ^= 1;
-        Assert.Equal(ErrorCode.CorruptMessage, _fixture.AppendVerbatim(damaged).ErrorCode);
+        var corruptBatch = LogFixture.Batch(1, new BatchOptions { BaseOffset = 16 });
+        corruptBatch[^1] ^= 1;
+        Assert.Equal(ErrorCode.CorruptMessage, _fixture.AppendVerbatim(corruptBatch).ErrorCode);
         Assert.Equal(16, _fixture.Log.LogEndOffset);
     }
 
@@ -263,7 +263,7 @@ public sealed class PartitionLogTests : IDisposable
         }
 
         var opened = _fixture.ReopenClean();
-        Assert.Equal((0, 0L), (opened.Report.SegmentsScanned, opened.Report.BytesCut));
+        Assert.Equal((0, 0L), (opened.Report.SegmentsScanned, opened.Report.BytesTruncated));
         Assert.Equal((200L, 200L), (opened.Log.View.LogEndOffset, opened.Log.View.HighWatermark));
         Assert.Equal([0L, 60, 120, 180], opened.Log.View.Epochs.Entries.Select(e => e.StartOffset));
         Assert.Equal(200, _fixture.Append(1).BaseOffset);
@@ -279,25 +279,25 @@ public sealed class PartitionLogTests : IDisposable
             _fixture.Append(2, valueBytes: 100);
         }
 
-        var path = _fixture.PathOf(0, ".log");
+        var path = _fixture.GetPath(0, ".log");
         var bytes = File.ReadAllBytes(path);
         var batchBytes = bytes.Length / 10;
         _fixture.Log.Abandon();
         File.WriteAllBytes(path, bytes[..^5]);
         var torn = _fixture.Open();
-        Assert.Equal((18L, batchBytes - 5L, 0), (torn.Log.LogEndOffset, torn.Report.BytesCut, torn.Report.Damages.Count));
+        Assert.Equal((18L, batchBytes - 5L, 0), (torn.Log.LogEndOffset, torn.Report.BytesTruncated, torn.Report.CorruptRanges.Count));
         torn.Log.Abandon();
 
         bytes[(batchBytes * 3) + 100] ^= 0x40;
         File.WriteAllBytes(path, bytes);
-        var rotten = _fixture.Open();
-        var damage = Assert.Single(rotten.Report.Damages);
-        Assert.Equal((6L, 8L), (damage.FirstOffset, damage.NextOffset));
-        Assert.Equal((batchBytes * 3, batchBytes * 4), (damage.Position, damage.EndPosition));
-        Assert.Equal((20L, 0L), (rotten.Log.LogEndOffset, rotten.Report.BytesCut));
+        var corrupt = _fixture.Open();
+        var corruption = Assert.Single(corrupt.Report.CorruptRanges);
+        Assert.Equal((6L, 8L), (corruption.FirstOffset, corruption.NextOffset));
+        Assert.Equal((batchBytes * 3, batchBytes * 4), (corruption.Position, corruption.EndPosition));
+        Assert.Equal((20L, 0L), (corrupt.Log.LogEndOffset, corrupt.Report.BytesTruncated));
         Assert.Equal(bytes, File.ReadAllBytes(path));
-        var view = rotten.Log.View;
-        var good = LogFixture.HeadersOf(LogFixture.BytesOf(view.Slice(0, 1 << 20, ReadLimit.LogEnd, true)));
+        var view = corrupt.Log.View;
+        var good = LogFixture.ParseHeaders(LogFixture.ReadBytes(view.Slice(0, 1 << 20, ReadLimit.LogEnd, true)));
         Assert.Equal([0L, 2, 4], good.Select(h => h.BaseOffset));
         Assert.Equal(ErrorCode.CorruptMessage, view.Slice(6, 1 << 20, ReadLimit.LogEnd, true).ErrorCode);
         Assert.Equal(ErrorCode.CorruptMessage, view.Slice(7, 1 << 20, ReadLimit.LogEnd, true).ErrorCode);

@@ -18,16 +18,16 @@ public sealed class ProducerMemoryTests
     {
         var states = new ProducerStates();
         var bytes = LogFixture.Batch(1, new BatchOptions { ProducerId = 5, ProducerEpoch = 0, BaseSequence = 0, IsTransactional = true });
-        ProducerTests.Note(states, bytes, 0);
+        ProducerTests.Apply(states, bytes, 0);
         var before = GC.GetTotalMemory(forceFullCollection: true);
         bytes = LogFixture.Batch(1, new BatchOptions { ProducerId = 0, ProducerEpoch = 0, BaseSequence = 0 });
         for (var i = 1; i < 1_000_000; i++)
         {
             BinaryPrimitives.WriteInt64BigEndian(bytes.AsSpan(43), 1000 + i);
-            ProducerTests.Note(states, bytes, i);
+            ProducerTests.Apply(states, bytes, i);
         }
 
-        Assert.InRange(states.Count, ProducerStates.ProducersMax / 2, ProducerStates.ProducersMax);
+        Assert.InRange(states.Count, ProducerStates.MaxProducers / 2, ProducerStates.MaxProducers);
 
         // Memory from earlier tests may still be released, so there is no lower bound.
         var bytesEach = (GC.GetTotalMemory(forceFullCollection: true) - before) / states.Count;

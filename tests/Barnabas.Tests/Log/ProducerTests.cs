@@ -23,9 +23,9 @@ public sealed class ProducerTests : IDisposable
             Assert.Equal(i * 2, Produce(sequence: i * 2, count: 2).BaseOffset);
         }
 
-        var again = Produce(sequence: 2, count: 2);
-        Assert.Equal((ErrorCode.None, 2L, 3L, true), (again.ErrorCode, again.BaseOffset, again.LastOffset, again.IsDuplicate));
-        Assert.Equal(_fixture.NowMs + 1, again.LogAppendTimeMs);
+        var retry = Produce(sequence: 2, count: 2);
+        Assert.Equal((ErrorCode.None, 2L, 3L, true), (retry.ErrorCode, retry.BaseOffset, retry.LastOffset, retry.IsDuplicate));
+        Assert.Equal(_fixture.NowMs + 1, retry.LogAppendTimeMs);
         Assert.Equal(ErrorCode.OutOfOrderSequenceNumber, Produce(sequence: 0, count: 2).ErrorCode);
         Assert.Equal(ErrorCode.OutOfOrderSequenceNumber, Produce(sequence: 2, count: 1).ErrorCode);
         Assert.Equal(12, _fixture.Log.LogEndOffset);
@@ -96,7 +96,7 @@ public sealed class ProducerTests : IDisposable
         }
 
         _fixture.Log.Close();
-        var path = _fixture.PathOf(5, ".snapshot");
+        var path = _fixture.GetPath(5, ".snapshot");
         var bytes = File.ReadAllBytes(path);
         bytes[^1] ^= 1;
         File.WriteAllBytes(path, bytes);
@@ -146,14 +146,14 @@ public sealed class ProducerTests : IDisposable
         }
 
         var committed = _fixture.Log.View.Slice(1, 1 << 20, ReadLimit.LastStable, true);
-        Assert.Equal([1L], LogFixture.HeadersOf(LogFixture.BytesOf(committed)).Select(h => h.BaseOffset));
+        Assert.Equal([1L], LogFixture.ParseHeaders(LogFixture.ReadBytes(committed)).Select(h => h.BaseOffset));
         End(8, isAbort: false); // Offset 7.
         var view = _fixture.Log.View;
         Assert.Equal(8, view.LastStableOffset);
-        var aborted = Assert.Single(view.AbortedBetween(0, 8));
+        var aborted = Assert.Single(view.GetAbortedTransactions(0, 8));
         Assert.Equal((7L, 1L, 5L, 3L), (aborted.ProducerId, aborted.FirstOffset, aborted.LastOffset, aborted.LastStableOffset));
-        Assert.Empty(view.AbortedBetween(6, 8));
-        Assert.Empty(view.AbortedBetween(0, 1));
+        Assert.Empty(view.GetAbortedTransactions(6, 8));
+        Assert.Empty(view.GetAbortedTransactions(0, 1));
     }
 
     [Fact]
@@ -183,7 +183,7 @@ public sealed class ProducerTests : IDisposable
         _fixture.ReopenClean(); // The first segment's offset index is now only on disk.
         _fixture.Log.TruncateTo(4);
         _fixture.Log.Publish(4);
-        Assert.Equal(7, Assert.Single(_fixture.Log.View.AbortedBetween(0, 4)).ProducerId);
+        Assert.Equal(7, Assert.Single(_fixture.Log.View.GetAbortedTransactions(0, 4)).ProducerId);
     }
 
     [Fact]
@@ -201,17 +201,17 @@ public sealed class ProducerTests : IDisposable
         var view = _fixture.Log.Publish(_fixture.Log.LogEndOffset);
         var slice = view.Slice(0, 1 << 20, ReadLimit.LastStable, minOneBatch: true);
         _fixture.Log.AdvanceLogStart(_fixture.Log.LogEndOffset);
-        _fixture.Log.Delete(RetentionPlan.Make(_fixture.Log.View, _fixture.Config, _fixture.NowMs)!, _fixture.NowMs)!.Rename();
-        Assert.False(File.Exists(_fixture.PathOf(0, ".txnindex")));
+        _fixture.Log.Delete(RetentionPlan.Create(_fixture.Log.View, _fixture.Config, _fixture.NowMs)!, _fixture.NowMs)!.Rename();
+        Assert.False(File.Exists(_fixture.GetPath(0, ".txnindex")));
         Assert.Equal(7, Assert.Single(view.ListAborted(slice, 0)).ProducerId);
-        Assert.Equal(0, LogFixture.HeadersOf(LogFixture.BytesOf(slice))[0].BaseOffset);
+        Assert.Equal(0, LogFixture.ParseHeaders(LogFixture.ReadBytes(slice))[0].BaseOffset);
     }
 
     /// <summary>Applies a batch to the producer state as the log would.</summary>
-    internal static void Note(ProducerStates states, byte[] batch, long offset)
+    internal static void Apply(ProducerStates states, byte[] batch, long offset)
     {
         Assert.True(RecordBatchHeader.TryRead(batch, out var header));
-        states.Note(header, batch, offset, offset);
+        states.Update(header, batch, offset, offset);
     }
 
     private AppendResult Produce(int sequence, int count, long producerId = 1, short epoch = 0, bool transactional = false) =>

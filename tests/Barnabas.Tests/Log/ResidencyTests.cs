@@ -9,7 +9,7 @@ namespace Barnabas.Tests.Log;
 /// </summary>
 public sealed class ResidencyTests : IDisposable
 {
-    private readonly AskedDisk _disk = new();
+    private readonly ResidencyRecordingDisk _disk = new();
     private readonly LogFixture _fixture;
 
     public ResidencyTests() => _fixture = new LogFixture
@@ -24,15 +24,15 @@ public sealed class ResidencyTests : IDisposable
     {
         var batchBytes = Fill(60, valueBytes: 900);
         _fixture.Log.Roll(_fixture.NowMs);
-        Assert.True(TryRead(30, bytesMax: 2000));
-        var (from, length) = Assert.Single(_disk.Asked);
+        Assert.True(TryRead(30, maxBytes: 2000));
+        var (from, length) = Assert.Single(_disk.CheckedRanges);
         Assert.InRange(from, 1, 30 * batchBytes); // The range starts at an index entry before the batch.
         Assert.True(from + length >= (30 * batchBytes) + 2000);
         Assert.True(length >= 2000 + (8 << 10));
 
         _disk.IsCold = true;
         _disk.Reads = 0;
-        Assert.False(TryRead(30, bytesMax: 2000));
+        Assert.False(TryRead(30, maxBytes: 2000));
         Assert.Equal(0, _disk.Reads);
     }
 
@@ -44,13 +44,13 @@ public sealed class ResidencyTests : IDisposable
         _fixture.ReopenClean();
         _fixture.Log.Publish(_fixture.Log.LogEndOffset);
         _disk.Reads = 0;
-        Assert.False(TryRead(30, bytesMax: 2000));
-        Assert.Equal((0, 0), (_disk.Reads, _disk.Asked.Count));
+        Assert.False(TryRead(30, maxBytes: 2000));
+        Assert.Equal((0, 0), (_disk.Reads, _disk.CheckedRanges.Count));
 
         // A blocking read loads the index, after which the non-blocking read succeeds.
         var slice = _fixture.Log.View.Slice(30, 2000, ReadLimit.LogEnd, minOneBatch: true);
-        Assert.Equal(30, LogFixture.HeadersOf(LogFixture.BytesOf(slice))[0].BaseOffset);
-        Assert.True(TryRead(30, bytesMax: 2000));
+        Assert.Equal(30, LogFixture.ParseHeaders(LogFixture.ReadBytes(slice))[0].BaseOffset);
+        Assert.True(TryRead(30, maxBytes: 2000));
     }
 
     [Fact]
@@ -58,15 +58,15 @@ public sealed class ResidencyTests : IDisposable
     {
         Fill(20, valueBytes: 1_000_000);
         _disk.IsCold = true;
-        Assert.True(TryRead(19, bytesMax: 1 << 20));
-        Assert.True(TryRead(6, bytesMax: 1 << 20));
-        Assert.Empty(_disk.Asked);
-        Assert.False(TryRead(1, bytesMax: 1 << 20));
-        Assert.Single(_disk.Asked);
+        Assert.True(TryRead(19, maxBytes: 1 << 20));
+        Assert.True(TryRead(6, maxBytes: 1 << 20));
+        Assert.Empty(_disk.CheckedRanges);
+        Assert.False(TryRead(1, maxBytes: 1 << 20));
+        Assert.Single(_disk.CheckedRanges);
 
         // A sealed segment is always checked.
         _fixture.Log.Roll(_fixture.NowMs);
-        Assert.False(TryRead(19, bytesMax: 1 << 20));
+        Assert.False(TryRead(19, maxBytes: 1 << 20));
     }
 
     private int Fill(int batches, int valueBytes)
@@ -79,19 +79,19 @@ public sealed class ResidencyTests : IDisposable
         return (int)(_fixture.Log.View.SizeBytes / batches);
     }
 
-    private bool TryRead(long offset, int bytesMax)
+    private bool TryRead(long offset, int maxBytes)
     {
-        if (!_fixture.Log.View.TrySlice(offset, bytesMax, ReadLimit.LogEnd, minOneBatch: true, out var slice))
+        if (!_fixture.Log.View.TrySlice(offset, maxBytes, ReadLimit.LogEnd, minOneBatch: true, out var slice))
         {
             return false;
         }
 
-        Assert.Equal(offset, LogFixture.HeadersOf(LogFixture.BytesOf(slice))[0].BaseOffset);
+        Assert.Equal(offset, LogFixture.ParseHeaders(LogFixture.ReadBytes(slice))[0].BaseOffset);
         return true;
     }
 
     /// <summary>A disk that records residency checks, and returns a configured result. Not thread-safe.</summary>
-    private sealed class AskedDisk : IDisk
+    private sealed class ResidencyRecordingDisk : IDisk
     {
         private readonly FileDisk _inner = new();
 
@@ -99,12 +99,12 @@ public sealed class ResidencyTests : IDisposable
 
         public int Reads { get; set; }
 
-        public List<(long From, int Length)> Asked { get; } = [];
+        public List<(long From, int Length)> CheckedRanges { get; } = [];
 
         public IDiskFile Open(string path, FileOpen mode)
         {
             Reads++;
-            return new AskedFile(this, _inner.Open(path, mode));
+            return new ResidencyRecordingFile(this, _inner.Open(path, mode));
         }
 
         public bool FileExists(string path) => _inner.FileExists(path);
@@ -123,11 +123,11 @@ public sealed class ResidencyTests : IDisposable
 
         public void SyncDirectory(string path) => _inner.SyncDirectory(path);
 
-        public (long FreeBytes, long TotalBytes) Space(string path) => _inner.Space(path);
+        public (long FreeBytes, long TotalBytes) GetSpace(string path) => _inner.GetSpace(path);
 
         public IDisposable? TryLock(string path) => _inner.TryLock(path);
 
-        private sealed class AskedFile(AskedDisk disk, IDiskFile inner) : IDiskFile
+        private sealed class ResidencyRecordingFile(ResidencyRecordingDisk disk, IDiskFile inner) : IDiskFile
         {
             public string Path => inner.Path;
 
@@ -141,7 +141,7 @@ public sealed class ResidencyTests : IDisposable
 
             bool IDiskFile.IsResident(long position, int length)
             {
-                disk.Asked.Add((position, length));
+                disk.CheckedRanges.Add((position, length));
                 return !disk.IsCold;
             }
 

@@ -70,7 +70,7 @@ public sealed class RetentionTests : IDisposable
         Apply()!.Rename();
         Assert.Equal(9, _fixture.Log.View.LogStartOffset);
         Assert.Equal(9, LogFixture.ReadAll(_fixture.Log.View, 9).Select(h => h.BaseOffset).First(o => o >= 9));
-        Assert.False(File.Exists(_fixture.PathOf(0, ".log")));
+        Assert.False(File.Exists(_fixture.GetPath(0, ".log")));
     }
 
     [Fact]
@@ -83,7 +83,7 @@ public sealed class RetentionTests : IDisposable
         var job = Apply()!;
         job.Rename();
         job.Remove();
-        Assert.Equal(0, LogFixture.HeadersOf(LogFixture.BytesOf(slice))[0].BaseOffset);
+        Assert.Equal(0, LogFixture.ParseHeaders(LogFixture.ReadBytes(slice))[0].BaseOffset);
         var stale = old.Slice(0, 1 << 20, ReadLimit.LogEnd, true);
         Assert.True(stale.IsStale);
         Assert.Equal(ErrorCode.OffsetOutOfRange, stale.ErrorCode);
@@ -102,7 +102,7 @@ public sealed class RetentionTests : IDisposable
         Assert.Empty(Directory.GetFiles(_fixture.Directory, "*.deleted"));
     }
 
-    private RetentionPlan? Plan() => RetentionPlan.Make(_fixture.Log.View, _fixture.Config, _fixture.NowMs);
+    private RetentionPlan? Plan() => RetentionPlan.Create(_fixture.Log.View, _fixture.Config, _fixture.NowMs);
 
     private DeleteJob? Apply() => Plan() is { } plan ? _fixture.Log.Delete(plan, _fixture.NowMs) : null;
 

@@ -13,22 +13,22 @@ public sealed class RewindTests
     [Theory, InlineData(0), InlineData(40), InlineData(100_000)]
     public void Append_to_a_full_disk_is_rolled_back(int bytesThrough)
     {
-        var disk = new FaultyDisk(new FileDisk()) { BytesThrough = bytesThrough };
+        var disk = new FaultyDisk(new FileDisk()) { PartialWriteBytes = bytesThrough };
         using var fixture = new LogFixture { Disk = disk };
         fixture.Append(3, Producer(0));
-        var length = new FileInfo(fixture.PathOf(0, ".log")).Length;
-        disk.Before = (call, path) => Refuse(call == "write", path);
+        var length = new FileInfo(fixture.GetPath(0, ".log")).Length;
+        disk.Before = (call, path) => FailIf(call == "write", path);
         Assert.Throws<DiskFullException>(() => fixture.Append(2, Producer(3)));
-        Assert.True(fixture.Log.IsBroken);
+        Assert.True(fixture.Log.IsFailed);
 
         disk.Before = null;
         fixture.Log.Rewind();
-        Assert.Equal((3L, length), (fixture.Log.LogEndOffset, new FileInfo(fixture.PathOf(0, ".log")).Length));
+        Assert.Equal((3L, length), (fixture.Log.LogEndOffset, new FileInfo(fixture.GetPath(0, ".log")).Length));
 
         // The producer may resend the failed batch, but may not skip it.
         Assert.Equal(ErrorCode.OutOfOrderSequenceNumber, fixture.Append(1, Producer(5)).ErrorCode);
-        Assert.Equal((ErrorCode.None, 3L), Of(fixture.Append(2, Producer(3))));
-        Assert.Equal((ErrorCode.None, 3L), Of(fixture.Append(2, Producer(3))));
+        Assert.Equal((ErrorCode.None, 3L), GetOutcome(fixture.Append(2, Producer(3))));
+        Assert.Equal((ErrorCode.None, 3L), GetOutcome(fixture.Append(2, Producer(3))));
         Assert.Equal([3, 2], LogFixture.ReadAll(fixture.Log.View, 0).Select(h => h.RecordCount));
         fixture.ReopenAfterCrash();
         Assert.Equal([3, 2], LogFixture.ReadAll(fixture.Log.View, 0).Select(h => h.RecordCount));
@@ -43,7 +43,7 @@ public sealed class RewindTests
             Disk = disk, Config = LogConfig.Default with { SegmentBytes = 550, Preallocate = preallocates },
         };
         fixture.Append(3);
-        disk.Before = (now, path) => Refuse(now == call && path.EndsWith("3.log", StringComparison.Ordinal), path);
+        disk.Before = (now, path) => FailIf(now == call && path.EndsWith("3.log", StringComparison.Ordinal), path);
         Assert.Throws<DiskFullException>(() => fixture.Append(2, valueBytes: 200));
         disk.Before = null;
         fixture.Log.Rewind();
@@ -61,11 +61,11 @@ public sealed class RewindTests
 
     private static BatchOptions Producer(int sequence) => new() { ProducerId = 7, ProducerEpoch = 0, BaseSequence = sequence };
 
-    private static (ErrorCode Error, long Offset) Of(AppendResult result) => (result.ErrorCode, result.BaseOffset);
+    private static (ErrorCode Error, long Offset) GetOutcome(AppendResult result) => (result.ErrorCode, result.BaseOffset);
 
-    private static void Refuse(bool now, string path)
+    private static void FailIf(bool condition, string path)
     {
-        if (now)
+        if (condition)
         {
             throw new DiskFullException($"write {path}: ENOSPC", 28);
         }

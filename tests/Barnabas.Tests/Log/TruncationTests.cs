@@ -37,12 +37,12 @@ public sealed class TruncationTests : IDisposable
     {
         _fixture.Append(3);
         _fixture.Log.Close();
-        var path = _fixture.PathOf(0, ".log");
+        var path = _fixture.GetPath(0, ".log");
         var bytes = File.ReadAllBytes(path);
 
         // Pretend that no segment was listed, so that the log restarts at its first offset.
-        var refused = Assert.Throws<IOException>(() => Truncation.StartOver(_fixture.Disk, _fixture.Directory, ([], 0), 0, 1));
-        Assert.Contains(path, refused.Message);
+        var exception = Assert.Throws<IOException>(() => Truncation.Restart(_fixture.Disk, _fixture.Directory, ([], 0), 0, 1));
+        Assert.Contains(path, exception.Message);
         Assert.Equal(bytes, File.ReadAllBytes(path));
     }
 
@@ -124,7 +124,7 @@ public sealed class TruncationTests : IDisposable
         _fixture.Append(1);
         _fixture.ReopenClean();
         _fixture.Log.TruncateTo(2);
-        var aborted = _fixture.Log.View.AbortedBetween(0, 2).Single();
+        var aborted = _fixture.Log.View.GetAbortedTransactions(0, 2).Single();
         Assert.Equal((9L, 0L, 1L), (aborted.ProducerId, aborted.FirstOffset, aborted.LastOffset));
     }
 

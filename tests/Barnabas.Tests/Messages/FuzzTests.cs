@@ -15,42 +15,42 @@ public sealed class FuzzTests(ITestOutputHelper output)
 {
     private const int QuickFrames = 100_000;
     private const int AllFrames = 2_000_000;
-    private const int FreeBytes = 64 * 1024;
+    private const int AllowanceBytes = 64 * 1024;
 
     /// <summary>The maximum allocation per byte of a valid message. An empty struct of two bytes becomes an object.</summary>
     private const int ObjectBytesPerByte = 64;
 
     private readonly Dictionary<ApiKey, long> _bodies = [];
     private long _malformed;
-    private long _clean;
-    private double _dearest;
+    private long _decoded;
+    private double _maxAllocationRatio;
 
     [Fact]
-    public void SpoiledFramesAreMalformedOrMessages() => Run(QuickFrames);
+    public void Mutated_frames_decode_or_are_malformed() => Run(QuickFrames);
 
     [Fact, Trait("Category", "Slow")]
-    public void MillionsOfSpoiledFramesAreMalformedOrMessages() => Run(TestSeed.Number("BARNABAS_FUZZ_FRAMES", AllFrames));
+    public void Millions_of_mutated_frames_decode_or_are_malformed() => Run(TestSeed.Number("BARNABAS_FUZZ_FRAMES", AllFrames));
 
     [Fact]
     [Trait("Category", "Slow")]
-    public void SpoiledResponsesAndRecordsAreMalformedOrMessages()
+    public void Mutated_messages_end_at_the_same_position_for_walk_and_reader()
     {
         var random = new Random(TestSeed.Value);
         var mutator = new Mutator(random);
         for (var i = 0; i < QuickFrames; i++)
         {
             var line = GoldenLine.All[random.Next(GoldenLine.All.Count)];
-            var bytes = mutator.Spoil(line.Bytes, 0, GoldenLine.All[random.Next(GoldenLine.All.Count)].Bytes);
+            var bytes = mutator.Mutate(line.Bytes, 0, GoldenLine.All[random.Next(GoldenLine.All.Count)].Bytes);
             var walk = new ByteReader(bytes);
             var reader = new ByteReader(bytes);
-            var walked = Ends(ref walk, (ref ByteReader r) => MessageWalk.Pass(MessageTable.Find(line.Schema)!, ref r, line.Version));
-            var read = Ends(ref reader, (ref ByteReader r) => MessageTable.Read(line.Schema, ref r, line.Version));
+            var walked = GetEndPosition(ref walk, (ref ByteReader r) => MessageValidator.Validate(MessageTable.Find(line.Schema)!, ref r, line.Version));
+            var read = GetEndPosition(ref reader, (ref ByteReader r) => MessageTable.Read(line.Schema, ref r, line.Version));
             Assert.True(walked == read, $"{line.Title}: walked to {walked}, read to {read}: {Convert.ToHexStringLower(bytes)}");
         }
     }
 
     [Fact]
-    public void TheDearestSmallFrameStaysWithinItsBound()
+    public void Most_expensive_small_frame_stays_within_the_allocation_limit()
     {
         // Unknown tags allocate the most per byte: every three bytes need a one-byte array and an entry in a growing list.
         var request = new StreamsGroupHeartbeatRequest
@@ -59,16 +59,16 @@ public sealed class FuzzTests(ITestOutputHelper output)
             UnknownTags = [.. Enumerable.Range(100, 150).Select(tag => new UnknownTag((uint)tag, [1]))],
         };
         var body = MessageCodec.Encode(request, 0);
-        Assert.InRange(body.Length, MessageCodec.TrustedBytes / 2, 2 * MessageCodec.TrustedBytes);
+        Assert.InRange(body.Length, MessageCodec.MaxUnvalidatedBytes / 2, 2 * MessageCodec.MaxUnvalidatedBytes);
         using var writer = new ByteWriter();
         FrameCodec.WriteRequestHeader(writer, ApiKey.StreamsGroupHeartbeat, 0, 1, null);
-        writer.WriteSpan(body.AsSpan(0, Math.Min(body.Length, MessageCodec.TrustedBytes) - 1));
+        writer.WriteSpan(body.AsSpan(0, Math.Min(body.Length, MessageCodec.MaxUnvalidatedBytes) - 1));
         Decode(writer.Written.ToArray());
         Assert.Equal(1, _malformed);
     }
 
     [Fact]
-    public void LargeMalformedFramesCostNothing()
+    public void Large_malformed_frames_stay_within_the_allocation_limit()
     {
         var random = new Random(TestSeed.Value);
         foreach (var key in new[] { ApiKey.Metadata, ApiKey.OffsetCommit, ApiKey.CreateTopics, ApiKey.Produce, ApiKey.Fetch })
@@ -89,35 +89,35 @@ public sealed class FuzzTests(ITestOutputHelper output)
     {
         var random = new Random(TestSeed.Value);
         var mutator = new Mutator(random);
-        var sound = SoundFrames(random);
-        foreach (var frame in sound)
+        var valid = CreateValidFrames(random);
+        foreach (var frame in valid)
         {
             Decode(frame.Bytes);
         }
 
-        Assert.Equal(sound.Count, _clean);
+        Assert.Equal(valid.Count, _decoded);
         _bodies.Clear();
-        _clean = 0;
+        _decoded = 0;
         for (var i = 0; i < frames; i++)
         {
-            var (bytes, body) = sound[random.Next(sound.Count)];
-            Decode(mutator.Spoil(bytes, body, sound[random.Next(sound.Count)].Bytes));
+            var (bytes, body) = valid[random.Next(valid.Count)];
+            Decode(mutator.Mutate(bytes, body, valid[random.Next(valid.Count)].Bytes));
         }
 
         var bodies = _bodies.Values.Sum();
-        output.WriteLine($"seed {TestSeed.Value}: {frames} frames, {bodies} reached a body, {_malformed} malformed, {_clean} messages");
-        output.WriteLine($"a message allocated at most {_dearest:F1} times its size");
+        output.WriteLine($"seed {TestSeed.Value}: {frames} frames, {bodies} reached a body, {_malformed} malformed, {_decoded} messages");
+        output.WriteLine($"a message allocated at most {_maxAllocationRatio:F1} times its size");
         output.WriteLine(string.Join(", ", _bodies.OrderBy(api => api.Key).Select(api => $"{api.Key} {api.Value}")));
         Assert.True(bodies >= frames / 2, $"only {bodies} of {frames} reached a body");
         Assert.Equal(ApiTable.All.Length, _bodies.Count);
     }
 
     /// <summary>Returns valid request frames of every API and version, with the offset of each body.</summary>
-    private static List<(byte[] Bytes, int Body)> SoundFrames(Random random)
+    private static List<(byte[] Bytes, int Body)> CreateValidFrames(Random random)
     {
         var frames = new List<(byte[], int)>();
-        var made = new RandomMessage(random);
-        var madeLarge = new RandomMessage(random, arrayMax: 40);
+        var generator = new RandomMessage(random);
+        var largeGenerator = new RandomMessage(random, maxArrayLength: 40);
         foreach (var api in ApiTable.All)
         {
             var schema = ApiTable.RequestSchema(api.Key);
@@ -128,7 +128,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
                     using var writer = new ByteWriter();
                     FrameCodec.WriteRequestHeader(writer, api.Key, version, i, i == 0 ? null : "fuzz");
                     var body = writer.Length;
-                    writer.WriteSpan((i < 9 ? made : madeLarge).Next(schema, version));
+                    writer.WriteSpan((i < 9 ? generator : largeGenerator).Next(schema, version));
                     frames.Add((writer.Written.ToArray(), body));
                 }
             }
@@ -157,11 +157,11 @@ public sealed class FuzzTests(ITestOutputHelper output)
         var allocated = GC.GetAllocatedBytesForCurrentThread() - before;
         if (isMessage)
         {
-            _clean++;
-            _dearest = Math.Max(_dearest, (double)allocated / frame.Length);
+            _decoded++;
+            _maxAllocationRatio = Math.Max(_maxAllocationRatio, (double)allocated / frame.Length);
         }
 
-        var allowed = (isMessage ? ObjectBytesPerByte : 4) * (long)frame.Length + FreeBytes;
+        var allowed = (isMessage ? ObjectBytesPerByte : 4) * (long)frame.Length + AllowanceBytes;
         Assert.True(allocated <= allowed, $"seed {TestSeed.Value}: {allocated} bytes for {Convert.ToHexStringLower(frame)}");
     }
 
@@ -193,7 +193,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
     private delegate void Reading(ref ByteReader reader);
 
     /// <summary>Returns the position after reading, or -1 if the bytes are malformed.</summary>
-    private static int Ends(ref ByteReader reader, Reading read)
+    private static int GetEndPosition(ref ByteReader reader, Reading read)
     {
         try
         {

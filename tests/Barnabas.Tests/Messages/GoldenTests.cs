@@ -9,18 +9,18 @@ namespace Barnabas.Tests.Messages;
 public sealed class GoldenTests
 {
     [Fact]
-    public void EveryMessageAndVersionIsThere()
+    public void Every_message_and_version_has_a_golden_line()
     {
-        var there = GoldenLine.All.Select(line => (line.Schema, line.Version)).ToHashSet();
+        var present = GoldenLine.All.Select(line => (line.Schema, line.Version)).ToHashSet();
         var known = MessageTable.Names.SelectMany(
             name => Enumerable.Range(MessageTable.Find(name)!.Versions.Lowest,
                 MessageTable.Find(name)!.Versions.Highest - MessageTable.Find(name)!.Versions.Lowest + 1).Select(v => (name, (short)v)));
-        Assert.Equal(known.Order(), there.Order());
+        Assert.Equal(known.Order(), present.Order());
         Assert.Equal(2232, GoldenLine.All.Count);
     }
 
     [Fact]
-    public void BytesAreReadAndWrittenAgainTheSame() => GoldenLine.ForEach(line =>
+    public void Golden_bytes_round_trip() => GoldenLine.ForEach(line =>
     {
         var reader = new ByteReader(line.Bytes);
         var message = MessageTable.Read(line.Schema, ref reader, line.Version);
@@ -29,7 +29,7 @@ public sealed class GoldenTests
     });
 
     [Fact]
-    public void ANewObjectIsTheMinimalMessage() => GoldenLine.ForEach(line =>
+    public void New_object_encodes_as_the_minimal_message() => GoldenLine.ForEach(line =>
     {
         if (line.Form == "minimal")
         {
@@ -40,33 +40,33 @@ public sealed class GoldenTests
     });
 
     [Fact]
-    public void TheWalkEndsWhereTheMessageEnds() => GoldenLine.ForEach(line =>
+    public void Walk_consumes_the_whole_message() => GoldenLine.ForEach(line =>
     {
         var reader = new ByteReader(line.Bytes);
-        MessageWalk.Pass(MessageTable.Find(line.Schema)!, ref reader, line.Version);
+        MessageValidator.Validate(MessageTable.Find(line.Schema)!, ref reader, line.Version);
         Assert.Equal(0, reader.Remaining);
     });
 
     [Fact]
     [Trait("Category", "Slow")]
-    public void EveryShorterFrameIsMalformedForWalkAndReaderAlike() => GoldenLine.ForEach(line =>
+    public void Truncated_message_is_malformed_for_walk_and_reader() => GoldenLine.ForEach(line =>
     {
         for (var length = 0; length < line.Bytes.Length; length++)
         {
-            var cut = line.Bytes.AsSpan(0, length).ToArray();
-            var byWalk = Throws(() => MessageWalkOf(line, cut));
-            Assert.Equal(byWalk, Throws(() => ReadOf(line, cut)));
+            var truncated = line.Bytes.AsSpan(0, length).ToArray();
+            var byWalk = Throws(() => Walk(line, truncated));
+            Assert.Equal(byWalk, Throws(() => Read(line, truncated)));
             Assert.True(byWalk, $"{length} of {line.Bytes.Length} bytes");
         }
     });
 
-    private static void MessageWalkOf(GoldenLine line, byte[] bytes)
+    private static void Walk(GoldenLine line, byte[] bytes)
     {
         var reader = new ByteReader(bytes);
-        MessageWalk.Pass(MessageTable.Find(line.Schema)!, ref reader, line.Version);
+        MessageValidator.Validate(MessageTable.Find(line.Schema)!, ref reader, line.Version);
     }
 
-    private static void ReadOf(GoldenLine line, byte[] bytes)
+    private static void Read(GoldenLine line, byte[] bytes)
     {
         var reader = new ByteReader(bytes);
         MessageTable.Read(line.Schema, ref reader, line.Version);

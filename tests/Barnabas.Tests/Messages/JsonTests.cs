@@ -8,7 +8,7 @@ namespace Barnabas.Tests.Messages;
 public sealed class JsonTests
 {
     [Fact]
-    public void EveryGoldenLineHasKafkasJsonForm() => GoldenLine.ForEach(line =>
+    public void Golden_bytes_convert_to_Kafka_JSON() => GoldenLine.ForEach(line =>
     {
         using var stream = new MemoryStream();
         using (var json = new Utf8JsonWriter(stream))
@@ -21,7 +21,7 @@ public sealed class JsonTests
     });
 
     [Fact]
-    public void EveryGoldenLineIsEncodedFromJson() => GoldenLine.ForEach(line =>
+    public void Golden_JSON_encodes_to_the_golden_bytes() => GoldenLine.ForEach(line =>
     {
         using var writer = new ByteWriter();
         MessageJson.Encode(writer, MessageTable.Find(line.Schema)!, line.Json, line.Version);
@@ -29,7 +29,7 @@ public sealed class JsonTests
     });
 
     [Fact]
-    public void AnEmptyObjectIsTheMinimalMessage() => GoldenLine.ForEach(line =>
+    public void Empty_JSON_object_encodes_as_the_minimal_message() => GoldenLine.ForEach(line =>
     {
         if (line.Form == "minimal")
         {
@@ -44,7 +44,7 @@ public sealed class JsonTests
     [InlineData("""{"topics": [{"name": null}]}""")]
     [InlineData("""{"topics": 3}""")]
     [InlineData("""{"allowAutoTopicCreation": true}""")]
-    public void WhatTheVersionDoesNotKnowIsRefused(string text)
+    public void JSON_that_does_not_fit_the_version_is_rejected(string text)
     {
         using var writer = new ByteWriter();
         var json = JsonDocument.Parse(text).RootElement;
@@ -52,10 +52,10 @@ public sealed class JsonTests
     }
 
     [Fact]
-    public void TextAndMessageTurnIntoEachOther()
+    public void Message_round_trips_through_JSON_text()
     {
         var request = new MetadataRequest { Topics = [new() { Name = "träume" }], AllowAutoTopicCreation = false };
-        var text = MessageJson.Text(request, 9);
+        var text = MessageJson.ToJson(request, 9);
         var again = MessageJson.Decode<MetadataRequest>(JsonDocument.Parse(text).RootElement, 9);
         Assert.Equal("träume", again.Topics![0].Name);
         Assert.False(again.AllowAutoTopicCreation);

@@ -5,23 +5,23 @@ namespace Barnabas.Tests.Messages;
 /// <summary>Mutates frames by flipping bits, changing lengths, truncating, repeating, and splicing in parts of other frames.</summary>
 internal sealed class Mutator(Random random)
 {
-    private static readonly byte[] Odd = [0, 1, 0x7F, 0x80, 0xFE, 0xFF];
+    private static readonly byte[] BoundaryBytes = [0, 1, 0x7F, 0x80, 0xFE, 0xFF];
     private static readonly int[] Lengths = [-2, -1, 0, 1, 0x7FFF, 0x10000, 0x00FFFFFF, int.MaxValue, int.MinValue];
 
     /// <summary>Returns a mutated copy of <paramref name="frame"/>. Bytes before <paramref name="from"/> are rarely changed.</summary>
-    public byte[] Spoil(byte[] frame, int from, byte[] other)
+    public byte[] Mutate(byte[] frame, int from, byte[] other)
     {
-        var spoiled = (byte[])frame.Clone();
+        var mutated = (byte[])frame.Clone();
         for (var times = 1 + random.Next(3); times > 0; times--)
         {
-            var begin = random.Next(20) == 0 ? 0 : Math.Min(from, spoiled.Length);
-            spoiled = Once(spoiled, begin + random.Next(spoiled.Length - begin + 1), other);
+            var begin = random.Next(20) == 0 ? 0 : Math.Min(from, mutated.Length);
+            mutated = MutateOnce(mutated, begin + random.Next(mutated.Length - begin + 1), other);
         }
 
-        return spoiled;
+        return mutated;
     }
 
-    private byte[] Once(byte[] frame, int at, byte[] other)
+    private byte[] MutateOnce(byte[] frame, int at, byte[] other)
     {
         var left = frame.Length - at;
         switch (random.Next(9))
@@ -30,7 +30,7 @@ internal sealed class Mutator(Random random)
                 frame[at] ^= (byte)(1 << random.Next(8));
                 return frame;
             case 1 when left > 0:
-                frame[at] = Odd[random.Next(Odd.Length)];
+                frame[at] = BoundaryBytes[random.Next(BoundaryBytes.Length)];
                 return frame;
             case 2 when left >= 4:
                 BinaryPrimitives.WriteInt32BigEndian(frame.AsSpan(at), Lengths[random.Next(Lengths.Length)]);

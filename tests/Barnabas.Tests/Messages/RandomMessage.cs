@@ -9,8 +9,8 @@ namespace Barnabas.Tests.Messages;
 /// Generates random messages from their schemas, directly as bytes, with boundary numbers, unusual strings, nulls, tags and short arrays.
 /// </summary>
 /// <param name="random">The source of randomness.</param>
-/// <param name="arrayMax">The maximum length of a top-level array. Nested arrays are shorter.</param>
-internal sealed class RandomMessage(Random random, int arrayMax = 3)
+/// <param name="maxArrayLength">The maximum length of a top-level array. Nested arrays are shorter.</param>
+internal sealed class RandomMessage(Random random, int maxArrayLength = 3)
 {
     private static readonly string[] Pieces = ["a", "topic-", "é", "\"", "\\", "\n", "日本", "🐘", "0", " ", "\u0001"];
 
@@ -64,7 +64,7 @@ internal sealed class RandomMessage(Random random, int arrayMax = 3)
         }
         else if (field.IsArray)
         {
-            var count = random.Next(depth > 2 ? 2 : depth > 0 ? 4 : arrayMax + 1);
+            var count = random.Next(depth > 2 ? 2 : depth > 0 ? 4 : maxArrayLength + 1);
             Codec.WriteCount(w, count, f);
             for (var i = 0; i < count; i++)
             {

@@ -15,42 +15,42 @@ public sealed class RandomMessageTests
     private const int PerVersion = 100;
 
     [Fact]
-    public void ObjectsWalkAndJsonAgreeOnRandomMessages()
+    public void Objects_walk_and_JSON_agree_on_random_messages()
     {
-        var made = new RandomMessage(new Random(TestSeed.Value));
+        var generator = new RandomMessage(new Random(TestSeed.Value));
         foreach (var (name, version) in EveryVersion())
         {
             for (var i = 0; i < 5; i++)
             {
-                var bytes = Written(name, version, made, out var title);
-                Assert.True(bytes.AsSpan().SequenceEqual(Again(name, version, bytes)), title);
+                var bytes = Generate(name, version, generator, out var title);
+                Assert.True(bytes.AsSpan().SequenceEqual(Reencode(name, version, bytes)), title);
                 using var writer = new ByteWriter();
                 MessageJson.Encode(writer, MessageTable.Find(name)!, Json(name, version, bytes), version);
                 Assert.True(bytes.AsSpan().SequenceEqual(writer.Written), title);
                 var walk = new ByteReader(bytes);
-                MessageWalk.Pass(MessageTable.Find(name)!, ref walk, version);
+                MessageValidator.Validate(MessageTable.Find(name)!, ref walk, version);
                 Assert.Equal(0, walk.Remaining);
             }
         }
     }
 
     [Fact]
-    public void ViewsAndObjectsAgreeOnRandomMessages()
+    public void Views_and_objects_agree_on_random_messages()
     {
-        var made = new RandomMessage(new Random(TestSeed.Value));
+        var generator = new RandomMessage(new Random(TestSeed.Value));
         string[] viewed = ["ProduceRequest", "FetchRequest", "ProduceResponse", "FetchResponse"];
         foreach (var (name, version) in EveryVersion().Where(message => viewed.Contains(message.Name)))
         {
             for (var i = 0; i < PerVersion; i++)
             {
-                var bytes = Written(name, version, made, out var title);
-                Assert.True(bytes.AsSpan().SequenceEqual(ThroughViews(name, version, bytes)), title);
+                var bytes = Generate(name, version, generator, out var title);
+                Assert.True(bytes.AsSpan().SequenceEqual(ReencodeThroughViews(name, version, bytes)), title);
             }
         }
     }
 
-    [PeerFact(Need.Peer, Need.Tools), Trait("Category", "Slow")]
-    public void KafkasOwnClassesAgreeWithEveryRandomMessage()
+    [PeerFact(Need.Kafka, Need.Tools), Trait("Category", "Slow")]
+    public void Kafka_classes_agree_on_random_messages()
     {
         var start = new ProcessStartInfo("java")
         {
@@ -61,26 +61,26 @@ public sealed class RandomMessageTests
         start.ArgumentList.Add(ApacheKafka.ClassPath44);
         start.ArgumentList.Add(SharedTools.At("wirelab/wirelab/java/Golden.java"));
         start.ArgumentList.Add("check");
-        using var judge = Programs.Start(start);
-        var verdict = judge.StandardOutput.ReadToEndAsync();
-        var complaints = judge.StandardError.ReadToEndAsync();
+        using var checker = Programs.Start(start);
+        var output = checker.StandardOutput.ReadToEndAsync();
+        var errors = checker.StandardError.ReadToEndAsync();
         var lines = 0;
-        var made = new RandomMessage(new Random(TestSeed.Value));
+        var generator = new RandomMessage(new Random(TestSeed.Value));
         foreach (var (name, version) in EveryVersion())
         {
             for (var i = 0; i < PerVersion; i++, lines++)
             {
-                var bytes = Written(name, version, made, out _);
-                judge.StandardInput.Write($$"""{"schema":"{{name}}","version":{{version}},"form":"random",""");
-                judge.StandardInput.WriteLine($"\"hex\":\"{Convert.ToHexStringLower(bytes)}\",\"json\":{Json(name, version, bytes)}}}");
+                var bytes = Generate(name, version, generator, out _);
+                checker.StandardInput.Write($$"""{"schema":"{{name}}","version":{{version}},"form":"random",""");
+                checker.StandardInput.WriteLine($"\"hex\":\"{Convert.ToHexStringLower(bytes)}\",\"json\":{Json(name, version, bytes)}}}");
             }
         }
 
-        judge.StandardInput.Close();
-        judge.WaitForExit();
-        var said = verdict.Result.TrimEnd().Split('\n');
-        Assert.True(judge.ExitCode == 0, $"seed {TestSeed.Value}: {string.Join('\n', said.Take(5))}\n{said[^1]}\n{complaints.Result}");
-        Assert.Equal($"{lines} lines agree with Kafka, 0 do not", said[^1]);
+        checker.StandardInput.Close();
+        checker.WaitForExit();
+        var outputLines = output.Result.TrimEnd().Split('\n');
+        Assert.True(checker.ExitCode == 0, $"seed {TestSeed.Value}: {string.Join('\n', outputLines.Take(5))}\n{outputLines[^1]}\n{errors.Result}");
+        Assert.Equal($"{lines} lines agree with Kafka, 0 do not", outputLines[^1]);
     }
 
     private static IEnumerable<(string Name, short Version)> EveryVersion() =>
@@ -90,14 +90,14 @@ public sealed class RandomMessageTests
         select (name, (short)version);
 
     /// <summary>Generates a random message, and normalizes it by decoding and encoding it.</summary>
-    private static byte[] Written(string name, short version, RandomMessage made, out string title)
+    private static byte[] Generate(string name, short version, RandomMessage generator, out string title)
     {
-        var raw = made.Next(MessageTable.Find(name)!, version);
+        var raw = generator.Next(MessageTable.Find(name)!, version);
         title = $"{name} v{version}, seed {TestSeed.Value}: {Convert.ToHexStringLower(raw)}";
-        return Again(name, version, raw);
+        return Reencode(name, version, raw);
     }
 
-    private static byte[] Again(string name, short version, byte[] bytes)
+    private static byte[] Reencode(string name, short version, byte[] bytes)
     {
         var reader = new ByteReader(bytes);
         var message = MessageTable.Read(name, ref reader, version);
@@ -116,17 +116,17 @@ public sealed class RandomMessageTests
         return JsonDocument.Parse(stream.ToArray()).RootElement;
     }
 
-    private static byte[] ThroughViews(string name, short version, byte[] bytes)
+    private static byte[] ReencodeThroughViews(string name, short version, byte[] bytes)
     {
         using var writer = new ByteWriter();
         switch (name)
         {
             case "ProduceRequest":
-                return MessageCodec.Encode(ViewObjects.Of(ProduceRequestView.Parse(bytes, 0, version), bytes), version);
+                return MessageCodec.Encode(ViewObjects.ToRequest(ProduceRequestView.Parse(bytes, 0, version), bytes), version);
             case "FetchRequest":
-                return MessageCodec.Encode(ViewObjects.Of(FetchRequestView.Parse(bytes, 0, version)), version);
+                return MessageCodec.Encode(ViewObjects.ToRequest(FetchRequestView.Parse(bytes, 0, version)), version);
             case "FetchResponse":
-                return ViewObjects.Written(MessageCodec.Decode<FetchResponse>(bytes, version), version);
+                return ViewObjects.Serialize(MessageCodec.Decode<FetchResponse>(bytes, version), version);
             default:
                 ViewObjects.Write(writer, MessageCodec.Decode<ProduceResponse>(bytes, version), version);
                 return writer.Written.ToArray();

@@ -8,7 +8,7 @@ namespace Barnabas.Tests.Messages;
 public sealed class RequestDecoderTests
 {
     [Fact]
-    public void EveryGoldenRequestComesBackFromItsFrame() => GoldenLine.ForEach(line =>
+    public void Golden_requests_round_trip_through_a_frame() => GoldenLine.ForEach(line =>
     {
         if (!line.Schema.EndsWith("Request", StringComparison.Ordinal))
         {
@@ -27,7 +27,7 @@ public sealed class RequestDecoderTests
     });
 
     [Fact]
-    public void AVersionThatDoesNotExistHasNoBody()
+    public void Unknown_version_decodes_without_a_body()
     {
         using var writer = new ByteWriter();
         FrameCodec.WriteRequestHeader(writer, ApiKey.ApiVersions, 99, 5, null);
@@ -42,7 +42,7 @@ public sealed class RequestDecoderTests
     [InlineData(-1)]
     [InlineData(4)]
     [InlineData(95)]
-    public void AnApiThatDoesNotExistIsMalformed(short key)
+    public void Unknown_API_key_is_malformed(short key)
     {
         using var writer = new ByteWriter();
         writer.WriteInt16(key);
@@ -53,7 +53,7 @@ public sealed class RequestDecoderTests
     }
 
     [Fact]
-    public void ApiVersionsAnswersAlwaysWithTheOldHeader()
+    public void ApiVersions_response_always_uses_header_version_0()
     {
         Assert.Equal(0, ApiTable.Get(ApiKey.ApiVersions).ResponseHeaderVersion(4));
         Assert.Equal(2, ApiTable.Get(ApiKey.ApiVersions).RequestHeaderVersion(4));
@@ -62,7 +62,7 @@ public sealed class RequestDecoderTests
     }
 
     [Fact]
-    public void ResponsesTurnIntoFramesAndBack()
+    public void Response_round_trips_through_a_frame()
     {
         using var writer = new ByteWriter();
         FrameCodec.WriteResponse(writer, new MetadataResponse { ControllerId = 3 }, 12, 9);
@@ -71,7 +71,7 @@ public sealed class RequestDecoderTests
     }
 
     [Fact]
-    public void FieldsThatTheVersionLacksAreRefusedUnlessIgnorable()
+    public void Field_missing_from_a_version_is_rejected_unless_ignorable()
     {
         Assert.Throws<UnsupportedVersionException>(() => MessageCodec.Encode(new MetadataRequest { AllowAutoTopicCreation = false }, 3));
         Assert.Throws<UnsupportedVersionException>(() => MessageCodec.Encode(new MetadataRequest { Topics = null }, 0));
@@ -79,7 +79,7 @@ public sealed class RequestDecoderTests
     }
 
     [Fact]
-    public void UnknownTagsAreKept()
+    public void Unknown_tags_are_preserved()
     {
         var request = new MetadataRequest { UnknownTags = [new UnknownTag(3, [1, 2]), new UnknownTag(900, [])] };
         var bytes = MessageCodec.Encode(request, 12);
@@ -89,7 +89,7 @@ public sealed class RequestDecoderTests
     }
 
     [Fact]
-    public void UnknownTagsLieBetweenTheKnownOnes()
+    public void Unknown_tags_coexist_with_known_tags()
     {
         var response = new FetchResponse { NodeEndpoints = [new() { NodeId = 1 }], UnknownTags = [new UnknownTag(7, [9])] };
         var again = MessageCodec.Decode<FetchResponse>(MessageCodec.Encode(response, 16), 16);
@@ -98,14 +98,14 @@ public sealed class RequestDecoderTests
     }
 
     [Fact]
-    public void MillionsOfElementsAndTensOfThousandsOfTagsAreRefused()
+    public void Array_and_tag_counts_beyond_the_limits_are_rejected()
     {
-        var assignment = new ConsumerProtocolAssignment { AssignedPartitions = [new() { Partitions = [.. new int[Codec.ArrayCountMax]] }] };
+        var assignment = new ConsumerProtocolAssignment { AssignedPartitions = [new() { Partitions = [.. new int[Codec.MaxArrayCount]] }] };
         MessageCodec.Decode<ConsumerProtocolAssignment>(MessageCodec.Encode(assignment, 0), 0);
         assignment.AssignedPartitions[0].Partitions.Add(0);
         Assert.Throws<MalformedException>(() => MessageCodec.Decode<ConsumerProtocolAssignment>(MessageCodec.Encode(assignment, 0), 0));
 
-        var tags = Enumerable.Range(0, Codec.TagCountMax).Select(tag => new UnknownTag((uint)tag, []));
+        var tags = Enumerable.Range(0, Codec.MaxTagCount).Select(tag => new UnknownTag((uint)tag, []));
         var request = new MetadataRequest { UnknownTags = [.. tags] };
         MessageCodec.Decode<MetadataRequest>(MessageCodec.Encode(request, 12), 12);
         request.UnknownTags.Add(new UnknownTag(uint.MaxValue, []));

@@ -10,7 +10,7 @@ namespace Barnabas.Tests.Messages;
 /// </summary>
 internal static class ViewObjects
 {
-    public static ProduceRequest Of(ProduceRequestView view, byte[] frame)
+    public static ProduceRequest ToRequest(ProduceRequestView view, byte[] frame)
     {
         var request = new ProduceRequest
         {
@@ -35,7 +35,7 @@ internal static class ViewObjects
         return request;
     }
 
-    public static FetchRequest Of(FetchRequestView view)
+    public static FetchRequest ToRequest(FetchRequestView view)
     {
         var request = new FetchRequest
         {
@@ -89,10 +89,10 @@ internal static class ViewObjects
         var pieces = new ProduceResponseWriter(writer, version, response.Responses.Count);
         foreach (var topic in response.Responses)
         {
-            pieces.Topic(Encoding.UTF8.GetBytes(topic.Name), topic.TopicId, topic.PartitionResponses.Count);
+            pieces.BeginTopic(Encoding.UTF8.GetBytes(topic.Name), topic.TopicId, topic.PartitionResponses.Count);
             foreach (var partition in topic.PartitionResponses)
             {
-                pieces.Partition(new ProducedPartition
+                pieces.WritePartition(new ProducedPartition
                 {
                     Index = partition.Index, Error = partition.ErrorCode, BaseOffset = partition.BaseOffset,
                     LogAppendTimeMs = partition.LogAppendTimeMs, LogStartOffset = partition.LogStartOffset,
@@ -106,7 +106,7 @@ internal static class ViewObjects
     }
 
     /// <summary>Returns the response writer's output with the records spliced in at the positions that it reports.</summary>
-    public static byte[] Written(FetchResponse response, short version)
+    public static byte[] Serialize(FetchResponse response, short version)
     {
         using var writer = new ByteWriter();
         var splices = new List<(int Position, byte[] Records)>();
@@ -114,10 +114,10 @@ internal static class ViewObjects
             writer, version, response.ThrottleTimeMs, response.ErrorCode, response.SessionId, response.Responses.Count);
         foreach (var topic in response.Responses)
         {
-            pieces.Topic(Encoding.UTF8.GetBytes(topic.Topic), topic.TopicId, topic.Partitions.Count);
+            pieces.BeginTopic(Encoding.UTF8.GetBytes(topic.Topic), topic.TopicId, topic.Partitions.Count);
             foreach (var partition in topic.Partitions)
             {
-                splices.Add((pieces.Partition(Fetched(partition)), partition.Records ?? []));
+                splices.Add((pieces.WritePartition(ToFetchedPartition(partition)), partition.Records ?? []));
             }
         }
 
@@ -135,7 +135,7 @@ internal static class ViewObjects
         return bytes.ToArray();
     }
 
-    private static FetchedPartition Fetched(FetchResponse.PartitionData partition) => new()
+    private static FetchedPartition ToFetchedPartition(FetchResponse.PartitionData partition) => new()
     {
         Index = partition.PartitionIndex, Error = partition.ErrorCode, HighWatermark = partition.HighWatermark,
         LastStableOffset = partition.LastStableOffset, LogStartOffset = partition.LogStartOffset,

@@ -10,25 +10,25 @@ namespace Barnabas.Tests.Messages;
 public sealed class ViewTests
 {
     [Fact]
-    public void ProduceRequestsReadThroughTheViewAreTheGoldenOnes() => ForEach("ProduceRequest", (bytes, version) =>
+    public void Produce_request_view_matches_the_golden_bytes() => ForEach("ProduceRequest", (bytes, version) =>
     {
         byte[] frame = [1, 2, 3, .. bytes];
         var view = ProduceRequestView.Parse(frame, 3, version);
         Assert.Equal(frame.Length, view.EndOffset);
-        return MessageCodec.Encode(ViewObjects.Of(view, frame), version);
+        return MessageCodec.Encode(ViewObjects.ToRequest(view, frame), version);
     });
 
     [Fact]
-    public void FetchRequestsReadThroughTheViewAreTheGoldenOnes() => ForEach("FetchRequest", (bytes, version) =>
+    public void Fetch_request_view_matches_the_golden_bytes() => ForEach("FetchRequest", (bytes, version) =>
     {
         byte[] frame = [1, 2, 3, .. bytes];
         var view = FetchRequestView.Parse(frame, 3, version);
         Assert.Equal(frame.Length, view.EndOffset);
-        return MessageCodec.Encode(ViewObjects.Of(view), version);
+        return MessageCodec.Encode(ViewObjects.ToRequest(view), version);
     });
 
     [Fact]
-    public void ProduceResponsesWrittenPieceByPieceAreTheGoldenOnes() => ForEach("ProduceResponse", (bytes, version) =>
+    public void Produce_response_writer_matches_the_golden_bytes() => ForEach("ProduceResponse", (bytes, version) =>
     {
         using var writer = new ByteWriter();
         ViewObjects.Write(writer, MessageCodec.Decode<ProduceResponse>(bytes, version), version);
@@ -36,28 +36,28 @@ public sealed class ViewTests
     });
 
     [Fact]
-    public void FetchResponsesWrittenPieceByPieceAreTheGoldenOnes() => ForEach("FetchResponse", (bytes, version) =>
-        ViewObjects.Written(MessageCodec.Decode<FetchResponse>(bytes, version), version));
+    public void Fetch_response_writer_matches_the_golden_bytes() => ForEach("FetchResponse", (bytes, version) =>
+        ViewObjects.Serialize(MessageCodec.Decode<FetchResponse>(bytes, version), version));
 
     [Fact]
-    public void EveryShorterFrameIsMalformed()
+    public void Truncated_request_is_malformed()
     {
         foreach (var line in GoldenLine.All)
         {
             for (var length = 0; length < line.Bytes.Length && line.Schema is "ProduceRequest" or "FetchRequest"; length++)
             {
-                var cut = line.Bytes[..length];
+                var truncated = line.Bytes[..length];
                 Assert.Throws<MalformedException>(() =>
                 {
                     _ = line.Schema == "ProduceRequest"
-                        ? ProduceRequestView.Parse(cut, 0, line.Version).EndOffset : FetchRequestView.Parse(cut, 0, line.Version).EndOffset;
+                        ? ProduceRequestView.Parse(truncated, 0, line.Version).EndOffset : FetchRequestView.Parse(truncated, 0, line.Version).EndOffset;
                 });
             }
         }
     }
 
     [Fact]
-    public void ATopicThatIsLeftEarlyIsPassedOver()
+    public void Cursor_skips_the_unread_partitions_of_a_topic()
     {
         var request = new ProduceRequest
         {
@@ -81,7 +81,7 @@ public sealed class ViewTests
     }
 
     [Fact]
-    public void ViewsAllocateNothing()
+    public void Views_allocate_nothing()
     {
         var produce = GoldenLine.All.Single(line => line is { Schema: "ProduceRequest", Version: 13, Form: "full" }).Bytes;
         var fetch = GoldenLine.All.Single(line => line is { Schema: "FetchRequest", Version: 18, Form: "full" }).Bytes;
@@ -96,12 +96,12 @@ public sealed class ViewTests
         Assert.Equal(0, GC.GetAllocatedBytesForCurrentThread() - before);
     }
 
-    private static void ForEach(string schema, Func<byte[], short, byte[]> again)
+    private static void ForEach(string schema, Func<byte[], short, byte[]> reencode)
     {
         var lines = 0;
         foreach (var line in GoldenLine.All.Where(line => line.Schema == schema))
         {
-            Assert.True(line.Bytes.AsSpan().SequenceEqual(again(line.Bytes, line.Version)), line.Title);
+            Assert.True(line.Bytes.AsSpan().SequenceEqual(reencode(line.Bytes, line.Version)), line.Title);
             lines++;
         }
 

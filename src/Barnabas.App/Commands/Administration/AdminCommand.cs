@@ -12,11 +12,11 @@ namespace Barnabas.App.Commands.Administration;
 /// <summary>Options and helpers that the commands with an admin client share. Stateless.</summary>
 internal static class AdminCommand
 {
-    private const int CallMsMax = 30_000;
+    private const int CallTimeoutMs = 30_000;
 
     /// <summary>Creates a command whose action receives an admin client.</summary>
-    public static Command New(
-        string name, string description, IEnumerable<Symbol> symbols, Func<Admin, ParseResult, CancellationToken, Task> does,
+    public static Command Create(
+        string name, string description, IEnumerable<Symbol> symbols, Func<Admin, ParseResult, CancellationToken, Task> action,
         ClientKinds kinds = ClientKinds.AdminOnly)
     {
         var command = new Command(name, description);
@@ -32,13 +32,13 @@ internal static class AdminCommand
             }
         }
 
-        ClusterFlags.Shared.AddTo(command, kinds);
-        command.Does(async (parsed, cancel) =>
+        ConnectionOptions.Shared.AddTo(command, kinds);
+        command.SetCheckedAction(async (parsed, cancellationToken) =>
         {
-            var admin = await NewAdminAsync(parsed, cancel).ConfigureAwait(false);
+            var admin = await CreateAdminAsync(parsed, cancellationToken).ConfigureAwait(false);
             await using (admin.ConfigureAwait(false))
             {
-                await does(admin, parsed, cancel).ConfigureAwait(false);
+                await action(admin, parsed, cancellationToken).ConfigureAwait(false);
             }
 
             return 0;
@@ -47,31 +47,31 @@ internal static class AdminCommand
     }
 
     /// <summary>Creates an admin client for the cluster that the options select.</summary>
-    public static async Task<Admin> NewAdminAsync(ParseResult parsed, CancellationToken cancel)
+    public static async Task<Admin> CreateAdminAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        var options = await ClusterFlags.Shared.ReadAsync(parsed, new AdminOptions { CallTimeoutMs = CallMsMax }, cancel)
+        var options = await ConnectionOptions.Shared.ReadAsync(parsed, new AdminOptions { CallTimeoutMs = CallTimeoutMs }, cancellationToken)
             .ConfigureAwait(false);
         return new Admin(options);
     }
 
     /// <summary>Returns the configuration of a running broker, without sensitive values.</summary>
-    public static async Task<IReadOnlyDictionary<string, string>> BrokerSettingsAsync(Admin admin, CancellationToken cancel)
+    public static async Task<IReadOnlyDictionary<string, string>> GetBrokerConfigAsync(Admin admin, CancellationToken cancellationToken)
     {
-        var brokers = (await admin.Cluster.DescribeAsync(cancel).ConfigureAwait(false)).Brokers;
-        var config = await admin.Configs.DescribeAsync(ConfigResource.Broker(brokers.First(broker => !broker.IsFenced).Id), cancel).ConfigureAwait(false);
+        var brokers = (await admin.Cluster.DescribeAsync(cancellationToken).ConfigureAwait(false)).Brokers;
+        var config = await admin.Configs.DescribeAsync(ConfigResource.Broker(brokers.First(broker => !broker.IsFenced).Id), cancellationToken).ConfigureAwait(false);
         return config.Where(entry => entry.Value is not null).ToDictionary(entry => entry.Name, entry => entry.Value!, StringComparer.Ordinal);
     }
 
     /// <summary>The option for the format of a table.</summary>
-    public static Option<string?> Format() =>
-        new Option<string?>("--output", "-o") { Description = Table.Formats, HelpName = "FORMAT" }.OneOf("table", "json", "jsonl");
+    public static Option<string?> CreateFormatOption() =>
+        new Option<string?>("--output", "-o") { Description = Table.FormatHelp, HelpName = "FORMAT" }.OneOf("table", "json", "jsonl");
 
     /// <summary>The option for the partition count of a new topic.</summary>
-    public static Option<int?> Partitions() =>
+    public static Option<int?> CreatePartitionsOption() =>
         new Option<int?>("--partitions", "-p") { Description = "The number of partitions. Default: the broker's num.partitions" }.AtLeast(-1);
 
     /// <summary>The option for the replication factor of a new topic.</summary>
-    public static Option<int?> Replicas() => new Option<int?>("--replicas", "-r", "--replication-factor")
+    public static Option<int?> CreateReplicasOption() => new Option<int?>("--replicas", "-r", "--replication-factor")
     {
         Description = "The replication factor. Default: the broker's default.replication.factor",
     }.AtLeast(-1, short.MaxValue);
@@ -80,7 +80,7 @@ internal static class AdminCommand
     /// <param name="name">The name of the option.</param>
     /// <param name="description">Its purpose.</param>
     /// <param name="isShort">True to omit the forms, because another option of the command lists them.</param>
-    public static Option<string?> Position(string name, string description, bool isShort = false)
+    public static Option<string?> CreatePositionOption(string name, string description, bool isShort = false)
     {
         var option = new Option<string?>(name)
         {
@@ -94,16 +94,16 @@ internal static class AdminCommand
     /// <summary>Returns the offsets of a position in some partitions.</summary>
     public static Task<IReadOnlyDictionary<TopicPartition, long>> FindOffsetsAsync(
         Admin admin, ParseResult parsed, RecordPosition position, TopicPartition[] partitions, CancellationToken cancellationToken) =>
-        position.FindAsync(admin, partitions, ClusterFlags.Shared.GetSettings(parsed).Configure(new ConsumerOptions()), cancellationToken);
+        position.FindAsync(admin, partitions, ConnectionOptions.Shared.GetSettings(parsed).Configure(new ConsumerOptions()), cancellationToken);
 
     /// <summary>The option without which a destructive command only prints its plan.</summary>
-    public static Option<bool> Execute() => new("--execute") { Description = "Apply the change. Default: only show the plan" };
+    public static Option<bool> CreateExecuteOption() => new("--execute") { Description = "Apply the change. Default: only show the plan" };
 
     /// <summary>Prints a plan and the cluster that it applies to. Returns true if the user asked to execute it.</summary>
     public static async Task<bool> ConfirmAsync(
         Admin admin, ParseResult parsed, Table plan, Option<bool> execute, CancellationToken cancellationToken)
     {
-        var settings = ClusterFlags.Shared.GetSettings(parsed);
+        var settings = ConnectionOptions.Shared.GetSettings(parsed);
         var cluster = await admin.Cluster.DescribeAsync(cancellationToken).ConfigureAwait(false);
         Console.Error.WriteLine($"Cluster {cluster.Id} at {settings.Brokers} (from {settings.Origin})");
         Print(plan, null);
@@ -124,6 +124,6 @@ internal static class AdminCommand
 
     /// <summary>Parses <c>KEY=VALUE</c>.</summary>
     /// <exception cref="ArgumentException">The key or the equals sign is missing.</exception>
-    public static KeyValuePair<string, string> Setting(string text) => text.IndexOf('=') is > 0 and var at
-        ? KeyValuePair.Create(text[..at], text[(at + 1)..]) : throw new ArgumentException($"{text}: expected KEY=VALUE");
+    public static KeyValuePair<string, string> ParseSetting(string text) => text.IndexOf('=') is > 0 and var separator
+        ? KeyValuePair.Create(text[..separator], text[(separator + 1)..]) : throw new ArgumentException($"{text}: expected KEY=VALUE");
 }

@@ -16,28 +16,28 @@ internal static class ConfigCommands
     private const string AllBrokers = "all", Forms = "topic NAME, broker ID, broker all or group NAME";
 
     /// <summary>The prefix of per-listener keys. Brokers list these keys only when they are set.</summary>
-    private const string ListenerKeys = "listener.name.";
+    private const string ListenerKeyPrefix = "listener.name.";
 
     /// <summary>Creates the command and its subcommands.</summary>
-    public static Command New() => new("config", "Manage the configuration of topics, brokers and groups") { Get(), Set(), Unset() };
+    public static Command CreateCommand() => new("config", "Manage the configuration of topics, brokers and groups") { Get(), Set(), Unset() };
 
     private static Command Get()
     {
-        var (kind, name, keys) = (Kind(), Name(), new Argument<string[]>("key") { Description = "The keys to show. Default: all keys that are set", Arity = ArgumentArity.ZeroOrMore });
+        var (kind, name, keys) = (CreateKindArgument(), CreateNameArgument(), new Argument<string[]>("key") { Description = "The keys to show. Default: all keys that are set", Arity = ArgumentArity.ZeroOrMore });
         var all = new Option<bool>("--all") { Description = "Include keys that have their default value" };
-        var format = AdminCommand.Format();
-        return AdminCommand.New("get", "Show configuration values and their sources", [kind, name, keys, all, format], async (admin, parsed, cancel) =>
+        var format = AdminCommand.CreateFormatOption();
+        return AdminCommand.Create("get", "Show configuration values and their sources", [kind, name, keys, all, format], async (admin, parsed, cancellationToken) =>
         {
-            var resource = ResourceOf(parsed.GetValue(kind)!, parsed.GetValue(name)!);
-            var settings = await FindAsync(admin, resource, cancel).ConfigureAwait(false);
-            var asked = parsed.GetValue(keys) ?? [];
-            await CheckKeysAsync(admin, resource, settings, asked, cancel).ConfigureAwait(false);
-            var shown = settings.Where(setting => asked.Length > 0 ? asked.Contains(setting.Name)
+            var resource = ParseResource(parsed.GetValue(kind)!, parsed.GetValue(name)!);
+            var settings = await DescribeAsync(admin, resource, cancellationToken).ConfigureAwait(false);
+            var requestedKeys = parsed.GetValue(keys) ?? [];
+            await CheckKeysAsync(admin, resource, settings, requestedKeys, cancellationToken).ConfigureAwait(false);
+            var shown = settings.Where(setting => requestedKeys.Length > 0 ? requestedKeys.Contains(setting.Name)
                 : parsed.GetValue(all) || setting.Source is not ConfigSource.Default).ToList();
             var table = new Table("setting", "value", "source");
-            shown.ForEach(setting => table.Add(setting.Name, setting is { IsSensitive: true, Value: null } ? "(secret)" : setting.Value, NameOf(setting.Source)));
+            shown.ForEach(setting => table.Add(setting.Name, setting is { IsSensitive: true, Value: null } ? "(secret)" : setting.Value, FormatSource(setting.Source)));
             AdminCommand.Print(table, parsed.GetValue(format));
-            if (asked.Length == 0 && settings.Count > shown.Count)
+            if (requestedKeys.Length == 0 && settings.Count > shown.Count)
             {
                 Console.Error.WriteLine($"{settings.Count - shown.Count} other keys have their default values. Use --all to show them.");
             }
@@ -46,44 +46,44 @@ internal static class ConfigCommands
 
     private static Command Set()
     {
-        var (kind, name) = (Kind(), Name());
+        var (kind, name) = (CreateKindArgument(), CreateNameArgument());
         var changes = new Argument<string[]>("key=value") { Description = "The keys and their new values", Arity = ArgumentArity.OneOrMore };
-        return AdminCommand.New("set", "Set configuration keys. The change is persistent and needs no restart", [kind, name, changes], (admin, parsed, cancel) => ChangeAsync(
-            admin, ResourceOf(parsed.GetValue(kind)!, parsed.GetValue(name)!),
-            parsed.GetValue(changes)!.Select(AdminCommand.Setting).Select(pair => KeyValuePair.Create(pair.Key, (string?)pair.Value)), cancel));
+        return AdminCommand.Create("set", "Set configuration keys. The change is persistent and needs no restart", [kind, name, changes], (admin, parsed, cancellationToken) => ChangeAsync(
+            admin, ParseResource(parsed.GetValue(kind)!, parsed.GetValue(name)!),
+            parsed.GetValue(changes)!.Select(AdminCommand.ParseSetting).Select(pair => KeyValuePair.Create(pair.Key, (string?)pair.Value)), cancellationToken));
     }
 
     private static Command Unset()
     {
-        var (kind, name) = (Kind(), Name());
+        var (kind, name) = (CreateKindArgument(), CreateNameArgument());
         var keys = new Argument<string[]>("key") { Description = "The keys to remove", Arity = ArgumentArity.OneOrMore };
-        return AdminCommand.New("unset", "Remove configuration overrides, and show the values that then apply", [kind, name, keys], (admin, parsed, cancel) => ChangeAsync(
-            admin, ResourceOf(parsed.GetValue(kind)!, parsed.GetValue(name)!),
-            parsed.GetValue(keys)!.Select(key => KeyValuePair.Create(key, (string?)null)), cancel));
+        return AdminCommand.Create("unset", "Remove configuration overrides, and show the values that then apply", [kind, name, keys], (admin, parsed, cancellationToken) => ChangeAsync(
+            admin, ParseResource(parsed.GetValue(kind)!, parsed.GetValue(name)!),
+            parsed.GetValue(keys)!.Select(key => KeyValuePair.Create(key, (string?)null)), cancellationToken));
     }
 
-    private static Argument<string> Kind()
+    private static Argument<string> CreateKindArgument()
     {
         var kind = new Argument<string>("kind") { Description = "The resource type: topic, broker or group" };
         kind.CompletionSources.Add("topic", "broker", "group");
         return kind;
     }
 
-    private static Argument<string> Name() => new Argument<string>("name") { Description = "The topic name, the group ID, the broker ID, or 'all' for the cluster-wide default" }
-        .OfTopics(line => HasKind(line, "topic")).OfGroups(line => HasKind(line, "group"));
+    private static Argument<string> CreateNameArgument() => new Argument<string>("name") { Description = "The topic name, the group ID, the broker ID, or 'all' for the cluster-wide default" }
+        .CompleteTopics(line => HasKind(line, "topic")).CompleteGroups(line => HasKind(line, "group"));
 
     private static bool HasKind(ParseResult line, string kind) => line.CommandResult.Command.Arguments[0] is var first
         && line.GetResult(first)?.Tokens is [var word] && word.Value == kind;
 
     /// <summary>Sets settings, or unsets those whose value is null, and prints the old and new values.</summary>
     public static async Task ChangeAsync(
-        Admin admin, ConfigResource resource, IEnumerable<KeyValuePair<string, string?>> changes, CancellationToken cancel)
+        Admin admin, ConfigResource resource, IEnumerable<KeyValuePair<string, string?>> changes, CancellationToken cancellationToken)
     {
         // The last value of a key wins, as in a file.
-        var values = changes.GroupBy(change => change.Key).ToDictionary(same => same.Key, same => same.Last().Value);
-        var before = await FindAsync(admin, resource, cancel).ConfigureAwait(false);
-        await CheckKeysAsync(admin, resource, before, values.Keys, cancel).ConfigureAwait(false);
-        await admin.Configs.SetAsync(resource, values, cancel).ConfigureAwait(false);
+        var values = changes.GroupBy(change => change.Key).ToDictionary(duplicates => duplicates.Key, duplicates => duplicates.Last().Value);
+        var before = await DescribeAsync(admin, resource, cancellationToken).ConfigureAwait(false);
+        await CheckKeysAsync(admin, resource, before, values.Keys, cancellationToken).ConfigureAwait(false);
+        await admin.Configs.SetAsync(resource, values, cancellationToken).ConfigureAwait(false);
         var table = new Table("setting", "from", "to");
         foreach (var (key, value) in values)
         {
@@ -95,7 +95,7 @@ internal static class ConfigCommands
         AdminCommand.Print(table, null);
     }
 
-    private static ConfigResource ResourceOf(string kind, string name) => (kind, name) switch
+    private static ConfigResource ParseResource(string kind, string name) => (kind, name) switch
     {
         ("topic", _) => ConfigResource.Topic(name),
         ("group", _) => ConfigResource.Group(name),
@@ -105,11 +105,11 @@ internal static class ConfigCommands
         _ => throw new ArgumentException($"unknown resource type '{kind}'; expected {Forms}"),
     };
 
-    private static async Task<IReadOnlyList<ConfigEntry>> FindAsync(Admin admin, ConfigResource resource, CancellationToken cancel)
+    private static async Task<IReadOnlyList<ConfigEntry>> DescribeAsync(Admin admin, ConfigResource resource, CancellationToken cancellationToken)
     {
         if (resource is { Kind: ConfigKind.Broker, Name.Length: > 0 })
         {
-            var brokers = (await admin.Cluster.DescribeAsync(cancel).ConfigureAwait(false)).Brokers.Where(broker => !broker.IsFenced).Select(broker => $"{broker.Id}").ToList();
+            var brokers = (await admin.Cluster.DescribeAsync(cancellationToken).ConfigureAwait(false)).Brokers.Where(broker => !broker.IsFenced).Select(broker => $"{broker.Id}").ToList();
             if (!brokers.Contains(resource.Name))
             {
                 throw new ArgumentException($"broker {resource.Name} is not running; the running brokers are {string.Join(", ", brokers)}");
@@ -118,11 +118,11 @@ internal static class ConfigCommands
 
         try
         {
-            return await admin.Configs.DescribeAsync(resource, cancel).ConfigureAwait(false);
+            return await admin.Configs.DescribeAsync(resource, cancellationToken).ConfigureAwait(false);
         }
-        catch (BarnabasException fault) when (fault.Error == ErrorCode.UnknownTopicOrPartition)
+        catch (BarnabasException exception) when (exception.Error == ErrorCode.UnknownTopicOrPartition)
         {
-            await KnownTopic.FindAsync(admin, resource.Name, cancel).ConfigureAwait(false); // Throws with a suggestion.
+            await TopicLookup.FindAsync(admin, resource.Name, cancellationToken).ConfigureAwait(false); // Throws with a suggestion.
             throw;
         }
     }
@@ -131,16 +131,16 @@ internal static class ConfigCommands
     /// Rejects keys that resemble a known key. Other unknown keys may belong to a plug-in, so the cluster validates them.
     /// </summary>
     private static async Task CheckKeysAsync(
-        Admin admin, ConfigResource resource, IReadOnlyList<ConfigEntry> settings, IEnumerable<string> keys, CancellationToken cancel)
+        Admin admin, ConfigResource resource, IReadOnlyList<ConfigEntry> settings, IEnumerable<string> keys, CancellationToken cancellationToken)
     {
         var known = settings.Select(setting => setting.Name).ToHashSet();
-        var unknown = keys.Where(key => !known.Contains(key) && !key.StartsWith(ListenerKeys, StringComparison.Ordinal)).ToList();
+        var unknown = keys.Where(key => !known.Contains(key) && !key.StartsWith(ListenerKeyPrefix, StringComparison.Ordinal)).ToList();
         if (unknown.Count > 0 && resource == ConfigResource.AllBrokers)
         {
             // The cluster-wide resource lists only the keys that are set, while a broker lists all keys.
-            var brokers = (await admin.Cluster.DescribeAsync(cancel).ConfigureAwait(false)).Brokers;
-            var one = ConfigResource.Broker(brokers.First(broker => !broker.IsFenced).Id);
-            known.UnionWith((await admin.Configs.DescribeAsync(one, cancel).ConfigureAwait(false)).Select(setting => setting.Name));
+            var brokers = (await admin.Cluster.DescribeAsync(cancellationToken).ConfigureAwait(false)).Brokers;
+            var brokerResource = ConfigResource.Broker(brokers.First(broker => !broker.IsFenced).Id);
+            known.UnionWith((await admin.Configs.DescribeAsync(brokerResource, cancellationToken).ConfigureAwait(false)).Select(setting => setting.Name));
             unknown.RemoveAll(known.Contains);
         }
 
@@ -153,7 +153,7 @@ internal static class ConfigCommands
         }
     }
 
-    private static string NameOf(ConfigSource source) => source switch
+    private static string FormatSource(ConfigSource source) => source switch
     {
         ConfigSource.AllBrokers => "all brokers",
         ConfigSource.File => "broker's file",

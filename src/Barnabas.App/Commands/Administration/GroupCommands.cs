@@ -13,17 +13,17 @@ namespace Barnabas.App.Commands.Administration;
 internal static class GroupCommands
 {
     /// <summary>Creates the command and its subcommands.</summary>
-    public static Command New() => new("group", "Manage consumer groups and their offsets") { List(), Describe(), Lag(), Seek(), Delete() };
+    public static Command CreateCommand() => new("group", "Manage consumer groups and their offsets") { List(), Describe(), Lag(), Seek(), Delete() };
 
-    private static Argument<string> CreateGroupArgument() => new Argument<string>("group") { Description = "The group ID" }.OfGroups();
+    private static Argument<string> CreateGroupArgument() => new Argument<string>("group") { Description = "The group ID" }.CompleteGroups();
 
     private static Command List()
     {
-        var format = AdminCommand.Format();
-        return AdminCommand.New("list", "List the groups", [format], async (admin, parsed, cancel) =>
+        var format = AdminCommand.CreateFormatOption();
+        return AdminCommand.Create("list", "List the groups", [format], async (admin, parsed, cancellationToken) =>
         {
             var table = new Table("group", "protocol", "state");
-            foreach (var group in await admin.Groups.ListAsync(cancel).ConfigureAwait(false))
+            foreach (var group in await admin.Groups.ListAsync(cancellationToken).ConfigureAwait(false))
             {
                 table.Add(group.Id, $"{group.Kind}", $"{group.State}");
             }
@@ -34,10 +34,10 @@ internal static class GroupCommands
 
     private static Command Describe()
     {
-        var (name, format) = (CreateGroupArgument(), AdminCommand.Format());
-        return AdminCommand.New("describe", "Show the members of a group and their assigned partitions", [name, format], async (admin, parsed, cancel) =>
+        var (name, format) = (CreateGroupArgument(), AdminCommand.CreateFormatOption());
+        return AdminCommand.Create("describe", "Show the members of a group and their assigned partitions", [name, format], async (admin, parsed, cancellationToken) =>
         {
-            var group = await KnownNames.OfGroupAsync(admin, parsed.GetValue(name)!, admin.Groups.DescribeAsync, cancel).ConfigureAwait(false);
+            var group = await ResourceNames.QueryGroupAsync(admin, parsed.GetValue(name)!, admin.Groups.DescribeAsync, cancellationToken).ConfigureAwait(false);
             Console.Error.WriteLine($"{group.Id}: {group.State}, {group.Kind} protocol{(group.Assignor.Length > 0 ? $", {group.Assignor}" : "")}");
             var table = new Table("member", "instance", "client", "host", "partitions");
             foreach (var member in group.Members)
@@ -51,11 +51,11 @@ internal static class GroupCommands
 
     private static Command Lag()
     {
-        var (name, format) = (CreateGroupArgument(), AdminCommand.Format());
-        return AdminCommand.New("lag", "Show the lag of a group for each partition", [name, format], async (admin, parsed, cancel) =>
+        var (name, format) = (CreateGroupArgument(), AdminCommand.CreateFormatOption());
+        return AdminCommand.Create("lag", "Show the lag of a group for each partition", [name, format], async (admin, parsed, cancellationToken) =>
         {
             var table = new Table("topic", "partition", "committed", "end", "lag", "client");
-            var lags = await KnownNames.OfGroupAsync(admin, parsed.GetValue(name)!, admin.Groups.GetLagAsync, cancel).ConfigureAwait(false);
+            var lags = await ResourceNames.QueryGroupAsync(admin, parsed.GetValue(name)!, admin.Groups.GetLagAsync, cancellationToken).ConfigureAwait(false);
             foreach (var lag in lags.OrderBy(lag => lag.Partition))
             {
                 table.Add(lag.Partition.Topic, lag.Partition.Partition, lag.Committed, lag.End, lag.Lag, lag.Member?.ClientId);
@@ -72,22 +72,22 @@ internal static class GroupCommands
 
     private static Command Seek()
     {
-        var (name, execute) = (CreateGroupArgument(), AdminCommand.Execute());
-        var topics = new Option<string[]>("--topic", "-t") { Description = "The topic; repeatable", HelpName = "TOPIC" }.OfTopics();
+        var (name, execute) = (CreateGroupArgument(), AdminCommand.CreateExecuteOption());
+        var topics = new Option<string[]>("--topic", "-t") { Description = "The topic; repeatable", HelpName = "TOPIC" }.CompleteTopics();
         var allTopics = new Option<bool>("--all-topics") { Description = "Every topic for which the group has committed offsets" };
         var partition = new Option<int?>("--partition", "-p") { Description = "Only this partition" }.AtLeast(0);
-        var to = AdminCommand.Position("--to", "The position at which the group resumes");
+        var to = AdminCommand.CreatePositionOption("--to", "The position at which the group resumes");
         var shift = new Option<long?>("--shift-by") { Description = "Add this number to each committed offset; negative to read again", HelpName = "N" };
         Symbol[] symbols = [name, topics, allTopics, partition, to, shift, execute];
-        return AdminCommand.New("seek", "Reset the offsets of a group that has no members", symbols, async (admin, parsed, token) =>
+        return AdminCommand.Create("seek", "Reset the offsets of a group that has no members", symbols, async (admin, parsed, token) =>
         {
             parsed.RequireOne(topics, allTopics);
             parsed.RequireOne(to, shift);
             var (group, position) = (parsed.GetValue(name)!, parsed.GetValue(to) is { } text ? RecordPosition.Parse(to.Name, text) : null);
             var committed = await admin.Groups.GetOffsetsAsync(group, token).ConfigureAwait(false);
-            var names = parsed.Has(topics) ? parsed.GetValue(topics)! : [.. committed.Keys.Order().Select(each => each.Topic)];
-            var found = await KnownTopic.FindAllAsync(admin, names, token, skipsMissing: parsed.Has(allTopics)).ConfigureAwait(false);
-            var partitions = KnownTopic.SelectPartitions(found, parsed.GetValue(partition));
+            var names = parsed.Has(topics) ? parsed.GetValue(topics)! : [.. committed.Keys.Order().Select(topicPartition => topicPartition.Topic)];
+            var found = await TopicLookup.FindAllAsync(admin, names, token, skipsMissing: parsed.Has(allTopics)).ConfigureAwait(false);
+            var partitions = TopicLookup.SelectPartitions(found, parsed.GetValue(partition));
             var offsets = partitions.Length == 0 ? new Dictionary<TopicPartition, long>() : await (position is null
                 ? ShiftAsync(admin, committed, partitions, parsed.GetValue(shift)!.Value, token)
                 : AdminCommand.FindOffsetsAsync(admin, parsed, position, partitions, token)).ConfigureAwait(false);
@@ -97,10 +97,10 @@ internal static class GroupCommands
             }
 
             var table = new Table("topic", "partition", "from", "to");
-            foreach (var each in partitions)
+            foreach (var topicPartition in partitions)
             {
-                long? target = offsets.TryGetValue(each, out var offset) ? offset : null;
-                table.Add(each.Topic, each.Partition, committed.GetValueOrDefault(each)?.Offset, target);
+                long? target = offsets.TryGetValue(topicPartition, out var offset) ? offset : null;
+                table.Add(topicPartition.Topic, topicPartition.Partition, committed.GetValueOrDefault(topicPartition)?.Offset, target);
             }
 
             if (await AdminCommand.ConfirmAsync(admin, parsed, table, execute, token).ConfigureAwait(false))
@@ -120,25 +120,25 @@ internal static class GroupCommands
         var starts = await admin.Topics.GetBeginningOffsetsAsync(partitions, cancellationToken).ConfigureAwait(false);
         var ends = await admin.Topics.GetEndOffsetsAsync(partitions, cancellationToken).ConfigureAwait(false);
         return partitions.Where(committed.ContainsKey).ToDictionary(
-            each => each, each => (long)Int128.Clamp((Int128)committed[each].Offset + shift, starts[each], ends[each]));
+            topicPartition => topicPartition, topicPartition => (long)Int128.Clamp((Int128)committed[topicPartition].Offset + shift, starts[topicPartition], ends[topicPartition]));
     }
 
     private static Command Delete()
     {
-        var names = new Argument<string[]>("group") { Description = "One or more group IDs", Arity = ArgumentArity.OneOrMore }.OfGroups();
-        var execute = AdminCommand.Execute();
-        return AdminCommand.New("delete", "Delete groups that have no members, and their committed offsets", [names, execute], async (admin, parsed, cancel) =>
+        var names = new Argument<string[]>("group") { Description = "One or more group IDs", Arity = ArgumentArity.OneOrMore }.CompleteGroups();
+        var execute = AdminCommand.CreateExecuteOption();
+        return AdminCommand.Create("delete", "Delete groups that have no members, and their committed offsets", [names, execute], async (admin, parsed, cancellationToken) =>
         {
             var table = new Table("group", "state", "partitions with offsets");
             foreach (var name in parsed.GetValue(names)!)
             {
-                var group = await KnownNames.OfGroupAsync(admin, name, admin.Groups.DescribeAsync, cancel).ConfigureAwait(false);
-                table.Add(name, $"{group.State}", (await admin.Groups.GetOffsetsAsync(name, cancel).ConfigureAwait(false)).Count);
+                var group = await ResourceNames.QueryGroupAsync(admin, name, admin.Groups.DescribeAsync, cancellationToken).ConfigureAwait(false);
+                table.Add(name, $"{group.State}", (await admin.Groups.GetOffsetsAsync(name, cancellationToken).ConfigureAwait(false)).Count);
             }
 
-            if (await AdminCommand.ConfirmAsync(admin, parsed, table, execute, cancel).ConfigureAwait(false))
+            if (await AdminCommand.ConfirmAsync(admin, parsed, table, execute, cancellationToken).ConfigureAwait(false))
             {
-                await admin.Groups.DeleteAsync(parsed.GetValue(names)!, cancel).ConfigureAwait(false);
+                await admin.Groups.DeleteAsync(parsed.GetValue(names)!, cancellationToken).ConfigureAwait(false);
                 Console.Error.WriteLine("deleted");
             }
         });

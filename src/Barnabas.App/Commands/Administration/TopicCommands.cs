@@ -14,27 +14,27 @@ namespace Barnabas.App.Commands.Administration;
 internal static class TopicCommands
 {
     /// <summary>Creates the command and its subcommands.</summary>
-    public static Command New() => new("topic", "Manage topics")
+    public static Command CreateCommand() => new("topic", "Manage topics")
     {
         Create(), List(), Describe(), Alter(), AddPartitions(), Trim(), Purge(), Delete(),
     };
 
-    private static Argument<string[]> Names() => new("topic") { Description = "One or more topics", Arity = ArgumentArity.OneOrMore };
+    private static Argument<string[]> CreateTopicsArgument() => new("topic") { Description = "One or more topics", Arity = ArgumentArity.OneOrMore };
 
-    private static Option<string[]> Configs() => new("--config", "-c")
+    private static Option<string[]> CreateConfigOption() => new("--config", "-c")
     {
         Description = "A topic configuration key, such as retention.ms=3600000; repeatable", HelpName = "KEY=VALUE",
     };
 
     private static Dictionary<string, string> ParseConfigs(string[]? settings) =>
-        (settings ?? []).Select(AdminCommand.Setting).GroupBy(pair => pair.Key).ToDictionary(same => same.Key, same => same.Last().Value);
+        (settings ?? []).Select(AdminCommand.ParseSetting).GroupBy(pair => pair.Key).ToDictionary(duplicates => duplicates.Key, duplicates => duplicates.Last().Value);
 
     private static Command Create()
     {
-        var (names, configs, partitions, replicas) = (Names(), Configs(), AdminCommand.Partitions(), AdminCommand.Replicas());
+        var (names, configs, partitions, replicas) = (CreateTopicsArgument(), CreateConfigOption(), AdminCommand.CreatePartitionsOption(), AdminCommand.CreateReplicasOption());
         var ifNotExists = new Option<bool>("--if-not-exists") { Description = "Leave an existing topic unchanged, and succeed" };
         Symbol[] symbols = [names, partitions, replicas, configs, ifNotExists];
-        return AdminCommand.New("create", "Create topics", symbols, async (admin, parsed, token) =>
+        return AdminCommand.Create("create", "Create topics", symbols, async (admin, parsed, token) =>
         {
             var settings = ParseConfigs(parsed.GetValue(configs));
             var topics = parsed.GetValue(names)!.Distinct()
@@ -44,15 +44,15 @@ internal static class TopicCommands
             {
                 await admin.Topics.CreateAsync(topics, token).ConfigureAwait(false);
             }
-            catch (AdminException fault) when (fault.Failures.All(failure => topics.Exists(topic => topic.Name == failure.Item)))
+            catch (AdminException exception) when (exception.Failures.All(failure => topics.Exists(topic => topic.Name == failure.Item)))
             {
-                failures = fault.Failures;
+                failures = exception.Failures;
             }
 
             var errors = failures.Where(failure => failure.Error != ErrorCode.TopicAlreadyExists || !parsed.GetValue(ifNotExists)).ToList();
             foreach (var topic in topics.Where(topic => !errors.Exists(error => error.Item == topic.Name)))
             {
-                var outcome = failures.Any(each => each.Item == topic.Name) ? "already exists" : "created";
+                var outcome = failures.Any(item => item.Item == topic.Name) ? "already exists" : "created";
                 Console.Error.WriteLine($"topic {topic.Name} {outcome}");
             }
 
@@ -66,8 +66,8 @@ internal static class TopicCommands
     private static Command List()
     {
         var all = new Option<bool>("--internal") { Description = "Include internal topics" };
-        var format = AdminCommand.Format();
-        return AdminCommand.New("list", "List the topics", [all, format], async (admin, parsed, token) =>
+        var format = AdminCommand.CreateFormatOption();
+        return AdminCommand.Create("list", "List the topics", [all, format], async (admin, parsed, token) =>
         {
             var table = new Table("topic", "partitions", "replicas", "without leader", "not in sync");
             foreach (var topic in await admin.Topics.ListAsync(token).ConfigureAwait(false))
@@ -87,24 +87,24 @@ internal static class TopicCommands
 
     private static Command Describe()
     {
-        var (names, format) = (Names().OfTopics(), AdminCommand.Format());
-        return AdminCommand.New("describe", "Show the partitions and configuration of topics", [names, format], async (admin, parsed, token) =>
+        var (names, format) = (CreateTopicsArgument().CompleteTopics(), AdminCommand.CreateFormatOption());
+        return AdminCommand.Create("describe", "Show the partitions and configuration of topics", [names, format], async (admin, parsed, token) =>
         {
-            var topics = await KnownTopic.FindAllAsync(admin, parsed.GetValue(names)!, token).ConfigureAwait(false);
-            TopicPartition[] led = [.. topics.SelectMany(KnownTopic.Led)];
-            var starts = await admin.Topics.GetBeginningOffsetsAsync(led, token).ConfigureAwait(false);
-            var ends = await admin.Topics.GetEndOffsetsAsync(led, token).ConfigureAwait(false);
+            var topics = await TopicLookup.FindAllAsync(admin, parsed.GetValue(names)!, token).ConfigureAwait(false);
+            TopicPartition[] withLeader = [.. topics.SelectMany(TopicLookup.GetPartitionsWithLeader)];
+            var starts = await admin.Topics.GetBeginningOffsetsAsync(withLeader, token).ConfigureAwait(false);
+            var ends = await admin.Topics.GetEndOffsetsAsync(withLeader, token).ConfigureAwait(false);
 
             // The topic is a column only if there are several.
             var skipped = topics.Count > 1 ? 0 : 1;
             var table = new Table(new[] { "topic", "partition", "leader", "replicas", "in sync", "start", "end" }[skipped..]);
             foreach (var (topic, partition) in topics.SelectMany(topic => topic.Partitions, (topic, partition) => (topic.Name, partition)))
             {
-                var at = new TopicPartition(topic, partition.Partition);
+                var topicPartition = new TopicPartition(topic, partition.Partition);
                 object?[] row =
                 [
                     topic, partition.Partition, partition.Leader, partition.Replicas, partition.Isr,
-                    starts.TryGetValue(at, out var start) ? start : null, ends.TryGetValue(at, out var end) ? end : null,
+                    starts.TryGetValue(topicPartition, out var start) ? start : null, ends.TryGetValue(topicPartition, out var end) ? end : null,
                 ];
                 table.Add(row[skipped..]);
             }
@@ -131,9 +131,9 @@ internal static class TopicCommands
                     isEmpty = false;
                 }
             }
-            catch (BarnabasException fault) when (fault.Error == ErrorCode.TopicAuthorizationFailed)
+            catch (BarnabasException exception) when (exception.Error == ErrorCode.TopicAuthorizationFailed)
             {
-                WrongCall.Tell($"the configuration is not shown, because that needs DescribeConfigs on topic:{topic.Name}");
+                ErrorOutput.Report($"the configuration is not shown, because that needs DescribeConfigs on topic:{topic.Name}");
             }
         }
 
@@ -146,10 +146,10 @@ internal static class TopicCommands
 
     private static Command Alter()
     {
-        var (names, configs) = (Names().OfTopics(), Configs());
+        var (names, configs) = (CreateTopicsArgument().CompleteTopics(), CreateConfigOption());
         var partitions = new Option<int?>("--partitions", "-p") { Description = "The new total number of partitions" }.AtLeast(1);
         Symbol[] symbols = [names, partitions, configs];
-        return AdminCommand.New("alter", "Change the partition count or configuration of topics", symbols, async (admin, parsed, token) =>
+        return AdminCommand.Create("alter", "Change the partition count or configuration of topics", symbols, async (admin, parsed, token) =>
         {
             var changes = ParseConfigs(parsed.GetValue(configs)).ToDictionary(pair => pair.Key, string? (pair) => pair.Value);
             if (changes.Count == 0 && !parsed.Has(partitions))
@@ -157,7 +157,7 @@ internal static class TopicCommands
                 throw new ArgumentException("alter needs --partitions or --config");
             }
 
-            var topics = await KnownTopic.FindAllAsync(admin, parsed.GetValue(names)!, token).ConfigureAwait(false);
+            var topics = await TopicLookup.FindAllAsync(admin, parsed.GetValue(names)!, token).ConfigureAwait(false);
             if (topics.Find(topic => topic.Partitions.Count > parsed.GetValue(partitions)) is { } larger)
             {
                 throw new ArgumentException($"{larger.Name} has {larger.Partitions.Count} partitions, and partitions cannot be removed");
@@ -178,12 +178,12 @@ internal static class TopicCommands
 
     private static Command AddPartitions()
     {
-        var names = Names().OfTopics();
+        var names = CreateTopicsArgument().CompleteTopics();
         var count = new Option<int?>("--num", "-n") { Description = "The number of partitions to add", Required = true }
             .AtLeast(1, 1_000_000);
-        return AdminCommand.New("add-partitions", "Add partitions to topics", [names, count], async (admin, parsed, token) =>
+        return AdminCommand.Create("add-partitions", "Add partitions to topics", [names, count], async (admin, parsed, token) =>
         {
-            foreach (var topic in await KnownTopic.FindAllAsync(admin, parsed.GetValue(names)!, token).ConfigureAwait(false))
+            foreach (var topic in await TopicLookup.FindAllAsync(admin, parsed.GetValue(names)!, token).ConfigureAwait(false))
             {
                 await SetPartitionCountAsync(admin, topic, topic.Partitions.Count + parsed.GetValue(count)!.Value, token)
                     .ConfigureAwait(false);
@@ -205,7 +205,7 @@ internal static class TopicCommands
 
     private static Command Trim()
     {
-        var before = AdminCommand.Position("--before", "Delete the records before this position");
+        var before = AdminCommand.CreatePositionOption("--before", "Delete the records before this position");
         before.Required = true;
         return DeleteRecords("trim", "Delete the oldest records of topics", before);
     }
@@ -214,18 +214,18 @@ internal static class TopicCommands
 
     private static Command DeleteRecords(string name, string description, Option<string?>? before)
     {
-        var (names, execute) = (Names().OfTopics(), AdminCommand.Execute());
+        var (names, execute) = (CreateTopicsArgument().CompleteTopics(), AdminCommand.CreateExecuteOption());
         var partition = new Option<int?>("--partition", "-p") { Description = "Only this partition" }.AtLeast(0);
         Symbol?[] symbols = [names, before, partition, execute];
-        return AdminCommand.New(name, description, symbols.OfType<Symbol>(), async (admin, parsed, token) =>
+        return AdminCommand.Create(name, description, symbols.OfType<Symbol>(), async (admin, parsed, token) =>
         {
             var position = RecordPosition.Parse("--before", before is null ? "end" : parsed.GetValue(before)!, rejectsOffsetAfterEnd: true);
-            var topics = await KnownTopic.FindAllAsync(admin, parsed.GetValue(names)!, token).ConfigureAwait(false);
-            var partitions = KnownTopic.SelectPartitions(topics, parsed.GetValue(partition));
+            var topics = await TopicLookup.FindAllAsync(admin, parsed.GetValue(names)!, token).ConfigureAwait(false);
+            var partitions = TopicLookup.SelectPartitions(topics, parsed.GetValue(partition));
             var offsets = await AdminCommand.FindOffsetsAsync(admin, parsed, position, partitions, token).ConfigureAwait(false);
             var starts = await admin.Topics.GetBeginningOffsetsAsync(partitions, token).ConfigureAwait(false);
             var table = new Table("topic", "partition", "start", "new start");
-            Array.ForEach(partitions, each => table.Add(each.Topic, each.Partition, starts[each], offsets[each]));
+            Array.ForEach(partitions, item => table.Add(item.Topic, item.Partition, starts[item], offsets[item]));
             if (await AdminCommand.ConfirmAsync(admin, parsed, table, execute, token).ConfigureAwait(false))
             {
                 await admin.Topics.DeleteRecordsAsync(offsets, token).ConfigureAwait(false);
@@ -236,16 +236,16 @@ internal static class TopicCommands
 
     private static Command Delete()
     {
-        var (names, execute) = (Names().OfTopics(), AdminCommand.Execute());
+        var (names, execute) = (CreateTopicsArgument().CompleteTopics(), AdminCommand.CreateExecuteOption());
         var ifExists = new Option<bool>("--if-exists") { Description = "Skip topics that do not exist" };
-        return AdminCommand.New("delete", "Delete topics and all their records", [names, ifExists, execute], async (admin, parsed, token) =>
+        return AdminCommand.Create("delete", "Delete topics and all their records", [names, ifExists, execute], async (admin, parsed, token) =>
         {
-            var topics = await KnownTopic.FindAllAsync(admin, parsed.GetValue(names)!, token, parsed.GetValue(ifExists))
+            var topics = await TopicLookup.FindAllAsync(admin, parsed.GetValue(names)!, token, parsed.GetValue(ifExists))
                 .ConfigureAwait(false);
             var table = new Table("topic", "partitions", "records");
             foreach (var topic in topics)
             {
-                var all = KnownTopic.Led(topic);
+                var all = TopicLookup.GetPartitionsWithLeader(topic);
                 var starts = await admin.Topics.GetBeginningOffsetsAsync(all, token).ConfigureAwait(false);
                 var ends = await admin.Topics.GetEndOffsetsAsync(all, token).ConfigureAwait(false);
                 table.Add(topic.Name, topic.Partitions.Count, ends.Sum(end => end.Value - starts.GetValueOrDefault(end.Key)));

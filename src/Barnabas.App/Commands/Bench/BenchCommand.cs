@@ -12,40 +12,40 @@ namespace Barnabas.App.Commands.Bench;
 /// <summary><c>barnabas bench</c>: measures a cluster with a temporary topic. Stateless.</summary>
 internal static class BenchCommand
 {
-    private const int SecondsMax = 3600, SizeBytesMin = sizeof(long), SizeBytesMax = 1_000_000;
+    private const int MaxSeconds = 3600, MinSizeBytes = sizeof(long), MaxSizeBytes = 1_000_000;
 
     /// <summary>Creates the command.</summary>
-    public static Command New()
+    public static Command CreateCommand()
     {
         var seconds = new Option<int>("--seconds") { Description = "The maximum duration of each step, in seconds", HelpName = "N", DefaultValueFactory = _ => 5 };
         var size = new Option<int>("--size") { Description = "The size of each record's value, in bytes", HelpName = "BYTES", DefaultValueFactory = _ => 1000 };
-        var (partitions, replicas) = (AdminCommand.Partitions(), AdminCommand.Replicas());
-        var format = AdminCommand.Format();
-        return AdminCommand.New(
+        var (partitions, replicas) = (AdminCommand.CreatePartitionsOption(), AdminCommand.CreateReplicasOption());
+        var format = AdminCommand.CreateFormatOption();
+        return AdminCommand.Create(
             "bench", "Measure throughput and latency with a temporary topic", [seconds, size, partitions, replicas, format],
-            async (admin, parsed, cancel) =>
+            async (admin, parsed, cancellationToken) =>
             {
                 var (limit, sizeBytes) = (parsed.GetValue(seconds), parsed.GetValue(size));
-                if (limit is < 1 or > SecondsMax || sizeBytes is < SizeBytesMin or > SizeBytesMax)
+                if (limit is < 1 or > MaxSeconds || sizeBytes is < MinSizeBytes or > MaxSizeBytes)
                 {
-                    throw new ArgumentException($"--seconds must be from 1 to {SecondsMax}, and --size from {SizeBytesMin} to {SizeBytesMax}");
+                    throw new ArgumentException($"--seconds must be from 1 to {MaxSeconds}, and --size from {MinSizeBytes} to {MaxSizeBytes}");
                 }
 
-                if (ClusterFlags.Shared.GetSettings(parsed).ArgumentKeys.FirstOrDefault(key => ConsumeCommand.GroupKeys.Contains(key)
+                if (ConnectionOptions.Shared.GetSettings(parsed).ArgumentKeys.FirstOrDefault(key => ConsumeCommand.GroupKeys.Contains(key)
                     || key is "group.id" or "enable.auto.commit" or "auto.offset.reset" or "transactional.id") is { } unused)
                 {
                     throw new ArgumentException($"-X {unused} has no effect: bench reads its whole topic, without groups or transactions");
                 }
 
                 var topic = new NewTopic($"barnabas-bench-{Guid.NewGuid():N}", parsed.GetValue(partitions), parsed.GetValue(replicas));
-                var writing = await ClusterFlags.Shared.ReadAsync<ProducerOptions>(parsed, cancel).ConfigureAwait(false);
-                var reading = await ClusterFlags.Shared.ReadAsync<ConsumerOptions>(parsed, cancel).ConfigureAwait(false);
-                writing.TransactionalId = null;
-                await admin.Topics.CreateAsync(topic, cancel).ConfigureAwait(false);
+                var producerOptions = await ConnectionOptions.Shared.ReadAsync<ProducerOptions>(parsed, cancellationToken).ConfigureAwait(false);
+                var consumerOptions = await ConnectionOptions.Shared.ReadAsync<ConsumerOptions>(parsed, cancellationToken).ConfigureAwait(false);
+                producerOptions.TransactionalId = null;
+                await admin.Topics.CreateAsync(topic, cancellationToken).ConfigureAwait(false);
                 try
                 {
                     var table = new Table("step", "records", "per s", "mib per s", "p50 ms", "p99 ms", "p999 ms", "max ms");
-                    await new Measurement(topic.Name, writing, reading, TimeSpan.FromSeconds(limit), sizeBytes, table).RunAsync(admin, cancel).ConfigureAwait(false);
+                    await new ClusterBenchmark(topic.Name, producerOptions, consumerOptions, TimeSpan.FromSeconds(limit), sizeBytes, table).RunAsync(admin, cancellationToken).ConfigureAwait(false);
                     AdminCommand.Print(table, parsed.GetValue(format));
                 }
                 finally

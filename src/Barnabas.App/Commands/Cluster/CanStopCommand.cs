@@ -27,7 +27,7 @@ internal static class CanStopCommand
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     /// <summary>Creates the command.</summary>
-    public static Command Create()
+    public static Command CreateCommand()
     {
         var nodes = new Argument<string[]>("node") { Description = "The IDs of the nodes to stop", Arity = ArgumentArity.OneOrMore };
         var command = new Command(
@@ -51,9 +51,9 @@ internal static class CanStopCommand
             problems.ForEach(problem => output.WriteLine($"  {problem}"));
             return problems.Count == 0 ? Yes : No;
         }
-        catch (Exception error) when (error is not BrokenPipeException && ToolRun.IsExpected(error))
+        catch (Exception error) when (error is not BrokenPipeException && CommandRunner.IsExpected(error))
         {
-            WrongCall.Tell(error.Message);
+            ErrorOutput.Report(error.Message);
             return Unknown;
         }
         finally
@@ -80,8 +80,8 @@ internal static class CanStopCommand
 
         return
         [
-            .. StopJudgement.OfPartitions(nodes, metadata.Topics, topic => minIsr[topic]),
-            .. StopJudgement.OfQuorum(nodes, quorum) is { } problem ? [problem] : (string[])[],
+            .. StopCheck.CheckPartitions(nodes, metadata.Topics, topic => minIsr[topic]),
+            .. StopCheck.CheckQuorum(nodes, quorum) is { } problem ? [problem] : (string[])[],
         ];
     }
 
@@ -169,7 +169,7 @@ internal static class CanStopCommand
         }
         catch (Exception error) when (error is MalformedException or EndOfStreamException)
         {
-            return (null, $"{server} is not a broker, or needs authentication; pass {ClusterFlags.FileOption} FILE");
+            return (null, $"{server} is not a broker, or needs authentication; pass {ConnectionOptions.FileOption} FILE");
         }
         catch (Exception error) when (error is AuthenticationException or IOException or UnsupportedVersionException)
         {

@@ -19,7 +19,7 @@ internal static class HealthCommand
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
 
     /// <summary>Creates the command.</summary>
-    public static Command Create()
+    public static Command CreateCommand()
     {
         var command = new Command("health", "Check whether a node is ready. Exits with 0 if it is, and with 1 otherwise");
         NodeProbe.AddOptions(command);
@@ -34,11 +34,11 @@ internal static class HealthCommand
             // As for a client, one ready bootstrap server is enough.
             var probe = new NodeProbe(parsed);
             var problems = probe.Servers.Select(node => FindProblem(probe, node)).TakeWhile(problem => problem is not null).ToList();
-            return problems.Count < probe.Servers.Count ? 0 : WrongCall.Tell(string.Join("; ", problems));
+            return problems.Count < probe.Servers.Count ? 0 : ErrorOutput.Report(string.Join("; ", problems));
         }
-        catch (Exception error) when (ToolRun.IsExpected(error))
+        catch (Exception error) when (CommandRunner.IsExpected(error))
         {
-            return ToolRun.Report(error);
+            return CommandRunner.Report(error);
         }
     }
 
@@ -60,7 +60,7 @@ internal static class HealthCommand
         }
         catch (Exception error) when (error is MalformedException or EndOfStreamException)
         {
-            return $"{node} is not a Kafka listener, or needs other security settings; check the port and {ClusterFlags.FileOption}";
+            return $"{node} is not a Kafka listener, or needs other security settings; check the port and {ConnectionOptions.FileOption}";
         }
         catch (Exception error) when (error is AuthenticationException or IOException or UnsupportedVersionException)
         {

@@ -26,10 +26,10 @@ internal sealed class NodeProbe
     public NodeProbe(ParseResult parsed)
     {
         var brokersOption = parsed.Tokens.LastOrDefault(
-            token => token.Type == TokenType.Option && (token.Value == BootstrapOption || ClusterFlags.BrokerOptions.Contains(token.Value)));
-        var brokers = parsed.GetValue<string?>(brokersOption?.Value == BootstrapOption ? BootstrapOption : ClusterFlags.BrokerOptions[0]);
+            token => token.Type == TokenType.Option && (token.Value == BootstrapOption || ConnectionOptions.BrokerOptions.Contains(token.Value)));
+        var brokers = parsed.GetValue<string?>(brokersOption?.Value == BootstrapOption ? BootstrapOption : ConnectionOptions.BrokerOptions[0]);
         var settings = ClientSettings.ReadStrictly(
-            brokers, parsed.GetValue<string?>(ClusterFlags.FileOption), parsed.GetValue<string[]>("-X") ?? [], ClientKinds.AdminOnly);
+            brokers, parsed.GetValue<string?>(ConnectionOptions.FileOption), parsed.GetValue<string[]>("-X") ?? [], ClientKinds.AdminOnly);
         if (settings.ArgumentKeys.FirstOrDefault(key => key.EndsWith(".ms", StringComparison.Ordinal) || key == "client.id") is { } unused)
         {
             throw new ArgumentException($"-X {unused} has no effect on this command, which uses only the address and security settings");
@@ -55,7 +55,7 @@ internal sealed class NodeProbe
     /// <summary>Adds the options that select the nodes and the security settings.</summary>
     public static void AddOptions(Command command)
     {
-        ClusterFlags.Shared.AddTo(command);
+        ConnectionOptions.Shared.AddTo(command);
         command.Add(new Option<string?>(BootstrapOption) { Hidden = true, HelpName = "HOST:PORT" });
         foreach (var option in command.Options.OfType<Option<string?>>())
         {

@@ -21,7 +21,7 @@ internal static class RecoverQuorumCommand
     public const string Name = "recover-quorum", FormerName = "rescue";
 
     /// <summary>Creates the command.</summary>
-    public static Command Create()
+    public static Command CreateCommand()
     {
         var command = new Command(Name, "Make a stopped controller the only voter, after a majority of the controllers is permanently lost");
 
@@ -32,7 +32,7 @@ internal static class RecoverQuorumCommand
             option.Hidden = option.Name is not ("--data" or "--config");
         }
 
-        var execute = AdminCommand.Execute();
+        var execute = AdminCommand.CreateExecuteOption();
         execute.Arity = ArgumentArity.Zero;
         command.Add(execute);
         command.SetAction(parsed => Run(options.Read(parsed.CommandResult), parsed.Has(execute), parsed));
@@ -45,7 +45,7 @@ internal static class RecoverQuorumCommand
         try
         {
             var config = ConfigLoader.Load(arguments.ToInputs(StartCommand.ReadEnvironment()), _ => { });
-            var state = NodeRescue.Look(config);
+            var state = OfflineController.Inspect(config);
             output.Write(FormatState(config, state));
             if (state.Voters is [var voter] && voter == config.NodeId)
             {
@@ -57,19 +57,19 @@ internal static class RecoverQuorumCommand
             }
             else
             {
-                NodeRescue.MakeOnlyVoter(config);
+                OfflineController.MakeOnlyVoter(config);
                 output.WriteLine($"Node {config.NodeId} is now the only voter. Start it, then restart all brokers.");
             }
 
             return 0;
         }
-        catch (Exception error) when (StartupFaults.Explain(error) is { } message)
+        catch (Exception error) when (StartupErrors.Explain(error) is { } message)
         {
-            return WrongCall.Tell(message);
+            return ErrorOutput.Report(message);
         }
     }
 
-    private static string FormatState(BrokerConfig config, ControllerKnowledge state) => string.Create(CultureInfo.InvariantCulture, $"""
+    private static string FormatState(BrokerConfig config, MetadataLogSummary state) => string.Create(CultureInfo.InvariantCulture, $"""
         node        {config.NodeId} in {config.MetadataLogDir}
         cluster     {state.ClusterId}
         voters      {string.Join(", ", state.Voters)}
@@ -80,7 +80,7 @@ internal static class RecoverQuorumCommand
 
         """);
 
-    private static string FormatPlan(BrokerConfig config, ControllerKnowledge state, ParseResult parsed)
+    private static string FormatPlan(BrokerConfig config, MetadataLogSummary state, ParseResult parsed)
     {
         var arguments = parsed.Tokens.Where(token => token.Type != TokenType.Command).Select(token => token.Value);
         return $"""

@@ -61,17 +61,17 @@ internal static class CompletionCommand
         """;
 
     /// <summary>Creates the command.</summary>
-    public static Command New()
+    public static Command CreateCommand()
     {
         var shell = new Argument<string>("shell") { Description = "bash, zsh, fish or powershell" };
         shell.CompletionSources.Add("bash", "zsh", "fish", "powershell");
         var command = new Command("completion", "Print a shell completion script. Its first line shows how to load it") { shell };
-        command.Does((parsed, _) =>
+        command.SetCheckedAction((parsed, _) =>
         {
             Console.Out.Write(parsed.GetValue(shell) switch
             {
                 "bash" => Bash, "zsh" => Zsh, "fish" => Fish, "powershell" or "pwsh" => PowerShell,
-                var other => throw new ArgumentException($"unsupported shell '{other}'; expected bash, zsh, fish or powershell"),
+                var unknown => throw new ArgumentException($"unsupported shell '{unknown}'; expected bash, zsh, fish or powershell"),
             });
             return Task.FromResult(0);
         });

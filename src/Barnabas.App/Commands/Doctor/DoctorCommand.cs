@@ -14,17 +14,17 @@ internal static class DoctorCommand
     private const int CallTimeoutMs = 30_000;
 
     /// <summary>Creates the command.</summary>
-    public static Command New()
+    public static Command CreateCommand()
     {
         var format = new Option<string?>("--output", "-o") { Description = "The output format: json (one array) or jsonl (one line per finding). Default: text", HelpName = "FORMAT" };
         var command = new Command("doctor", "Diagnose a cluster and suggest fixes. Exits with 1 if it finds a problem") { format };
-        ClusterFlags.Shared.AddTo(command);
-        command.Does(async (parsed, cancel) =>
+        ConnectionOptions.Shared.AddTo(command);
+        command.SetCheckedAction(async (parsed, cancellationToken) =>
         {
             async Task<Admin> Connect(string? broker)
             {
                 var defaults = new AdminOptions { CallTimeoutMs = CallTimeoutMs };
-                var options = await ClusterFlags.Shared.ReadAsync(parsed, defaults, cancel).ConfigureAwait(false);
+                var options = await ConnectionOptions.Shared.ReadAsync(parsed, defaults, cancellationToken).ConfigureAwait(false);
                 options.BootstrapServers = broker ?? options.BootstrapServers;
                 return new Admin(options);
             }
@@ -32,7 +32,7 @@ internal static class DoctorCommand
             var admin = await Connect(null).ConfigureAwait(false);
             await using var _ = admin.ConfigureAwait(false);
             var (table, findings) = (parsed.GetValue(format) is null ? null : new Table("about", "finding", "severity"), 0);
-            await foreach (var (about, message, isProblem) in new Examination(admin, Connect).RunAsync(cancel).ConfigureAwait(false))
+            await foreach (var (about, message, isProblem) in new ClusterDiagnosis(admin, Connect).RunAsync(cancellationToken).ConfigureAwait(false))
             {
                 findings += isProblem ? 1 : 0;
                 table?.Add(about, message, isProblem ? "problem" : "note");

@@ -11,7 +11,7 @@ namespace Barnabas.App.Commands.LogFiles;
 internal sealed class BatchFile(string path) : IDisposable
 {
     private readonly FileStream _file = new(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
-    private readonly ByteWriter _unpacked = new(0);
+    private readonly ByteWriter _decompressed = new(0);
     private byte[] _batch = new byte[RecordBatchHeader.HeaderBytes];
 
     /// <summary>The file position of the current batch.</summary>
@@ -30,14 +30,14 @@ internal sealed class BatchFile(string path) : IDisposable
     public sbyte Magic { get; private set; }
 
     /// <summary>Whether the CRC of the current batch is valid.</summary>
-    public bool IsSound { get; private set; }
+    public bool HasValidCrc { get; private set; }
 
     /// <summary>Advances to the next batch. Returns false if no complete batch follows.</summary>
     public bool MoveNext()
     {
         _file.Position = Position = NextPosition;
-        var there = _file.ReadAtLeast(_batch.AsSpan(0, RecordBatchHeader.HeaderBytes), RecordBatchHeader.HeaderBytes, throwOnEndOfStream: false);
-        if (!RecordBatchHeader.TryReadSize(_batch.AsSpan(0, there), out var sizeBytes, out var magic) || sizeBytes > Length - Position)
+        var bytesRead = _file.ReadAtLeast(_batch.AsSpan(0, RecordBatchHeader.HeaderBytes), RecordBatchHeader.HeaderBytes, throwOnEndOfStream: false);
+        if (!RecordBatchHeader.TryReadSize(_batch.AsSpan(0, bytesRead), out var sizeBytes, out var magic) || sizeBytes > Length - Position)
         {
             return false;
         }
@@ -60,7 +60,7 @@ internal sealed class BatchFile(string path) : IDisposable
             }
 
             Header = header;
-            IsSound = BatchStamp.ComputeCrc(batch) == header.Crc;
+            HasValidCrc = BatchStamp.ComputeCrc(batch) == header.Crc;
         }
 
         return true;
@@ -68,7 +68,7 @@ internal sealed class BatchFile(string path) : IDisposable
 
     /// <summary>Returns the records of the current batch, which must have message format 2.</summary>
     /// <exception cref="MalformedException">Decompression failed.</exception>
-    public RecordReader Records()
+    public RecordReader ReadRecords()
     {
         var body = _batch.AsSpan(RecordBatchHeader.HeaderBytes, (int)Header.SizeBytes - RecordBatchHeader.HeaderBytes);
         if (Header.Compression == CompressionType.None)
@@ -76,9 +76,9 @@ internal sealed class BatchFile(string path) : IDisposable
             return new RecordReader(body, Header.RecordCount);
         }
 
-        _unpacked.Reset();
-        var error = RecordCompression.Decompress(Header.Compression, body, _unpacked, Array.MaxLength);
-        return error == ErrorCode.None ? new RecordReader(_unpacked.Written, Header.RecordCount)
+        _decompressed.Reset();
+        var error = RecordCompression.Decompress(Header.Compression, body, _decompressed, Array.MaxLength);
+        return error == ErrorCode.None ? new RecordReader(_decompressed.Written, Header.RecordCount)
             : throw new MalformedException($"cannot decompress the batch at byte {Position}: {error}");
     }
 
@@ -86,6 +86,6 @@ internal sealed class BatchFile(string path) : IDisposable
     public void Dispose()
     {
         _file.Dispose();
-        _unpacked.Dispose();
+        _decompressed.Dispose();
     }
 }

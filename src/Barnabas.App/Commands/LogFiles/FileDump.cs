@@ -17,15 +17,15 @@ namespace Barnabas.App.Commands.LogFiles;
 /// <summary>
 /// Prints the contents of a broker's files: every batch with its records, or only the records as JSON lines. Used by one caller.
 /// </summary>
-internal sealed class FileDump(bool isJson, CancellationToken cancel) : IDisposable
+internal sealed class FileDump(bool isJson, CancellationToken cancellationToken) : IDisposable
 {
-    private const string Data = ".log", Logs = "????????????????????" + Data, Snapshot = ".checkpoint", MetadataTopic = "__cluster_metadata";
+    private const string LogSuffix = ".log", SegmentPattern = "????????????????????" + LogSuffix, SnapshotSuffix = ".checkpoint", MetadataTopic = "__cluster_metadata";
 
     /// <summary>The suffixes of text files.</summary>
-    private static readonly string[] Texts = ["-checkpoint", "partition.metadata", "meta.properties", "quorum-state", ".kafka_cleanshutdown"];
+    private static readonly string[] TextFileSuffixes = ["-checkpoint", "partition.metadata", "meta.properties", "quorum-state", ".kafka_cleanshutdown"];
 
     /// <summary>The suffixes of files that await a swap or a deletion.</summary>
-    private static readonly string[] States = [".deleted", ".cleaned", ".swap"];
+    private static readonly string[] TransientSuffixes = [".deleted", ".cleaned", ".swap"];
 
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
     private readonly RecordOutput _output = new();
@@ -33,7 +33,7 @@ internal sealed class FileDump(bool isJson, CancellationToken cancel) : IDisposa
     private (string Scope, TransactionOutcomes Outcomes)? _transactions;
 
     /// <summary>The number of files with unreadable content.</summary>
-    public int Damaged { get; private set; }
+    public int CorruptFileCount { get; private set; }
 
     /// <summary>Prints a file, a partition directory, or all partitions of a data directory.</summary>
     /// <exception cref="IOException">The path has no log files, or reading failed.</exception>
@@ -51,11 +51,11 @@ internal sealed class FileDump(bool isJson, CancellationToken cancel) : IDisposa
             throw new IOException($"{path} does not exist; specify a file, a partition directory or a data directory");
         }
 
-        var files = Directory.EnumerateFiles(path, Logs).Order(StringComparer.Ordinal).ToList();
+        var files = Directory.EnumerateFiles(path, SegmentPattern).Order(StringComparer.Ordinal).ToList();
         if (files.Count == 0)
         {
             files = [.. Directory.EnumerateDirectories(path).Order(StringComparer.Ordinal)
-                .SelectMany(folder => Directory.EnumerateFiles(folder, Logs).Order(StringComparer.Ordinal))];
+                .SelectMany(directory => Directory.EnumerateFiles(directory, SegmentPattern).Order(StringComparer.Ordinal))];
         }
 
         if (files.Count == 0)
@@ -73,31 +73,31 @@ internal sealed class FileDump(bool isJson, CancellationToken cancel) : IDisposa
     private void PrintFile(string path)
     {
         var name = Path.GetFileName(path);
-        name = States.Where(name.EndsWith).Select(state => name[..^state.Length]).FirstOrDefault(name);
+        name = TransientSuffixes.Where(name.EndsWith).Select(state => name[..^state.Length]).FirstOrDefault(name);
         if (!isJson)
         {
             Write($"{path}\n");
         }
 
-        if (name.EndsWith(Data, StringComparison.Ordinal) || name.EndsWith(Snapshot, StringComparison.Ordinal))
+        if (name.EndsWith(LogSuffix, StringComparison.Ordinal) || name.EndsWith(SnapshotSuffix, StringComparison.Ordinal))
         {
-            PrintBatches(path, name.EndsWith(Snapshot, StringComparison.Ordinal));
+            PrintBatches(path, name.EndsWith(SnapshotSuffix, StringComparison.Ordinal));
         }
-        else if (Texts.Any(name.EndsWith))
+        else if (TextFileSuffixes.Any(name.EndsWith))
         {
             Write(File.ReadAllText(path).TrimEnd('\n') + "\n");
         }
-        else if (!TryPrintSide(path))
+        else if (!TryPrintIndex(path))
         {
             throw new IOException($"{path} is not a log file");
         }
     }
 
-    private bool TryPrintSide(string path)
+    private bool TryPrintIndex(string path)
     {
         try
         {
-            if (SideFile.Read(new FileDisk(), path) is not { } side)
+            if (AuxiliaryFile.Read(new FileDisk(), path) is not { } side)
             {
                 return false;
             }
@@ -111,10 +111,10 @@ internal sealed class FileDump(bool isJson, CancellationToken cancel) : IDisposa
             _output.Flush();
             AdminCommand.Print(table, isJson ? "jsonl" : null);
         }
-        catch (MalformedException fault)
+        catch (MalformedException exception)
         {
-            Console.Error.WriteLine($"barnabas: {fault.Message}");
-            Damaged++;
+            Console.Error.WriteLine($"barnabas: {exception.Message}");
+            CorruptFileCount++;
         }
 
         return true;
@@ -122,28 +122,28 @@ internal sealed class FileDump(bool isJson, CancellationToken cancel) : IDisposa
 
     private void PrintBatches(string path, bool isSnapshot)
     {
-        var folder = Path.GetFileName(Path.GetDirectoryName(Path.GetFullPath(path)))!;
-        var place = TopicPartition.TryParse(folder.Split('.')[0], out var partition) ? partition : new TopicPartition(null!, -1);
-        place = isSnapshot ? new TopicPartition(MetadataTopic, 0) : place;
+        var directory = Path.GetFileName(Path.GetDirectoryName(Path.GetFullPath(path)))!;
+        var topicPartition = TopicPartition.TryParse(directory.Split('.')[0], out var partition) ? partition : new TopicPartition(null!, -1);
+        topicPartition = isSnapshot ? new TopicPartition(MetadataTopic, 0) : topicPartition;
         using var file = new BatchFile(path);
-        var isWhole = true;
+        var isIntact = true;
         while (file.MoveNext())
         {
-            cancel.ThrowIfCancellationRequested();
+            cancellationToken.ThrowIfCancellationRequested();
             if (!isJson)
             {
-                Write(TextOf(file));
+                Write(FormatBatch(file));
             }
 
             var isCurrent = file.Magic == RecordBatchHeader.MagicV2;
-            if (isJson && !(isCurrent && file.IsSound))
+            if (isJson && !(isCurrent && file.HasValidCrc))
             {
-                isWhole = false;
-                WrongCall.Tell($"{path}: skipping the batch at byte {file.Position}: "
+                isIntact = false;
+                ErrorOutput.Report($"{path}: skipping the batch at byte {file.Position}: "
                     + (isCurrent ? "its CRC is invalid" : $"its message format {file.Magic} is not supported"));
             }
 
-            isWhole &= !isCurrent || (file.IsSound && TryPrintRecords(file, place, FindTransactionMark(path, file.Header)));
+            isIntact &= !isCurrent || (file.HasValidCrc && TryPrintRecords(file, topicPartition, FindTransactionMark(path, file.Header)));
             if (_output.IsFull)
             {
                 _output.Flush();
@@ -152,11 +152,11 @@ internal sealed class FileDump(bool isJson, CancellationToken cancel) : IDisposa
 
         if (file.NextPosition < file.Length)
         {
-            isWhole = false;
+            isIntact = false;
             Console.Error.WriteLine($"barnabas: {path}: no complete batch at byte {file.NextPosition} of {file.Length}");
         }
 
-        Damaged += isWhole ? 0 : 1;
+        CorruptFileCount += isIntact ? 0 : 1;
     }
 
     // The marker of a transaction may be in a later segment than its records.
@@ -168,68 +168,68 @@ internal sealed class FileDump(bool isJson, CancellationToken cancel) : IDisposa
         }
 
         path = Path.GetFullPath(path);
-        var isSegment = FileSystemName.MatchesSimpleExpression(Logs, Path.GetFileName(path));
+        var isSegment = FileSystemName.MatchesSimpleExpression(SegmentPattern, Path.GetFileName(path));
         var scope = isSegment ? Path.GetDirectoryName(path)! : path;
         if (_transactions?.Scope != scope)
         {
-            IEnumerable<string> segments = isSegment ? Directory.EnumerateFiles(scope, Logs).Order(StringComparer.Ordinal) : [path];
-            _transactions = (scope, new TransactionOutcomes(segments, cancel));
+            IEnumerable<string> segments = isSegment ? Directory.EnumerateFiles(scope, SegmentPattern).Order(StringComparer.Ordinal) : [path];
+            _transactions = (scope, new TransactionOutcomes(segments, cancellationToken));
         }
 
         return _transactions!.Value.Outcomes.Find(batch);
     }
 
-    private bool TryPrintRecords(BatchFile file, TopicPartition place, string? transaction)
+    private bool TryPrintRecords(BatchFile file, TopicPartition topicPartition, string? transaction)
     {
         try
         {
-            var records = file.Records();
+            var records = file.ReadRecords();
             while (records.TryRead(out var record))
             {
                 _line.ResetWrittenCount();
-                PrintRecord(file.Header, record, place, transaction);
+                PrintRecord(file.Header, record, topicPartition, transaction);
                 Write(isJson ? "" : "  ");
                 _output.Lines.Write(_line.WrittenSpan);
             }
 
             return true;
         }
-        catch (MalformedException fault)
+        catch (MalformedException exception)
         {
-            Console.Error.WriteLine($"barnabas: the batch at byte {file.Position}: {fault.Message}");
+            Console.Error.WriteLine($"barnabas: the batch at byte {file.Position}: {exception.Message}");
             return false;
         }
     }
 
-    private void PrintRecord(in RecordBatchHeader batch, in Record record, TopicPartition place, string? transaction)
+    private void PrintRecord(in RecordBatchHeader batch, in Record record, TopicPartition topicPartition, string? transaction)
     {
-        var (offset, timestampMs) = (batch.BaseOffset + record.OffsetDelta, TimeOf(batch, record));
-        var kind = batch.IsControl ? null : OwnRecords.KindOf(place.Topic, record);
-        if (kind is null && !batch.IsControl && place.Topic != MetadataTopic)
+        var (offset, timestampMs) = (batch.BaseOffset + record.OffsetDelta, GetTimestamp(batch, record));
+        var kind = batch.IsControl ? null : InternalRecordJson.FindSchemas(topicPartition.Topic, record);
+        if (kind is null && !batch.IsControl && topicPartition.Topic != MetadataTopic)
         {
             // This is the format that 'barnabas produce -i jsonl' reads.
-            RecordJson.Write(PlainOf(record, place, offset, timestampMs), transaction, _line);
+            RecordJson.Write(ToPlainRecord(record, topicPartition, offset, timestampMs), transaction, _line);
             return;
         }
 
         using (var json = new Utf8JsonWriter(_line, Options))
         {
             json.WriteStartObject();
-            json.WriteString("topic", place.Topic);
-            json.WriteNumber("partition", place.Partition);
+            json.WriteString("topic", topicPartition.Topic);
+            json.WriteNumber("partition", topicPartition.Partition);
             json.WriteNumber("offset", offset);
-            json.WriteString("time", RecordTime.Text(timestampMs));
+            json.WriteString("time", RecordTime.Format(timestampMs));
             if (batch.IsControl)
             {
-                OwnRecords.WriteControl(json, record);
+                InternalRecordJson.WriteControl(json, record);
             }
             else if (kind is { } known)
             {
-                OwnRecords.Write(json, known, record);
+                InternalRecordJson.Write(json, known, record);
             }
             else
             {
-                OwnRecords.WriteMetadata(json, record);
+                InternalRecordJson.WriteMetadata(json, record);
             }
 
             json.WriteEndObject();
@@ -238,7 +238,7 @@ internal sealed class FileDump(bool isJson, CancellationToken cancel) : IDisposa
         _line.Write("\n"u8);
     }
 
-    private static PlainRecord PlainOf(in Record record, TopicPartition place, long offset, long timestampMs)
+    private static PlainRecord ToPlainRecord(in Record record, TopicPartition topicPartition, long offset, long timestampMs)
     {
         var headers = new List<KeyValuePair<string, byte[]?>>();
         for (var reader = record.Headers; reader.TryRead(out var name, out var value);)
@@ -247,14 +247,14 @@ internal sealed class FileDump(bool isJson, CancellationToken cancel) : IDisposa
         }
 
         return new PlainRecord(
-            place.Topic, place.Partition, offset, timestampMs, record.Key.HasValue ? record.Key.Span.ToArray() : null,
+            topicPartition.Topic, topicPartition.Partition, offset, timestampMs, record.Key.HasValue ? record.Key.Span.ToArray() : null,
             record.Value.HasValue ? record.Value.Span.ToArray() : null, headers);
     }
 
-    private static long TimeOf(in RecordBatchHeader batch, in Record record) =>
+    private static long GetTimestamp(in RecordBatchHeader batch, in Record record) =>
         batch.TimestampType == TimestampType.LogAppendTime ? batch.MaxTimestamp : batch.BaseTimestamp + record.TimestampDelta;
 
-    private static string TextOf(BatchFile file)
+    private static string FormatBatch(BatchFile file)
     {
         var (batch, sizeBytes) = (file.Header, file.NextPosition - file.Position);
         if (file.Magic != RecordBatchHeader.MagicV2)
@@ -266,7 +266,7 @@ internal sealed class FileDump(bool isJson, CancellationToken cancel) : IDisposa
         text.Append(batch.Compression == CompressionType.None ? "" : $", {batch.Compression.ToString().ToLowerInvariant()}")
             .Append(batch.HasProducerId ? $", producer {batch.ProducerId} with epoch {batch.ProducerEpoch} and sequence {batch.BaseSequence}" : "")
             .Append(batch.IsTransactional ? ", in a transaction" : "")
-            .Append(file.IsSound ? "\n" : ", CORRUPT: invalid CRC\n");
+            .Append(file.HasValidCrc ? "\n" : ", CORRUPT: invalid CRC\n");
         return text.ToString();
     }
 

@@ -11,49 +11,49 @@ namespace Barnabas.App.Commands.LogFiles;
 internal static class LogCommands
 {
     /// <summary>Creates the command and its subcommands.</summary>
-    public static Command New() => new("log", "Inspect a broker's files offline") { Dump(), Verify() };
+    public static Command CreateCommand() => new("log", "Inspect a broker's files offline") { Dump(), Verify() };
 
-    private static Argument<string[]> Paths() => new("path")
+    private static Argument<string[]> CreatePathsArgument() => new("path")
     {
         Description = "A file, a partition directory or a data directory", Arity = ArgumentArity.OneOrMore,
     };
 
     private static Command Dump()
     {
-        var paths = Paths();
+        var paths = CreatePathsArgument();
         var format = new Option<string?>("--output", "-o")
         {
             Description = "Print only the records, in the format that 'barnabas produce -i jsonl' reads", HelpName = "jsonl",
         };
         var command = new Command("dump", "Print the contents of segments, indexes, snapshots and checkpoints") { paths, format };
-        command.Does((parsed, cancel) =>
+        command.SetCheckedAction((parsed, cancellationToken) =>
         {
             if (parsed.GetValue(format) is { } named and not "jsonl")
             {
                 throw new ArgumentException($"-o {named}: expected jsonl");
             }
 
-            using var dump = new FileDump(parsed.GetValue(format) is not null, cancel);
+            using var dump = new FileDump(parsed.GetValue(format) is not null, cancellationToken);
             Array.ForEach(parsed.GetValue(paths)!, dump.Print);
-            return Task.FromResult(dump.Damaged > 0 ? 1 : 0);
+            return Task.FromResult(dump.CorruptFileCount > 0 ? 1 : 0);
         });
         return command;
     }
 
     private static Command Verify()
     {
-        var paths = Paths();
-        var format = AdminCommand.Format();
+        var paths = CreatePathsArgument();
+        var format = AdminCommand.CreateFormatOption();
         format.Description = $"The output format: table, json (one array) or jsonl (one line per finding). Default: text";
         var command = new Command("verify", "Check files for corruption, and show how a broker would handle it at startup. Changes nothing") { paths, format };
-        command.Does((parsed, cancel) =>
+        command.SetCheckedAction((parsed, cancellationToken) =>
         {
             var (table, logs, findings) = (parsed.GetValue(format) is null ? null : new Table("path", "damage", "start"), 0, 0);
             using var progress = new ProgressLine();
             foreach (var path in parsed.GetValue(paths)!)
             {
-                var check = new DataCheck(path) { Begins = folder => progress.Show($"reading {folder}") };
-                foreach (var finding in check.Run(cancel))
+                var check = new DataCheck(path) { OnLogStarted = directory => progress.Show($"reading {directory}") };
+                foreach (var finding in check.Run(cancellationToken))
                 {
                     findings++;
                     progress.Clear();
@@ -65,7 +65,7 @@ internal static class LogCommands
                     }
                 }
 
-                logs += check.Logs;
+                logs += check.LogCount;
             }
 
             progress.Clear();

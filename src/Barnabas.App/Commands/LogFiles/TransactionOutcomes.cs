@@ -13,7 +13,7 @@ internal sealed class TransactionOutcomes
     private readonly Dictionary<long, List<(long Offset, bool IsCommit)>> _markers = [];
 
     /// <summary>Offsets after which a batch is corrupt, and may have been a marker.</summary>
-    private readonly List<long> _gaps = [];
+    private readonly List<long> _corruptAfterOffsets = [];
 
     /// <summary>Reads the markers of segments.</summary>
     public TransactionOutcomes(IEnumerable<string> segments, CancellationToken cancellationToken)
@@ -30,19 +30,19 @@ internal sealed class TransactionOutcomes
                     continue;
                 }
 
-                if (file.IsSound && (!file.Header.IsControl || TryAddMarker(file)))
+                if (file.HasValidCrc && (!file.Header.IsControl || TryAddMarker(file)))
                 {
                     lastOffset = file.Header.LastOffset;
                 }
                 else if (file.Header.IsControl || file.Header.RecordCount == 1)
                 {
-                    _gaps.Add(lastOffset);
+                    _corruptAfterOffsets.Add(lastOffset);
                 }
             }
 
             if (file.NextPosition < file.Length)
             {
-                _gaps.Add(lastOffset);
+                _corruptAfterOffsets.Add(lastOffset);
             }
         }
 
@@ -58,7 +58,7 @@ internal sealed class TransactionOutcomes
         var (markers, offset) = (_markers.GetValueOrDefault(batch.ProducerId) ?? [], batch.LastOffset);
         var index = markers.BinarySearch((offset, true));
         index = index < 0 ? ~index : index + 1;
-        return index == markers.Count || _gaps.Exists(gap => gap >= offset && gap < markers[index].Offset) ? RecordJson.Unresolved
+        return index == markers.Count || _corruptAfterOffsets.Exists(gap => gap >= offset && gap < markers[index].Offset) ? RecordJson.Unresolved
             : markers[index].IsCommit ? null : RecordJson.Aborted;
     }
 
@@ -66,7 +66,7 @@ internal sealed class TransactionOutcomes
     {
         try
         {
-            if (file.Records().TryRead(out var record) && ControlRecords.TryReadType(record.Key, out var type)
+            if (file.ReadRecords().TryRead(out var record) && ControlRecords.TryReadType(record.Key, out var type)
                 && type is ControlRecordType.Commit or ControlRecordType.Abort)
             {
                 _markers.TryAdd(file.Header.ProducerId, []);

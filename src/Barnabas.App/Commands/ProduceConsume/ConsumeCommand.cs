@@ -21,20 +21,20 @@ internal sealed class ConsumeCommand
     ];
 
     private readonly Argument<string[]> _topics =
-        new Argument<string[]>("topic") { Description = "One or more topics", Arity = ArgumentArity.OneOrMore }.OfTopics();
+        new Argument<string[]>("topic") { Description = "One or more topics", Arity = ArgumentArity.OneOrMore }.CompleteTopics();
 
     private readonly Option<bool> _regex = new("--regex", "-r")
     {
         Description = "Treat the topics as regular expressions, matched against whole topic names when the command starts",
     };
 
-    private readonly Option<string?> _from = AdminCommand.Position(
+    private readonly Option<string?> _from = AdminCommand.CreatePositionOption(
         "--from", "Where to start; by default at the group's committed offsets, or at the end. --from-beginning is short for --from start");
 
     private readonly Option<bool> _fromBeginning = new("--from-beginning") { Description = "The same as --from start", Hidden = true };
 
     private readonly Option<string?> _until =
-        AdminCommand.Position("--until", "Exit before this position, or at the current end", isShort: true);
+        AdminCommand.CreatePositionOption("--until", "Exit before this position, or at the current end", isShort: true);
 
     private readonly Option<int?> _count = new Option<int?>("--count", "-n") { Description = "Exit after this many records" }.AtLeast(0);
 
@@ -59,10 +59,10 @@ internal sealed class ConsumeCommand
     private readonly Option<string?> _group = new Option<string?>("--group", "-g")
     {
         Description = "Join this consumer group, and commit the records that were printed", HelpName = "GROUP",
-    }.OfGroups();
+    }.CompleteGroups();
 
     /// <summary>Creates the command.</summary>
-    public static Command New()
+    public static Command CreateCommand()
     {
         var self = new ConsumeCommand();
         self._format.CompletionSources.Add("jsonl", "hex", "base64");
@@ -71,8 +71,8 @@ internal sealed class ConsumeCommand
             self._topics, self._regex, self._from, self._fromBeginning, self._until, self._count, self._exit, self._format, self._delimiter,
             self._noNewline, self._partition, self._group,
         };
-        ClusterFlags.Shared.AddTo(command, ClientKinds.Consumer);
-        command.Does(self.RunAsync);
+        ConnectionOptions.Shared.AddTo(command, ClientKinds.Consumer);
+        command.SetCheckedAction(self.RunAsync);
         return command;
     }
 
@@ -84,7 +84,7 @@ internal sealed class ConsumeCommand
         var from = (parsed.GetValue(_fromBeginning) ? "start" : parsed.GetValue(_from)) is { } start
             ? RecordPosition.Parse(_from.Name, start) : null;
         var until = parsed.GetValue(_until) is { } end ? RecordPosition.Parse(_until.Name, end) : null;
-        var options = await ClusterFlags.Shared.ReadAsync<ConsumerOptions>(parsed, cancellationToken).ConfigureAwait(false);
+        var options = await ConnectionOptions.Shared.ReadAsync<ConsumerOptions>(parsed, cancellationToken).ConfigureAwait(false);
         ApplyFlags(parsed, from, options);
         var startsAtEnd = from is null && options is { GroupId: null, OffsetReset: OffsetReset.Latest };
         if (startsAtEnd && until is not null)
@@ -92,12 +92,12 @@ internal sealed class ConsumeCommand
             throw new ArgumentException("--until needs --from: by default, reading starts at the end");
         }
 
-        var admin = await AdminCommand.NewAdminAsync(parsed, cancellationToken).ConfigureAwait(false);
+        var admin = await AdminCommand.CreateAdminAsync(parsed, cancellationToken).ConfigureAwait(false);
         await using var _ = admin.ConfigureAwait(false);
         var names = parsed.GetValue(_topics)!;
-        var topics = await (parsed.GetValue(_regex) ? KnownTopic.MatchAsync(admin, names, cancellationToken)
-            : KnownTopic.FindAllAsync(admin, names, cancellationToken)).ConfigureAwait(false);
-        var partitions = KnownTopic.SelectPartitions(topics, parsed.GetValue(_partition));
+        var topics = await (parsed.GetValue(_regex) ? TopicLookup.MatchAsync(admin, names, cancellationToken)
+            : TopicLookup.FindAllAsync(admin, names, cancellationToken)).ConfigureAwait(false);
+        var partitions = TopicLookup.SelectPartitions(topics, parsed.GetValue(_partition));
         var offsets = from is null or { IsStart: true } or { IsEnd: true } ? null
             : await from.FindAsync(admin, partitions, options, cancellationToken).ConfigureAwait(false);
         var consumer = new Consumer<byte[]?, byte[]?>(options);
@@ -134,7 +134,7 @@ internal sealed class ConsumeCommand
 
     private void ApplyFlags(ParseResult parsed, RecordPosition? from, ConsumerOptions options)
     {
-        var settings = ClusterFlags.Shared.GetSettings(parsed);
+        var settings = ConnectionOptions.Shared.GetSettings(parsed);
         var (flag, argument) = (parsed.GetValue(_group), settings.FindArgument("group.id"));
         if ((flag ?? argument) is "" || (flag is not null && argument is not null && flag != argument))
         {
@@ -151,8 +151,8 @@ internal sealed class ConsumeCommand
 
         if ((flag ?? argument) is null && options.GroupId is { Length: > 0 } configured)
         {
-            WrongCall.Tell(isManual ? $"not joining group {configured} of {ClusterFlags.FileOption}: --partition and --from override it"
-                : $"joining group {configured}, from group.id in {ClusterFlags.FileOption}");
+            ErrorOutput.Report(isManual ? $"not joining group {configured} of {ConnectionOptions.FileOption}: --partition and --from override it"
+                : $"joining group {configured}, from group.id in {ConnectionOptions.FileOption}");
         }
 
         options.GroupId = flag ?? (isManual || options.GroupId is "" ? null : options.GroupId);
@@ -181,7 +181,7 @@ internal sealed class ConsumeCommand
         var readable = await LastRecords.GetEndOffsetsAsync(consumer, partitions, cancellationToken).ConfigureAwait(false);
         foreach (var partition in partitions.Where(partition => readable[partition] < wanted[partition]))
         {
-            WrongCall.Tell($"{partition}: stopping at offset {readable[partition]}, where an open transaction begins; see 'barnabas txn "
+            ErrorOutput.Report($"{partition}: stopping at offset {readable[partition]}, where an open transaction begins; see 'barnabas txn "
                 + "list', or read past it with -X isolation.level=read_uncommitted");
         }
 
@@ -194,10 +194,10 @@ internal sealed class ConsumeCommand
         {
             if ((await admin.Groups.DescribeAsync(group, cancellationToken).ConfigureAwait(false)).Members.Count is > 0 and var members)
             {
-                WrongCall.Tell($"{group} already has {members} member{(members == 1 ? "" : "s")}; this command shares the partitions with them");
+                ErrorOutput.Report($"{group} already has {members} member{(members == 1 ? "" : "s")}; this command shares the partitions with them");
             }
         }
-        catch (BarnabasException fault) when (fault.Error == ErrorCode.GroupIdNotFound)
+        catch (BarnabasException exception) when (exception.Error == ErrorCode.GroupIdNotFound)
         {
             // Joining creates the group.
         }

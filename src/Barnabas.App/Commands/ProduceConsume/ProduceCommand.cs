@@ -17,7 +17,7 @@ internal sealed class ProduceCommand
 {
     private const string Binary = "binary";
 
-    private readonly Argument<string> _topic = new Argument<string>("topic") { Description = "The topic to write to" }.OfTopics();
+    private readonly Argument<string> _topic = new Argument<string>("topic") { Description = "The topic to write to" }.CompleteTopics();
 
     private readonly Argument<string[]> _files = new("file")
     {
@@ -77,7 +77,7 @@ internal sealed class ProduceCommand
     private delegate ValueTask<PlainRecord?> ParseRecord(InputFile file, CancellationToken cancellationToken);
 
     /// <summary>Creates the command.</summary>
-    public static Command New()
+    public static Command CreateCommand()
     {
         var self = new ProduceCommand();
         var command = new Command("produce", "Write each line of the input to a topic as a record")
@@ -85,8 +85,8 @@ internal sealed class ProduceCommand
             self._topic, self._files, self._format, self._input, self._key, self._headers, self._partition, self._keepPartitions,
             self._emptyIsNull, self._delimiter, self._wholeFile, self._encoding, self._compression,
         };
-        ClusterFlags.Shared.AddTo(command, ClientKinds.Producer);
-        command.Does(self.RunAsync);
+        ConnectionOptions.Shared.AddTo(command, ClientKinds.Producer);
+        command.SetCheckedAction(self.RunAsync);
         return command;
     }
 
@@ -129,7 +129,7 @@ internal sealed class ProduceCommand
         {
             IsTransactional = options.TransactionalId is not null,
             OnFirstWritten = !isNew ? null : () =>
-                WrongCall.Tell($"topic '{topic}' did not exist; the broker created it with its defaults"),
+                ErrorOutput.Report($"topic '{topic}' did not exist; the broker created it with its defaults"),
         };
         await sender.SendAsync(paths.Select(path => InputFile.Open(path, input)), cancellationToken).ConfigureAwait(false);
         Console.Error.WriteLine($"{RecordSender.Count(sender.Written)} written to {topic}"
@@ -140,7 +140,7 @@ internal sealed class ProduceCommand
 
     private RecordTemplate? ReadTemplate(ParseResult parsed) => parsed.GetValue(_format) is not { } format ? null
         : !RecordTemplate.TryParse(format, out var template, out var problem) ? throw new ArgumentException($"-f {problem}")
-        : template.ProblemOfReading() is { } unreadable ? throw new ArgumentException($"-f '{format}': {unreadable}")
+        : template.FindInputProblem() is { } unreadable ? throw new ArgumentException($"-f '{format}': {unreadable}")
         : parsed.Has(_delimiter) || parsed.Has(_wholeFile) ? template
         : template.WithoutLineEnd(parsed.GetValue(_encoding) == Binary ? "\n"u8 : "\r\n"u8);
 
@@ -186,14 +186,14 @@ internal sealed class ProduceCommand
 
     private async Task<ProducerOptions> ReadProducerOptionsAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        var settings = ClusterFlags.Shared.GetSettings(parsed);
+        var settings = ConnectionOptions.Shared.GetSettings(parsed);
         var defaults = new ProducerOptions { MaxBlockMs = settings.DefaultConnectTimeoutMs };
-        var options = await ClusterFlags.Shared.ReadAsync(parsed, defaults, cancellationToken).ConfigureAwait(false);
+        var options = await ConnectionOptions.Shared.ReadAsync(parsed, defaults, cancellationToken).ConfigureAwait(false);
         if (parsed.GetValue(_compression) is { } codec)
         {
-            var other = settings.FindArgument("compression.type") ?? settings.FindArgument("compression.codec") ?? codec;
-            options.Set("compression.type", other == codec ? codec
-                : throw new ArgumentException($"--compression {codec} conflicts with -X compression.type={other}; use one of them"));
+            var configured = settings.FindArgument("compression.type") ?? settings.FindArgument("compression.codec") ?? codec;
+            options.Set("compression.type", configured == codec ? codec
+                : throw new ArgumentException($"--compression {codec} conflicts with -X compression.type={configured}; use one of them"));
         }
 
         return options;
@@ -201,16 +201,16 @@ internal sealed class ProduceCommand
 
     private static async Task<bool> IsMissingAsync(ParseResult parsed, string topic, CancellationToken cancellationToken)
     {
-        var admin = await AdminCommand.NewAdminAsync(parsed, cancellationToken).ConfigureAwait(false);
+        var admin = await AdminCommand.CreateAdminAsync(parsed, cancellationToken).ConfigureAwait(false);
         await using var _ = admin.ConfigureAwait(false);
         try
         {
             await admin.Topics.DescribeAsync(topic, cancellationToken).ConfigureAwait(false);
             return false;
         }
-        catch (AdminException fault) when (fault.Error is ErrorCode.UnknownTopicOrPartition or ErrorCode.LeaderNotAvailable)
+        catch (AdminException exception) when (exception.Error is ErrorCode.UnknownTopicOrPartition or ErrorCode.LeaderNotAvailable)
         {
-            return fault.Error == ErrorCode.UnknownTopicOrPartition;
+            return exception.Error == ErrorCode.UnknownTopicOrPartition;
         }
     }
 

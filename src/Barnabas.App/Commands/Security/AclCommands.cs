@@ -12,44 +12,44 @@ namespace Barnabas.App.Commands.Security;
 /// <summary><c>barnabas acl</c>: lists, adds and removes ACLs, and explains authorization decisions. Stateless.</summary>
 internal static class AclCommands
 {
-    private const string Anywhere = "*";
+    private const string Wildcard = "*";
 
     /// <summary>Creates the command and its subcommands.</summary>
-    public static Command New() => new("acl", "Manage access control lists (ACLs)") { List(), Add(), Remove(), Explain() };
+    public static Command CreateCommand() => new("acl", "Manage access control lists (ACLs)") { List(), Add(), Remove(), Explain() };
 
     private static Command List()
     {
-        var format = AdminCommand.Format();
-        return AdminCommand.New("list", "List the ACLs", [format], async (admin, parsed, cancel) =>
+        var format = AdminCommand.CreateFormatOption();
+        return AdminCommand.Create("list", "List the ACLs", [format], async (admin, parsed, cancellationToken) =>
         {
-            var acls = await admin.Acls.ListAsync(cancel).ConfigureAwait(false);
-            AdminCommand.Print(TableOf(acls), parsed.GetValue(format));
-            Warn(acls);
+            var acls = await admin.Acls.ListAsync(cancellationToken).ConfigureAwait(false);
+            AdminCommand.Print(CreateTable(acls), parsed.GetValue(format));
+            WarnAboutIneffectiveAcls(acls);
         });
     }
 
     private static Command Add()
     {
-        var rule = new RuleArguments();
-        return AdminCommand.New("add", "Add ACLs", rule.Symbols, async (admin, parsed, cancel) =>
+        var arguments = new AclArguments();
+        return AdminCommand.Create("add", "Add ACLs", arguments.Symbols, async (admin, parsed, cancellationToken) =>
         {
-            var acls = rule.Read(parsed);
-            Warn(acls);
-            await admin.Acls.AddAsync(acls, cancel).ConfigureAwait(false);
-            AdminCommand.Print(TableOf(acls), null);
+            var acls = arguments.Read(parsed);
+            WarnAboutIneffectiveAcls(acls);
+            await admin.Acls.AddAsync(acls, cancellationToken).ConfigureAwait(false);
+            AdminCommand.Print(CreateTable(acls), null);
         });
     }
 
     private static Command Remove()
     {
-        var rule = new RuleArguments();
-        return AdminCommand.New("remove", "Remove ACLs", rule.Symbols, async (admin, parsed, cancel) =>
+        var arguments = new AclArguments();
+        return AdminCommand.Create("remove", "Remove ACLs", arguments.Symbols, async (admin, parsed, cancellationToken) =>
         {
-            var acls = rule.Read(parsed);
-            var removed = await admin.Acls.RemoveAsync(acls, cancel).ConfigureAwait(false);
+            var acls = arguments.Read(parsed);
+            var removed = await admin.Acls.RemoveAsync(acls, cancellationToken).ConfigureAwait(false);
             if (removed.Count > 0)
             {
-                AdminCommand.Print(TableOf(removed), null);
+                AdminCommand.Print(CreateTable(removed), null);
             }
 
             if (removed.Count < acls.Count)
@@ -64,25 +64,25 @@ internal static class AclCommands
     {
         var (principal, operation, resource) = (Principal(), new Argument<string>("operation") { Description = "One operation, such as read" }, Resource());
         var host = new Option<string>("--host") { Description = "The client's IP address", DefaultValueFactory = _ => "127.0.0.1", HelpName = "ADDRESS" };
-        return AdminCommand.New("explain", "Show whether a principal is authorized for an operation, and which ACL decides", [principal, operation, resource, host], async (admin, parsed, cancel) =>
+        return AdminCommand.Create("explain", "Show whether a principal is authorized for an operation, and which ACL decides", [principal, operation, resource, host], async (admin, parsed, cancellationToken) =>
         {
-            var (kind, name, isPrefix) = AclText.Resource(parsed.GetValue(resource)!);
-            if (isPrefix || name == Anywhere)
+            var (kind, name, isPrefix) = AclText.ParseResource(parsed.GetValue(resource)!);
+            if (isPrefix || name == Wildcard)
             {
                 throw new ArgumentException($"{parsed.GetValue(resource)}: explain needs a specific resource, not a pattern");
             }
 
-            var address = AddressText.Find(parsed.GetValue(host)!) ?? throw new ArgumentException($"--host {parsed.GetValue(host)}: expected an IP address");
-            var who = AclText.Principal(parsed.GetValue(principal)!).Split(':', 2);
-            var caller = new Caller(new Principal(who[0], who[1]), address);
+            var address = AddressText.ParseOrNull(parsed.GetValue(host)!) ?? throw new ArgumentException($"--host {parsed.GetValue(host)}: expected an IP address");
+            var principalParts = AclText.ParsePrincipal(parsed.GetValue(principal)!).Split(':', 2);
+            var caller = new Caller(new Principal(principalParts[0], principalParts[1]), address);
 
             // Super users and the default decision are configured per broker. This assumes that all brokers agree.
-            var settings = await AdminCommand.BrokerSettingsAsync(admin, cancel).ConfigureAwait(false);
-            var rules = AccessRules.Of(
-                SettingsOf(settings),
-                (await admin.Acls.ListAsync(cancel).ConfigureAwait(false)).Select(AclText.RuleOf),
-                hasNetworks: await HasNetworksAsync(admin, cancel).ConfigureAwait(false));
-            var reason = rules.Explain(caller, (AccessOperation)AclText.Operation(parsed.GetValue(operation)!), (ResourceKind)kind, name);
+            var settings = await AdminCommand.GetBrokerConfigAsync(admin, cancellationToken).ConfigureAwait(false);
+            var rules = AclAuthorizer.Create(
+                ReadAuthorizerSettings(settings),
+                (await admin.Acls.ListAsync(cancellationToken).ConfigureAwait(false)).Select(AclText.ToAuthorizerAcl),
+                hasNetworks: await SupportsCidrHostsAsync(admin, cancellationToken).ConfigureAwait(false));
+            var reason = rules.Explain(caller, (AccessOperation)AclText.ParseOperation(parsed.GetValue(operation)!), (ResourceKind)kind, name);
             var denied = IsTrue(settings, "barnabas.authorizer.shadow") ? "would be denied (shadow mode does not enforce ACLs)" : "denied";
             Console.Out.WriteLine($"{(reason.IsAllowed ? "allowed" : denied)}: {reason.Text}");
         });
@@ -92,39 +92,39 @@ internal static class AclCommands
 
     private static Argument<string> Resource() => new("resource") { Description = $"{AclText.Resources}. A trailing * matches a prefix" };
 
-    private static AccessSettings SettingsOf(IReadOnlyDictionary<string, string> broker) => new(
+    private static AuthorizerSettings ReadAuthorizerSettings(IReadOnlyDictionary<string, string> broker) => new(
         broker.GetValueOrDefault("super.users", "").Split(';', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).ToHashSet(StringComparer.Ordinal),
         IsTrue(broker, "allow.everyone.if.no.acl.found"));
 
     private static bool IsTrue(IReadOnlyDictionary<string, string> broker, string key) => broker.GetValueOrDefault(key, "").Equals("true", StringComparison.OrdinalIgnoreCase);
 
-    private static async Task<bool> HasNetworksAsync(Admin admin, CancellationToken cancel) =>
-        (await admin.Cluster.ListFeaturesAsync(cancel).ConfigureAwait(false)).Any(feature => feature is { Name: "metadata.version", Level: >= 32 });
+    private static async Task<bool> SupportsCidrHostsAsync(Admin admin, CancellationToken cancellationToken) =>
+        (await admin.Cluster.ListFeaturesAsync(cancellationToken).ConfigureAwait(false)).Any(feature => feature is { Name: "metadata.version", Level: >= 32 });
 
-    private static Table TableOf(IReadOnlyList<Acl> acls)
+    private static Table CreateTable(IReadOnlyList<Acl> acls)
     {
         var table = new Table("principal", "rule", "operation", "resource", "host");
         foreach (var acl in acls)
         {
-            table.Add(acl.Principal, acl.IsDenial ? "deny" : "allow", $"{acl.Operation}", AclText.Of(acl), acl.Host);
+            table.Add(acl.Principal, acl.IsDenial ? "deny" : "allow", $"{acl.Operation}", AclText.FormatResource(acl), acl.Host);
         }
 
         return table;
     }
 
-    private static void Warn(IReadOnlyList<Acl> acls)
+    private static void WarnAboutIneffectiveAcls(IReadOnlyList<Acl> acls)
     {
         foreach (var acl in acls)
         {
-            if (AclText.Oddity(acl) is { } oddity)
+            if (AclText.FindIneffectiveReason(acl) is { } reason)
             {
-                Console.Error.WriteLine($"This ACL matches nothing: {AclText.RuleOf(acl)}: {oddity}.");
+                Console.Error.WriteLine($"This ACL matches nothing: {AclText.ToAuthorizerAcl(acl)}: {reason}.");
             }
         }
     }
 
     /// <summary>The arguments that <c>acl add</c> and <c>acl remove</c> share. Immutable.</summary>
-    private sealed class RuleArguments
+    private sealed class AclArguments
     {
         private readonly Argument<string> _principal = Principal(), _resource = Resource();
         private readonly Argument<string> _operations = new("operations") { Description = "Operations separated by commas, such as read,describe; or all" };
@@ -132,18 +132,18 @@ internal static class AclCommands
 
         private readonly Option<string> _host = new("--host")
         {
-            Description = "The client IP address to which the ACL applies", DefaultValueFactory = _ => Anywhere, HelpName = "ADDRESS",
+            Description = "The client IP address to which the ACL applies", DefaultValueFactory = _ => Wildcard, HelpName = "ADDRESS",
         };
 
         public Symbol[] Symbols => [_principal, _operations, _resource, _deny, _host];
 
         public IReadOnlyList<Acl> Read(ParseResult parsed)
         {
-            var (kind, name, isPrefix) = AclText.Resource(parsed.GetValue(_resource)!);
-            return [.. parsed.GetValue(_operations)!.Split(',').Select(AclText.Operation).Select(operation =>
-                new Acl(kind, name, AclText.Principal(parsed.GetValue(_principal)!), operation)
+            var (kind, name, isPrefix) = AclText.ParseResource(parsed.GetValue(_resource)!);
+            return [.. parsed.GetValue(_operations)!.Split(',').Select(AclText.ParseOperation).Select(operation =>
+                new Acl(kind, name, AclText.ParsePrincipal(parsed.GetValue(_principal)!), operation)
                 {
-                    IsPrefix = isPrefix, Host = AclText.Host(parsed.GetValue(_host)!), IsDenial = parsed.GetValue(_deny),
+                    IsPrefix = isPrefix, Host = AclText.NormalizeHost(parsed.GetValue(_host)!), IsDenial = parsed.GetValue(_deny),
                 })];
         }
     }

@@ -16,41 +16,41 @@ namespace Barnabas.App.Commands.Security;
 internal static class AuthorizationHint
 {
     /// <summary>The message for an error of a <c>barnabas</c> command.</summary>
-    public static string Explain(BarnabasException fault, ParseResult parsed)
+    public static string Explain(BarnabasException exception, ParseResult parsed)
     {
-        if (GetResourceKind(fault.Error) is not { } kind)
+        if (GetResourceKind(exception.Error) is not { } kind)
         {
-            return fault.Message;
+            return exception.Message;
         }
 
         var result = parsed.CommandResult;
-        var command = result.Parent is CommandResult { Parent: not null } noun ? $"{noun.Command.Name} {result.Command.Name}"
+        var command = result.Parent is CommandResult { Parent: not null } parent ? $"{parent.Command.Name} {result.Command.Name}"
             : result.Command.Name;
         command = command == "topic alter" && parsed.GetResult("--partitions") is null ? "config set" : command;
         var names = result.Children.Where(child => child is ArgumentResult { Argument.Name: var name } ? name == kind || name == "name"
             : (child as OptionResult)?.Option.Name == $"--{kind}").SelectMany(child => child.Tokens);
-        return Explain(fault, command, [.. names.Select(token => token.Value)], ClusterFlags.Shared.GetSettings(parsed));
+        return Explain(exception, command, [.. names.Select(token => token.Value)], ConnectionOptions.Shared.GetSettings(parsed));
     }
 
     /// <summary>The message for an error.</summary>
-    /// <param name="fault">The error.</param>
+    /// <param name="exception">The error.</param>
     /// <param name="command">The <c>barnabas</c> command that sends the same requests, such as <c>topic delete</c>.</param>
     /// <param name="names">The resources of the denied kind that the command line names.</param>
     /// <param name="settings">The settings of the client.</param>
-    public static string Explain(BarnabasException fault, string command, IReadOnlyList<string> names, ClientSettings settings)
+    public static string Explain(BarnabasException exception, string command, IReadOnlyList<string> names, ClientSettings settings)
     {
-        if (GetResourceKind(fault.Error) is not { } kind)
+        if (GetResourceKind(exception.Error) is not { } kind)
         {
-            return fault.Message;
+            return exception.Message;
         }
 
         var name = names.Count == 1 ? names[0]
-            : names.Where(each => fault.Message.Contains(each, StringComparison.Ordinal)).MaxBy(each => each.Length)
+            : names.Where(candidate => exception.Message.Contains(candidate, StringComparison.Ordinal)).MaxBy(candidate => candidate.Length)
                 ?? settings.Find(kind switch { "group" => "group.id", "transaction" => "transactional.id", _ => "" })
-                ?? (fault as AdminException)?.Failures[0].Item ?? (names.Count > 0 ? names[0] : "NAME");
+                ?? (exception as AdminException)?.Failures[0].Item ?? (names.Count > 0 ? names[0] : "NAME");
         var resource = kind == "cluster" ? kind : $"{kind}:{name}";
         var (principal, operations) = (GetPrincipal(settings.Configure(new AdminOptions()).Security), GetOperations(command, kind));
-        return $"{fault.Message.TrimEnd('.')}. {principal} is not authorized: this command needs {string.Join(" and ", operations)} on "
+        return $"{exception.Message.TrimEnd('.')}. {principal} is not authorized: this command needs {string.Join(" and ", operations)} on "
             + $"{resource}. An administrator can see why with: barnabas acl explain '{principal}' {operations[0]} '{resource}'";
     }
 
@@ -88,7 +88,7 @@ internal static class AuthorizationHint
         { Sasl: SaslMechanism.OAuthBearer } or { IsDelegationToken: true } => "User:TOKEN-OWNER",
         { Sasl: not SaslMechanism.None } => $"User:{security.Username}",
         _ when security.ToTls()?.Invoke("localhost").ClientCertificateContext?.TargetCertificate is X509Certificate2 certificate =>
-            $"User:{SubjectName.TextOf(certificate.SubjectName.RawData)}",
+            $"User:{SubjectName.Format(certificate.SubjectName.RawData)}",
         _ => "User:ANONYMOUS",
     };
 }

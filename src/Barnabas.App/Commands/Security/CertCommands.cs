@@ -18,29 +18,29 @@ namespace Barnabas.App.Commands.Security;
 /// </summary>
 internal static class CertCommands
 {
-    private const int DaysDefault = 365, DaysMax = 3650;
+    private const int DefaultDays = 365, MaxDays = 3650;
 
     /// <summary>Creates the command and its subcommands.</summary>
-    public static Command New() => new("cert", "Create and inspect TLS certificates") { Node(), User(), Show() };
+    public static Command CreateCommand() => new("cert", "Create and inspect TLS certificates") { Node(), User(), Show() };
 
     private static Command Node()
     {
         var hosts = new Argument<string[]>("host") { Description = "The host names and IP addresses that clients and other nodes connect to", Arity = ArgumentArity.OneOrMore };
-        return New(
+        return CreateCommand(
             "node", "Create a key and a certificate for a node. The first run also creates the certificate authority (CA)", hosts,
-            parsed => Array.Find(parsed.GetValue(hosts)!, host => !IsHost(host)) is { } wrong
-                ? $"'{wrong}' is not a host name or an IP address; write it without a port, such as kafka.example.org" : null,
-            (folder, parsed, days, replaces) => folder.MakeNode(parsed.GetValue(hosts)!, days, replaces));
+            parsed => Array.Find(parsed.GetValue(hosts)!, host => !IsValidHost(host)) is { } invalid
+                ? $"'{invalid}' is not a host name or an IP address; write it without a port, such as kafka.example.org" : null,
+            (folder, parsed, days, replaces) => folder.IssueNodeCertificate(parsed.GetValue(hosts)!, days, replaces));
     }
 
     private static Command User()
     {
         var user = new Argument<string>("user") { Description = "The user name" };
-        return New(
+        return CreateCommand(
             "user", "Create a key and a client certificate for a user, for mTLS authentication", user,
-            parsed => IsName(parsed.GetValue(user)!) ? null
-                : $"'{parsed.GetValue(user)}' is not a valid user and file name: use up to {CertificateFolder.NameCharsMax} characters, without / \\ : * or a leading dot",
-            (folder, parsed, days, replaces) => folder.MakeUser(parsed.GetValue(user)!, days, replaces));
+            parsed => IsValidUserName(parsed.GetValue(user)!) ? null
+                : $"'{parsed.GetValue(user)}' is not a valid user and file name: use up to {CertificateAuthority.MaxNameLength} characters, without / \\ : * or a leading dot",
+            (folder, parsed, days, replaces) => folder.IssueUserCertificate(parsed.GetValue(user)!, days, replaces));
     }
 
     private static Command Show()
@@ -49,27 +49,27 @@ internal static class CertCommands
         var password = new Option<string?>(PasswordInput.FileOption) { Description = "Read the keystore password from the first line of a file", HelpName = "FILE" };
         var rules = new Option<string?>("--rules") { Description = "Apply ssl.principal.mapping.rules from this file. With --brokers, the rules of a running broker apply instead", HelpName = "server.properties" };
         var listener = new Option<string?>("--listener") { Description = "The listener, if it has listener-specific mapping rules", HelpName = "NAME" };
-        var format = AdminCommand.Format();
+        var format = AdminCommand.CreateFormatOption();
         var command = new Command("show", "Show a certificate and the principal that brokers derive from it") { file, rules, listener, password, format };
-        ClusterFlags.Shared.AddTo(command);
-        command.Does(async (parsed, cancel) =>
+        ConnectionOptions.Shared.AddTo(command);
+        command.SetCheckedAction(async (parsed, cancellationToken) =>
         {
             CryptoLibrary.Check("a certificate needs");
-            if (parsed.Has(rules) && ClusterFlags.Shared.IsNamed(parsed))
+            if (parsed.Has(rules) && ConnectionOptions.Shared.IsSpecified(parsed))
             {
                 throw new ArgumentException("--rules reads a file, so the connection options have no effect; remove them");
             }
 
-            var (path, at) = (parsed.GetValue(file)!, parsed.GetValue(listener));
+            var (path, listenerName) = (parsed.GetValue(file)!, parsed.GetValue(listener));
             var certificate = Read(path, parsed.GetValue(password) is { } secret ? PasswordInput.Read(path, secret) : null);
-            var names = parsed.GetValue(rules) is { } properties ? CertificateNames.OfFile(properties, at)
-                : ClusterFlags.Shared.IsNamed(parsed) ? await NamesOfBrokerAsync(parsed, at, cancel).ConfigureAwait(false) : CertificateNames.Of([], at, "");
-            var subject = SubjectName.TextOf(certificate.SubjectName.RawData);
+            var names = parsed.GetValue(rules) is { } properties ? CertificateNames.FromFile(properties, listenerName)
+                : ConnectionOptions.Shared.IsSpecified(parsed) ? await GetBrokerMappingAsync(parsed, listenerName, cancellationToken).ConfigureAwait(false) : CertificateNames.FromSettings([], listenerName, "");
+            var subject = SubjectName.Format(certificate.SubjectName.RawData);
             var table = new Table("user", "subject", "signed by", "until", "hosts");
             table.Add(
-                $"{Principal.UserType}:{names.NameOf(subject)}", subject, SubjectName.TextOf(certificate.IssuerName.RawData),
+                $"{Principal.UserType}:{names.GetPrincipalName(subject)}", subject, SubjectName.Format(certificate.IssuerName.RawData),
                 certificate.NotAfter.ToUniversalTime().ToString("yyyy-MM-dd", CultureInfo.InvariantCulture),
-                string.Join(',', CertificateUse.NamesOf(certificate)) is { Length: > 0 } hosts ? hosts : null);
+                string.Join(',', CertificateUse.GetAlternativeNames(certificate)) is { Length: > 0 } hosts ? hosts : null);
             AdminCommand.Print(table, parsed.GetValue(format));
             return 0;
         });
@@ -80,62 +80,62 @@ internal static class CertCommands
     {
         try
         {
-            return CertificateStore.Read(File.ReadAllBytes(path), password, wantsKey: false).Certificates[0];
+            return CertificateStore.Read(File.ReadAllBytes(path), password, includeKey: false).Certificates[0];
         }
-        catch (CertificateStoreException fault)
+        catch (CertificateStoreException exception)
         {
-            throw new ArgumentException($"{path} {fault.Message}", fault);
+            throw new ArgumentException($"{path} {exception.Message}", exception);
         }
     }
 
-    private static async Task<CertificateNames> NamesOfBrokerAsync(ParseResult parsed, string? listener, CancellationToken cancel)
+    private static async Task<CertificateNames> GetBrokerMappingAsync(ParseResult parsed, string? listener, CancellationToken cancellationToken)
     {
-        var admin = await AdminCommand.NewAdminAsync(parsed, cancel).ConfigureAwait(false);
+        var admin = await AdminCommand.CreateAdminAsync(parsed, cancellationToken).ConfigureAwait(false);
         await using (admin.ConfigureAwait(false))
         {
-            return CertificateNames.Of(await AdminCommand.BrokerSettingsAsync(admin, cancel).ConfigureAwait(false), listener, "the broker");
+            return CertificateNames.FromSettings(await AdminCommand.GetBrokerConfigAsync(admin, cancellationToken).ConfigureAwait(false), listener, "the broker");
         }
     }
 
-    private static Command New(
-        string name, string description, Argument argument, Func<ParseResult, string?> problemOf, Func<CertificateFolder, ParseResult, int, bool, string> make)
+    private static Command CreateCommand(
+        string name, string description, Argument argument, Func<ParseResult, string?> validate, Func<CertificateAuthority, ParseResult, int, bool, string> create)
     {
         var folder = new Option<string>("--folder") { Description = "The directory of the CA and the certificates. Default: the current directory", HelpName = "DIR", DefaultValueFactory = _ => "" };
-        var days = new Option<int>("--days") { Description = "The validity period, in days", HelpName = "N", DefaultValueFactory = _ => DaysDefault };
+        var days = new Option<int>("--days") { Description = "The validity period, in days", HelpName = "N", DefaultValueFactory = _ => DefaultDays };
         var replace = new Option<bool>("--replace") { Description = "Replace an existing certificate, for example to renew it" };
         var command = new Command(name, description) { argument, folder, days, replace };
-        command.Does((parsed, _) =>
+        command.SetCheckedAction((parsed, _) =>
         {
             CryptoLibrary.Check("a certificate needs");
-            var lastsDays = parsed.GetValue(days);
-            if ((problemOf(parsed) ?? (lastsDays is < 1 or > DaysMax ? $"--days {lastsDays}: expected 1 to {DaysMax}" : null)) is { } problem)
+            var validDays = parsed.GetValue(days);
+            if ((validate(parsed) ?? (validDays is < 1 or > MaxDays ? $"--days {validDays}: expected 1 to {MaxDays}" : null)) is { } problem)
             {
                 throw new ArgumentException(problem);
             }
 
-            var made = make(Open(parsed.GetValue(folder)!), parsed, lastsDays, parsed.GetValue(replace));
-            Console.Error.WriteLine($"{made}: created a key and a certificate, valid for {lastsDays} days");
+            var file = create(Open(parsed.GetValue(folder)!), parsed, validDays, parsed.GetValue(replace));
+            Console.Error.WriteLine($"{file}: created a key and a certificate, valid for {validDays} days");
             return Task.FromResult(0);
         });
         return command;
     }
 
-    private static CertificateFolder Open(string path)
+    private static CertificateAuthority Open(string path)
     {
-        var folder = CertificateFolder.Open(path);
+        var folder = CertificateAuthority.Open(path);
         if (folder.IsNew)
         {
-            Console.Error.WriteLine($"{Path.Join(path, CertificateFolder.AuthorityFile)}: created a CA certificate; distribute it to all clients and nodes");
-            Console.Error.WriteLine($"{Path.Join(path, CertificateFolder.AuthorityKeyFile)}: created the CA's private key; keep it secret, because it can issue certificates");
+            Console.Error.WriteLine($"{Path.Join(path, CertificateAuthority.CaFile)}: created a CA certificate; distribute it to all clients and nodes");
+            Console.Error.WriteLine($"{Path.Join(path, CertificateAuthority.CaKeyFile)}: created the CA's private key; keep it secret, because it can issue certificates");
         }
 
         return folder;
     }
 
     // A wildcard matches one DNS label.
-    private static bool IsHost(string name) => name.Length <= 253 && (AddressText.Find(name) is not null || !AddressText.IsMeant(name))
+    private static bool IsValidHost(string name) => name.Length <= 253 && (AddressText.ParseOrNull(name) is not null || !AddressText.LooksLikeIPv4(name))
         && Uri.CheckHostName(name.StartsWith("*.", StringComparison.Ordinal) ? name[2..] : name) is UriHostNameType.Dns or UriHostNameType.IPv4 or UriHostNameType.IPv6;
 
-    private static bool IsName(string name) =>
-        name.Length is > 0 and <= CertificateFolder.NameCharsMax && name[0] != '.' && name.AsSpan().IndexOfAny("/\\:*") < 0 && !name.Any(char.IsControl);
+    private static bool IsValidUserName(string name) =>
+        name.Length is > 0 and <= CertificateAuthority.MaxNameLength && name[0] != '.' && name.AsSpan().IndexOfAny("/\\:*") < 0 && !name.Any(char.IsControl);
 }

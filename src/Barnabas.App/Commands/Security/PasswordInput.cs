@@ -19,20 +19,20 @@ internal static class PasswordInput
     /// <exception cref="IOException">The file cannot be read.</exception>
     public static string Read(string user, string? file)
     {
-        var password = file is not null ? FirstLine(file)
-            : Console.IsInputRedirected ? FirstLine("-")
-            : Ask($"Password for {user}: ");
+        var password = file is not null ? ReadFirstLine(file)
+            : Console.IsInputRedirected ? ReadFirstLine("-")
+            : Prompt($"Password for {user}: ");
         if (password.Length == 0)
         {
             throw new ArgumentException($"{user} needs a password: type it, pipe it to standard input, or name a file with {FileOption}");
         }
 
         // Typed input is not echoed, so it needs a confirmation.
-        return file is not null || Console.IsInputRedirected || Ask("Again: ") == password ? password
+        return file is not null || Console.IsInputRedirected || Prompt("Again: ") == password ? password
             : throw new ArgumentException("the passwords do not match");
     }
 
-    private static string FirstLine(string path)
+    private static string ReadFirstLine(string path)
     {
         using var file = InputFile.Open(path, new InputOptions { SplitsAtCarriageReturn = true });
         try
@@ -40,15 +40,15 @@ internal static class PasswordInput
             return Encoding.UTF8.GetString(
                 file.ReadAsync(CancellationToken.None).AsTask().GetAwaiter().GetResult().GetValueOrDefault().Span);
         }
-        catch (InvalidDataException fault)
+        catch (InvalidDataException exception)
         {
-            throw new ArgumentException(fault.Message, fault);
+            throw new ArgumentException(exception.Message, exception);
         }
     }
 
-    private static string Ask(string question)
+    private static string Prompt(string prompt)
     {
-        Console.Error.Write(question);
+        Console.Error.Write(prompt);
         var typed = new StringBuilder();
         while (Console.ReadKey(intercept: true) is var key && key.Key != ConsoleKey.Enter)
         {

@@ -12,7 +12,7 @@ namespace Barnabas.App.Commands.Security;
 internal static class UserCommands
 {
     /// <summary>Creates the command and its subcommands.</summary>
-    public static Command New() => new("user", "Manage SASL/SCRAM users") { List(), Add(), Password(), Remove() };
+    public static Command CreateCommand() => new("user", "Manage SASL/SCRAM users") { List(), Add(), Password(), Remove() };
 
     /// <summary>Rejects the removal of the caller's credentials, or of the last credentials of the cluster.</summary>
     /// <param name="admin">A client of the cluster.</param>
@@ -33,14 +33,14 @@ internal static class UserCommands
         }
 
         var users = await admin.Users.ListAsync(cancellationToken).ConfigureAwait(false);
-        if (users.FirstOrDefault(each => each.Name == user)?.Mechanisms.Select(NameOf).ToList() is not { } mechanisms
+        if (users.FirstOrDefault(item => item.Name == user)?.Mechanisms.Select(GetMechanismName).ToList() is not { } mechanisms
             || (mechanism is not null && !mechanisms.Contains(mechanism)))
         {
             return;
         }
 
         var removesAll = mechanism is null || mechanisms.Count == 1;
-        var isCaller = caller.Sasl != SaslMechanism.None && caller.Username == user && (removesAll || NameOf(caller.Sasl) == mechanism);
+        var isCaller = caller.Sasl != SaslMechanism.None && caller.Username == user && (removesAll || GetMechanismName(caller.Sasl) == mechanism);
 
         // A caller that authenticated with PLAIN or OAUTHBEARER as another user keeps its access without any SCRAM user.
         var hasOtherAccess = caller.Sasl is SaslMechanism.Plain or SaslMechanism.OAuthBearer;
@@ -53,66 +53,66 @@ internal static class UserCommands
 
     private static Command List()
     {
-        var format = AdminCommand.Format();
-        return AdminCommand.New("list", "List the users and their SCRAM mechanisms", [format], async (admin, parsed, cancel) =>
+        var format = AdminCommand.CreateFormatOption();
+        return AdminCommand.Create("list", "List the users and their SCRAM mechanisms", [format], async (admin, parsed, cancellationToken) =>
         {
             var table = new Table("user", "logs in by");
-            foreach (var user in await admin.Users.ListAsync(cancel).ConfigureAwait(false))
+            foreach (var user in await admin.Users.ListAsync(cancellationToken).ConfigureAwait(false))
             {
-                table.Add(user.Name, string.Join(' ', user.Mechanisms.Select(NameOf)));
+                table.Add(user.Name, string.Join(' ', user.Mechanisms.Select(GetMechanismName)));
             }
 
             AdminCommand.Print(table, parsed.GetValue(format));
         });
     }
 
-    private static Command Add() => Change("add", "Add a user. Reads the password from a prompt or standard input", isNew: true);
+    private static Command Add() => CreateSetPasswordCommand("add", "Add a user. Reads the password from a prompt or standard input", isNew: true);
 
-    private static Command Password() => Change("password", "Change a user's password. Open connections stay valid", isNew: false);
+    private static Command Password() => CreateSetPasswordCommand("password", "Change a user's password. Open connections stay valid", isNew: false);
 
-    private static Command Change(string verb, string description, bool isNew)
+    private static Command CreateSetPasswordCommand(string verb, string description, bool isNew)
     {
         var name = new Argument<string>("user") { Description = "The user name" };
         var file = new Option<string?>(PasswordInput.FileOption) { Description = "Read the password from the first line of a file", HelpName = "FILE" };
-        var saves = LoginFile.Kinds.ToDictionary(kind => kind, kind => new Option<string?>(kind.Option)
+        var saves = CredentialsFile.Formats.ToDictionary(kind => kind, kind => new Option<string?>(kind.Option)
         {
             Description = $"Generate the password, and write a properties file for {kind.Clients}", HelpName = "client.properties",
         });
-        return AdminCommand.New(verb, description, [name, file, .. saves.Values], async (admin, parsed, cancel) =>
+        return AdminCommand.Create(verb, description, [name, file, .. saves.Values], async (admin, parsed, cancellationToken) =>
         {
             var user = parsed.GetValue(name)!;
             var files = saves.Where(save => parsed.GetValue(save.Value) is not null).Select(save => (save.Key, Path: parsed.GetValue(save.Value)!)).ToList();
             if (files.Count > 0 && parsed.GetValue(file) is not null)
             {
-                throw new ArgumentException(LoginFile.HasPassword);
+                throw new ArgumentException(CredentialsFile.PasswordConflictMessage);
             }
 
-            files.ForEach(each => LoginFile.Check(each.Path, user));
-            if (await IsThereAsync(admin, user, cancel).ConfigureAwait(false) == isNew)
+            files.ForEach(item => CredentialsFile.Validate(item.Path, user));
+            if (await ExistsAsync(admin, user, cancellationToken).ConfigureAwait(false) == isNew)
             {
                 throw new ArgumentException(isNew ? $"user {user} already exists; change the password with 'barnabas user password {user}'"
                     : $"there is no user {user}; add the user with 'barnabas user add {user}'");
             }
 
-            var password = files.Count > 0 ? LoginFile.NewPassword() : PasswordInput.Read(user, parsed.GetValue(file));
+            var password = files.Count > 0 ? CredentialsFile.GeneratePassword() : PasswordInput.Read(user, parsed.GetValue(file));
             try
             {
                 // The files are written first, so that a generated password is never lost.
                 foreach (var (kind, path) in files)
                 {
-                    LoginFile.Write(path, user, password, await ClusterFlags.Shared.ReadAsync<AdminOptions>(parsed, cancel).ConfigureAwait(false), kind);
+                    CredentialsFile.Write(path, user, password, await ConnectionOptions.Shared.ReadAsync<AdminOptions>(parsed, cancellationToken).ConfigureAwait(false), kind);
                 }
 
-                await admin.Users.SetPasswordAsync(user, password, cancel).ConfigureAwait(false);
+                await admin.Users.SetPasswordAsync(user, password, cancellationToken).ConfigureAwait(false);
             }
             catch
             {
-                files.ForEach(each => File.Delete(each.Path));
+                files.ForEach(item => File.Delete(item.Path));
                 throw;
             }
 
             Console.Error.WriteLine((isNew ? $"user {user} added" : $"password of {user} changed")
-                + (files.Count == 0 ? "" : $"; credentials saved in {string.Join(" and ", files.Select(each => each.Path))}"));
+                + (files.Count == 0 ? "" : $"; credentials saved in {string.Join(" and ", files.Select(item => item.Path))}"));
         });
     }
 
@@ -120,29 +120,29 @@ internal static class UserCommands
     {
         var name = new Argument<string>("user") { Description = "The user name" };
         var force = new Option<bool>("--force") { Description = "Remove even the last user, or the user that runs this command" };
-        return AdminCommand.New("remove", "Remove a user; open connections stay valid", [name, force], async (admin, parsed, cancel) =>
+        return AdminCommand.Create("remove", "Remove a user; open connections stay valid", [name, force], async (admin, parsed, cancellationToken) =>
         {
             var user = parsed.GetValue(name)!;
             if (!parsed.GetValue(force))
             {
-                await RejectLockoutAsync(admin, ClusterFlags.Shared.GetSettings(parsed), user, null, cancel).ConfigureAwait(false);
+                await RejectLockoutAsync(admin, ConnectionOptions.Shared.GetSettings(parsed), user, null, cancellationToken).ConfigureAwait(false);
             }
 
             try
             {
-                await admin.Users.RemoveAsync(user, cancel).ConfigureAwait(false);
+                await admin.Users.RemoveAsync(user, cancellationToken).ConfigureAwait(false);
             }
-            catch (BarnabasException fault) when (fault.Error == ErrorCode.ResourceNotFound)
+            catch (BarnabasException exception) when (exception.Error == ErrorCode.ResourceNotFound)
             {
-                throw new ArgumentException($"there is no user {user}; see 'barnabas user list'", fault);
+                throw new ArgumentException($"there is no user {user}; see 'barnabas user list'", exception);
             }
 
             Console.Error.WriteLine($"user {user} removed");
         });
     }
 
-    private static async Task<bool> IsThereAsync(Admin admin, string name, CancellationToken cancel) =>
-        (await admin.Users.ListAsync(cancel).ConfigureAwait(false)).Any(user => user.Name == name);
+    private static async Task<bool> ExistsAsync(Admin admin, string name, CancellationToken cancellationToken) =>
+        (await admin.Users.ListAsync(cancellationToken).ConfigureAwait(false)).Any(user => user.Name == name);
 
-    private static string NameOf(SaslMechanism mechanism) => mechanism == SaslMechanism.ScramSha256 ? "SCRAM-SHA-256" : "SCRAM-SHA-512";
+    private static string GetMechanismName(SaslMechanism mechanism) => mechanism == SaslMechanism.ScramSha256 ? "SCRAM-SHA-256" : "SCRAM-SHA-512";
 }

@@ -50,7 +50,7 @@ public static class ConfigDescriber
             if (names is null || names.Contains(name))
             {
                 var key = ConfigLoader.Find(name);
-                var shown = Shown(key, value);
+                var shown = GetDisplayValue(key, value);
                 var source = ConfigSource.DynamicDefaultBroker;
                 entries.Add(new ConfigEntry(name, shown, IsReadOnly(key), source, [new ConfigSynonym(name, shown, source)], key));
             }
@@ -65,13 +65,13 @@ public static class ConfigDescriber
         var entries = new List<ConfigEntry>();
         foreach (var key in ConfigTable.Topic.Keys)
         {
-            var own = topic.Overrides.GetValueOrDefault(key.Name);
-            if (!IsListed(key, names, own is not null))
+            var overrideValue = topic.Overrides.GetValueOrDefault(key.Name);
+            if (!IsListed(key, names, overrideValue is not null))
             {
                 continue;
             }
 
-            var synonyms = Synonyms(config, key, own, ConfigSource.DynamicTopic);
+            var synonyms = Synonyms(config, key, overrideValue, ConfigSource.DynamicTopic);
             entries.Add(Entry(key, topic.Value(key.Name), synonyms));
         }
 
@@ -85,13 +85,13 @@ public static class ConfigDescriber
         var entries = new List<ConfigEntry>();
         foreach (var key in ConfigTable.Group.Keys)
         {
-            var own = overrides.GetValueOrDefault(key.Name);
-            if (!IsListed(key, names, own is not null))
+            var overrideValue = overrides.GetValueOrDefault(key.Name);
+            if (!IsListed(key, names, overrideValue is not null))
             {
                 continue;
             }
 
-            var synonyms = Synonyms(config, key, own, ConfigSource.Group);
+            var synonyms = Synonyms(config, key, overrideValue, ConfigSource.Group);
             if (key.Synonym is null)
             {
                 synonyms.Add(new ConfigSynonym(key.Name, key.Default, ConfigSource.Default));
@@ -110,11 +110,11 @@ public static class ConfigDescriber
         var entries = new List<ConfigEntry>();
         foreach (var key in ConfigTable.ClientMetrics.Keys)
         {
-            var own = overrides.GetValueOrDefault(key.Name);
-            if (IsListed(key, names, own is not null))
+            var overrideValue = overrides.GetValueOrDefault(key.Name);
+            if (IsListed(key, names, overrideValue is not null))
             {
-                List<ConfigSynonym> synonyms = own is null ? [] : [new ConfigSynonym(key.Name, own, ConfigSource.ClientMetrics)];
-                entries.Add(Entry(key, own ?? key.Default, synonyms));
+                List<ConfigSynonym> synonyms = overrideValue is null ? [] : [new ConfigSynonym(key.Name, overrideValue, ConfigSource.ClientMetrics)];
+                entries.Add(Entry(key, overrideValue ?? key.Default, synonyms));
             }
         }
 
@@ -122,25 +122,25 @@ public static class ConfigDescriber
     }
 
     private static bool IsListed(ConfigKey key, IReadOnlyCollection<string>? names, bool isSet) =>
-        !key.IsInternal && (isSet || !key.IsListedWhenSet) && (names is null ? !key.IsOwn || isSet : names.Contains(key.Name));
+        !key.IsInternal && (isSet || !key.IsListedWhenSet) && (names is null ? !key.IsBarnabasSpecific || isSet : names.Contains(key.Name));
 
     private static ConfigEntry Entry(ConfigKey key, string? value, List<ConfigSynonym> synonyms) =>
-        new(key.Name, Shown(key, value), false, synonyms.Count > 0 ? synonyms[0].Source : ConfigSource.Default, synonyms, key);
+        new(key.Name, GetDisplayValue(key, value), false, synonyms.Count > 0 ? synonyms[0].Source : ConfigSource.Default, synonyms, key);
 
     private static ConfigEntry BrokerEntry(BrokerConfig config, string name, ConfigKey? key)
     {
         var synonyms = BrokerSynonyms(config, name, key);
         var source = synonyms.Count > 0 ? synonyms[0].Source : ConfigSource.Default;
         var value = config.Find(name) ?? SingleNodeProfile.FindDefault(config, name) ?? key?.Default;
-        return new ConfigEntry(name, Shown(key, value), IsReadOnly(key), source, synonyms, key);
+        return new ConfigEntry(name, GetDisplayValue(key, value), IsReadOnly(key), source, synonyms, key);
     }
 
-    private static List<ConfigSynonym> Synonyms(BrokerConfig config, ConfigKey key, string? own, ConfigSource source)
+    private static List<ConfigSynonym> Synonyms(BrokerConfig config, ConfigKey key, string? overrideValue, ConfigSource source)
     {
         var synonyms = new List<ConfigSynonym>();
-        if (own is not null)
+        if (overrideValue is not null)
         {
-            synonyms.Add(new ConfigSynonym(key.Name, Shown(key, own), source));
+            synonyms.Add(new ConfigSynonym(key.Name, GetDisplayValue(key, overrideValue), source));
         }
 
         if (key.Synonym is not null)
@@ -161,16 +161,16 @@ public static class ConfigDescriber
         (ConfigSource Source, Func<string, string?> Find)[] sources =
         [
             (ConfigSource.DynamicBroker, config.Dynamic.GetValueOrDefault), (ConfigSource.DynamicDefaultBroker, config.DynamicDefault.GetValueOrDefault),
-            (ConfigSource.StaticBroker, each => SingleNodeProfile.FindConfigured(config, each)),
-            (ConfigSource.Default, each => SingleNodeProfile.FindDefault(config, each) ?? ConfigTable.Broker.Find(each)?.Default),
+            (ConfigSource.StaticBroker, keyName => SingleNodeProfile.FindConfigured(config, keyName)),
+            (ConfigSource.Default, keyName => SingleNodeProfile.FindDefault(config, keyName) ?? ConfigTable.Broker.Find(keyName)?.Default),
         ];
-        return [.. sources.SelectMany(source => family.Select(each => (Name: each, Value: source.Find(each), source.Source)))
+        return [.. sources.SelectMany(source => family.Select(keyName => (Name: keyName, Value: source.Find(keyName), source.Source)))
             .Where(found => found.Value is not null).SkipWhile(found => found.Name != name)
-            .Select(found => new ConfigSynonym(found.Name, Shown(key, found.Value), found.Source))];
+            .Select(found => new ConfigSynonym(found.Name, GetDisplayValue(key, found.Value), found.Source))];
     }
 
     private static bool IsReadOnly(ConfigKey? key) => key is null || key.Update == ConfigUpdate.ReadOnly;
 
-    private static string? Shown(ConfigKey? key, string? value) =>
-        value is null || key is null || key.IsSensitive ? null : ConfigRules.Normal(key, value);
+    private static string? GetDisplayValue(ConfigKey? key, string? value) =>
+        value is null || key is null || key.IsSensitive ? null : ConfigRules.Normalize(key, value);
 }

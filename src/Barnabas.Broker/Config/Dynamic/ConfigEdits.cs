@@ -21,24 +21,24 @@ public static class ConfigEdits
             return result;
         }
 
-        var problem = TopicProblem(broker, result.Values!);
+        var problem = ValidateTopic(broker, result.Values!);
         return problem is null ? result : Failed(ErrorCode.InvalidConfig, problem);
     }
 
     /// <summary>Validates a topic's overrides. Returns an error message, or null if they are valid.</summary>
-    public static string? TopicProblem(BrokerConfig broker, IReadOnlyDictionary<string, string> values)
+    public static string? ValidateTopic(BrokerConfig broker, IReadOnlyDictionary<string, string> values)
     {
         foreach (var (name, value) in values)
         {
             var problem = ConfigTable.Topic.TryFind(name, out var key)
-                ? ConfigRules.Problem(key, value) : $"Unknown topic config name: {name}";
+                ? ConfigRules.Validate(key, value) : $"Unknown topic config name: {name}";
             if (problem is not null)
             {
                 return problem;
             }
         }
 
-        var topic = broker.Topic(values);
+        var topic = broker.GetTopicConfig(values);
         if (topic.Log.MinCompactionLagMs > topic.Log.MaxCompactionLagMs)
         {
             return $"conflict topic config setting min.compaction.lag.ms ({topic.Log.MinCompactionLagMs}) > "
@@ -52,8 +52,8 @@ public static class ConfigEdits
 
     /// <summary>Applies changes to the dynamic settings of this broker or of all brokers. Unknown keys are accepted, as in Kafka.</summary>
     public static ConfigOutcome Broker(
-        BrokerConfig broker, bool isForAll, IEnumerable<KeyValuePair<string, string>> current, IReadOnlyList<ConfigChange> edits) =>
-        EditBroker(broker, isForAll, isLocal: true, current, edits);
+        BrokerConfig broker, bool isClusterWide, IEnumerable<KeyValuePair<string, string>> current, IReadOnlyList<ConfigChange> edits) =>
+        EditBroker(broker, isClusterWide, isLocal: true, current, edits);
 
     /// <summary>
     /// Changes the dynamic settings of another broker. The controller does not know that broker's directories and thread counts, so the
@@ -61,10 +61,10 @@ public static class ConfigEdits
     /// </summary>
     public static ConfigOutcome RemoteBroker(
         BrokerConfig controller, IEnumerable<KeyValuePair<string, string>> current, IReadOnlyList<ConfigChange> edits) =>
-        EditBroker(controller, isForAll: false, isLocal: false, current, edits);
+        EditBroker(controller, isClusterWide: false, isLocal: false, current, edits);
 
     private static ConfigOutcome EditBroker(
-        BrokerConfig broker, bool isForAll, bool isLocal, IEnumerable<KeyValuePair<string, string>> current,
+        BrokerConfig broker, bool isClusterWide, bool isLocal, IEnumerable<KeyValuePair<string, string>> current,
         IReadOnlyList<ConfigChange> edits)
     {
         var result = Apply(ConfigTable.Broker, current, edits, name => broker.Text(name));
@@ -74,8 +74,8 @@ public static class ConfigEdits
         }
 
         var changed = edits.Where(edit => edit.Kind != ConfigChangeKind.Delete).Select(edit => edit.Key);
-        var problem = BrokerProblem(broker, isForAll, isLocal, changed, result.Values!)
-            ?? NewContradiction(broker, isForAll, result.Values!);
+        var problem = ValidateBroker(broker, isClusterWide, isLocal, changed, result.Values!)
+            ?? FindNewConflict(broker, isClusterWide, result.Values!);
         return problem is null ? result : Failed(ErrorCode.InvalidRequest, problem);
     }
 
@@ -92,7 +92,7 @@ public static class ConfigEdits
         foreach (var (name, value) in result.Values!)
         {
             var problem = ConfigTable.Group.TryFind(name, out var key)
-                ? ConfigRules.Problem(key, value) ?? GroupBoundProblem(broker, key, value)
+                ? ConfigRules.Validate(key, value) ?? ValidateGroupBounds(broker, key, value)
                 : $"Unknown group config name: {name}";
             if (problem is not null)
             {
@@ -119,7 +119,7 @@ public static class ConfigEdits
                 return Failed(ErrorCode.InvalidRequest, $"Unknown client metrics configuration: {name}");
             }
 
-            if (ConfigRules.Problem(key, value) is { } problem)
+            if (ConfigRules.Validate(key, value) is { } problem)
             {
                 return Failed(ErrorCode.InvalidConfig, problem);
             }
@@ -143,7 +143,7 @@ public static class ConfigEdits
         ConfigTable table,
         IEnumerable<KeyValuePair<string, string>> current,
         IReadOnlyList<ConfigChange> edits,
-        Func<string, string?> inForce)
+        Func<string, string?> getEffectiveValue)
     {
         var values = new Dictionary<string, string>(current, StringComparer.Ordinal);
         var seen = new HashSet<string>(StringComparer.Ordinal);
@@ -183,7 +183,7 @@ public static class ConfigEdits
                     $"Can't {verb} to key {edit.Key} because its type is not LIST.");
             }
 
-            values[edit.Key] = EditList(values.GetValueOrDefault(edit.Key) ?? inForce(edit.Key) ?? "", edit);
+            values[edit.Key] = EditList(values.GetValueOrDefault(edit.Key) ?? getEffectiveValue(edit.Key) ?? "", edit);
         }
 
         return new ConfigOutcome(ErrorCode.None, null, values);
@@ -209,16 +209,16 @@ public static class ConfigEdits
         return string.Join(',', items);
     }
 
-    private static string? BrokerProblem(
-        BrokerConfig broker, bool isForAll, bool isLocal, IEnumerable<string> changed, IReadOnlyDictionary<string, string> values)
+    private static string? ValidateBroker(
+        BrokerConfig broker, bool isClusterWide, bool isLocal, IEnumerable<string> changed, IReadOnlyDictionary<string, string> values)
     {
         foreach (var name in changed)
         {
             var value = values[name];
-            var problem = DynamicKeys.ScopeProblem(name, isForAll)
+            var problem = DynamicKeys.ValidateScope(name, isClusterWide)
                 ?? (ConfigLoader.Find(name) is { } key
-                    ? ConfigRules.Problem(key, value) ?? ChangeProblem(broker, isLocal, key, value) : null)
-                ?? ProtectingKeys.Problem(name, value);
+                    ? ConfigRules.Validate(key, value) ?? ValidateDynamicChange(broker, isLocal, key, value) : null)
+                ?? SafetyCriticalKeys.Validate(name, value);
             if (problem is not null)
             {
                 return problem;
@@ -228,14 +228,14 @@ public static class ConfigEdits
         return null;
     }
 
-    private static string? NewContradiction(BrokerConfig broker, bool isForAll, IReadOnlyDictionary<string, string> values)
+    private static string? FindNewConflict(BrokerConfig broker, bool isClusterWide, IReadOnlyDictionary<string, string> values)
     {
-        var changed = isForAll ? broker.WithDynamic(values, broker.Dynamic) : broker.WithDynamic(broker.DynamicDefault, values);
-        foreach (var contradiction in changed.PassedOver)
+        var changed = isClusterWide ? broker.WithDynamic(values, broker.Dynamic) : broker.WithDynamic(broker.DynamicDefault, values);
+        foreach (var conflict in changed.IgnoredConflicts)
         {
-            if (!broker.PassedOver.Any(known => known.Text == contradiction.Text))
+            if (!broker.IgnoredConflicts.Any(known => known.Message == conflict.Message))
             {
-                return contradiction.Text;
+                return conflict.Message;
             }
         }
 
@@ -243,14 +243,14 @@ public static class ConfigEdits
     }
 
     /// <summary>Checks the additional constraints on changing a value while the broker runs.</summary>
-    private static string? ChangeProblem(BrokerConfig broker, bool isLocal, ConfigKey key, string value)
+    private static string? ValidateDynamicChange(BrokerConfig broker, bool isLocal, ConfigKey key, string value)
     {
         switch (key.Name)
         {
             case "log.retention.ms" when long.Parse(value.AsSpan().Trim()) == 0:
                 return "requirement failed: log.retention.ms must be unlimited (-1) or, greater than or equal to 1";
             case "cordoned.log.dirs" when isLocal:
-                return broker.CordonProblem(ConfigRules.Items(value)) is { } refused ? $"requirement failed: {refused}" : null;
+                return broker.ValidateCordonedDirs(ConfigRules.Items(value)) is { } error ? $"requirement failed: {error}" : null;
             case "max.connections" when long.Parse(value.AsSpan().Trim()) == 0:
                 return $"{key.Name} is 0, which would reject all connections; set it to 1 or more";
             case "metric.reporters" or "principal.builder.class"
@@ -259,20 +259,20 @@ public static class ConfigEdits
             case "log.local.retention.ms" or "log.local.retention.bytes" or "log.remote.copy.lag.ms" or "log.remote.copy.lag.bytes":
                 var part = long.Parse(value.AsSpan().Trim());
                 var unit = key.Name.EndsWith(".ms", StringComparison.Ordinal) ? "ms" : "bytes";
-                var whole = broker.TopicDefaults.Long($"retention.{unit}");
-                var isForEver = part == -1 && key.Name.StartsWith("log.local.", StringComparison.Ordinal);
-                return whole >= 0 && (part > whole || isForEver)
-                    ? $"Invalid value {part} for configuration {key.Name}: it cannot exceed the total retention of {whole}" : null;
+                var totalRetention = broker.TopicDefaults.Long($"retention.{unit}");
+                var isUnlimited = part == -1 && key.Name.StartsWith("log.local.", StringComparison.Ordinal);
+                return totalRetention >= 0 && (part > totalRetention || isUnlimited)
+                    ? $"Invalid value {part} for configuration {key.Name}: it cannot exceed the total retention of {totalRetention}" : null;
             case "num.io.threads" or "num.network.threads" or "background.threads" or "num.replica.fetchers"
                 or "num.recovery.threads.per.data.dir" or "log.cleaner.threads" or "remote.log.reader.threads"
                 or "remote.log.manager.copier.thread.pool.size" or "remote.log.manager.expiration.thread.pool.size"
                 or "remote.log.manager.follower.thread.pool.size" when isLocal:
-                var (now, wanted) = (broker.Long(key.Name), long.Parse(value.AsSpan().Trim()));
-                if (wanted > now * 2 || wanted < now / 2)
+                var (current, requested) = (broker.Long(key.Name), long.Parse(value.AsSpan().Trim()));
+                if (requested > current * 2 || requested < current / 2)
                 {
-                    var limit = wanted > now ? "should not be greater than double" : "should be at least half";
+                    var limit = requested > current ? "should not be greater than double" : "should be at least half";
                     return "Invalid value org.apache.kafka.common.config.ConfigException: Dynamic thread count update validation failed "
-                        + $"for {key.Name}={wanted}, value {limit} the current value {now} for configuration "
+                        + $"for {key.Name}={requested}, value {limit} the current value {current} for configuration "
                         + "Invalid dynamic configuration";
                 }
 
@@ -285,29 +285,29 @@ public static class ConfigEdits
     }
 
     /// <summary>Checks a group setting against the broker's minimum and maximum for it, if the broker has such keys.</summary>
-    private static string? GroupBoundProblem(BrokerConfig broker, ConfigKey key, string value)
+    private static string? ValidateGroupBounds(BrokerConfig broker, ConfigKey key, string value)
     {
         var dot = key.Name.IndexOf('.');
-        var (kind, rest) = (key.Name[..dot], key.Name[(dot + 1)..]);
-        var least = $"group.{kind}.min.{rest}";
-        var most = $"group.{kind}.max.{rest}";
+        var (kind, suffix) = (key.Name[..dot], key.Name[(dot + 1)..]);
+        var minKey = $"group.{kind}.min.{suffix}";
+        var maxKey = $"group.{kind}.max.{suffix}";
         if (key.Type != ConfigType.Int)
         {
             return null;
         }
 
         var number = long.Parse(value.AsSpan().Trim());
-        if (ConfigTable.Broker.Find(least) is not null && number < broker.Long(least))
+        if (ConfigTable.Broker.Find(minKey) is not null && number < broker.Long(minKey))
         {
-            return $"{key.Name} must be greater than or equal to {least}";
+            return $"{key.Name} must be greater than or equal to {minKey}";
         }
 
-        if (rest is "num.standby.replicas" or "num.warmup.replicas")
+        if (suffix is "num.standby.replicas" or "num.warmup.replicas")
         {
-            most = $"group.streams.max.{rest["num.".Length..]}";
+            maxKey = $"group.streams.max.{suffix["num.".Length..]}";
         }
 
-        return ConfigTable.Broker.Find(most) is not null && number > broker.Long(most)
-            ? $"{key.Name} must be less than or equal to {most}" : null;
+        return ConfigTable.Broker.Find(maxKey) is not null && number > broker.Long(maxKey)
+            ? $"{key.Name} must be less than or equal to {maxKey}" : null;
     }
 }

@@ -20,5 +20,5 @@ public sealed record ConfigEntry(
     public ConfigType Type => Key?.Type ?? ConfigType.Unknown;
 
     /// <summary>A one-line description of the key.</summary>
-    public string Doc => Key?.Doc ?? "";
+    public string Description => Key?.Description ?? "";
 }

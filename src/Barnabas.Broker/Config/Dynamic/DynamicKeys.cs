@@ -6,16 +6,16 @@ namespace Barnabas.Broker.Config.Dynamic;
 internal static class DynamicKeys
 {
     /// <summary>The only keys with a listener prefix that may be set cluster-wide.</summary>
-    private static readonly string[] ClusterWideOfListener = ["max.connections", "max.connection.creation.rate", "num.network.threads"];
+    private static readonly string[] ClusterWideListenerKeys = ["max.connections", "max.connection.creation.rate", "num.network.threads"];
 
     /// <summary>Returns Kafka's error message if AlterConfigs may not set a key in a scope; otherwise null.</summary>
     /// <param name="name">The key, with any prefixes.</param>
     /// <param name="isClusterWide">True for the cluster-wide default, false for one broker.</param>
-    public static string? ScopeProblem(string name, bool isClusterWide)
+    public static string? ValidateScope(string name, bool isClusterWide)
     {
         var key = ConfigLoader.Find(name);
-        var isOfListener = name.StartsWith(ConfigLoader.ListenerPrefix, StringComparison.Ordinal);
-        if (key is { Update: ConfigUpdate.ReadOnly } && (!isOfListener || (!isClusterWide && IsStaticSecurityKey(name))))
+        var hasListenerPrefix = name.StartsWith(ConfigLoader.ListenerPrefix, StringComparison.Ordinal);
+        if (key is { Update: ConfigUpdate.ReadOnly } && (!hasListenerPrefix || (!isClusterWide && IsStaticSecurityKey(name))))
         {
             return $"Cannot update these configs dynamically: [{name}]";
         }
@@ -26,8 +26,8 @@ internal static class DynamicKeys
             return $"These security configs can be dynamically updated only per-listener using the listener prefix: [{name}]";
         }
 
-        var isPerBroker = isOfListener
-            ? !ClusterWideOfListener.Contains(name.Split('.', 4)[^1]) : key is { Update: ConfigUpdate.PerBroker };
+        var isPerBroker = hasListenerPrefix
+            ? !ClusterWideListenerKeys.Contains(name.Split('.', 4)[^1]) : key is { Update: ConfigUpdate.PerBroker };
         return isClusterWide && isPerBroker
             ? $"Cannot update these configs at default cluster level, broker id must be specified: [{name}]" : null;
     }

@@ -12,16 +12,16 @@ namespace Barnabas.Broker.Config.Dynamic;
 /// </summary>
 internal sealed class LiveConfig : IMetadataSubscriber
 {
-    private readonly BrokerConfig _atStart;
-    private readonly NodeShape _shape;
+    private readonly BrokerConfig _startupConfig;
+    private readonly LogOverrides _shape;
     private BrokerConfig _broker;
 
     /// <summary>Creates an instance without dynamic settings.</summary>
-    public LiveConfig(BrokerConfig atStart, NodeShape? shape = null)
+    public LiveConfig(BrokerConfig startupConfig, LogOverrides? shape = null)
     {
-        _atStart = atStart;
-        _shape = shape ?? NodeShape.Configured;
-        _broker = atStart;
+        _startupConfig = startupConfig;
+        _shape = shape ?? LogOverrides.None;
+        _broker = startupConfig;
     }
 
     /// <summary>The current broker configuration.</summary>
@@ -39,9 +39,9 @@ internal sealed class LiveConfig : IMetadataSubscriber
         if (delta.ChangedConfigs.Any(resource => resource.Kind == ConfigKind.Broker))
         {
             var configs = delta.After.Configs;
-            var name = _atStart.NodeId.ToString(System.Globalization.CultureInfo.InvariantCulture);
-            Volatile.Write(ref _broker, _atStart.WithDynamic(
-                configs.Of(ConfigResource.ClusterDefault).Entries, configs.Of(new ConfigResource(ConfigKind.Broker, name)).Entries));
+            var name = _startupConfig.NodeId.ToString(System.Globalization.CultureInfo.InvariantCulture);
+            Volatile.Write(ref _broker, _startupConfig.WithDynamic(
+                configs.GetValues(ConfigResource.ClusterDefault).Entries, configs.GetValues(new ConfigResource(ConfigKind.Broker, name)).Entries));
             Changed?.Invoke(Broker);
         }
     }
@@ -55,6 +55,6 @@ internal sealed class LiveConfig : IMetadataSubscriber
     }
 
     /// <summary>Returns the log configuration of a topic.</summary>
-    public LogConfig OfTopic(MetadataImage image, string topic) =>
-        _shape.Log(Broker.Topic(image.Configs.Of(new ConfigResource(ConfigKind.Topic, topic)).Entries).Log);
+    public LogConfig GetLogConfig(MetadataImage image, string topic) =>
+        _shape.Log(Broker.GetTopicConfig(image.Configs.GetValues(new ConfigResource(ConfigKind.Topic, topic)).Entries).Log);
 }

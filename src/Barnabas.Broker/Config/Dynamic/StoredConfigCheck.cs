@@ -17,13 +17,13 @@ internal static class StoredConfigCheck
 
     /// <summary>Returns the error that prevents the node from starting with this metadata, or null.</summary>
     public static StartupException? Find(BrokerConfig config, MetadataImage image) =>
-        (TieredStorageProblem(config, image) ?? DynamicProblem(config, image)) is { } problem ? new StartupException(problem) : null;
+        (CheckTieredStorage(config, image) ?? CheckDynamicSettings(config, image)) is { } problem ? new StartupException(problem) : null;
 
     /// <summary>Checks a node that has no metadata yet, before it formats a directory or waits for a controller.</summary>
     /// <exception cref="StartupException">Tiered storage is enabled.</exception>
     public static void CheckNewNode(BrokerConfig config, IDisk disk)
     {
-        if (TieredStorageProblem(config, MetadataImage.Empty) is { } problem
+        if (CheckTieredStorage(config, MetadataImage.Empty) is { } problem
             && !disk.FileExists(Path.Join(config.MetadataLogDir, MetaProperties.FileName)))
         {
             throw new StartupException(problem);
@@ -31,7 +31,7 @@ internal static class StoredConfigCheck
     }
 
     /// <summary>Returns an error message for a security-relevant dynamic setting that has no effect; otherwise null.</summary>
-    public static string? UnappliedProtection(BrokerConfig config, string name, string value) => ProtectingKeys.Problem(name, value)
+    public static string? CheckSecuritySetting(BrokerConfig config, string name, string value) => SafetyCriticalKeys.Validate(name, value)
         ?? (DynamicKeys.IsStaticSecurityKey(name) && !HasStaticValue(config, name, value)
             ? $"{name} differs from the static configuration, and Barnabas reads it only from there" : null);
 
@@ -39,12 +39,12 @@ internal static class StoredConfigCheck
         config.Static.TryGetValue(name, out var setting) && ConfigRules.Items(setting.Value).SequenceEqual(ConfigRules.Items(value));
 
     // Opening a tiered partition would truncate its leader epochs to the local segments, after which Kafka cannot read the remote ones.
-    private static string? TieredStorageProblem(BrokerConfig config, MetadataImage image)
+    private static string? CheckTieredStorage(BrokerConfig config, MetadataImage image)
     {
         var topics = image.Configs.All
             .Where(stored => stored.Resource.Kind == ConfigKind.Topic
                 && bool.TryParse(stored.Values.Find("remote.storage.enable"), out var isTiered) && isTiered
-                && image.Topics.Find(stored.Resource.Name)?.Partitions.Any(partition => IsHere(config, partition)) == true)
+                && image.Topics.Find(stored.Resource.Name)?.Partitions.Any(partition => HasLocalReplica(config, partition)) == true)
             .Select(stored => stored.Resource.Name).Order(StringComparer.Ordinal).ToList();
         if (topics.Count > 0)
         {
@@ -55,23 +55,23 @@ internal static class StoredConfigCheck
         }
 
         return !config.Boolean(TieredStorageKey) ? null
-            : $"{config.OriginOf(TieredStorageKey)}: {TieredStorageKey} is true, but Barnabas does not support tiered storage. "
+            : $"{config.GetOrigin(TieredStorageKey)}: {TieredStorageKey} is true, but Barnabas does not support tiered storage. "
                 + "Check that no topic has remote.storage.enable=true, then remove the setting";
     }
 
     // A reassignment that cannot finish must not keep the broker from starting, which it needs to learn that the reassignment was canceled.
-    private static bool IsHere(BrokerConfig config, PartitionImage partition) => config.HasBroker
+    private static bool HasLocalReplica(BrokerConfig config, PartitionImage partition) => config.HasBroker
         && partition.Replicas.Contains(config.NodeId)
         && (!partition.AddingReplicas.Contains(config.NodeId) || partition.Isr.Contains(config.NodeId));
 
-    private static string? DynamicProblem(BrokerConfig config, MetadataImage image)
+    private static string? CheckDynamicSettings(BrokerConfig config, MetadataImage image)
     {
         var self = new ConfigResource(ConfigKind.Broker, config.NodeId.ToString(CultureInfo.InvariantCulture));
-        foreach (var (name, value) in image.Configs.Of(self).Entries.Concat(image.Configs.Of(ConfigResource.ClusterDefault).Entries))
+        foreach (var (name, value) in image.Configs.GetValues(self).Entries.Concat(image.Configs.GetValues(ConfigResource.ClusterDefault).Entries))
         {
             // Deleting a dynamic setting takes a running node, so a static value for the same key overrides an unsupported one.
-            var isUnsupported = ProtectingKeys.Problem(name, value) is not null;
-            if (!(isUnsupported && config.Static.ContainsKey(name)) && UnappliedProtection(config, name, value) is { } problem)
+            var isUnsupported = SafetyCriticalKeys.Validate(name, value) is not null;
+            if (!(isUnsupported && config.Static.ContainsKey(name)) && CheckSecuritySetting(config, name, value) is { } problem)
             {
                 return $"the dynamic configuration of broker {config.NodeId} cannot be applied: {problem}. "
                     + "Delete it with kafka-configs, or set "

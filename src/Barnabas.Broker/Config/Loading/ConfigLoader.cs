@@ -13,9 +13,9 @@ public static class ConfigLoader
     internal const string ListenerPrefix = "listener.name.";
 
     /// <summary>The prefix of the origin of a setting that comes from an environment variable.</summary>
-    internal const string FromEnvironment = "environment variable ";
+    internal const string EnvironmentOriginPrefix = "environment variable ";
 
-    private static readonly string[] OpenPrefixes = ["rlmm.config.", "rsm.config.", "config.providers.", "metrics.jmx."];
+    private static readonly string[] PluginPrefixes = ["rlmm.config.", "rsm.config.", "config.providers.", "metrics.jmx."];
 
     /// <summary>Loads and validates the configuration.</summary>
     /// <param name="inputs">The file, environment and flags.</param>
@@ -24,7 +24,7 @@ public static class ConfigLoader
     public static BrokerConfig Load(ConfigInputs inputs, Action<string>? warn = null)
     {
         var settings = new Dictionary<string, ConfigSetting>(StringComparer.Ordinal);
-        var notes = new Notes(inputs.IsStrict);
+        var diagnostics = new Diagnostics(inputs.IsStrict);
         if (inputs.File is not null)
         {
             ReadFile(inputs.File, settings);
@@ -32,10 +32,10 @@ public static class ConfigLoader
 
         foreach (var (key, value) in KafkaEnvironment.JavaOptions(inputs.Environment))
         {
-            settings[key] = new ConfigSetting(key, value, FromEnvironment + "KAFKA_OPTS");
+            settings[key] = new ConfigSetting(key, value, EnvironmentOriginPrefix + "KAFKA_OPTS");
         }
 
-        ReadEnvironment(inputs.Environment, settings, notes);
+        ReadEnvironment(inputs.Environment, settings, diagnostics);
         var unreadSecrets = ImageSecrets.Apply(inputs.Environment, settings);
         foreach (var (key, value) in inputs.Flags)
         {
@@ -43,11 +43,11 @@ public static class ConfigLoader
         }
 
         StartFlags.Apply(inputs, settings);
-        CheckAll(settings, new ConfigProviders(settings, inputs.Environment), notes);
+        ValidateAll(settings, new ConfigProviders(settings, inputs.Environment), diagnostics);
         KeyAliases.Apply(settings);
         if (inputs.Listen is not null)
         {
-            StartFlags.Listen(inputs.Listen, settings, notes, inputs.User is not null);
+            StartFlags.Listen(inputs.Listen, settings, diagnostics, inputs.User is not null);
         }
 
         if (inputs.File is null)
@@ -59,27 +59,27 @@ public static class ConfigLoader
             SingleNodeProfile.AddRequired(settings);
         }
 
-        var config = Make(settings, KafkaEnvironment.NewClusterId(inputs.Environment));
+        var config = Create(settings, KafkaEnvironment.NewClusterId(inputs.Environment));
         StartFlags.Check(inputs, config);
 
         // Nodes without TLS often share their variables with other nodes, but not the volume with the secrets.
         var usesTls = unreadSecrets.Count > 0
-            && (config.Listeners.Any(listener => listener.UsesTls) || ListenerReader.ToControllers(config).UsesTls);
-        (usesTls ? notes.Problems : notes.Warnings).AddRange(unreadSecrets);
-        notes.ThrowIfRefused();
+            && (config.Listeners.Any(listener => listener.UsesTls) || ListenerReader.GetControllerListener(config).UsesTls);
+        (usesTls ? diagnostics.Errors : diagnostics.Warnings).AddRange(unreadSecrets);
+        diagnostics.ThrowIfErrors();
 
-        ClientCertificates.WarnOfExempt(config, notes.Warnings);
-        notes.Warnings.AddRange(SecretFiles.Find(inputs.File, settings));
-        notes.Warnings.ForEach(warning => warn?.Invoke(warning));
+        ClientCertificates.WarnAboutExemptListeners(config, diagnostics.Warnings);
+        diagnostics.Warnings.AddRange(SecretFiles.Find(inputs.File, settings));
+        diagnostics.Warnings.ForEach(warning => warn?.Invoke(warning));
         return config;
     }
 
     /// <summary>Returns whether a name is a declared broker key, possibly with a listener prefix, or belongs to a plugin.</summary>
-    public static bool IsKnown(string name) => Find(name) is not null || ProtectingKeys.Find(name) is not null
-        || OpenPrefixes.Any(prefix => name.StartsWith(prefix, StringComparison.Ordinal));
+    public static bool IsKnown(string name) => Find(name) is not null || SafetyCriticalKeys.Find(name) is not null
+        || PluginPrefixes.Any(prefix => name.StartsWith(prefix, StringComparison.Ordinal));
 
     /// <summary>Returns the prefix of a listener's keys.</summary>
-    internal static string PrefixOf(string listener) => $"{ListenerPrefix}{listener.ToLowerInvariant()}.";
+    internal static string GetListenerPrefix(string listener) => $"{ListenerPrefix}{listener.ToLowerInvariant()}.";
 
     /// <summary>Returns whether a key's value must never be shown.</summary>
     public static bool IsSecret(string name) => Find(name) is { IsSensitive: true };
@@ -92,12 +92,12 @@ public static class ConfigLoader
             return key;
         }
 
-        var rest = name.StartsWith(ListenerPrefix, StringComparison.Ordinal) ? name[ListenerPrefix.Length..] : "";
+        var remainder = name.StartsWith(ListenerPrefix, StringComparison.Ordinal) ? name[ListenerPrefix.Length..] : "";
         for (var skipped = 0; skipped < 2; skipped++)
         {
-            var dot = rest.IndexOf('.');
-            rest = dot < 0 ? "" : rest[(dot + 1)..];
-            if (ConfigTable.Broker.TryFind(rest, out key))
+            var dot = remainder.IndexOf('.');
+            remainder = dot < 0 ? "" : remainder[(dot + 1)..];
+            if (ConfigTable.Broker.TryFind(remainder, out key))
             {
                 return key;
             }
@@ -126,7 +126,7 @@ public static class ConfigLoader
             settings[entry.Key] = new ConfigSetting(entry.Key, entry.Value, $"{file}, line {entry.Line}");
         }
 
-        if (entries.Count > 0 && !entries.Exists(entry => IsKnown(entry.Key) || UnknownKey.Judge(entry.Key, entry.Value).IsNear))
+        if (entries.Count > 0 && !entries.Exists(entry => IsKnown(entry.Key) || UnknownKey.Diagnose(entry.Key, entry.Value).IsLikelyMistake))
         {
             throw new StartupException($"{file} is not a broker properties file: it contains no known key; specify a text file with lines like "
                 + "log.dirs=/data");
@@ -137,25 +137,25 @@ public static class ConfigLoader
         HostAndPort.TryParse(text, out _) || ushort.TryParse(text, CultureInfo.InvariantCulture, out _);
 
     private static void ReadEnvironment(
-        IEnumerable<KeyValuePair<string, string>> environment, Dictionary<string, ConfigSetting> settings, Notes notes)
+        IEnumerable<KeyValuePair<string, string>> environment, Dictionary<string, ConfigSetting> settings, Diagnostics diagnostics)
     {
-        var strangers = new List<string>();
+        var unrelatedVariables = new List<string>();
         var bitnami = new List<string>();
         foreach (var (variable, value) in environment)
         {
-            if (KafkaEnvironment.KeyOf(variable, value) is not { } key)
+            if (KafkaEnvironment.GetKey(variable, value) is not { } key)
             {
                 continue;
             }
 
-            var origin = FromEnvironment + variable;
-            var unknown = IsKnown(key) ? default : UnknownKey.Judge(key, value);
-            if (unknown.Text is null)
+            var origin = EnvironmentOriginPrefix + variable;
+            var unknown = IsKnown(key) ? default : UnknownKey.Diagnose(key, value);
+            if (unknown.Message is null)
             {
                 var isBitnami = KafkaEnvironment.IsBitnami(variable);
                 // The variable in Kafka's spelling takes precedence over Bitnami's, regardless of their order.
-                var isSaid = settings.TryGetValue(key, out var said) && said.Origin.StartsWith(FromEnvironment, StringComparison.Ordinal);
-                if (!isBitnami || !isSaid)
+                var isAlreadySet = settings.TryGetValue(key, out var existing) && existing.Origin.StartsWith(EnvironmentOriginPrefix, StringComparison.Ordinal);
+                if (!isBitnami || !isAlreadySet)
                 {
                     settings[key] = new ConfigSetting(key, value, origin);
                 }
@@ -165,102 +165,102 @@ public static class ConfigLoader
                     bitnami.Add(variable);
                 }
             }
-            else if (unknown.IsNear && !KafkaEnvironment.IsStranger(variable))
+            else if (unknown.IsLikelyMistake && !KafkaEnvironment.IsUnrelated(variable))
             {
-                notes.Add(origin, unknown);
+                diagnostics.Add(origin, unknown);
             }
             else
             {
-                strangers.Add(variable);
+                unrelatedVariables.Add(variable);
             }
         }
 
-        if (strangers.Count > 0)
+        if (unrelatedVariables.Count > 0)
         {
-            strangers.Sort(StringComparer.Ordinal);
-            notes.Warnings.Add($"these environment variables match no configuration key and have no effect: {string.Join(", ", strangers)}");
+            unrelatedVariables.Sort(StringComparer.Ordinal);
+            diagnostics.Warnings.Add($"these environment variables match no configuration key and have no effect: {string.Join(", ", unrelatedVariables)}");
         }
 
         if (bitnami.Count > 0)
         {
             bitnami.Sort(StringComparer.Ordinal);
-            notes.Warnings.Add("these environment variables use Bitnami's KAFKA_CFG_ prefix, which is accepted; the standard prefix is KAFKA_: "
+            diagnostics.Warnings.Add("these environment variables use Bitnami's KAFKA_CFG_ prefix, which is accepted; the standard prefix is KAFKA_: "
                 + string.Join(", ", bitnami));
         }
     }
 
-    private static void CheckAll(Dictionary<string, ConfigSetting> settings, ConfigProviders providers, Notes notes)
+    private static void ValidateAll(Dictionary<string, ConfigSetting> settings, ConfigProviders providers, Diagnostics diagnostics)
     {
         foreach (var (name, setting) in settings.ToList())
         {
-            var problems = notes.Problems.Count;
+            var problems = diagnostics.Errors.Count;
             if (Find(name) is { } key)
             {
-                Check(key, setting with { Value = setting.Value.Trim() }, settings, providers, notes);
+                Validate(key, setting with { Value = setting.Value.Trim() }, settings, providers, diagnostics);
             }
             else if (!IsKnown(name))
             {
-                notes.Add(setting.Origin, UnknownKey.Judge(name, setting.Value));
+                diagnostics.Add(setting.Origin, UnknownKey.Diagnose(name, setting.Value));
             }
 
             // This must follow the validation above, which resolves placeholders.
-            if (notes.Problems.Count == problems && ProtectingKeys.Problem(name, settings[name].Value) is { } unprotected)
+            if (diagnostics.Errors.Count == problems && SafetyCriticalKeys.Validate(name, settings[name].Value) is { } unprotected)
             {
-                notes.Refuse(setting.Origin, unprotected);
+                diagnostics.AddError(setting.Origin, unprotected);
             }
         }
 
-        notes.ThrowIfRefused();
+        diagnostics.ThrowIfErrors();
     }
 
-    private static void Check(
-        ConfigKey key, ConfigSetting setting, Dictionary<string, ConfigSetting> settings, ConfigProviders providers, Notes notes)
+    private static void Validate(
+        ConfigKey key, ConfigSetting setting, Dictionary<string, ConfigSetting> settings, ConfigProviders providers, Diagnostics diagnostics)
     {
         try
         {
             setting = providers.Resolve(setting);
         }
-        catch (StartupException fault)
+        catch (StartupException exception)
         {
-            notes.Problems.Add(fault.Message);
+            diagnostics.Errors.Add(exception.Message);
             return;
         }
 
         settings[setting.Key] = setting;
-        if (!key.IsSensitive && Placeholders.Unfilled(setting.Value) is { } unfilled)
+        if (!key.IsSensitive && Placeholders.FindUnresolved(setting.Value) is { } unresolved)
         {
-            notes.Refuse(setting.Origin, setting.Written is null
-                ? $"{setting.Key}: unresolved placeholder {unfilled}; write the value, or use ${{env:NAME}} with config.providers=env"
-                : $"{setting.Key}: the value of {setting.Written} contains another placeholder; nested placeholders are not resolved");
+            diagnostics.AddError(setting.Origin, setting.UnresolvedValue is null
+                ? $"{setting.Key}: unresolved placeholder {unresolved}; write the value, or use ${{env:NAME}} with config.providers=env"
+                : $"{setting.Key}: the value of {setting.UnresolvedValue} contains another placeholder; nested placeholders are not resolved");
         }
         else if (key.Type == ConfigType.List && ListValues.HasEmptyItem(setting.Value))
         {
-            notes.Refuse(setting.Origin, $"{setting.Key} has an empty item; remove the extra comma");
+            diagnostics.AddError(setting.Origin, $"{setting.Key} has an empty item; remove the extra comma");
         }
-        else if ((PathValues.Problem(setting.Key, setting.Value) ?? ConfigRules.Problem(key, setting.Value)) is { } problem)
+        else if ((PathValues.Validate(setting.Key, setting.Value) ?? ConfigRules.Validate(key, setting.Value)) is { } problem)
         {
-            notes.Refuse(setting.Origin, setting.Written is null ? problem
-                : $"{setting.Key}: the value of {setting.Written} is not a valid {key.Type.ToString().ToLowerInvariant()}"
-                    + (key.Valid.Length > 0 ? $" in {key.Valid}" : ""));
+            diagnostics.AddError(setting.Origin, setting.UnresolvedValue is null ? problem
+                : $"{setting.Key}: the value of {setting.UnresolvedValue} is not a valid {key.Type.ToString().ToLowerInvariant()}"
+                    + (key.ValidValues.Length > 0 ? $" in {key.ValidValues}" : ""));
         }
     }
 
-    private static BrokerConfig Make(Dictionary<string, ConfigSetting> settings, string? newClusterId)
+    private static BrokerConfig Create(Dictionary<string, ConfigSetting> settings, string? newClusterId)
     {
         try
         {
             return new BrokerConfig(settings) { NewClusterId = newClusterId };
         }
-        catch (StartupException fault) when (settings.Values.Any(setting => setting.Written is not null))
+        catch (StartupException exception) when (settings.Values.Any(setting => setting.UnresolvedValue is not null))
         {
             // The message may contain a secret from a provider, so text values are replaced by their placeholders. Numbers are not secrets.
-            var message = fault.Message;
+            var message = exception.Message;
             foreach (var setting in settings.Values)
             {
                 var isText = Find(setting.Key) is { Type: ConfigType.String or ConfigType.List or ConfigType.Class };
-                if (setting is { Written: not null, Value.Length: > 3 } && isText && message.StartsWith(setting.Origin, StringComparison.Ordinal))
+                if (setting is { UnresolvedValue: not null, Value.Length: > 3 } && isText && message.StartsWith(setting.Origin, StringComparison.Ordinal))
                 {
-                    message = message.Replace(setting.Value, setting.Written, StringComparison.OrdinalIgnoreCase);
+                    message = message.Replace(setting.Value, setting.UnresolvedValue, StringComparison.OrdinalIgnoreCase);
                 }
             }
 
@@ -269,22 +269,22 @@ public static class ConfigLoader
     }
 
     /// <summary>Collects errors and warnings. Owned by the call that loads the configuration.</summary>
-    internal sealed class Notes(bool isStrict)
+    internal sealed class Diagnostics(bool isStrict)
     {
         public List<string> Warnings { get; } = [];
 
-        public List<string> Problems { get; } = [];
+        public List<string> Errors { get; } = [];
 
-        public void Refuse(string origin, string problem) => Problems.Add($"{origin}: {problem}");
+        public void AddError(string origin, string problem) => Errors.Add($"{origin}: {problem}");
 
         public void Add(string origin, UnknownKey unknown) =>
-            (unknown.IsRefused || isStrict ? Problems : Warnings).Add($"{origin}: {unknown.Text}");
+            (unknown.IsFatal || isStrict ? Errors : Warnings).Add($"{origin}: {unknown.Message}");
 
-        public void ThrowIfRefused()
+        public void ThrowIfErrors()
         {
-            if (Problems.Count > 0)
+            if (Errors.Count > 0)
             {
-                throw new StartupException(string.Join('\n', Problems));
+                throw new StartupException(string.Join('\n', Errors));
             }
         }
     }

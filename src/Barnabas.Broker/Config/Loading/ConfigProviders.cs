@@ -28,11 +28,11 @@ public sealed class ConfigProviders(
             return setting;
         }
 
-        var value = Placeholders.Fill(setting.Value, placeholder => ValueOf(setting, placeholder));
-        return setting with { Value = value.Trim(), Written = setting.Value };
+        var value = Placeholders.Replace(setting.Value, placeholder => GetValue(setting, placeholder));
+        return setting with { Value = value.Trim(), UnresolvedValue = setting.Value };
     }
 
-    private string ValueOf(ConfigSetting setting, Placeholder placeholder)
+    private string GetValue(ConfigSetting setting, Placeholder placeholder)
     {
         var name = placeholder.Provider;
         var prefix = $"config.providers.{name}.";
@@ -40,7 +40,7 @@ public sealed class ConfigProviders(
         var value = type switch
         {
             null => throw Unresolved(setting, placeholder, $"there is no provider named '{name}'; add config.providers={name} and "
-                + $"{prefix}class={ClassFor(name)}"),
+                + $"{prefix}class={SuggestProviderClass(name)}"),
             EnvironmentClass or "io.strimzi.kafka.EnvVarConfigProvider" => FromEnvironment(setting, placeholder, prefix),
             FileClass => FromFile(setting, placeholder, prefix),
             DirectoryClass => FromDirectory(setting, placeholder, prefix),
@@ -81,7 +81,7 @@ public sealed class ConfigProviders(
         {
             return new JavaRegex(pattern, TimeSpan.FromSeconds(1)).Matches(placeholder.Key);
         }
-        catch (Exception fault) when (fault is ArgumentException or RegexMatchTimeoutException)
+        catch (Exception exception) when (exception is ArgumentException or RegexMatchTimeoutException)
         {
             throw Unresolved(setting, placeholder, $"{prefix}param.allowlist.pattern is not a supported regular expression");
         }
@@ -89,7 +89,7 @@ public sealed class ConfigProviders(
 
     private string FromFile(ConfigSetting setting, Placeholder placeholder, string prefix)
     {
-        var path = AllowedPath(setting, placeholder, prefix);
+        var path = GetAllowedPath(setting, placeholder, prefix);
         if (!_files.TryGetValue(path, out var values))
         {
             values = new Dictionary<string, string>(StringComparer.Ordinal);
@@ -107,7 +107,7 @@ public sealed class ConfigProviders(
 
     private string FromDirectory(ConfigSetting setting, Placeholder placeholder, string prefix)
     {
-        var folder = AllowedPath(setting, placeholder, prefix);
+        var folder = GetAllowedPath(setting, placeholder, prefix);
         // The key must be a plain file name, so that it cannot escape the directory.
         var file = Path.Join(folder, placeholder.Key);
         if (placeholder.Key.Length == 0 || Path.GetFileName(placeholder.Key) != placeholder.Key || !File.Exists(file))
@@ -119,13 +119,13 @@ public sealed class ConfigProviders(
         {
             return File.ReadAllText(file);
         }
-        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            throw Unresolved(setting, placeholder, $"{file} cannot be read: {fault.Message}");
+            throw Unresolved(setting, placeholder, $"{file} cannot be read: {exception.Message}");
         }
     }
 
-    private string AllowedPath(ConfigSetting setting, Placeholder placeholder, string prefix)
+    private string GetAllowedPath(ConfigSetting setting, Placeholder placeholder, string prefix)
     {
         if (placeholder.Path.Length == 0)
         {
@@ -134,21 +134,21 @@ public sealed class ConfigProviders(
 
         var path = Path.GetFullPath(placeholder.Path);
         var allowed = Items(prefix + "param.allowed.paths");
-        return allowed.Length == 0 || allowed.Any(root => IsIn(path, Path.GetFullPath(root))) ? path
+        return allowed.Length == 0 || allowed.Any(root => IsUnder(path, Path.GetFullPath(root))) ? path
             : throw Unresolved(setting, placeholder, $"{prefix}param.allowed.paths does not allow it");
     }
 
-    private static bool IsIn(string path, string root) =>
+    private static bool IsUnder(string path, string root) =>
         path == root || path.StartsWith(Path.TrimEndingDirectorySeparator(root) + Path.DirectorySeparatorChar, StringComparison.Ordinal);
 
     private string? Find(string key) => settings.TryGetValue(key, out var setting) ? setting.Value.Trim() : null;
 
     private string[] Items(string key) => ConfigRules.Items(Find(key) ?? "");
 
-    private static string ClassFor(string provider) =>
+    private static string SuggestProviderClass(string provider) =>
         provider.Contains("file", StringComparison.OrdinalIgnoreCase) ? FileClass
         : provider.Contains("dir", StringComparison.OrdinalIgnoreCase) ? DirectoryClass : EnvironmentClass;
 
-    private static StartupException Unresolved(ConfigSetting setting, Placeholder placeholder, string why) =>
-        new($"{setting.Origin}: {setting.Key}: {placeholder.Text} cannot be resolved: {why}");
+    private static StartupException Unresolved(ConfigSetting setting, Placeholder placeholder, string reason) =>
+        new($"{setting.Origin}: {setting.Key}: {placeholder.Text} cannot be resolved: {reason}");
 }

@@ -7,7 +7,7 @@ public sealed record ConfigSetting(string Key, string Value, string Origin)
     /// The original text if a configuration provider resolved the value; otherwise null. Messages show this text, because the resolved
     /// value may be a secret.
     /// </summary>
-    public string? Written { get; init; }
+    public string? UnresolvedValue { get; init; }
 }
 
 /// <summary>

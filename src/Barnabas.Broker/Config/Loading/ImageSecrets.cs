@@ -28,15 +28,15 @@ internal static class ImageSecrets
                 continue;
             }
 
-            var (path, origin) = (Path.Combine(Folder, name), ConfigLoader.FromEnvironment + variable);
+            var (path, origin) = (Path.Combine(Folder, name), ConfigLoader.EnvironmentOriginPrefix + variable);
             try
             {
                 settings[key] = new ConfigSetting(key, ConfigLoader.IsSecret(key) ? File.ReadAllText(path) : path, origin);
             }
-            catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+            catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
             {
                 // The name stays out of the message, because operators put the password itself there by mistake.
-                var cause = fault is UnauthorizedAccessException ? "permission denied" : "the file does not exist";
+                var cause = exception is UnauthorizedAccessException ? "permission denied" : "the file does not exist";
                 problems.Add($"{origin}: cannot read the password: {cause}. Set the variable to the name of a file in {Folder}");
             }
         }

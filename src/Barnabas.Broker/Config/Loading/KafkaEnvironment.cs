@@ -17,7 +17,7 @@ internal static class KafkaEnvironment
     /// <summary>The Java system properties that have a corresponding Barnabas key.</summary>
     private static readonly (string Property, string Key)[] Properties =
     [
-        ("java.security.auth.login.config", JaasEntries.FileKey), ("org.apache.kafka.sasl.oauthbearer.allowed.urls", OwnTokenReader.AllowedKey),
+        ("java.security.auth.login.config", JaasEntries.FileKey), ("org.apache.kafka.sasl.oauthbearer.allowed.urls", NodeTokenConfigReader.AllowedKey),
     ];
 
     /// <summary>Variables of scripts, images and tools that have the prefix but are not keys.</summary>
@@ -29,10 +29,10 @@ internal static class KafkaEnvironment
     ];
 
     /// <summary>Returns the key that a variable corresponds to, or null.</summary>
-    public static string? KeyOf(string variable, string value)
+    public static string? GetKey(string variable, string value)
     {
         if (!variable.StartsWith(Prefix, StringComparison.Ordinal) || variable.EndsWith("_OPTS", StringComparison.Ordinal)
-            || IsOfService(variable, value) || NotKeys.Contains(variable) || ImageSecrets.Contains(variable))
+            || IsKubernetesServiceVariable(variable, value) || NotKeys.Contains(variable) || ImageSecrets.Contains(variable))
         {
             return null;
         }
@@ -85,7 +85,7 @@ internal static class KafkaEnvironment
     }
 
     /// <summary>Returns true for a container image's variable that only resembles a misspelled key.</summary>
-    public static bool IsStranger(string variable) => variable == "KAFKA_TLS_CLIENT_AUTH";
+    public static bool IsUnrelated(string variable) => variable == "KAFKA_TLS_CLIENT_AUTH";
 
     /// <summary>Returns whether a variable has Bitnami's prefix.</summary>
     public static bool IsBitnami(string variable) => variable.StartsWith(BitnamiPrefix, StringComparison.Ordinal);
@@ -121,7 +121,7 @@ internal static class KafkaEnvironment
     /// Returns true for a variable that Kubernetes injects for a service. A service named <c>kafka-ui</c> yields KAFKA_UI_SERVICE_HOST,
     /// KAFKA_UI_SERVICE_PORT_HTTP, KAFKA_UI_PORT=tcp://10.0.0.2:8080, KAFKA_UI_PORT_8080_TCP_ADDR and others.
     /// </summary>
-    private static bool IsOfService(string variable, string value)
+    private static bool IsKubernetesServiceVariable(string variable, string value)
     {
         if (variable.EndsWith("_SERVICE_HOST", StringComparison.Ordinal) || variable.EndsWith("_SERVICE_PORT", StringComparison.Ordinal)
             || variable.Contains("_SERVICE_PORT_", StringComparison.Ordinal))
@@ -135,9 +135,9 @@ internal static class KafkaEnvironment
         }
 
         var port = variable.LastIndexOf("_PORT_", StringComparison.Ordinal);
-        var rest = port < 0 ? default : variable.AsSpan(port + "_PORT_".Length);
-        var digits = rest.IndexOfAnyExceptInRange('0', '9');
-        rest = digits < 1 ? default : rest[digits..];
-        return rest.StartsWith("_TCP") || rest.StartsWith("_UDP") || rest.StartsWith("_SCTP");
+        var suffix = port < 0 ? default : variable.AsSpan(port + "_PORT_".Length);
+        var digits = suffix.IndexOfAnyExceptInRange('0', '9');
+        suffix = digits < 1 ? default : suffix[digits..];
+        return suffix.StartsWith("_TCP") || suffix.StartsWith("_UDP") || suffix.StartsWith("_SCTP");
     }
 }

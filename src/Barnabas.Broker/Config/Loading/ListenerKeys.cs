@@ -5,11 +5,11 @@ namespace Barnabas.Broker.Config.Loading;
 /// </summary>
 internal sealed class ListenerKeys(BrokerConfig config, string listener)
 {
-    private readonly string _prefix = ConfigLoader.PrefixOf(listener);
+    private readonly string _prefix = ConfigLoader.GetListenerPrefix(listener);
 
     /// <summary>Returns the value of a key, or null.</summary>
     public string? Text(string key, string? mechanism = null) =>
-        (mechanism is null ? null : config.Find(NameOf(key, mechanism))) ?? config.Find(_prefix + key) ?? config.Text(key);
+        (mechanism is null ? null : config.Find(GetPrefixedName(key, mechanism))) ?? config.Find(_prefix + key) ?? config.Text(key);
 
     /// <summary>Returns the value of an integer key.</summary>
     public long Long(string key, string? mechanism = null) =>
@@ -23,12 +23,12 @@ internal sealed class ListenerKeys(BrokerConfig config, string listener)
     public string[] Items(string key, string? mechanism = null) => ConfigRules.Items(Text(key, mechanism) ?? "");
 
     /// <summary>Returns the name of a key with the prefixes of this listener and a SASL mechanism.</summary>
-    public string NameOf(string key, string mechanism) => $"{_prefix}{mechanism.ToLowerInvariant()}.{key}";
+    public string GetPrefixedName(string key, string mechanism) => $"{_prefix}{mechanism.ToLowerInvariant()}.{key}";
 
     /// <summary>Returns where the effective value of a key was set, for error messages.</summary>
-    public string OriginOf(string key, string? mechanism = null)
+    public string GetOrigin(string key, string? mechanism = null)
     {
-        string[] names = [mechanism is null ? key : NameOf(key, mechanism), _prefix + key, key];
-        return config.OriginOf(Array.Find(names, config.Static.ContainsKey) ?? key);
+        string[] names = [mechanism is null ? key : GetPrefixedName(key, mechanism), _prefix + key, key];
+        return config.GetOrigin(Array.Find(names, config.Static.ContainsKey) ?? key);
     }
 }

@@ -12,24 +12,24 @@ internal static class ListenerReader
 {
     private const string StartFlag = "--listen";
 
-    private const string HowToProtect = "use a loopback address, SASL_SSL, SSL with ssl.client.auth=required",
-        HowToSign = "it accepts unsigned tokens, so use a loopback address, sasl.oauthbearer.jwks.endpoint.url",
-        HowToAllow = "--insecure-allow-public (barnabas.insecure.allow.public=true) to allow it";
+    private const string ProtectionHint = "use a loopback address, SASL_SSL, SSL with ssl.client.auth=required",
+        SignedTokenHint = "it accepts unsigned tokens, so use a loopback address, sasl.oauthbearer.jwks.endpoint.url",
+        AllowPublicHint = "--insecure-allow-public (barnabas.insecure.allow.public=true) to allow it";
 
     /// <summary>An entry of <c>listeners</c> or <c>advertised.listeners</c>.</summary>
-    private sealed record Endpoint(string Name, HostAndPort At);
+    private sealed record Endpoint(string Name, HostAndPort Address);
 
     /// <summary>Returns the listeners in the order of the <c>listeners</c> key.</summary>
     /// <exception cref="StartupException">Listeners conflict, cannot be resolved, or are public without permission.</exception>
-    public static IReadOnlyList<ListenerConfig> Read(BrokerConfig config, HostNames names)
+    public static IReadOnlyList<ListenerConfig> Read(BrokerConfig config, HostResolver resolver)
     {
-        var origin = config.OriginOf("listeners");
+        var origin = config.GetOrigin("listeners");
         var advertised = Endpoints(config, "advertised.listeners");
         var controllers = config.Items("controller.listener.names");
         var listeners = new List<ListenerConfig>();
-        foreach (var written in Endpoints(config, "listeners"))
+        foreach (var configured in Endpoints(config, "listeners"))
         {
-            var (endpoint, name) = (written, written.Name);
+            var (endpoint, name) = (configured, configured.Name);
             var isController = Array.IndexOf(controllers, name) >= 0;
             var isDerived = isController && origin is StartFlag or SingleNodeProfile.Origin;
             if (isController && !config.HasController)
@@ -54,20 +54,20 @@ internal static class ListenerReader
                     + "only listeners=CONTROLLER://host:port, or set process.roles=broker,controller");
             }
 
-            if (isDerived && QuorumServers.PortOfFlag(config) is { } port)
+            if (isDerived && QuorumServers.GetPortFromFlag(config) is { } port)
             {
-                (endpoint, isDerived) = (written with { At = written.At with { Port = port } }, false);
+                (endpoint, isDerived) = (configured with { Address = configured.Address with { Port = port } }, false);
             }
 
-            var protocol = ProtocolOf(name, config, isController, origin);
-            var mayBePublic = config.AllowPublic || KnowsItsClients(config, name, protocol);
-            var isNarrowed = endpoint.At.Host.Length == 0 && !mayBePublic;
-            var bind = Bind(endpoint.At, $"listener {name}", mayBePublic, UsesSasl(protocol) ? HowToSign : HowToProtect, origin, names);
-            var told = AdvertisedOf(endpoint, Find(advertised, name), isNarrowed, names);
-            listeners.Add(new ListenerConfig(name, protocol, bind, told, isController, isNarrowed)
+            var protocol = GetProtocol(name, config, isController, origin);
+            var mayBePublic = config.AllowPublic || AuthenticatesClients(config, name, protocol);
+            var isRestrictedToLoopback = endpoint.Address.Host.Length == 0 && !mayBePublic;
+            var bind = Bind(endpoint.Address, $"listener {name}", mayBePublic, UsesSasl(protocol) ? SignedTokenHint : ProtectionHint, origin, resolver);
+            var advertisedEntry = GetAdvertisedAddress(endpoint, Find(advertised, name), isRestrictedToLoopback, resolver);
+            listeners.Add(new ListenerConfig(name, protocol, bind, advertisedEntry, isController, isRestrictedToLoopback)
             {
                 // A dedicated controller must keep its port, because other nodes are configured with it.
-                IsPortFree = (isDerived && config.HasBroker) || endpoint.At.Port == 0,
+                CanUseAnyPort = (isDerived && config.HasBroker) || endpoint.Address.Port == 0,
             });
         }
 
@@ -77,7 +77,7 @@ internal static class ListenerReader
 
     /// <summary>Returns the HTTP endpoint, or null if HTTP is disabled. The rules for public listeners apply.</summary>
     /// <exception cref="StartupException">The address is malformed, cannot be resolved, or is public without permission.</exception>
-    public static IPEndPoint? ReadHttp(BrokerConfig config, HostNames names)
+    public static IPEndPoint? ReadHttp(BrokerConfig config, HostResolver resolver)
     {
         const string Key = "barnabas.http.listen";
         if (config.Text(Key) is not { Length: > 0 } text)
@@ -88,8 +88,8 @@ internal static class ListenerReader
         // A port without a host always binds to loopback, even if public listeners are allowed.
         var isPort = ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out _);
         return HostAndPort.TryParse(isPort ? $"localhost:{text}" : text, out var at)
-            ? Bind(at, Key, config.AllowPublic, HowToProtect, config.OriginOf(Key), names)
-            : throw new StartupException($"{config.OriginOf(Key)}: {Key}: '{text}' is not PORT or HOST:PORT, for example 9080");
+            ? Bind(at, Key, config.AllowPublic, ProtectionHint, config.GetOrigin(Key), resolver)
+            : throw new StartupException($"{config.GetOrigin(Key)}: {Key}: '{text}' is not PORT or HOST:PORT, for example 9080");
     }
 
     /// <summary>
@@ -97,7 +97,7 @@ internal static class ListenerReader
     /// because it is forwarded.
     /// </summary>
     public static string WithPorts(
-        string text, bool isAdvertised, IReadOnlyList<ListenerConfig> asked, IReadOnlyList<ListenerConfig> open)
+        string text, bool isAdvertised, IReadOnlyList<ListenerConfig> configuredListeners, IReadOnlyList<ListenerConfig> open)
     {
         var items = ConfigRules.Items(text);
         for (var i = 0; i < items.Length; i++)
@@ -105,10 +105,10 @@ internal static class ListenerReader
             var at = items[i].IndexOf("://", StringComparison.Ordinal);
             var name = items[i][..at].ToUpperInvariant();
             if (open.FirstOrDefault(listener => listener.Name == name) is { } bound
-                && HostAndPort.TryParse(items[i][(at + 3)..], out var written)
-                && (!isAdvertised || written.Port == 0 || written.Port == asked.First(listener => listener.Name == name).Bind.Port))
+                && HostAndPort.TryParse(items[i][(at + 3)..], out var configured)
+                && (!isAdvertised || configured.Port == 0 || configured.Port == configuredListeners.First(listener => listener.Name == name).Bind.Port))
             {
-                items[i] = $"{items[i][..at]}://{written with { Port = bound.Bind.Port }}";
+                items[i] = $"{items[i][..at]}://{configured with { Port = bound.Bind.Port }}";
             }
         }
 
@@ -116,7 +116,7 @@ internal static class ListenerReader
     }
 
     /// <summary>Returns a conflict if a dynamic setting would disable authentication on a public listener; otherwise null.</summary>
-    public static Contradiction? FindOpened(BrokerConfig config)
+    public static ConfigConflict? FindUnauthenticatedExposure(BrokerConfig config)
     {
         foreach (var listener in config.Listeners)
         {
@@ -126,15 +126,15 @@ internal static class ListenerReader
             }
 
             // Only the settings that disable authentication are ignored, so that replaced passwords and stores do not return.
-            var prefix = ConfigLoader.PrefixOf(listener.Name);
-            string[] deciding = listener.UsesSasl
+            var prefix = ConfigLoader.GetListenerPrefix(listener.Name);
+            string[] authenticationKeys = listener.UsesSasl
                 ? [prefix + "sasl.enabled.mechanisms", "sasl.enabled.mechanisms", prefix + "oauthbearer.sasl.jaas.config"]
                 : [prefix + "ssl.client.auth", "ssl.client.auth"];
-            var changed = Array.FindAll(deciding, key => config.Dynamic.ContainsKey(key) || config.DynamicDefault.ContainsKey(key));
-            if (changed.Length > 0 && !KnowsItsClients(config, listener.Name, listener.Protocol))
+            var changed = Array.FindAll(authenticationKeys, key => config.Dynamic.ContainsKey(key) || config.DynamicDefault.ContainsKey(key));
+            if (changed.Length > 0 && !AuthenticatesClients(config, listener.Name, listener.Protocol))
             {
-                return new Contradiction(changed, $"{changed[0]} would expose listener {listener.Name} to other hosts without authentication; "
-                    + $"{(listener.UsesSasl ? "do not enable unsigned tokens" : "keep it set to required")}, or start with {HowToAllow}");
+                return new ConfigConflict(changed, $"{changed[0]} would expose listener {listener.Name} to other hosts without authentication; "
+                    + $"{(listener.UsesSasl ? "do not enable unsigned tokens" : "keep it set to required")}, or start with {AllowPublicHint}");
             }
         }
 
@@ -142,9 +142,9 @@ internal static class ListenerReader
     }
 
     /// <summary>Returns whether a listener authenticates every client.</summary>
-    private static bool KnowsItsClients(BrokerConfig config, string name, SecurityProtocol protocol) =>
-        UsesSasl(protocol) ? !LoginReader.TakesUnsigned(config, name)
-        : ClientCertificates.NeedOf(config, name, protocol) == CertificateNeed.Required;
+    private static bool AuthenticatesClients(BrokerConfig config, string name, SecurityProtocol protocol) =>
+        UsesSasl(protocol) ? !SaslConfigReader.AcceptsUnsignedTokens(config, name)
+        : ClientCertificates.GetMode(config, name, protocol) == ClientAuthMode.Required;
 
     private static bool UsesSasl(SecurityProtocol protocol) => protocol is SecurityProtocol.SaslPlaintext or SecurityProtocol.SaslSsl;
 
@@ -153,26 +153,26 @@ internal static class ListenerReader
     /// certificates for it.
     /// </summary>
     /// <exception cref="StartupException">The listener has no valid security protocol.</exception>
-    public static PeerListener ToBrokers(BrokerConfig config)
+    public static PeerListener GetInterBrokerListener(BrokerConfig config)
     {
         const string Key = "inter.broker.listener.name";
         var name = new ReplicationConfig(config).Listener;
         return new PeerListener(
-            name, config.HasBroker ? ProtocolOf(name, config, isController: false, config.OriginOf(Key)) : SecurityProtocol.Plaintext);
+            name, config.HasBroker ? GetProtocol(name, config, isController: false, config.GetOrigin(Key)) : SecurityProtocol.Plaintext);
     }
 
     /// <summary>Returns the listener for connections to controllers: the first of <c>controller.listener.names</c>.</summary>
-    /// <inheritdoc cref="ToBrokers"/>
-    public static PeerListener ToControllers(BrokerConfig config)
+    /// <inheritdoc cref="GetInterBrokerListener"/>
+    public static PeerListener GetControllerListener(BrokerConfig config)
     {
         const string Key = "controller.listener.names";
         var name = config.Items(Key) is [var first, ..] ? first.ToUpperInvariant() : "CONTROLLER";
-        return new PeerListener(name, ProtocolOf(name, config, isController: true, config.OriginOf(Key)));
+        return new PeerListener(name, GetProtocol(name, config, isController: true, config.GetOrigin(Key)));
     }
 
     private static void CheckAll(List<ListenerConfig> listeners, List<Endpoint> advertised, BrokerConfig config)
     {
-        var origin = config.OriginOf("listeners");
+        var origin = config.GetOrigin("listeners");
         var clients = 0;
         for (var i = 0; i < listeners.Count; i++)
         {
@@ -192,17 +192,17 @@ internal static class ListenerReader
             throw new StartupException($"{origin}: listeners has no client listener; add one, such as PLAINTEXT://127.0.0.1:9092");
         }
 
-        foreach (var told in advertised)
+        foreach (var advertisedEntry in advertised)
         {
             // A file that both roles share also advertises the listeners of the other role.
-            if (config.Items("controller.listener.names").Contains(told.Name) ? config.HasController : config.HasBroker)
+            if (config.Items("controller.listener.names").Contains(advertisedEntry.Name) ? config.HasController : config.HasBroker)
             {
-                CheckNamed(told.Name, "advertised.listeners", listeners, config);
+                CheckDefined(advertisedEntry.Name, "advertised.listeners", listeners, config);
             }
 
-            if (told.At.Host is "0.0.0.0" or "::")
+            if (advertisedEntry.Address.Host is "0.0.0.0" or "::")
             {
-                throw new StartupException($"{config.OriginOf("advertised.listeners")}: advertised.listeners contains {told.At.Host}, which "
+                throw new StartupException($"{config.GetOrigin("advertised.listeners")}: advertised.listeners contains {advertisedEntry.Address.Host}, which "
                     + "clients cannot connect to; specify a host name or a routable address");
             }
         }
@@ -210,11 +210,11 @@ internal static class ListenerReader
         // On a dedicated controller, this key names a listener of the brokers.
         if (config.HasBroker && config.Text("inter.broker.listener.name") is { } interBroker)
         {
-            CheckNamed(interBroker.ToUpperInvariant(), "inter.broker.listener.name", listeners, config);
+            CheckDefined(interBroker.ToUpperInvariant(), "inter.broker.listener.name", listeners, config);
         }
     }
 
-    private static void CheckNamed(string name, string key, List<ListenerConfig> listeners, BrokerConfig config)
+    private static void CheckDefined(string name, string key, List<ListenerConfig> listeners, BrokerConfig config)
     {
         foreach (var listener in listeners)
         {
@@ -224,7 +224,7 @@ internal static class ListenerReader
             }
         }
 
-        throw new StartupException($"{config.OriginOf(key)}: {key} refers to {name}, which is not defined in listeners");
+        throw new StartupException($"{config.GetOrigin(key)}: {key} refers to {name}, which is not defined in listeners");
     }
 
     private static List<Endpoint> Endpoints(BrokerConfig config, string key)
@@ -235,13 +235,13 @@ internal static class ListenerReader
             var at = item.IndexOf("://", StringComparison.Ordinal);
             if (at < 1 || !HostAndPort.TryParse(item[(at + 3)..], out var parsed))
             {
-                throw new StartupException($"{config.OriginOf(key)}: {key}: '{item}' is not NAME://host:port");
+                throw new StartupException($"{config.GetOrigin(key)}: {key}: '{item}' is not NAME://host:port");
             }
 
             var name = item[..at].ToUpperInvariant();
             if (Find(endpoints, name) is not null)
             {
-                throw new StartupException($"{config.OriginOf(key)}: {key} contains {name} twice; listener names must be unique");
+                throw new StartupException($"{config.GetOrigin(key)}: {key} contains {name} twice; listener names must be unique");
             }
 
             endpoints.Add(new Endpoint(name, parsed));
@@ -263,13 +263,13 @@ internal static class ListenerReader
         return null;
     }
 
-    private static SecurityProtocol ProtocolOf(string name, BrokerConfig config, bool isController, string origin)
+    private static SecurityProtocol GetProtocol(string name, BrokerConfig config, bool isController, string origin)
     {
-        var protocol = ProtocolInMap(name, config);
+        var protocol = FindProtocolInMap(name, config);
         if (protocol == SecurityProtocol.Unknown)
         {
             // A controller listener without an entry in the map defaults to PLAINTEXT.
-            protocol = isController ? SecurityProtocol.Plaintext : ProtocolNamed(name);
+            protocol = isController ? SecurityProtocol.Plaintext : ParseProtocol(name);
         }
 
         return protocol switch
@@ -280,17 +280,17 @@ internal static class ListenerReader
         };
     }
 
-    private static SecurityProtocol ProtocolInMap(string name, BrokerConfig config)
+    private static SecurityProtocol FindProtocolInMap(string name, BrokerConfig config)
     {
         const string Key = "listener.security.protocol.map";
         var found = SecurityProtocol.Unknown;
         foreach (var item in config.Items(Key))
         {
             var colon = item.IndexOf(':');
-            var protocol = colon < 1 ? SecurityProtocol.Unknown : ProtocolNamed(item[(colon + 1)..].Trim().ToUpperInvariant());
+            var protocol = colon < 1 ? SecurityProtocol.Unknown : ParseProtocol(item[(colon + 1)..].Trim().ToUpperInvariant());
             if (protocol == SecurityProtocol.Unknown)
             {
-                throw new StartupException($"{config.OriginOf(Key)}: {Key}: '{item}' is not NAME:PROTOCOL with a protocol of "
+                throw new StartupException($"{config.GetOrigin(Key)}: {Key}: '{item}' is not NAME:PROTOCOL with a protocol of "
                     + "PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL");
             }
 
@@ -300,7 +300,7 @@ internal static class ListenerReader
         return found;
     }
 
-    private static SecurityProtocol ProtocolNamed(string name) => name switch
+    private static SecurityProtocol ParseProtocol(string name) => name switch
     {
         "PLAINTEXT" => SecurityProtocol.Plaintext,
         "SSL" => SecurityProtocol.Ssl,
@@ -309,29 +309,29 @@ internal static class ListenerReader
         _ => SecurityProtocol.Unknown,
     };
 
-    private static HostAndPort AdvertisedOf(Endpoint endpoint, Endpoint? advertised, bool isNarrowed, HostNames names)
+    private static HostAndPort GetAdvertisedAddress(Endpoint endpoint, Endpoint? advertised, bool isRestrictedToLoopback, HostResolver resolver)
     {
-        var told = (advertised ?? endpoint).At;
-        return told.Host switch
+        var advertisedEntry = (advertised ?? endpoint).Address;
+        return advertisedEntry.Host switch
         {
-            "" => new HostAndPort(isNarrowed ? "localhost" : names.FullName(), told.Port),
-            "0.0.0.0" or "::" => new HostAndPort(names.FullName(), told.Port),
-            _ => told,
+            "" => new HostAndPort(isRestrictedToLoopback ? "localhost" : resolver.GetFullName(), advertisedEntry.Port),
+            "0.0.0.0" or "::" => new HostAndPort(resolver.GetFullName(), advertisedEntry.Port),
+            _ => advertisedEntry,
         };
     }
 
-    private static IPEndPoint Bind(HostAndPort at, string what, bool allowPublic, string remedy, string origin, HostNames names)
+    private static IPEndPoint Bind(HostAndPort at, string subject, bool allowPublic, string hint, string origin, HostResolver resolver)
     {
         var address = at.Host switch
         {
             "" => allowPublic ? IPAddress.Any : IPAddress.Loopback,
             "localhost" => IPAddress.Loopback,
-            _ => names.AddressesOf(at.Host) is [var first, ..] ? first : throw new StartupException(
-                $"{origin}: the host '{at.Host}' of {what} cannot be resolved; use an address of this host"),
+            _ => resolver.GetAddresses(at.Host) is [var first, ..] ? first : throw new StartupException(
+                $"{origin}: the host '{at.Host}' of {subject} cannot be resolved; use an address of this host"),
         };
         if (!allowPublic && !IPAddress.IsLoopback(address))
         {
-            throw new StartupException($"{origin}: {what} on {at} would be reachable from other hosts without authentication; {remedy}, or {HowToAllow}");
+            throw new StartupException($"{origin}: {subject} on {at} would be reachable from other hosts without authentication; {hint}, or {AllowPublicHint}");
         }
 
         return new IPEndPoint(address, at.Port);

@@ -9,7 +9,7 @@ internal static class PathValues
     private static readonly string[] Keys = ["log.dirs", "log.dir", "metadata.log.dir"];
 
     /// <summary>Returns an error message for a suspicious path, or null if the paths are plausible or already exist.</summary>
-    public static string? Problem(string key, string value)
+    public static string? Validate(string key, string value)
     {
         if (Array.IndexOf(Keys, key) < 0)
         {

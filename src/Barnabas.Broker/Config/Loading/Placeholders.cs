@@ -13,14 +13,14 @@ internal static class Placeholders
     /// <summary>Returns whether a value contains a placeholder.</summary>
     public static bool HasAny(string value) => value.Contains("${", StringComparison.Ordinal) && Next(value, 0).Length > 0;
 
-    /// <summary>Replaces each placeholder with the result of <paramref name="fill"/>. Replacements are not scanned again.</summary>
-    public static string Fill(string value, Func<Placeholder, string> fill)
+    /// <summary>Replaces each placeholder with the result of <paramref name="resolve"/>. Replacements are not scanned again.</summary>
+    public static string Replace(string value, Func<Placeholder, string> resolve)
     {
         var filled = new StringBuilder(value.Length);
         var from = 0;
         while (Next(value, from) is { Length: > 0 } found)
         {
-            filled.Append(value, from, found.Start - from).Append(fill(Read(value.Substring(found.Start, found.Length))));
+            filled.Append(value, from, found.Start - from).Append(resolve(Read(value.Substring(found.Start, found.Length))));
             from = found.Start + found.Length;
         }
 
@@ -28,7 +28,7 @@ internal static class Placeholders
     }
 
     /// <summary>Returns the first <c>${…}</c> that remains after resolution, even if it is not closed, or null.</summary>
-    public static string? Unfilled(string value)
+    public static string? FindUnresolved(string value)
     {
         var start = value.IndexOf("${", StringComparison.Ordinal);
         var end = start < 0 ? -1 : value.IndexOf('}', start);

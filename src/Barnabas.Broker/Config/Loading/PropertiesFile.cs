@@ -7,31 +7,31 @@ internal static class PropertiesFile
 {
     /// <summary>Returns the entries in file order.</summary>
     /// <param name="path">The file.</param>
-    /// <param name="whatFor">The prefix for error messages.</param>
+    /// <param name="messagePrefix">The prefix for error messages.</param>
     /// <exception cref="StartupException">The file is missing, unreadable or not a properties file.</exception>
-    public static List<PropertyEntry> Read(string path, string whatFor = "")
+    public static List<PropertyEntry> Read(string path, string messagePrefix = "")
     {
         if (Directory.Exists(path))
         {
-            throw new StartupException($"{whatFor}{path} is a directory, not a properties file");
+            throw new StartupException($"{messagePrefix}{path} is a directory, not a properties file");
         }
 
         try
         {
             var bytes = File.ReadAllBytes(path);
-            return JavaProperties.KindOfOther(bytes, "log.dirs=/data") is { } kind ? throw new StartupException($"{whatFor}{path} is {kind}") : JavaProperties.Read(bytes);
+            return JavaProperties.DescribeUnsupportedEncoding(bytes, "log.dirs=/data") is { } kind ? throw new StartupException($"{messagePrefix}{path} is {kind}") : JavaProperties.Read(bytes);
         }
-        catch (FormatException fault)
+        catch (FormatException exception)
         {
-            throw new StartupException($"{whatFor}{path}, {fault.Message}", fault);
+            throw new StartupException($"{messagePrefix}{path}, {exception.Message}", exception);
         }
-        catch (Exception fault) when (fault is FileNotFoundException or DirectoryNotFoundException)
+        catch (Exception exception) when (exception is FileNotFoundException or DirectoryNotFoundException)
         {
-            throw new StartupException($"{whatFor}{path} does not exist", fault);
+            throw new StartupException($"{messagePrefix}{path} does not exist", exception);
         }
-        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            throw new StartupException($"{whatFor}{path} cannot be read: {fault.Message}", fault);
+            throw new StartupException($"{messagePrefix}{path} cannot be read: {exception.Message}", exception);
         }
     }
 }

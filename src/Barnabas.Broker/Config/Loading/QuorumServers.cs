@@ -16,7 +16,7 @@ internal static class QuorumServers
 
     /// <summary>Returns the voters of a static quorum; empty for a dynamic quorum.</summary>
     /// <exception cref="StartupException">The list is malformed.</exception>
-    public static IReadOnlyList<(int Id, HostAndPort At)> Voters(BrokerConfig config)
+    public static IReadOnlyList<(int Id, HostAndPort At)> GetVoters(BrokerConfig config)
     {
         var voters = new List<(int Id, HostAndPort At)>();
         foreach (var item in config.Items(VotersKey))
@@ -24,7 +24,7 @@ internal static class QuorumServers
             if (item.Split('@') is not [var name, var at] || !int.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out var id)
                 || !HostAndPort.TryParse(at, out var server) || server.Host.Length == 0 || voters.Exists(voter => voter.Id == id))
             {
-                throw new StartupException($"{config.OriginOf(VotersKey)}: {VotersKey}: '{item}' is not id@host:port with a unique ID");
+                throw new StartupException($"{config.GetOrigin(VotersKey)}: {VotersKey}: '{item}' is not id@host:port with a unique ID");
             }
 
             voters.Add((id, server));
@@ -35,13 +35,13 @@ internal static class QuorumServers
 
     /// <summary>Returns the addresses of the controllers on other nodes; empty if this node has the only controller.</summary>
     /// <exception cref="StartupException">The list is malformed, or a broker-only node has no controller address.</exception>
-    public static IReadOnlyList<HostAndPort> Others(BrokerConfig config, HostNames names)
+    public static IReadOnlyList<HostAndPort> GetOtherControllers(BrokerConfig config, HostResolver resolver)
     {
         if (config.HasController)
         {
-            var voters = Voters(config);
+            var voters = GetVoters(config);
             return voters.Count > 1 ? [.. voters.Where(voter => voter.Id != config.NodeId).Select(voter => voter.At)]
-                : Others(config.Items(Key), config, names);
+                : GetOtherControllers(config.Items(Key), config, resolver);
         }
 
         var servers = new List<HostAndPort>();
@@ -51,7 +51,7 @@ internal static class QuorumServers
             {
                 if (!HostAndPort.TryParse(item[(item.IndexOf('@') + 1)..], out var server) || server.Host.Length == 0 || server.Port == 0)
                 {
-                    throw new StartupException($"{config.OriginOf(key)}: {key}: '{item}' is not host:port");
+                    throw new StartupException($"{config.GetOrigin(key)}: {key}: '{item}' is not host:port");
                 }
 
                 servers.Add(server);
@@ -59,16 +59,16 @@ internal static class QuorumServers
         }
 
         return servers.Count > 0 ? [.. servers.Distinct()] : throw new StartupException(
-            $"{config.OriginOf("process.roles")}: process.roles is 'broker', but no controller address is configured; set {Key}=host:port");
+            $"{config.GetOrigin("process.roles")}: process.roles is 'broker', but no controller address is configured; set {Key}=host:port");
     }
 
     /// <summary>
     /// Returns the other controllers with which this node bootstraps a new cluster, with their IDs for a static quorum. Empty unless this
     /// node is one of several listed controllers.
     /// </summary>
-    public static IReadOnlyList<(int? Id, HostAndPort At)> Founders(BrokerConfig config)
+    public static IReadOnlyList<(int? Id, HostAndPort At)> GetBootstrapPeers(BrokerConfig config)
     {
-        var voters = config.HasController ? Voters(config) : [];
+        var voters = config.HasController ? GetVoters(config) : [];
         return voters.Count > 1 ? [.. voters.Where(voter => voter.Id != config.NodeId).Select(voter => ((int?)voter.Id, voter.At))]
             : config.HasController && config.Controllers.Count < config.Items(Key).Length ? [.. config.Controllers.Select(at => ((int?)null, at))]
             : [];
@@ -78,47 +78,47 @@ internal static class QuorumServers
     /// Returns the controller port implied by a single bootstrap server in <c>--config</c>, or null. It applies if <c>listeners</c> is not
     /// set.
     /// </summary>
-    public static int? PortOfFlag(BrokerConfig config) =>
-        config.OriginOf(Key) == "--config" && config.Items(Key) is [var only]
+    public static int? GetPortFromFlag(BrokerConfig config) =>
+        config.GetOrigin(Key) == "--config" && config.Items(Key) is [var only]
             && HostAndPort.TryParse(only, out var server) && server.Port != 0 ? server.Port : null;
 
     /// <summary>Returns the bootstrap servers that belong to other nodes.</summary>
     /// <exception cref="StartupException">The list is malformed.</exception>
-    internal static IReadOnlyList<HostAndPort> Others(string[] servers, BrokerConfig config, HostNames names)
+    internal static IReadOnlyList<HostAndPort> GetOtherControllers(string[] servers, BrokerConfig config, HostResolver resolver)
     {
         var controller = config.Listeners.FirstOrDefault(listener => listener.IsController);
-        var (others, lost) = (new List<HostAndPort>(), new List<HostAndPort>());
+        var (others, unresolved) = (new List<HostAndPort>(), new List<HostAndPort>());
         int? free = null;
         foreach (var item in servers)
         {
             if (!HostAndPort.TryParse(item, out var server) || server.Host.Length == 0)
             {
-                throw new StartupException($"{config.OriginOf(Key)}: {Key}: '{item}' is not host:port");
+                throw new StartupException($"{config.GetOrigin(Key)}: {Key}: '{item}' is not host:port");
             }
 
             // If the local port is not chosen yet, only the first listed port is considered local.
-            var isOwn = controller is null || controller.IsPortFree
+            var isLocal = controller is null || controller.CanUseAnyPort
                 ? server.Port == (free ??= server.Port)
                 : server.Port == controller.Bind.Port || server.Port == controller.Advertised.Port;
-            if (isOwn && server.Host != controller?.Advertised.Host)
+            if (isLocal && server.Host != controller?.Advertised.Host)
             {
-                var addresses = names.AddressesOf(server.Host);
+                var addresses = resolver.GetAddresses(server.Host);
                 if (addresses.Length == 0)
                 {
-                    lost.Add(server);
+                    unresolved.Add(server);
                     continue;
                 }
 
-                isOwn = Array.Exists(addresses, HostNames.IsHere);
+                isLocal = Array.Exists(addresses, HostResolver.IsLocal);
             }
 
-            if (!isOwn)
+            if (!isLocal)
             {
                 others.Add(server);
             }
         }
 
         // A single unresolvable name may be this node's, as in container images. Two such names are nodes that have not started yet.
-        return others.Count > 0 || lost.DistinctBy(server => server.Host).Count() > 1 ? [.. others, .. lost] : [];
+        return others.Count > 0 || unresolved.DistinctBy(server => server.Host).Count() > 1 ? [.. others, .. unresolved] : [];
     }
 }

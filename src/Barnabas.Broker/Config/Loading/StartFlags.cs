@@ -55,10 +55,10 @@ internal static class StartFlags
             settings.TryAdd("sasl.enabled.mechanisms", new ConfigSetting("sasl.enabled.mechanisms", string.Join(',', ScramHash.All.Select(hash => hash.Name)), UserFlag));
             if (inputs.File is null)
             {
-                settings.TryAdd(AccessConfig.AuthorizerKey, new ConfigSetting(AccessConfig.AuthorizerKey, AccessConfig.Standard, UserFlag));
-                if (settings[AccessConfig.AuthorizerKey].Value.Length > 0)
+                settings.TryAdd(AuthorizationConfig.AuthorizerKey, new ConfigSetting(AuthorizationConfig.AuthorizerKey, AuthorizationConfig.StandardAuthorizer, UserFlag));
+                if (settings[AuthorizationConfig.AuthorizerKey].Value.Length > 0)
                 {
-                    settings.TryAdd(AccessConfig.SuperUsersKey, new ConfigSetting(AccessConfig.SuperUsersKey, $"User:{inputs.User}", UserFlag));
+                    settings.TryAdd(AuthorizationConfig.SuperUsersKey, new ConfigSetting(AuthorizationConfig.SuperUsersKey, $"User:{inputs.User}", UserFlag));
                 }
             }
         }
@@ -70,13 +70,13 @@ internal static class StartFlags
     {
         if (inputs.User is not null && config.Listeners.FirstOrDefault(listener => !listener.UsesSasl) is { } open)
         {
-            throw new StartupException($"{config.OriginOf("listeners")}: {UserFlag} requires authentication, but listener {open.Name} does not use SASL; map it to "
+            throw new StartupException($"{config.GetOrigin("listeners")}: {UserFlag} requires authentication, but listener {open.Name} does not use SASL; map it to "
                 + "SASL_PLAINTEXT or SASL_SSL in listener.security.protocol.map, or remove it");
         }
 
         if (inputs.Tls is not null && config.Listeners.FirstOrDefault(listener => !listener.UsesTls && !listener.IsController) is { } plain)
         {
-            throw new StartupException($"{config.OriginOf("listeners")}: {TlsFlag} requires TLS, but listener {plain.Name} does not use TLS; map it to "
+            throw new StartupException($"{config.GetOrigin("listeners")}: {TlsFlag} requires TLS, but listener {plain.Name} does not use TLS; map it to "
                 + $"{(plain.UsesSasl ? "SASL_SSL" : "SSL")} in listener.security.protocol.map, or remove it");
         }
     }
@@ -85,7 +85,7 @@ internal static class StartFlags
     /// Replaces <c>listeners</c> with one client listener and one controller listener. The client listener keeps the name that other keys
     /// refer to, so that <c>advertised.listeners</c> still applies. Placeholders must already be resolved.
     /// </summary>
-    public static void Listen(string text, Dictionary<string, ConfigSetting> settings, ConfigLoader.Notes notes, bool hasUsers)
+    public static void Listen(string text, Dictionary<string, ConfigSetting> settings, ConfigLoader.Diagnostics diagnostics, bool hasUsers)
     {
         text = text.Trim();
         var isPort = ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out _);
@@ -96,7 +96,7 @@ internal static class StartFlags
 
         var controller = Items(settings, "controller.listener.names") is [var first, ..] ? first : "CONTROLLER";
         var advertised = Items(settings, "advertised.listeners")
-            .Where(item => NameOf(item) is { Length: > 0 } name && name != controller.ToUpperInvariant()).ToList();
+            .Where(item => GetListenerName(item) is { Length: > 0 } name && name != controller.ToUpperInvariant()).ToList();
         if (advertised.Count > 1)
         {
             throw new StartupException($"--listen {text} opens one client listener, but advertised.listeners "
@@ -104,19 +104,19 @@ internal static class StartFlags
         }
 
         var interBroker = Items(settings, "inter.broker.listener.name") is [var used] ? used : null;
-        var name = advertised.Count == 1 ? NameOf(advertised[0]) : interBroker ?? "PLAINTEXT";
+        var name = advertised.Count == 1 ? GetListenerName(advertised[0]) : interBroker ?? "PLAINTEXT";
         var controllerPort = listen.Port is 0 or 65535 ? 0 : listen.Port + 1;
         Set(settings, "listeners", hasUsers ? $"{name}://{listen}" : $"{name}://{listen},{controller}://{Loopback}:{controllerPort}", "--listen");
         Set(settings, "controller.listener.names", controller, "--listen");
-        if (advertised.Count == 1 && HostAndPort.TryParse(advertised[0][(name.Length + 3)..], out var told)
-            && told.Host is Loopback or "localhost" && told.Port != listen.Port)
+        if (advertised.Count == 1 && HostAndPort.TryParse(advertised[0][(name.Length + 3)..], out var advertisedAddress)
+            && advertisedAddress.Host is Loopback or "localhost" && advertisedAddress.Port != listen.Port)
         {
-            notes.Warnings.Add($"--listen {text}, but advertised.listeners ({settings["advertised.listeners"].Origin}) tells clients to "
-                + $"connect to {told}; change it too, unless that port is forwarded to this listener");
+            diagnostics.Warnings.Add($"--listen {text}, but advertised.listeners ({settings["advertised.listeners"].Origin}) tells clients to "
+                + $"connect to {advertisedAddress}; change it too, unless that port is forwarded to this listener");
         }
     }
 
-    private static string NameOf(string endpoint) =>
+    private static string GetListenerName(string endpoint) =>
         endpoint[..Math.Max(endpoint.IndexOf("://", StringComparison.Ordinal), 0)].ToUpperInvariant();
 
     private static string[] Items(Dictionary<string, ConfigSetting> settings, string key) =>

@@ -4,10 +4,10 @@ using Barnabas.Broker.Config.Security;
 namespace Barnabas.Broker.Config.Loading;
 
 /// <summary>The diagnosis of an undeclared key.</summary>
-/// <param name="Text">The message for the operator.</param>
-/// <param name="IsNear">Whether the key is probably misspelled, obsolete or misplaced, rather than unrelated.</param>
-/// <param name="IsRefused">Whether the key is a misspelled safety-critical key, which fails startup.</param>
-internal readonly record struct UnknownKey(string Text, bool IsNear, bool IsRefused)
+/// <param name="Message">The message for the operator.</param>
+/// <param name="IsLikelyMistake">Whether the key is probably misspelled, obsolete or misplaced, rather than unrelated.</param>
+/// <param name="IsFatal">Whether the key is a misspelled safety-critical key, which fails startup.</param>
+internal readonly record struct UnknownKey(string Message, bool IsLikelyMistake, bool IsFatal)
 {
     /// <summary>Keys that Kafka has removed, with advice for each.</summary>
     private static readonly Dictionary<string, string> Removed = new()
@@ -22,11 +22,11 @@ internal readonly record struct UnknownKey(string Text, bool IsNear, bool IsRefu
     };
 
     /// <summary>Diagnoses a key that <see cref="ConfigLoader.IsKnown"/> does not recognize.</summary>
-    public static UnknownKey Judge(string name, string value)
+    public static UnknownKey Diagnose(string name, string value)
     {
-        if (Removed.TryGetValue(name, out var instead))
+        if (Removed.TryGetValue(name, out var advice))
         {
-            return new UnknownKey($"the key '{name}' does not exist in Kafka 4: {instead}", true, false);
+            return new UnknownKey($"the key '{name}' does not exist in Kafka 4: {advice}", true, false);
         }
 
         if (ConfigTable.Topic.TryFind(name, out var topicKey))
@@ -35,15 +35,15 @@ internal readonly record struct UnknownKey(string Text, bool IsNear, bool IsRefu
             return new UnknownKey($"'{name}' is a topic configuration and has no effect here; {synonym}", true, false);
         }
 
-        var (prefix, rest) = SplitAtListener(name);
-        var nearest = Nearest(rest);
+        var (prefix, unprefixed) = SplitAtListener(name);
+        var nearest = Nearest(unprefixed);
         if (nearest is null)
         {
             return new UnknownKey($"unknown key '{name}' has no effect", false, false);
         }
 
-        var protecting = ProtectingKeys.FindAny(prefix + nearest);
-        return protecting is not null && ProtectingKeys.Protects(protecting, value)
+        var criticalKey = SafetyCriticalKeys.FindAny(prefix + nearest);
+        return criticalKey is not null && SafetyCriticalKeys.RequestsProtection(criticalKey, value)
             ? new UnknownKey($"unknown key '{name}' resembles the safety-critical key {prefix}{nearest}; correct or remove it", true, true)
             : new UnknownKey($"unknown key '{name}' has no effect; did you mean '{prefix}{nearest}'?", true, false);
     }
@@ -53,7 +53,7 @@ internal readonly record struct UnknownKey(string Text, bool IsNear, bool IsRefu
     /// </summary>
     private static string? Nearest(string name)
     {
-        var known = ConfigTable.Broker.Keys.Select(key => key.Name).Concat(ProtectingKeys.All.Select(key => key.Name)).ToList();
+        var known = ConfigTable.Broker.Keys.Select(key => key.Name).Concat(SafetyCriticalKeys.Unsupported.Select(key => key.Name)).ToList();
         return NearestName.Find(name, known)
             ?? (name.EndsWith(".class", StringComparison.Ordinal) ? NearestName.Find(name + ".name", known)
                 : name.EndsWith(".class.name", StringComparison.Ordinal) ? NearestName.Find(name[..^".name".Length], known) : null);

@@ -3,7 +3,7 @@ using Barnabas.Broker.Config.Loading;
 namespace Barnabas.Broker.Config.Security;
 
 /// <summary>Whether the clients of a listener must present a certificate.</summary>
-public enum CertificateNeed
+public enum ClientAuthMode
 {
     /// <summary>No certificate is requested.</summary>
     None,
@@ -23,31 +23,31 @@ internal static class ClientCertificates
     private const string Key = "ssl.client.auth";
 
     /// <summary>Returns a listener's requirement. As in Kafka, a SASL_SSL listener honors only the key with its listener prefix.</summary>
-    public static CertificateNeed NeedOf(BrokerConfig config, string listener, SecurityProtocol protocol) => protocol switch
+    public static ClientAuthMode GetMode(BrokerConfig config, string listener, SecurityProtocol protocol) => protocol switch
     {
-        SecurityProtocol.Ssl => Parse(config.Find(ConfigLoader.PrefixOf(listener) + Key) ?? config.Text(Key)),
-        SecurityProtocol.SaslSsl => Parse(config.Find(ConfigLoader.PrefixOf(listener) + Key)),
-        _ => CertificateNeed.None,
+        SecurityProtocol.Ssl => Parse(config.Find(ConfigLoader.GetListenerPrefix(listener) + Key) ?? config.Text(Key)),
+        SecurityProtocol.SaslSsl => Parse(config.Find(ConfigLoader.GetListenerPrefix(listener) + Key)),
+        _ => ClientAuthMode.None,
     };
 
     /// <summary>Returns a conflict if client certificates are configured but no listener would request them; otherwise null.</summary>
-    public static Contradiction? Find(BrokerConfig config)
+    public static ConfigConflict? Find(BrokerConfig config)
     {
         if (config.HasBroker && IsUnused(config)
-            && (config.HasController || ListenerReader.ToControllers(config).Protocol != SecurityProtocol.Ssl))
+            && (config.HasController || ListenerReader.GetControllerListener(config).Protocol != SecurityProtocol.Ssl))
         {
-            return new Contradiction([Key], $"{Key} is {config.Find(Key)}, but no listener uses the protocol SSL, so no client would be asked for a "
+            return new ConfigConflict([Key], $"{Key} is {config.Find(Key)}, but no listener uses the protocol SSL, so no client would be asked for a "
                 + $"certificate; a listener with SASL_SSL needs {ConfigLoader.ListenerPrefix}NAME.{Key}");
         }
 
         foreach (var name in config.Static.Keys.Concat(config.Dynamic.Keys))
         {
             if (name.StartsWith(ConfigLoader.ListenerPrefix, StringComparison.Ordinal) && name.EndsWith("." + Key, StringComparison.Ordinal)
-                && Parse(config.Find(name)) != CertificateNeed.None
-                && !config.Listeners.Any(listener => listener.UsesTls && name == ConfigLoader.PrefixOf(listener.Name) + Key)
-                && !IsOfOtherRole(name, config))
+                && Parse(config.Find(name)) != ClientAuthMode.None
+                && !config.Listeners.Any(listener => listener.UsesTls && name == ConfigLoader.GetListenerPrefix(listener.Name) + Key)
+                && !BelongsToOtherRole(name, config))
             {
-                return new Contradiction([name], $"{name} is {config.Find(name)}, but there is no TLS listener with that name, so no client would be asked for a "
+                return new ConfigConflict([name], $"{name} is {config.Find(name)}, but there is no TLS listener with that name, so no client would be asked for a "
                     + "certificate");
             }
         }
@@ -58,33 +58,33 @@ internal static class ClientCertificates
     /// <summary>
     /// Adds a warning for each SASL_SSL listener that ignores the unprefixed key, unless the listener has its own setting.
     /// </summary>
-    public static void WarnOfExempt(BrokerConfig config, List<string> warnings)
+    public static void WarnAboutExemptListeners(BrokerConfig config, List<string> warnings)
     {
         if (!config.HasBroker && IsUnused(config))
         {
             warnings.Add(
-                $"{config.OriginOf(Key)}: {Key} applies only to brokers here: no listener of this controller has the protocol SSL");
+                $"{config.GetOrigin(Key)}: {Key} applies only to brokers here: no listener of this controller has the protocol SSL");
         }
 
         foreach (var listener in config.Listeners)
         {
-            var own = ConfigLoader.PrefixOf(listener.Name) + Key;
-            if (listener.Protocol == SecurityProtocol.SaslSsl && Parse(config.Find(Key)) != CertificateNeed.None && config.Find(own) is null)
+            var listenerKey = ConfigLoader.GetListenerPrefix(listener.Name) + Key;
+            if (listener.Protocol == SecurityProtocol.SaslSsl && Parse(config.Find(Key)) != ClientAuthMode.None && config.Find(listenerKey) is null)
             {
-                warnings.Add($"{config.OriginOf(Key)}: {Key} does not apply to SASL_SSL, so listener {listener.Name} does not request a client "
-                    + $"certificate; set {own} to {config.Find(Key)}, or to none if this is intended");
+                warnings.Add($"{config.GetOrigin(Key)}: {Key} does not apply to SASL_SSL, so listener {listener.Name} does not request a client "
+                    + $"certificate; set {listenerKey} to {config.Find(Key)}, or to none if this is intended");
             }
         }
     }
 
     private static bool IsUnused(BrokerConfig config) =>
-        Parse(config.Find(Key)) != CertificateNeed.None && !config.Listeners.Any(listener => listener.Protocol == SecurityProtocol.Ssl);
+        Parse(config.Find(Key)) != ClientAuthMode.None && !config.Listeners.Any(listener => listener.Protocol == SecurityProtocol.Ssl);
 
     // Both roles may share a file. A dedicated controller also validates the dynamic settings of brokers, whose listeners it does not have.
-    private static bool IsOfOtherRole(string name, BrokerConfig config) => config.HasBroker
-        ? ListenerReader.ToControllers(config) is { UsesTls: true } peers && name == ConfigLoader.PrefixOf(peers.Name) + Key
-        : !config.Listeners.Any(listener => name.StartsWith(ConfigLoader.PrefixOf(listener.Name), StringComparison.OrdinalIgnoreCase));
+    private static bool BelongsToOtherRole(string name, BrokerConfig config) => config.HasBroker
+        ? ListenerReader.GetControllerListener(config) is { UsesTls: true } peers && name == ConfigLoader.GetListenerPrefix(peers.Name) + Key
+        : !config.Listeners.Any(listener => name.StartsWith(ConfigLoader.GetListenerPrefix(listener.Name), StringComparison.OrdinalIgnoreCase));
 
-    private static CertificateNeed Parse(string? text) =>
-        Enum.TryParse<CertificateNeed>(text, ignoreCase: true, out var need) ? need : CertificateNeed.None;
+    private static ClientAuthMode Parse(string? text) =>
+        Enum.TryParse<ClientAuthMode>(text, ignoreCase: true, out var mode) ? mode : ClientAuthMode.None;
 }

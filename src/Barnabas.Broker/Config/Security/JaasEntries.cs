@@ -22,11 +22,11 @@ internal static class JaasEntries
     /// <exception cref="StartupException">The entry is malformed, or specifies another login module.</exception>
     public static JaasEntry? Find(BrokerConfig config, string listener, string mechanism, string module)
     {
-        var name = new ListenerKeys(config, listener).NameOf(Key, mechanism);
+        var name = new ListenerKeys(config, listener).GetPrefixedName(Key, mechanism);
         if (config.Find(name) is { } line)
         {
-            return Fitting([Read(() => JaasText.ReadLine(line), config.OriginOf(name), name)], module)
-                ?? throw new StartupException($"{config.OriginOf(name)}: {name} must specify {module}, the only supported login module for {mechanism}");
+            return FindByModule([Read(() => JaasParser.ReadLine(line), config.GetOrigin(name), name)], module)
+                ?? throw new StartupException($"{config.GetOrigin(name)}: {name} must specify {module}, the only supported login module for {mechanism}");
         }
 
         if (config.Text(FileKey) is not { Length: > 0 } file)
@@ -34,27 +34,27 @@ internal static class JaasEntries
             return null;
         }
 
-        var sections = Read(() => JaasText.ReadFile(File.ReadAllText(file)), config.OriginOf(FileKey), file);
-        return sections.TryGetValue($"{listener.ToLowerInvariant()}.{Section}", out var own) || sections.TryGetValue(Section, out own)
-            ? Fitting(own, module) : null;
+        var sections = Read(() => JaasParser.ReadFile(File.ReadAllText(file)), config.GetOrigin(FileKey), file);
+        return sections.TryGetValue($"{listener.ToLowerInvariant()}.{Section}", out var entries) || sections.TryGetValue(Section, out entries)
+            ? FindByModule(entries, module) : null;
     }
 
     /// <summary>Returns an example setting, for error messages.</summary>
-    public static string HowToSet(BrokerConfig config, string listener, string mechanism, string module, string options) =>
-        $"set {new ListenerKeys(config, listener).NameOf(Key, mechanism)}=org.apache.kafka.common.security.{module} required {options};";
+    public static string GetExampleSetting(BrokerConfig config, string listener, string mechanism, string module, string options) =>
+        $"set {new ListenerKeys(config, listener).GetPrefixedName(Key, mechanism)}=org.apache.kafka.common.security.{module} required {options};";
 
-    private static JaasEntry? Fitting(IReadOnlyList<JaasEntry> entries, string module) =>
-        entries.FirstOrDefault(entry => LoginReader.IsKafkaClass(entry.Module, module));
+    private static JaasEntry? FindByModule(IReadOnlyList<JaasEntry> entries, string module) =>
+        entries.FirstOrDefault(entry => SaslConfigReader.IsKafkaClass(entry.Module, module));
 
-    private static T Read<T>(Func<T> read, string origin, string what)
+    private static T Read<T>(Func<T> read, string origin, string subject)
     {
         try
         {
             return read();
         }
-        catch (Exception fault) when (fault is FormatException or IOException or UnauthorizedAccessException)
+        catch (Exception exception) when (exception is FormatException or IOException or UnauthorizedAccessException)
         {
-            throw new StartupException($"{origin}: {what}: {fault.Message}", fault);
+            throw new StartupException($"{origin}: {subject}: {exception.Message}", exception);
         }
     }
 }

@@ -16,16 +16,16 @@ internal static class SecretFiles
             yield break;
         }
 
-        if (file is not null && settings.Values.Any(setting => setting.Written is null && HasSecret(setting)
-            && setting.Origin.StartsWith(file + ",", StringComparison.Ordinal)) && IsOpen(file))
+        if (file is not null && settings.Values.Any(setting => setting.UnresolvedValue is null && HasSecret(setting)
+            && setting.Origin.StartsWith(file + ",", StringComparison.Ordinal)) && IsWorldReadable(file))
         {
-            yield return Sentence(file);
+            yield return FormatWarning(file);
         }
 
-        if (settings.TryGetValue(JaasEntries.FileKey, out var jaas) && IsOpen(jaas.Value)
-            && HasPassword(() => JaasText.ReadFile(File.ReadAllText(jaas.Value)).Values.SelectMany(section => section)))
+        if (settings.TryGetValue(JaasEntries.FileKey, out var jaas) && IsWorldReadable(jaas.Value)
+            && HasPassword(() => JaasParser.ReadFile(File.ReadAllText(jaas.Value)).Values.SelectMany(section => section)))
         {
-            yield return Sentence(jaas.Value);
+            yield return FormatWarning(jaas.Value);
         }
     }
 
@@ -34,7 +34,7 @@ internal static class SecretFiles
     {
         { Name: "ssl.truststore.certificates" or "ssl.keystore.certificate.chain" } =>
             setting.Value.Contains("PRIVATE KEY", StringComparison.Ordinal),
-        { Name: "sasl.jaas.config" } => HasPassword(() => [JaasText.ReadLine(setting.Value)]),
+        { Name: "sasl.jaas.config" } => HasPassword(() => [JaasParser.ReadLine(setting.Value)]),
         var key => key is { IsSensitive: true },
     };
 
@@ -47,15 +47,15 @@ internal static class SecretFiles
                     || option.Key.Contains("password", StringComparison.OrdinalIgnoreCase)
                     || option.Key.Contains("secret", StringComparison.OrdinalIgnoreCase)));
         }
-        catch (Exception fault) when (fault is FormatException or IOException or UnauthorizedAccessException)
+        catch (Exception exception) when (exception is FormatException or IOException or UnauthorizedAccessException)
         {
             // Text that cannot be parsed may hold a password.
             return true;
         }
     }
 
-    private static bool IsOpen(string file) =>
+    private static bool IsWorldReadable(string file) =>
         !OperatingSystem.IsWindows() && File.Exists(file) && File.GetUnixFileMode(file).HasFlag(UnixFileMode.OtherRead);
 
-    private static string Sentence(string file) => $"{file} contains passwords and is world-readable; run: chmod o= {file}";
+    private static string FormatWarning(string file) => $"{file} contains passwords and is world-readable; run: chmod o= {file}";
 }

@@ -8,12 +8,12 @@ using Barnabas.Broker.Platform.Disk;
 namespace Barnabas.Broker.Faults.Nodes;
 
 /// <summary>One node of an embedded cluster, across restarts. Owned by its caller, which makes one call at a time.</summary>
-internal sealed class ClusterNode(FleetNode plan, BrokerConfig config, NodeCuts cuts, SystemClock clock, OperatorLog log)
+internal sealed class ClusterNode(LocalClusterNode plan, BrokerConfig config, NetworkPartitions partitions, SystemClock clock, OperatorLog log)
 {
-    private NodeLife? _life;
+    private NodeLifetime? _lifetime;
     private BrokerNode? _node;
 
-    public FleetNode Plan => plan;
+    public LocalClusterNode Plan => plan;
 
     /// <summary>The injected faults, which survive restarts.</summary>
     public RequestFaults Faults { get; } = new();
@@ -21,17 +21,17 @@ internal sealed class ClusterNode(FleetNode plan, BrokerConfig config, NodeCuts 
     /// <summary>Starts the node, and returns when it serves clients.</summary>
     public async Task StartAsync()
     {
-        var life = new NodeLife(plan.Id, cuts);
-        _node = await BrokerNode.StartAsync(new BrokerNodeSetup
+        var lifetime = new NodeLifetime(plan.Id, partitions);
+        _node = await BrokerNode.StartAsync(new BrokerNodeOptions
         {
             Config = config,
             Clock = clock,
-            Disk = new MortalDisk(new FileDisk(), life),
-            Through = wire => new MortalWire(wire, life),
+            Disk = new KillableDisk(new FileDisk(), lifetime),
+            WrapTransport = wire => new KillableTransport(wire, lifetime),
             Faults = Faults,
             Log = log,
         }).ConfigureAwait(false);
-        _life = life;
+        _lifetime = lifetime;
     }
 
     /// <summary>Moves this node's leaderships to other nodes, if it is running.</summary>
@@ -53,7 +53,7 @@ internal sealed class ClusterNode(FleetNode plan, BrokerConfig config, NodeCuts 
         if (_node is { } node)
         {
             _node = null;
-            _life!.End();
+            _lifetime!.Kill();
             await node.AbandonAsync(new IOException($"node {plan.Id} was killed")).ConfigureAwait(false);
         }
     }

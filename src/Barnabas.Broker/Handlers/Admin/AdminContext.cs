@@ -21,12 +21,12 @@ public sealed record AdminContext(
     Action<long, Action> WhenApplied)
 {
     /// <summary>The authorized operations on a topic when no authorizer is configured, as a bit set indexed by operation code.</summary>
-    public static int TopicOperations { get; } = ResourceKinds.OperationsOf(ResourceKind.Topic);
+    public static int TopicOperations { get; } = ResourceKinds.GetOperations(ResourceKind.Topic);
 
     /// <summary>
     /// The authorized operations on the cluster when no authorizer is configured, as a bit set indexed by operation code.
     /// </summary>
-    public static int ClusterOperations { get; } = ResourceKinds.OperationsOf(ResourceKind.Cluster);
+    public static int ClusterOperations { get; } = ResourceKinds.GetOperations(ResourceKind.Cluster);
 
     /// <summary>The authorizer, or null if all requests are allowed.</summary>
     internal Authorizer? Authorizer { get; init; }
@@ -38,25 +38,25 @@ public sealed record AdminContext(
     /// Validates the keys and certificates of a configuration, and calls back on any thread with an error message or null. Null if no
     /// listener uses TLS.
     /// </summary>
-    internal Action<BrokerConfig, Action<string?>>? JudgeCertificates { get; init; }
+    internal Action<BrokerConfig, Action<string?>>? ValidateCertificates { get; init; }
 
     /// <summary>The latest committed metadata.</summary>
     public MetadataImage Image => Quorum.Publisher.Image;
 
     /// <summary>
-    /// Runs <paramref name="done"/> on the metadata loop once the local replicas reflect the latest metadata, or after the timeout. The
+    /// Runs <paramref name="callback"/> on the metadata loop once the local replicas reflect the latest metadata, or after the timeout. The
     /// timeout keeps a slow disk from blocking every client.
     /// </summary>
-    internal void AwaitPartitions(long waitMsMax, Action done) => Quorum.Post(() =>
+    internal void WhenPartitionsReady(long timeoutMs, Action callback) => Quorum.Post(() =>
     {
-        var late = new LoopTimer(Quorum.Loop, done);
-        late.Set(waitMsMax);
+        var timeout = new LoopTimer(Quorum.Loop, callback);
+        timeout.Set(timeoutMs);
         WhenApplied(Image.EndOffset, () => Quorum.Post(() =>
         {
-            if (late.IsSet)
+            if (timeout.IsSet)
             {
-                late.Cancel();
-                done();
+                timeout.Cancel();
+                callback();
             }
         }));
     });

@@ -15,46 +15,46 @@ public abstract class ControllerHandler<TRequest, TResponse>(AdminContext contex
 
     /// <inheritdoc/>
     protected override void Handle(Request request, TRequest message) =>
-        Ask(request, message, CallerOf(request), response => Answer(request, message, response));
+        SendToController(request, message, GetCaller(request), response => Respond(request, message, response));
 
     /// <summary>Returns the identity of the client. Must run on the connection's loop.</summary>
-    private protected static Caller CallerOf(Request request) => request.Connection.Caller.With(Encoding.UTF8.GetString(request.ClientId));
+    private protected static Caller GetCaller(Request request) => request.Connection.Caller.WithClientId(Encoding.UTF8.GetString(request.ClientId));
 
     /// <summary>
     /// Sends a request to the controller. If there is no response, completes the client's request with the error. Safe for any thread.
     /// </summary>
-    private protected void Ask(Request request, TRequest message, Caller caller, Action<TResponse> answered) => context.Controller.Ask<TResponse>(
+    private protected void SendToController(Request request, TRequest message, Caller caller, Action<TResponse> onResponse) => context.Controller.Send<TResponse>(
         message,
         request.ApiVersion,
-        TimeoutMs(message),
+        GetTimeoutMs(message),
         (error, response) =>
         {
             if (response is null)
             {
-                request.Complete(Failed(message, error));
+                request.Complete(CreateErrorResponse(message, error));
                 return;
             }
 
-            answered(response);
+            onResponse(response);
         },
         caller);
 
     /// <summary>Returns how long the client waits for the commit, in milliseconds. Unlimited if the API has no timeout field.</summary>
-    protected virtual long TimeoutMs(TRequest request) => long.MaxValue;
+    protected virtual long GetTimeoutMs(TRequest request) => long.MaxValue;
 
     /// <summary>Creates the response for a request that was not processed, or whose outcome is unknown.</summary>
-    protected abstract TResponse Failed(TRequest request, ErrorCode error);
+    protected abstract TResponse CreateErrorResponse(TRequest request, ErrorCode error);
 
     /// <summary>Sends the committed response. Runs on the metadata loop.</summary>
-    protected virtual void Answer(Request request, TRequest message, TResponse response) => request.Complete(response);
+    protected virtual void Respond(Request request, TRequest message, TResponse response) => request.Complete(response);
 
     /// <summary>
     /// Sends the committed response once the new partitions are writable, or when half of the client's timeout has elapsed. A client that
     /// times out would retry and receive TOPIC_ALREADY_EXISTS for its own topic. Runs on the metadata loop.
     /// </summary>
-    private protected void AnswerWithPartitions(Request request, TRequest message, TResponse response)
+    private protected void RespondWhenPartitionsReady(Request request, TRequest message, TResponse response)
     {
-        var passedMs = (context.Quorum.Loop.NowUs - request.ReceivedUs) / 1000;
-        context.AwaitPartitions(Math.Max(0, (TimeoutMs(message) / 2) - passedMs), () => request.Complete(response));
+        var elapsedMs = (context.Quorum.Loop.NowUs - request.ReceivedUs) / 1000;
+        context.WhenPartitionsReady(Math.Max(0, (GetTimeoutMs(message) / 2) - elapsedMs), () => request.Complete(response));
     }
 }

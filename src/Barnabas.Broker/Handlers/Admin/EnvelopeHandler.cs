@@ -17,14 +17,14 @@ public sealed class EnvelopeHandler(AdminContext context) : MessageHandler<Envel
     /// <inheritdoc/>
     protected override void Handle(Request request, EnvelopeRequest message)
     {
-        var header = RequestDecoder.Decode(message.RequestData, out var asked);
+        var header = RequestDecoder.Decode(message.RequestData, out var innerRequest);
         var clientId = header.GetClientId(message.RequestData);
         if (!Utf8.IsValid(clientId))
         {
             throw new MalformedException("the client ID is not valid UTF-8");
         }
 
-        if (asked is null || !ControllerApis.AreForClients((ApiKey)header.Key))
+        if (innerRequest is null || !ControllerApis.IsForwardable((ApiKey)header.Key))
         {
             request.Complete(new EnvelopeResponse { ErrorCode = ErrorCode.InvalidRequest });
             return;
@@ -42,19 +42,19 @@ public sealed class EnvelopeHandler(AdminContext context) : MessageHandler<Envel
             return;
         }
 
-        var caller = new Caller(principal, new IPAddress(address)).With(Encoding.UTF8.GetString(clientId));
+        var caller = new Caller(principal, new IPAddress(address)).WithClientId(Encoding.UTF8.GetString(clientId));
         var (version, correlationId) = (header.Version, header.CorrelationId);
-        context.Quorum.Post(() => context.Controller.Decide<IMessage>(asked, version, long.MaxValue, (error, response) =>
+        context.Quorum.Post(() => context.Controller.Decide<IMessage>(innerRequest, version, long.MaxValue, (error, response) =>
         {
-            var answer = new EnvelopeResponse { ErrorCode = error };
+            var envelope = new EnvelopeResponse { ErrorCode = error };
             if (response is not null)
             {
                 using var frame = new ByteWriter();
                 FrameCodec.WriteResponse(frame, response, version, correlationId);
-                answer.ResponseData = frame.Written.ToArray();
+                envelope.ResponseData = frame.Written.ToArray();
             }
 
-            request.Complete(answer);
+            request.Complete(envelope);
         }, caller));
     }
 }

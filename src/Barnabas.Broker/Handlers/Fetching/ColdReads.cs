@@ -20,17 +20,17 @@ internal sealed class ColdReads(Loop[] loops, IClock clock, long memoryBytes)
     /// <summary>
     /// The maximum size of a response that waits for the disk. A small response arrives sooner, and the client fetches the rest.
     /// </summary>
-    public const int AnswerBytesMax = 4 << 20;
+    public const int MaxResponseBytes = 4 << 20;
 
     /// <summary>
     /// Cold reads fill at most one sixteenth of the memory per minute, so they do not evict data that was used in the last 15 minutes.
     /// </summary>
-    private const int MemoryParts = 16, PartSeconds = 60;
+    private const int MemoryDivisor = 16, WindowSeconds = 60;
 
-    private const int PieceBytes = 256 << 10;
-    private const long HeldBytesMax = 64 << 20;
-    private readonly Pace _caching = new((double)memoryBytes / MemoryParts / PartSeconds, PartSeconds * 1_000_000L, OwedUsMax: 1);
-    private long _cachedUntilUs = Pace.Fresh;
+    private const int ChunkBytes = 256 << 10;
+    private const long MaxHeldBytes = 64 << 20;
+    private readonly RateLimiter _cacheRateLimiter = new((double)memoryBytes / MemoryDivisor / WindowSeconds, WindowSeconds * 1_000_000L, MaxDebtUs: 1);
+    private long _cachedUntilUs = RateLimiter.InitialState;
     private long _heldBytes;
     private uint _next;
 
@@ -53,16 +53,16 @@ internal sealed class ColdReads(Loop[] loops, IClock clock, long memoryBytes)
             return null;
         }
 
-        if (MayCache(slice.Length) || !TryHold(slice.Length))
+        if (TryAcquireCacheBudget(slice.Length) || !TryReserveBytes(slice.Length))
         {
-            BringIntoCache(slice);
+            LoadIntoPageCache(slice);
             return null;
         }
 
         var bytes = new ColdBytes(this, slice.Length);
         try
         {
-            CheckWhole(slice, slice.Data.ReadUncached(bytes.Span, slice.Position));
+            ThrowIfTruncated(slice, slice.Data.ReadUncached(bytes.Span, slice.Position));
             bytes.Retain();
             return bytes;
         }
@@ -72,54 +72,54 @@ internal sealed class ColdReads(Loop[] loops, IClock clock, long memoryBytes)
         }
     }
 
-    internal void GiveBack(int length) => Interlocked.Add(ref _heldBytes, -length);
+    internal void ReleaseBytes(int length) => Interlocked.Add(ref _heldBytes, -length);
 
-    private bool MayCache(int length)
+    private bool TryAcquireCacheBudget(int length)
     {
         var nowUs = clock.MonotonicUs;
         long before, after;
         do
         {
             before = Volatile.Read(ref _cachedUntilUs);
-            after = _caching.Take(before, length, nowUs);
+            after = _cacheRateLimiter.Charge(before, length, nowUs);
         }
         while (after <= nowUs && Interlocked.CompareExchange(ref _cachedUntilUs, after, before) != before);
         return after <= nowUs;
     }
 
-    private bool TryHold(int length)
+    private bool TryReserveBytes(int length)
     {
-        if (Interlocked.Add(ref _heldBytes, length) <= HeldBytesMax)
+        if (Interlocked.Add(ref _heldBytes, length) <= MaxHeldBytes)
         {
             return true;
         }
 
-        GiveBack(length);
+        ReleaseBytes(length);
         return false;
     }
 
     // Read the data instead of only advising the kernel, so that sending it does not block. The data is discarded, so use chunks that fit
     // in the CPU cache.
-    private static void BringIntoCache(FileSlice slice)
+    private static void LoadIntoPageCache(FileSlice slice)
     {
-        var piece = ArrayPool<byte>.Shared.Rent(PieceBytes);
+        var chunk = ArrayPool<byte>.Shared.Rent(ChunkBytes);
         try
         {
             var read = 0;
-            while (read < slice.Length && slice.Data.Read(piece.AsSpan(0, Math.Min(PieceBytes, slice.Length - read)), slice.Position + read) is > 0 and var more)
+            while (read < slice.Length && slice.Data.Read(chunk.AsSpan(0, Math.Min(ChunkBytes, slice.Length - read)), slice.Position + read) is > 0 and var more)
             {
                 read += more;
             }
 
-            CheckWhole(slice, read);
+            ThrowIfTruncated(slice, read);
         }
         finally
         {
-            ArrayPool<byte>.Shared.Return(piece);
+            ArrayPool<byte>.Shared.Return(chunk);
         }
     }
 
-    private static void CheckWhole(FileSlice slice, int read)
+    private static void ThrowIfTruncated(FileSlice slice, int read)
     {
         if (read < slice.Length)
         {
@@ -160,7 +160,7 @@ internal sealed class ColdBytes(ColdReads reads, int length) : IByteSource, IFil
         if (Interlocked.Decrement(ref _references) == 0)
         {
             _memory.Release();
-            reads.GiveBack(length);
+            reads.ReleaseBytes(length);
         }
     }
 }

@@ -15,19 +15,19 @@ namespace Barnabas.Broker.Handlers.Fetching;
 
 /// <summary>
 /// Handles Fetch for consumers and followers. Finds or creates the fetch session, applies the request's changes to it, and delegates
-/// reading and waiting to <see cref="FetchWork"/>.
+/// reading and waiting to <see cref="FetchOperation"/>.
 /// </summary>
 /// <param name="partitions">Resolves partitions.</param>
 /// <param name="sessions">The fetch sessions of this broker.</param>
 /// <param name="cold">Reads records that are not in the page cache.</param>
-/// <param name="responseBytesMax">The value of <c>fetch.max.bytes</c>.</param>
-/// <param name="outside">Called in a shard's turn when a follower outside the ISR may have caught up.</param>
-/// <param name="choosesNearest">Whether consumers are redirected to a replica in their rack.</param>
-/// <param name="sending">Throttles the data sent to followers, or null for no limit.</param>
+/// <param name="maxResponseBytes">The value of <c>fetch.max.bytes</c>.</param>
+/// <param name="onFollowerCaughtUp">Called in a shard's turn when a follower outside the ISR may have caught up.</param>
+/// <param name="selectsPreferredReplica">Whether consumers are redirected to a replica in their rack.</param>
+/// <param name="leaderThrottle">Throttles the data sent to followers, or null for no limit.</param>
 /// <param name="traffic">The per-topic traffic counters, or null if metrics are disabled.</param>
 internal sealed class FetchHandler(
-    PartitionFinder partitions, FetchSessionCache sessions, ColdReads cold, int responseBytesMax, Action<Replica> outside,
-    bool choosesNearest = false, ReplicationThrottle? sending = null, BrokerTraffic? traffic = null)
+    PartitionFinder partitions, FetchSessionCache sessions, ColdReads cold, int maxResponseBytes, Action<Replica> onFollowerCaughtUp,
+    bool selectsPreferredReplica = false, ReplicationThrottle? leaderThrottle = null, BrokerTraffic? traffic = null)
     : IRequestHandler
 {
     private const int FinalEpoch = -1;
@@ -36,7 +36,7 @@ internal sealed class FetchHandler(
 
     // The first version in which a consumer can be redirected to a follower (KIP-392).
     private const short FirstVersionWithRack = 11;
-    private readonly WorkPool<FetchWork> _pool = new(pool => new FetchWork(pool, partitions, sessions, cold, traffic));
+    private readonly WorkPool<FetchOperation> _pool = new(pool => new FetchOperation(pool, partitions, sessions, cold, traffic));
 
     /// <inheritdoc/>
     public ApiKey Key => ApiKey.Fetch;
@@ -47,7 +47,7 @@ internal sealed class FetchHandler(
         var view = FetchRequestView.Parse(request.Body, 0, request.ApiVersion);
         if (view.ReplicaId >= 0)
         {
-            request.ExemptNode();
+            request.ExemptIfBroker();
         }
 
         var work = _pool.Rent();
@@ -56,37 +56,37 @@ internal sealed class FetchHandler(
             : ReadLimit.HighWatermark;
 
         // A response larger than the quota's burst size would be throttled forever.
-        var bytesMax = Math.Min(Math.Min(view.MaxBytes, responseBytesMax), request.Allowance?.Fetched?.AtOnceMax ?? int.MaxValue);
-        work.Begin(request, view.MaxWaitMs, Math.Min(view.MinBytes, bytesMax), bytesMax, limit);
+        var maxBytes = Math.Min(Math.Min(view.MaxBytes, maxResponseBytes), request.Allowance?.Fetched?.MaxBurst ?? int.MaxValue);
+        work.Begin(request, view.MaxWaitMs, Math.Min(view.MinBytes, maxBytes), maxBytes, limit);
         if (view.ReplicaId < 0 && request.ApiVersion >= FirstVersionWithRack)
         {
-            work.ReadFollowers(choosesNearest && view.RackId.Length > 0
-                ? new ConsumerPlace(Encoding.UTF8.GetString(view.RackId), request.Connection.Listener.Name) : null);
+            work.AllowFollowerReads(selectsPreferredReplica && view.RackId.Length > 0
+                ? new ConsumerLocation(Encoding.UTF8.GetString(view.RackId), request.Connection.Listener.Name) : null);
         }
 
-        var error = Choose(view, work);
+        var error = ResolveSession(view, work);
         if (error != ErrorCode.None)
         {
-            work.Refuse(error);
+            work.Reject(error);
             return;
         }
 
-        if (view.IsolationLevel is < 0 or > ReadCommitted && work.FindsAny())
+        if (view.IsolationLevel is < 0 or > ReadCommitted && work.AnyPartitionExists())
         {
-            work.Refuse(view, ErrorCode.UnknownServerError);
+            work.Reject(view, ErrorCode.UnknownServerError);
             return;
         }
 
         if (view.ReplicaId >= 0)
         {
-            work.Serve((view.ReplicaId, view.ReplicaEpoch), sending is { IsOn: true } ? sending : null, outside);
+            work.Serve((view.ReplicaId, view.ReplicaEpoch), leaderThrottle is { IsEnabled: true } ? leaderThrottle : null, onFollowerCaughtUp);
             return;
         }
 
         work.Serve();
     }
 
-    private ErrorCode Choose(in FetchRequestView view, FetchWork work)
+    private ErrorCode ResolveSession(in FetchRequestView view, FetchOperation work)
     {
         if (view.SessionEpoch is FinalEpoch or InitialEpoch)
         {
@@ -95,9 +95,9 @@ internal sealed class FetchHandler(
                 sessions.Remove(view.SessionId);
             }
 
-            var made = view.SessionEpoch == InitialEpoch && view.TopicCount > 0 ? sessions.TryCreate(view.Version >= 13) : null;
-            work.UseSession(made, isIncremental: false);
-            Take(view, work, made);
+            var created = view.SessionEpoch == InitialEpoch && view.TopicCount > 0 ? sessions.TryCreate(view.Version >= 13) : null;
+            work.UseSession(created, isIncremental: false);
+            ApplyRequestedPartitions(view, work, created);
             return ErrorCode.None;
         }
 
@@ -119,39 +119,39 @@ internal sealed class FetchHandler(
         }
 
         session.AdvanceEpoch();
-        Take(view, work, session);
-        Forget(view, session);
+        ApplyRequestedPartitions(view, work, session);
+        RemoveForgottenPartitions(view, session);
         work.UseSession(session, isIncremental: true);
         return ErrorCode.None;
     }
 
-    private static void Take(in FetchRequestView view, FetchWork work, FetchSession? session)
+    private static void ApplyRequestedPartitions(in FetchRequestView view, FetchOperation work, FetchSession? session)
     {
         var cursor = view.Cursor();
         while (cursor.NextTopic())
         {
             while (cursor.NextPartition())
             {
-                var wanted = session is null
-                    ? work.AddOwn(cursor.TopicId, cursor.TopicName, cursor.Partition)
-                    : session.Want(cursor.TopicId, cursor.TopicName, cursor.Partition);
-                wanted.FetchOffset = cursor.FetchOffset;
-                wanted.LastFetchedEpoch = cursor.LastFetchedEpoch;
-                wanted.CurrentLeaderEpoch = cursor.CurrentLeaderEpoch;
-                wanted.BytesMax = cursor.PartitionMaxBytes;
-                wanted.FollowersStart = cursor.LogStartOffset;
+                var partition = session is null
+                    ? work.AddSessionlessPartition(cursor.TopicId, cursor.TopicName, cursor.Partition)
+                    : session.GetOrAdd(cursor.TopicId, cursor.TopicName, cursor.Partition);
+                partition.FetchOffset = cursor.FetchOffset;
+                partition.LastFetchedEpoch = cursor.LastFetchedEpoch;
+                partition.CurrentLeaderEpoch = cursor.CurrentLeaderEpoch;
+                partition.MaxBytes = cursor.PartitionMaxBytes;
+                partition.FollowerLogStartOffset = cursor.LogStartOffset;
             }
         }
     }
 
-    private static void Forget(in FetchRequestView view, FetchSession session)
+    private static void RemoveForgottenPartitions(in FetchRequestView view, FetchSession session)
     {
         var cursor = view.ForgottenCursor();
         while (cursor.NextTopic())
         {
             while (cursor.NextPartition())
             {
-                session.Forget(cursor.TopicId, cursor.TopicName, cursor.Partition);
+                session.Remove(cursor.TopicId, cursor.TopicName, cursor.Partition);
             }
         }
     }

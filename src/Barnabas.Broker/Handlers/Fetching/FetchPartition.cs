@@ -13,8 +13,8 @@ namespace Barnabas.Broker.Handlers.Fetching;
 internal sealed class FetchPartition
 {
     private long _fetchOffset;
-    private long _nothingBelow = -1;
-    private Permissions? _allowedBy;
+    private long _gapEndOffset = -1;
+    private Permissions? _authorizedBy;
 
     /// <summary>The UTF-8 topic name from the request. Empty if the request uses topic IDs.</summary>
     public byte[] TopicName { get; set; } = [];
@@ -25,14 +25,14 @@ internal sealed class FetchPartition
     public int Partition { get; set; }
 
     /// <summary>The node of this partition in its session's order, or null if there is no session.</summary>
-    public LinkedListNode<FetchPartition>? InSession { get; set; }
+    public LinkedListNode<FetchPartition>? SessionNode { get; set; }
 
     public long FetchOffset
     {
         get => _fetchOffset;
         set
         {
-            _nothingBelow = value == _fetchOffset ? _nothingBelow : -1;
+            _gapEndOffset = value == _fetchOffset ? _gapEndOffset : -1;
             _fetchOffset = value;
         }
     }
@@ -40,7 +40,7 @@ internal sealed class FetchPartition
     /// <summary>
     /// The earliest possible offset of the next record: <see cref="FetchOffset"/>, or the end of a gap that compaction left there.
     /// </summary>
-    public long WaitOffset => Math.Max(_fetchOffset, _nothingBelow);
+    public long WaitOffset => Math.Max(_fetchOffset, _gapEndOffset);
 
     /// <summary>The leader epoch of the batch before <see cref="FetchOffset"/>, or -1.</summary>
     public int LastFetchedEpoch { get; set; }
@@ -48,13 +48,13 @@ internal sealed class FetchPartition
     /// <summary>The leader epoch known to the client, or -1.</summary>
     public int CurrentLeaderEpoch { get; set; }
 
-    public int BytesMax { get; set; }
+    public int MaxBytes { get; set; }
 
     /// <summary>The follower's log start offset, or -1.</summary>
-    public long FollowersStart { get; set; }
+    public long FollowerLogStartOffset { get; set; }
 
     /// <summary>The progress that a follower reported, and the leader's result. Null for a consumer.</summary>
-    public FollowerNote? Note { get; set; }
+    public FollowerFetchState? Note { get; set; }
 
     /// <summary>The cached replica. It is looked up again after it fails.</summary>
     public Replica? Replica { get; set; }
@@ -62,56 +62,56 @@ internal sealed class FetchPartition
     /// <summary>
     /// The high watermark last sent in this session, or -1. The next property is the equivalent for the log start offset.
     /// </summary>
-    public long ToldHighWatermark { get; set; } = -1;
+    public long SentHighWatermark { get; set; } = -1;
 
-    public long ToldLogStart { get; set; } = -1;
+    public long SentLogStartOffset { get; set; } = -1;
 
     /// <summary>The name that the topic had when this session first resolved it. Null for a topic ID that was never resolved.</summary>
-    public string? FoundName { get; private set; }
+    public string? ResolvedTopicName { get; private set; }
 
     /// <summary>The error to return when <see cref="Replica"/> is null.</summary>
-    public ErrorCode Absence { get; private set; }
+    public ErrorCode MissingReplicaError { get; private set; }
 
     /// <summary>Reuses this entry for another partition.</summary>
-    public void Name(Uuid topicId, ReadOnlySpan<byte> topicName, int partition)
+    public void Reset(Uuid topicId, ReadOnlySpan<byte> topicName, int partition)
     {
-        _allowedBy = null;
-        _nothingBelow = -1;
+        _authorizedBy = null;
+        _gapEndOffset = -1;
         if (TopicId != topicId || Partition != partition || !topicName.SequenceEqual(TopicName))
         {
             TopicId = topicId;
             TopicName = topicName.SequenceEqual(TopicName) ? TopicName : topicName.ToArray();
             Partition = partition;
-            (Replica, FoundName) = (null, null);
+            (Replica, ResolvedTopicName) = (null, null);
         }
     }
 
     /// <summary>Records that the log has no record between <see cref="FetchOffset"/> and the given offset.</summary>
-    public void FoundNothingBelow(long offset) => _nothingBelow = offset;
+    public void OnGapFound(long offset) => _gapEndOffset = offset;
 
     /// <summary>
     /// Removes the replica from this fetch if the client is not authorized to read it. Skips the check if the same ACLs allowed it before.
     /// </summary>
-    public void Judge(Permissions reader, bool mayRead)
+    public void Authorize(Permissions permissions, bool mayRead)
     {
         // A replica without a topic name would bypass authorization.
-        Check.That(FoundName is not null || Replica is null);
-        if (FoundName is null || (mayRead && _allowedBy is { } before && reader.IsAs(before)))
+        Check.That(ResolvedTopicName is not null || Replica is null);
+        if (ResolvedTopicName is null || (mayRead && _authorizedBy is { } before && permissions.IsEquivalentTo(before)))
         {
             return;
         }
 
-        _allowedBy = mayRead && reader.May(AccessOperation.Read, ResourceKind.Topic, FoundName) ? reader : null;
-        if (_allowedBy is null)
+        _authorizedBy = mayRead && permissions.Authorize(AccessOperation.Read, ResourceKind.Topic, ResolvedTopicName) ? permissions : null;
+        if (_authorizedBy is null)
         {
-            (Replica, Absence) = (null, ErrorCode.TopicAuthorizationFailed);
+            (Replica, MissingReplicaError) = (null, ErrorCode.TopicAuthorizationFailed);
         }
     }
 
     /// <summary>Returns the cached replica, or looks it up again if it has failed.</summary>
     /// <param name="partitions">Resolves partitions.</param>
     /// <param name="byId">Whether the client identifies topics by ID.</param>
-    public Replica? Find(PartitionFinder partitions, bool byId)
+    public Replica? ResolveReplica(PartitionFinder partitions, bool byId)
     {
         if (Replica is { Failure: null } found)
         {
@@ -119,21 +119,21 @@ internal sealed class FetchPartition
         }
 
         TopicReplicas? topic;
-        _nothingBelow = -1;
-        var held = partitions.Held;
+        _gapEndOffset = -1;
+        var held = partitions.LocalReplicas;
         if (byId ? held.TryFind(TopicId, out topic) : held.TryFind(TopicName, out topic))
         {
-            FoundName = topic.Name;
+            ResolvedTopicName = topic.Name;
         }
 
         Replica = topic?.Find(Partition);
         if (Replica is null)
         {
             // Like Kafka, the session remembers the name of a topic ID, so it can distinguish a deleted topic from a recreated one.
-            FoundName ??= byId ? partitions.NameOf(TopicId) : Encoding.UTF8.GetString(TopicName);
-            Absence = topic is null && FoundName is not null && held.Find(FoundName, Partition) is not null
+            ResolvedTopicName ??= byId ? partitions.FindTopicName(TopicId) : Encoding.UTF8.GetString(TopicName);
+            MissingReplicaError = topic is null && ResolvedTopicName is not null && held.Find(ResolvedTopicName, Partition) is not null
                 ? ErrorCode.InconsistentTopicId
-                : partitions.AbsenceOf(FoundName, Partition);
+                : partitions.GetMissingReplicaError(ResolvedTopicName, Partition);
         }
 
         return Replica;

@@ -37,25 +37,25 @@ internal sealed class FetchSession(int id, bool usesTopicIds)
     public void AdvanceEpoch() => Epoch = Epoch == int.MaxValue ? 1 : Epoch + 1;
 
     /// <summary>Returns the entry of a partition, adding it if necessary.</summary>
-    public FetchPartition Want(Uuid topicId, ReadOnlySpan<byte> name, int partition)
+    public FetchPartition GetOrAdd(Uuid topicId, ReadOnlySpan<byte> name, int partition)
     {
-        var key = Key.Of(topicId, name, partition);
-        if (!_index.TryGetValue(key, out var wanted))
+        var key = Key.From(topicId, name, partition);
+        if (!_index.TryGetValue(key, out var entry))
         {
-            wanted = new FetchPartition { TopicId = topicId, TopicName = name.ToArray(), Partition = partition };
-            wanted.InSession = _order.AddLast(wanted);
-            _index.Add(key, wanted);
+            entry = new FetchPartition { TopicId = topicId, TopicName = name.ToArray(), Partition = partition };
+            entry.SessionNode = _order.AddLast(entry);
+            _index.Add(key, entry);
         }
 
-        return wanted;
+        return entry;
     }
 
     /// <summary>Removes a partition if it is in the session.</summary>
-    public void Forget(Uuid topicId, ReadOnlySpan<byte> name, int partition)
+    public void Remove(Uuid topicId, ReadOnlySpan<byte> name, int partition)
     {
-        if (_index.Remove(Key.Of(topicId, name, partition), out var wanted))
+        if (_index.Remove(Key.From(topicId, name, partition), out var entry))
         {
-            _order.Remove(wanted.InSession!);
+            _order.Remove(entry.SessionNode!);
         }
     }
 
@@ -64,8 +64,8 @@ internal sealed class FetchSession(int id, bool usesTopicIds)
     /// </summary>
     public void MoveToEnd(FetchPartition partition)
     {
-        _order.Remove(partition.InSession!);
-        _order.AddLast(partition.InSession!);
+        _order.Remove(partition.SessionNode!);
+        _order.AddLast(partition.SessionNode!);
     }
 
     /// <summary>
@@ -74,7 +74,7 @@ internal sealed class FetchSession(int id, bool usesTopicIds)
     /// </summary>
     private readonly record struct Key(Uuid TopicId, string Name, int Partition)
     {
-        public static Key Of(Uuid topicId, ReadOnlySpan<byte> name, int partition) =>
+        public static Key From(Uuid topicId, ReadOnlySpan<byte> name, int partition) =>
             new(topicId, name.IsEmpty ? "" : System.Text.Encoding.UTF8.GetString(name), partition);
     }
 }

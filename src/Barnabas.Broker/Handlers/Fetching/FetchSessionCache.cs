@@ -6,7 +6,7 @@ namespace Barnabas.Broker.Handlers.Fetching;
 /// The fetch sessions of a broker, limited to <c>max.incremental.fetch.session.cache.slots</c>. Shared by all I/O loops under a lock, which
 /// is held only for a dictionary lookup except when a session is created.
 /// </summary>
-internal sealed class FetchSessionCache(int slotsMax, IClock clock, Randomness randomness)
+internal sealed class FetchSessionCache(int maxSlots, IClock clock, Randomness randomness)
 {
     // As in Kafka, a session that was used within this time is not evicted.
     private const long EvictionAgeUs = 120_000_000;
@@ -45,7 +45,7 @@ internal sealed class FetchSessionCache(int slotsMax, IClock clock, Randomness r
     {
         lock (_lock)
         {
-            if (_sessions.Count >= slotsMax && !TryEvict())
+            if (_sessions.Count >= maxSlots && !TryEvict())
             {
                 return null;
             }

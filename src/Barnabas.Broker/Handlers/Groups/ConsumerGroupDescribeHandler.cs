@@ -16,7 +16,7 @@ internal sealed class ConsumerGroupDescribeHandler(GroupCoordinators coordinator
     protected override void Handle(Request request, ConsumerGroupDescribeRequest message)
     {
         var ids = message.GroupIds;
-        if (!coordinators.RunsConsumerGroups)
+        if (!coordinators.IsConsumerProtocolEnabled)
         {
             request.Complete(new ConsumerGroupDescribeResponse
             {
@@ -31,22 +31,22 @@ internal sealed class ConsumerGroupDescribeHandler(GroupCoordinators coordinator
             return;
         }
 
-        var answers = new DescribedGroup[ids.Count];
-        var call = new CoordinatorCall(request, ids.Count, () => new ConsumerGroupDescribeResponse { Groups = [.. answers] });
+        var results = new DescribedGroup[ids.Count];
+        var call = new CoordinatorCall(request, ids.Count, () => new ConsumerGroupDescribeResponse { Groups = [.. results] });
         for (var i = 0; i < ids.Count; i++)
         {
             var index = i;
-            var operation = new DescribeConsumerGroupOperation(ids[i], answer =>
+            var operation = new DescribeConsumerGroupOperation(ids[i], result =>
             {
-                if (message.IncludeAuthorizedOperations && answer.ErrorCode == ErrorCode.None)
+                if (message.IncludeAuthorizedOperations && result.ErrorCode == ErrorCode.None)
                 {
-                    answer.AuthorizedOperations = DescribeGroupsHandler.AllOperations;
+                    result.AuthorizedOperations = DescribeGroupsHandler.AllOperations;
                 }
 
-                answers[index] = answer;
-                call.Answered();
+                results[index] = result;
+                call.OnCompleted();
             });
-            coordinators.Submit(ids[i], operation, call.Submitted);
+            coordinators.Submit(ids[i], operation, call.OnSubmitted);
         }
     }
 }

@@ -13,18 +13,18 @@ internal sealed class ConsumerGroupHeartbeatHandler(GroupCoordinators coordinato
     /// <inheritdoc/>
     protected override void Handle(Request request, ConsumerGroupHeartbeatRequest message)
     {
-        if (!coordinators.RunsConsumerGroups)
+        if (!coordinators.IsConsumerProtocolEnabled)
         {
             request.Complete(new ConsumerGroupHeartbeatResponse
             {
-                ErrorCode = ErrorCode.UnsupportedVersion, ErrorMessage = GroupTexts.UnsupportedVersion,
+                ErrorCode = ErrorCode.UnsupportedVersion, ErrorMessage = GroupErrorMessages.UnsupportedVersion,
             });
             return;
         }
 
-        request.Connection.KeepsSession(coordinators.ConsumerSessionMsMin);
+        request.Connection.LimitThrottleToSession(coordinators.MinConsumerSessionTimeoutMs);
         var call = new CoordinatorCall(request);
-        var operation = new ConsumerHeartbeatOperation(message, CoordinatorCall.CallerOf(request), call.Answer);
-        coordinators.Submit(message.GroupId, operation, call.Submitted);
+        var operation = new ConsumerHeartbeatOperation(message, CoordinatorCall.CreateCaller(request), call.Respond);
+        coordinators.Submit(message.GroupId, operation, call.OnSubmitted);
     }
 }

@@ -18,17 +18,17 @@ internal sealed class DeleteGroupsHandler(GroupCoordinators coordinators) : Mess
             return;
         }
 
-        var answers = new DeleteGroupsResponse.DeletableGroupResult[groups.Count];
-        var call = new CoordinatorCall(request, groups.Count, () => new DeleteGroupsResponse { Results = [.. answers] });
+        var results = new DeleteGroupsResponse.DeletableGroupResult[groups.Count];
+        var call = new CoordinatorCall(request, groups.Count, () => new DeleteGroupsResponse { Results = [.. results] });
         for (var i = 0; i < groups.Count; i++)
         {
             var index = i;
-            var operation = new DeleteGroupOperation(groups[i], answer =>
+            var operation = new DeleteGroupOperation(groups[i], result =>
             {
-                answers[index] = answer;
-                call.Answered();
+                results[index] = result;
+                call.OnCompleted();
             });
-            coordinators.Submit(groups[i], operation, call.Submitted);
+            coordinators.Submit(groups[i], operation, call.OnSubmitted);
         }
     }
 }

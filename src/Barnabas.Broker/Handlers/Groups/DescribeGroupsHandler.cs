@@ -11,7 +11,7 @@ namespace Barnabas.Broker.Handlers.Groups;
 internal sealed class DescribeGroupsHandler(GroupCoordinators coordinators) : MessageHandler<DescribeGroupsRequest>(ApiKey.DescribeGroups)
 {
     /// <summary>The authorized operations on a group when no authorizer is configured.</summary>
-    internal static readonly int AllOperations = ResourceKinds.OperationsOf(ResourceKind.Group);
+    internal static readonly int AllOperations = ResourceKinds.GetOperations(ResourceKind.Group);
 
     /// <inheritdoc/>
     protected override void Handle(Request request, DescribeGroupsRequest message)
@@ -23,23 +23,23 @@ internal sealed class DescribeGroupsHandler(GroupCoordinators coordinators) : Me
             return;
         }
 
-        var answers = new DescribeGroupsResponse.DescribedGroup[groups.Count];
-        var call = new CoordinatorCall(request, groups.Count, () => new DescribeGroupsResponse { Groups = [.. answers] });
-        var caller = CoordinatorCall.CallerOf(request);
+        var results = new DescribeGroupsResponse.DescribedGroup[groups.Count];
+        var call = new CoordinatorCall(request, groups.Count, () => new DescribeGroupsResponse { Groups = [.. results] });
+        var caller = CoordinatorCall.CreateCaller(request);
         for (var i = 0; i < groups.Count; i++)
         {
             var index = i;
-            var operation = new DescribeGroupOperation(groups[i], caller, answer =>
+            var operation = new DescribeGroupOperation(groups[i], caller, result =>
             {
-                if (message.IncludeAuthorizedOperations && answer.ErrorCode == ErrorCode.None)
+                if (message.IncludeAuthorizedOperations && result.ErrorCode == ErrorCode.None)
                 {
-                    answer.AuthorizedOperations = AllOperations;
+                    result.AuthorizedOperations = AllOperations;
                 }
 
-                answers[index] = answer;
-                call.Answered();
+                results[index] = result;
+                call.OnCompleted();
             });
-            coordinators.Submit(groups[i], operation, call.Submitted);
+            coordinators.Submit(groups[i], operation, call.OnSubmitted);
         }
     }
 }

@@ -28,20 +28,20 @@ internal sealed class FindCoordinatorHandler(MetadataPublisher metadata, Action<
     /// <inheritdoc/>
     protected override void Handle(Request request, FindCoordinatorRequest message)
     {
-        var asksNothing = request.ApiVersion >= FirstVersionWithManyKeys && message.CoordinatorKeys.Count == 0;
-        if (asksNothing || TopicOf(message.KeyType) is not { } topic)
+        var isEmpty = request.ApiVersion >= FirstVersionWithManyKeys && message.CoordinatorKeys.Count == 0;
+        if (isEmpty || GetCoordinatorTopic(message.KeyType) is not { } topic)
         {
-            Answer(request, message);
+            Respond(request, message);
         }
         else
         {
-            prepareTopic(topic, () => Answer(request, message));
+            prepareTopic(topic, () => Respond(request, message));
         }
     }
 
-    private static string? TopicOf(sbyte keyType) => InternalTopics.FindByCoordinatorKeyType(keyType)?.Name;
+    private static string? GetCoordinatorTopic(sbyte keyType) => InternalTopics.FindByCoordinatorKeyType(keyType)?.Name;
 
-    private void Answer(Request request, FindCoordinatorRequest message)
+    private void Respond(Request request, FindCoordinatorRequest message)
     {
         if (request.ApiVersion >= FirstVersionWithManyKeys)
         {
@@ -59,7 +59,7 @@ internal sealed class FindCoordinatorHandler(MetadataPublisher metadata, Action<
         request.Complete(new FindCoordinatorResponse
         {
             ErrorCode = found.ErrorCode,
-            ErrorMessage = found.ErrorMessage is { Length: > 0 } given ? given : Text(found.ErrorCode),
+            ErrorMessage = found.ErrorMessage is { Length: > 0 } errorMessage ? errorMessage : GetErrorMessage(found.ErrorCode),
             NodeId = found.NodeId,
             Host = found.Host,
             Port = found.Port,
@@ -67,7 +67,7 @@ internal sealed class FindCoordinatorHandler(MetadataPublisher metadata, Action<
     }
 
     private FindCoordinatorResponse.Coordinator Find(Request request, sbyte keyType, string key) =>
-        TopicOf(keyType) is { } topic ? Find(request, key, topic)
+        GetCoordinatorTopic(keyType) is { } topic ? Find(request, key, topic)
         : NotFound(key, ErrorCode.InvalidRequest, keyType == ShareKey ? "" : InvalidRequestText);
 
     private FindCoordinatorResponse.Coordinator Find(Request request, string key, string topicName)
@@ -78,8 +78,8 @@ internal sealed class FindCoordinatorHandler(MetadataPublisher metadata, Action<
             return NotFound(key, ErrorCode.CoordinatorNotAvailable, "");
         }
 
-        var leader = topic.Partitions[CoordinatorPartition.Of(key, topic.Partitions.Length)].Leader;
-        if (!image.IsActive(leader) || image.Brokers.Find(leader)?.Endpoint(request.Connection.Listener.Name) is not { } endpoint)
+        var leader = topic.Partitions[CoordinatorPartition.GetPartition(key, topic.Partitions.Length)].Leader;
+        if (!image.IsActive(leader) || image.Brokers.Find(leader)?.FindEndpoint(request.Connection.Listener.Name) is not { } endpoint)
         {
             return NotFound(key, ErrorCode.CoordinatorNotAvailable, "");
         }
@@ -95,7 +95,7 @@ internal sealed class FindCoordinatorHandler(MetadataPublisher metadata, Action<
         Key = key, NodeId = -1, Host = "", Port = -1, ErrorCode = error, ErrorMessage = message,
     };
 
-    private static string Text(ErrorCode error) => error switch
+    private static string GetErrorMessage(ErrorCode error) => error switch
     {
         ErrorCode.CoordinatorNotAvailable => NotAvailableText,
         ErrorCode.InvalidRequest => InvalidRequestText,

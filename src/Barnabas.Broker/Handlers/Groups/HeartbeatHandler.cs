@@ -12,6 +12,6 @@ internal sealed class HeartbeatHandler(GroupCoordinators coordinators) : Message
     protected override void Handle(Request request, HeartbeatRequest message)
     {
         var call = new CoordinatorCall(request);
-        coordinators.Submit(message.GroupId, new HeartbeatOperation(message, call.Answer), call.Submitted);
+        coordinators.Submit(message.GroupId, new HeartbeatOperation(message, call.Respond), call.OnSubmitted);
     }
 }

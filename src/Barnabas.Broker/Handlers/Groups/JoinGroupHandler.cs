@@ -11,9 +11,9 @@ internal sealed class JoinGroupHandler(GroupCoordinators coordinators) : Message
     /// <inheritdoc/>
     protected override void Handle(Request request, JoinGroupRequest message)
     {
-        request.Connection.KeepsSession(message.SessionTimeoutMs);
+        request.Connection.LimitThrottleToSession(message.SessionTimeoutMs);
         var call = new CoordinatorCall(request);
-        var operation = new JoinGroupOperation(message, CoordinatorCall.CallerOf(request), call.Answer);
-        coordinators.Submit(message.GroupId, operation, call.Submitted);
+        var operation = new JoinGroupOperation(message, CoordinatorCall.CreateCaller(request), call.Respond);
+        coordinators.Submit(message.GroupId, operation, call.OnSubmitted);
     }
 }

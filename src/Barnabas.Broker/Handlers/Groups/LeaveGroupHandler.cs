@@ -12,7 +12,7 @@ internal sealed class LeaveGroupHandler(GroupCoordinators coordinators) : Messag
     protected override void Handle(Request request, LeaveGroupRequest message)
     {
         var call = new CoordinatorCall(request);
-        var operation = new LeaveGroupOperation(message, CoordinatorCall.CallerOf(request), call.Answer);
-        coordinators.Submit(message.GroupId, operation, call.Submitted);
+        var operation = new LeaveGroupOperation(message, CoordinatorCall.CreateCaller(request), call.Respond);
+        coordinators.Submit(message.GroupId, operation, call.OnSubmitted);
     }
 }

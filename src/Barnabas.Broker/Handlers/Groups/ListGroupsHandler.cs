@@ -12,42 +12,42 @@ internal sealed class ListGroupsHandler(GroupCoordinators coordinators) : Messag
     /// <inheritdoc/>
     protected override void Handle(Request request, ListGroupsRequest message)
     {
-        var led = coordinators.Led();
+        var led = coordinators.GetLeaderReplicas();
         if (led.Count == 0)
         {
             request.Complete(new ListGroupsResponse());
             return;
         }
 
-        var answers = new ListGroupsResponse[led.Count];
-        var call = new CoordinatorCall(request, led.Count, () => Join(answers));
+        var results = new ListGroupsResponse[led.Count];
+        var call = new CoordinatorCall(request, led.Count, () => Merge(results));
         for (var i = 0; i < led.Count; i++)
         {
             var index = i;
-            var operation = new ListGroupsOperation(message, answer =>
+            var operation = new ListGroupsOperation(message, result =>
             {
-                answers[index] = answer;
-                call.Answered();
+                results[index] = result;
+                call.OnCompleted();
             });
-            GroupCoordinators.Submit(led[i], operation, call.Submitted);
+            GroupCoordinators.Submit(led[i], operation, call.OnSubmitted);
         }
     }
 
     // A coordinator that has just moved away is skipped. A coordinator that is still loading fails the request, because its groups are
     // unknown.
-    private static ListGroupsResponse Join(ListGroupsResponse[] answers)
+    private static ListGroupsResponse Merge(ListGroupsResponse[] results)
     {
-        var joined = new ListGroupsResponse();
-        foreach (var answer in answers)
+        var merged = new ListGroupsResponse();
+        foreach (var result in results)
         {
-            if (answer.ErrorCode is not ErrorCode.None and not ErrorCode.NotCoordinator)
+            if (result.ErrorCode is not ErrorCode.None and not ErrorCode.NotCoordinator)
             {
-                return new ListGroupsResponse { ErrorCode = answer.ErrorCode };
+                return new ListGroupsResponse { ErrorCode = result.ErrorCode };
             }
 
-            joined.Groups.AddRange(answer.Groups);
+            merged.Groups.AddRange(result.Groups);
         }
 
-        return joined;
+        return merged;
     }
 }

@@ -18,43 +18,43 @@ internal sealed class OffsetCommitHandler(GroupCoordinators coordinators) : Mess
     /// <inheritdoc/>
     protected override void Handle(Request request, OffsetCommitRequest message)
     {
-        var refused = new OffsetCommitResponse();
-        message.Topics = Existing(message.Topics, request.ApiVersion >= FirstVersionWithTopicIds, refused);
+        var rejected = new OffsetCommitResponse();
+        message.Topics = FilterUnknownPartitions(message.Topics, request.ApiVersion >= FirstVersionWithTopicIds, rejected);
         if (message.Topics.Count == 0)
         {
-            request.Complete(refused);
+            request.Complete(rejected);
             return;
         }
 
         var call = new CoordinatorCall(request);
-        var caller = CoordinatorCall.CallerOf(request);
-        var operation = new CommitOffsetsOperation(message, caller, answer => call.Answer(Join(refused, answer)));
-        coordinators.Submit(message.GroupId, operation, call.Submitted);
+        var caller = CoordinatorCall.CreateCaller(request);
+        var operation = new CommitOffsetsOperation(message, caller, result => call.Respond(Merge(rejected, result)));
+        coordinators.Submit(message.GroupId, operation, call.OnSubmitted);
     }
 
-    private List<RequestTopic> Existing(List<RequestTopic> topics, bool byId, OffsetCommitResponse refused)
+    private List<RequestTopic> FilterUnknownPartitions(List<RequestTopic> topics, bool byId, OffsetCommitResponse rejected)
     {
         var image = coordinators.Image;
         var existing = new List<RequestTopic>(topics.Count);
         foreach (var topic in topics)
         {
             var known = byId ? image.Topics.Find(topic.TopicId) : image.Topics.Find(topic.Name);
-            var good = topic.Partitions.FindAll(partition => known?.Find(partition.PartitionIndex) is not null);
-            if (good.Count < topic.Partitions.Count)
+            var valid = topic.Partitions.FindAll(partition => known?.Find(partition.PartitionIndex) is not null);
+            if (valid.Count < topic.Partitions.Count)
             {
                 var error = known is null && byId ? ErrorCode.UnknownTopicId : ErrorCode.UnknownTopicOrPartition;
-                foreach (var partition in topic.Partitions.Except(good))
+                foreach (var partition in topic.Partitions.Except(valid))
                 {
-                    Of(refused, topic.Name, topic.TopicId).Partitions.Add(new ResponsePartition
+                    GetOrAddTopic(rejected, topic.Name, topic.TopicId).Partitions.Add(new ResponsePartition
                     {
                         PartitionIndex = partition.PartitionIndex, ErrorCode = error,
                     });
                 }
             }
 
-            if (good.Count > 0)
+            if (valid.Count > 0)
             {
-                existing.Add(new RequestTopic { Name = known!.Name, TopicId = known.Id, Partitions = good });
+                existing.Add(new RequestTopic { Name = known!.Name, TopicId = known.Id, Partitions = valid });
             }
         }
 
@@ -62,22 +62,22 @@ internal sealed class OffsetCommitHandler(GroupCoordinators coordinators) : Mess
     }
 
     // As in Kafka, the rejected partitions come first within each topic.
-    private static OffsetCommitResponse Join(OffsetCommitResponse refused, OffsetCommitResponse answer)
+    private static OffsetCommitResponse Merge(OffsetCommitResponse rejected, OffsetCommitResponse result)
     {
-        if (refused.Topics.Count == 0)
+        if (rejected.Topics.Count == 0)
         {
-            return answer;
+            return result;
         }
 
-        foreach (var topic in answer.Topics)
+        foreach (var topic in result.Topics)
         {
-            Of(refused, topic.Name, topic.TopicId).Partitions.AddRange(topic.Partitions);
+            GetOrAddTopic(rejected, topic.Name, topic.TopicId).Partitions.AddRange(topic.Partitions);
         }
 
-        return refused;
+        return rejected;
     }
 
-    private static ResponseTopic Of(OffsetCommitResponse response, string name, Uuid id)
+    private static ResponseTopic GetOrAddTopic(OffsetCommitResponse response, string name, Uuid id)
     {
         foreach (var topic in response.Topics)
         {

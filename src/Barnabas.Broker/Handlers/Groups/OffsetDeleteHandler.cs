@@ -16,53 +16,53 @@ internal sealed class OffsetDeleteHandler(GroupCoordinators coordinators) : Mess
     /// <inheritdoc/>
     protected override void Handle(Request request, OffsetDeleteRequest message)
     {
-        var refused = new OffsetDeleteResponse();
-        message.Topics = Existing(message.Topics, refused);
+        var rejected = new OffsetDeleteResponse();
+        message.Topics = FilterUnknownPartitions(message.Topics, rejected);
         var call = new CoordinatorCall(request);
-        var operation = new DeleteOffsetsOperation(message, answer => call.Answer(Join(refused, answer)));
-        coordinators.Submit(message.GroupId, operation, call.Submitted);
+        var operation = new DeleteOffsetsOperation(message, result => call.Respond(Merge(rejected, result)));
+        coordinators.Submit(message.GroupId, operation, call.OnSubmitted);
     }
 
-    private List<RequestTopic> Existing(List<RequestTopic> topics, OffsetDeleteResponse refused)
+    private List<RequestTopic> FilterUnknownPartitions(List<RequestTopic> topics, OffsetDeleteResponse rejected)
     {
         var existing = new List<RequestTopic>(topics.Count);
         foreach (var topic in topics)
         {
             var known = coordinators.Image.Topics.Find(topic.Name);
-            var good = topic.Partitions.FindAll(partition => known?.Find(partition.PartitionIndex) is not null);
-            foreach (var partition in topic.Partitions.Except(good))
+            var valid = topic.Partitions.FindAll(partition => known?.Find(partition.PartitionIndex) is not null);
+            foreach (var partition in topic.Partitions.Except(valid))
             {
-                Of(refused, topic.Name).Partitions.Add(new ResponsePartition
+                GetOrAddTopic(rejected, topic.Name).Partitions.Add(new ResponsePartition
                 {
                     PartitionIndex = partition.PartitionIndex, ErrorCode = ErrorCode.UnknownTopicOrPartition,
                 });
             }
 
-            if (good.Count > 0)
+            if (valid.Count > 0)
             {
-                existing.Add(new RequestTopic { Name = topic.Name, Partitions = good });
+                existing.Add(new RequestTopic { Name = topic.Name, Partitions = valid });
             }
         }
 
         return existing;
     }
 
-    private static OffsetDeleteResponse Join(OffsetDeleteResponse refused, OffsetDeleteResponse answer)
+    private static OffsetDeleteResponse Merge(OffsetDeleteResponse rejected, OffsetDeleteResponse result)
     {
-        if (answer.ErrorCode != ErrorCode.None || refused.Topics.Count == 0)
+        if (result.ErrorCode != ErrorCode.None || rejected.Topics.Count == 0)
         {
-            return answer;
+            return result;
         }
 
-        foreach (var topic in answer.Topics)
+        foreach (var topic in result.Topics)
         {
-            Of(refused, topic.Name).Partitions.AddRange(topic.Partitions);
+            GetOrAddTopic(rejected, topic.Name).Partitions.AddRange(topic.Partitions);
         }
 
-        return refused;
+        return rejected;
     }
 
-    private static ResponseTopic Of(OffsetDeleteResponse response, string name)
+    private static ResponseTopic GetOrAddTopic(OffsetDeleteResponse response, string name)
     {
         foreach (var topic in response.Topics)
         {

@@ -19,40 +19,40 @@ internal sealed class OffsetFetchHandler(GroupCoordinators coordinators) : Messa
     /// <inheritdoc/>
     protected override void Handle(Request request, OffsetFetchRequest message)
     {
-        var groups = request.ApiVersion >= FirstVersionWithGroups ? message.Groups : [SingleGroup.Of(message)];
+        var groups = request.ApiVersion >= FirstVersionWithGroups ? message.Groups : [SingleGroup.ToGroup(message)];
         if (groups.Count == 0)
         {
             request.Complete(new OffsetFetchResponse());
             return;
         }
 
-        var answers = new ResponseGroup[groups.Count];
+        var results = new ResponseGroup[groups.Count];
         var version = request.ApiVersion;
-        var call = new CoordinatorCall(request, groups.Count, () => Join(version, groups, answers));
+        var call = new CoordinatorCall(request, groups.Count, () => CreateResponse(version, groups, results));
         for (var i = 0; i < groups.Count; i++)
         {
-            Fetch(groups[i], i, version >= FirstVersionWithTopicIds, message.RequireStable, answers, call);
+            Fetch(groups[i], i, version >= FirstVersionWithTopicIds, message.RequireStable, results, call);
         }
     }
 
-    private void Fetch(RequestGroup group, int index, bool byId, bool requireStable, ResponseGroup[] answers, CoordinatorCall call)
+    private void Fetch(RequestGroup group, int index, bool byId, bool requireStable, ResponseGroup[] results, CoordinatorCall call)
     {
         var unknown = byId ? ResolveIds(group) : [];
-        var operation = new FetchOffsetsOperation(group, requireStable, answer =>
+        var operation = new FetchOffsetsOperation(group, requireStable, result =>
         {
             if (byId)
             {
-                ResolveNames(answer);
-                if (answer.ErrorCode == ErrorCode.None)
+                ResolveNames(result);
+                if (result.ErrorCode == ErrorCode.None)
                 {
-                    answer.Topics.AddRange(unknown);
+                    result.Topics.AddRange(unknown);
                 }
             }
 
-            answers[index] = answer;
-            call.Answered();
+            results[index] = result;
+            call.OnCompleted();
         });
-        coordinators.Submit(group.GroupId, operation, call.Submitted);
+        coordinators.Submit(group.GroupId, operation, call.OnSubmitted);
     }
 
     // Fills in the topic names, and removes and returns the unknown topics.
@@ -67,9 +67,9 @@ internal sealed class OffsetFetchHandler(GroupCoordinators coordinators) : Messa
         var known = new List<OffsetFetchRequest.OffsetFetchRequestTopics>(group.Topics.Count);
         foreach (var topic in group.Topics)
         {
-            if (coordinators.Image.Topics.Find(topic.TopicId) is { } there)
+            if (coordinators.Image.Topics.Find(topic.TopicId) is { } image)
             {
-                topic.Name = there.Name;
+                topic.Name = image.Name;
                 known.Add(topic);
                 continue;
             }
@@ -93,9 +93,9 @@ internal sealed class OffsetFetchHandler(GroupCoordinators coordinators) : Messa
     }
 
     // Fills in the topic IDs for a request for all topics. Deleted topics have no ID and are omitted.
-    private void ResolveNames(ResponseGroup answer)
+    private void ResolveNames(ResponseGroup result)
     {
-        foreach (var topic in answer.Topics)
+        foreach (var topic in result.Topics)
         {
             if (topic.TopicId == Uuid.Zero)
             {
@@ -103,20 +103,20 @@ internal sealed class OffsetFetchHandler(GroupCoordinators coordinators) : Messa
             }
         }
 
-        answer.Topics.RemoveAll(topic => topic.TopicId == Uuid.Zero);
+        result.Topics.RemoveAll(topic => topic.TopicId == Uuid.Zero);
     }
 
-    private static OffsetFetchResponse Join(short version, List<RequestGroup> groups, ResponseGroup[] answers) =>
+    private static OffsetFetchResponse CreateResponse(short version, List<RequestGroup> groups, ResponseGroup[] results) =>
         version >= FirstVersionWithGroups
-            ? new OffsetFetchResponse { Groups = [.. answers] }
-            : SingleGroup.Answer(version, groups[0], answers[0]);
+            ? new OffsetFetchResponse { Groups = [.. results] }
+            : SingleGroup.CreateResponse(version, groups[0], results[0]);
 
     /// <summary>Converts the requests and responses of versions before 8, which contain a single group.</summary>
     private static class SingleGroup
     {
         private const short FirstVersionWithGroupError = 2;
 
-        public static RequestGroup Of(OffsetFetchRequest message) => new()
+        public static RequestGroup ToGroup(OffsetFetchRequest message) => new()
         {
             GroupId = message.GroupId,
             Topics = message.Topics?.ConvertAll(topic => new OffsetFetchRequest.OffsetFetchRequestTopics
@@ -125,18 +125,18 @@ internal sealed class OffsetFetchHandler(GroupCoordinators coordinators) : Messa
             }),
         };
 
-        public static OffsetFetchResponse Answer(short version, RequestGroup asked, ResponseGroup answer)
+        public static OffsetFetchResponse CreateResponse(short version, RequestGroup requested, ResponseGroup result)
         {
-            var response = new OffsetFetchResponse { ErrorCode = answer.ErrorCode };
-            if (answer.ErrorCode != ErrorCode.None && version < FirstVersionWithGroupError)
+            var response = new OffsetFetchResponse { ErrorCode = result.ErrorCode };
+            if (result.ErrorCode != ErrorCode.None && version < FirstVersionWithGroupError)
             {
                 // These versions have no group-level error field, so every partition carries the error.
-                response.Topics = asked.Topics!.ConvertAll(topic => Topic(topic.Name, topic.PartitionIndexes.ConvertAll(
-                    partition => Partition(partition, -1, -1, "", answer.ErrorCode))));
+                response.Topics = requested.Topics!.ConvertAll(topic => Topic(topic.Name, topic.PartitionIndexes.ConvertAll(
+                    partition => Partition(partition, -1, -1, "", result.ErrorCode))));
                 return response;
             }
 
-            response.Topics = answer.Topics.ConvertAll(topic => Topic(topic.Name, topic.Partitions.ConvertAll(
+            response.Topics = result.Topics.ConvertAll(topic => Topic(topic.Name, topic.Partitions.ConvertAll(
                 p => Partition(p.PartitionIndex, p.CommittedOffset, p.CommittedLeaderEpoch, p.Metadata, p.ErrorCode))));
             return response;
         }

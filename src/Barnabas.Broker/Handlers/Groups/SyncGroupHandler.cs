@@ -12,7 +12,7 @@ internal sealed class SyncGroupHandler(GroupCoordinators coordinators) : Message
     protected override void Handle(Request request, SyncGroupRequest message)
     {
         var call = new CoordinatorCall(request);
-        var operation = new SyncGroupOperation(message, CoordinatorCall.CallerOf(request), call.Answer);
-        coordinators.Submit(message.GroupId, operation, call.Submitted);
+        var operation = new SyncGroupOperation(message, CoordinatorCall.CreateCaller(request), call.Respond);
+        coordinators.Submit(message.GroupId, operation, call.OnSubmitted);
     }
 }

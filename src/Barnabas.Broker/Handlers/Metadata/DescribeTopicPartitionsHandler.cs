@@ -18,20 +18,20 @@ public sealed class DescribeTopicPartitionsHandler(AdminContext context)
     {
         var image = context.Image;
         var cursor = message.Cursor;
-        var names = Names(image, message, request.Permissions);
-        var isLost = cursor is not null && message.Topics.Count > 0 && !message.Topics.Exists(t => t.Name == cursor.TopicName);
-        var isNameless = message.Topics.Exists(topic => topic.Name.Length == 0);
-        if (isLost || isNameless || cursor is { PartitionIndex: < 0 })
+        var names = GetTopicNames(image, message, request.Permissions);
+        var isCursorTopicMissing = cursor is not null && message.Topics.Count > 0 && !message.Topics.Exists(t => t.Name == cursor.TopicName);
+        var hasEmptyName = message.Topics.Exists(topic => topic.Name.Length == 0);
+        if (isCursorTopicMissing || hasEmptyName || cursor is { PartitionIndex: < 0 })
         {
-            var error = isNameless ? ErrorCode.UnknownServerError : ErrorCode.InvalidRequest;
+            var error = hasEmptyName ? ErrorCode.UnknownServerError : ErrorCode.InvalidRequest;
             request.Complete(new DescribeTopicPartitionsResponse
             {
-                Topics = message.Topics.ConvertAll(topic => Failed(topic.Name, error)),
+                Topics = message.Topics.ConvertAll(topic => CreateErrorTopic(topic.Name, error)),
             });
             return;
         }
 
-        var left = Math.Max(1, Math.Min(message.ResponsePartitionLimit, context.Config().Network.DescribePartitionsMax));
+        var remaining = Math.Max(1, Math.Min(message.ResponsePartitionLimit, context.Config().Network.MaxDescribePartitions));
         var response = new DescribeTopicPartitionsResponse();
         foreach (var name in names)
         {
@@ -42,22 +42,22 @@ public sealed class DescribeTopicPartitionsHandler(AdminContext context)
 
             if (image.Topics.Find(name) is not { } topic)
             {
-                var isValid = TopicNames.Problem(name) is null;
-                response.Topics.Add(Failed(name, isValid ? ErrorCode.UnknownTopicOrPartition : ErrorCode.InvalidTopicException));
+                var isValid = TopicNames.Validate(name) is null;
+                response.Topics.Add(CreateErrorTopic(name, isValid ? ErrorCode.UnknownTopicOrPartition : ErrorCode.InvalidTopicException));
                 response.Topics[^1].TopicAuthorizedOperations = AdminContext.TopicOperations;
                 continue;
             }
 
             var from = cursor?.TopicName == name ? cursor.PartitionIndex : 0;
-            if (left == 0)
+            if (remaining == 0)
             {
                 response.NextCursor = new() { TopicName = name, PartitionIndex = from };
                 break;
             }
 
-            var count = Math.Min(left, Math.Max(0, topic.Partitions.Length - from));
+            var count = Math.Min(remaining, Math.Max(0, topic.Partitions.Length - from));
             response.Topics.Add(Describe(image, topic, from, count));
-            left -= count;
+            remaining -= count;
             if (from + count < topic.Partitions.Length)
             {
                 response.NextCursor = new() { TopicName = name, PartitionIndex = from + count };
@@ -68,7 +68,7 @@ public sealed class DescribeTopicPartitionsHandler(AdminContext context)
         request.Complete(response);
     }
 
-    private static List<string> Names(MetadataImage image, DescribeTopicPartitionsRequest message, Permissions? who)
+    private static List<string> GetTopicNames(MetadataImage image, DescribeTopicPartitionsRequest message, Permissions? permissions)
     {
         if (message.Topics.Count > 0)
         {
@@ -77,16 +77,16 @@ public sealed class DescribeTopicPartitionsHandler(AdminContext context)
 
         var first = message.Cursor?.TopicName ?? "";
         return image.Topics.From(first).Select(topic => topic.Name)
-            .Where(name => who?.Has(AccessOperation.Describe, ResourceKind.Topic, name) != false).ToList();
+            .Where(name => permissions?.IsAllowed(AccessOperation.Describe, ResourceKind.Topic, name) != false).ToList();
     }
 
-    private static DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponseTopic Failed(string name, ErrorCode error) =>
+    private static DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponseTopic CreateErrorTopic(string name, ErrorCode error) =>
         new() { Name = name, ErrorCode = error, IsInternal = TopicNames.IsInternal(name) };
 
     private static DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponseTopic Describe(
         MetadataImage image, TopicImage topic, int from, int count)
     {
-        var answer = new DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponseTopic
+        var result = new DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponseTopic
         {
             Name = topic.Name,
             TopicId = topic.Id,
@@ -96,7 +96,7 @@ public sealed class DescribeTopicPartitionsHandler(AdminContext context)
         for (var i = from; i < from + count; i++)
         {
             var partition = topic.Partitions[i];
-            answer.Partitions.Add(new DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponsePartition
+            result.Partitions.Add(new DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponsePartition
             {
                 ErrorCode = image.IsActive(partition.Leader) ? ErrorCode.None : ErrorCode.LeaderNotAvailable,
                 PartitionIndex = i,
@@ -106,10 +106,10 @@ public sealed class DescribeTopicPartitionsHandler(AdminContext context)
                 IsrNodes = [.. partition.Isr],
                 EligibleLeaderReplicas = [.. partition.EligibleLeaderReplicas],
                 LastKnownElr = [.. partition.LastKnownElr],
-                OfflineReplicas = PartitionView.Offline(image, partition),
+                OfflineReplicas = PartitionView.GetOfflineReplicas(image, partition),
             });
         }
 
-        return answer;
+        return result;
     }
 }

@@ -15,11 +15,11 @@ namespace Barnabas.Broker.Handlers.Metadata;
 /// automatically, the response waits for it, because a client that sees no partitions may not refresh for minutes. The response also waits
 /// briefly if a leader has just failed, because a client that is sent to a dead broker may not refresh for seconds.
 /// </summary>
-public sealed class MetadataHandler(AdminContext context, AutoTopics autoTopics, RecentlyDeletedTopics deleted, LostLeaders lost)
+public sealed class MetadataHandler(AdminContext context, AutoTopicCreator autoTopics, RecentlyDeletedTopics deleted, UnreachableLeaders lostLeaders)
     : MessageHandler<MetadataRequest>(ApiKey.Metadata)
 {
-    private const int LookAgainMs = 20, LooksMax = 50;
-    private const short FirstWithIdsOnly = 12, FirstWithListenerErrors = 6;
+    private const int RecheckIntervalMs = 20, MaxRechecks = 50;
+    private const short FirstVersionWithIdsOnly = 12, FirstVersionWithListenerErrors = 6;
 
     /// <inheritdoc/>
     protected override MetadataRequest Read(Request request)
@@ -33,7 +33,7 @@ public sealed class MetadataHandler(AdminContext context, AutoTopics autoTopics,
     /// <inheritdoc/>
     protected override void Handle(Request request, MetadataRequest message)
     {
-        if (Malformed(request.ApiVersion, message) is not ErrorCode.None and var error)
+        if (Validate(request.ApiVersion, message) is not ErrorCode.None and var error)
         {
             request.Complete(new MetadataResponse
             {
@@ -44,45 +44,45 @@ public sealed class MetadataHandler(AdminContext context, AutoTopics autoTopics,
             return;
         }
 
-        var absent = context.Config().Logs.AutoCreateTopics ? ToCreate(message) : [];
+        var absent = context.Config().Logs.AutoCreateTopics ? FindTopicsToCreate(message) : [];
         if (absent.Any(deleted.Contains))
         {
             // The client may be verifying that the topic was deleted. As in Kafka, the response reports the topic as absent, and then the
             // topic is created.
-            Answer(request, message);
+            Respond(request, message);
             autoTopics.Create(absent, () => { });
         }
         else if (absent.Count > 0)
         {
-            autoTopics.Create(absent, () => Answer(request, message));
+            autoTopics.Create(absent, () => Respond(request, message));
         }
         else
         {
-            AnswerSoon(request, message, LooksMax);
+            RespondAfterFailover(request, message, MaxRechecks);
         }
     }
 
-    private void AnswerSoon(Request request, MetadataRequest message, int looks)
+    private void RespondAfterFailover(Request request, MetadataRequest message, int rechecksLeft)
     {
-        if (looks > 0 && lost.Any && IsOnLost(message, request.Loop.NowUs))
+        if (rechecksLeft > 0 && lostLeaders.Any && HasLostLeader(message, request.Loop.NowUs))
         {
-            new LoopTimer(request.Connection.Loop, () => AnswerSoon(request, message, looks - 1)).Set(LookAgainMs);
+            new LoopTimer(request.Connection.Loop, () => RespondAfterFailover(request, message, rechecksLeft - 1)).Set(RecheckIntervalMs);
         }
         else
         {
-            Answer(request, message);
+            Respond(request, message);
         }
     }
 
-    private bool IsOnLost(MetadataRequest message, long nowUs)
+    private bool HasLostLeader(MetadataRequest message, long nowUs)
     {
         var topics = context.Image.Topics;
-        var asked = message.Topics is null ? topics.All
+        var requested = message.Topics is null ? topics.All
             : message.Topics.Select(topic => topic.TopicId != Uuid.Zero ? topics.Find(topic.TopicId) : topics.Find(topic.Name!)).OfType<TopicImage>();
-        return asked.Any(topic => topic.Partitions.Any(partition => lost.Has(partition.Leader, nowUs)));
+        return requested.Any(topic => topic.Partitions.Any(partition => lostLeaders.IsLost(partition.Leader, nowUs)));
     }
 
-    private HashSet<string> ToCreate(MetadataRequest message)
+    private HashSet<string> FindTopicsToCreate(MetadataRequest message)
     {
         var names = new HashSet<string>(StringComparer.Ordinal);
         if (!message.AllowAutoTopicCreation)
@@ -91,10 +91,10 @@ public sealed class MetadataHandler(AdminContext context, AutoTopics autoTopics,
         }
 
         var topics = context.Image.Topics;
-        foreach (var asked in message.Topics ?? [])
+        foreach (var requested in message.Topics ?? [])
         {
-            if (asked.Name is { } name && asked.TopicId == Uuid.Zero && topics.Find(name) is null
-                && TopicNames.Problem(name) is null && name != TopicNames.ClusterMetadata)
+            if (requested.Name is { } name && requested.TopicId == Uuid.Zero && topics.Find(name) is null
+                && TopicNames.Validate(name) is null && name != TopicNames.ClusterMetadata)
             {
                 names.Add(name);
             }
@@ -103,7 +103,7 @@ public sealed class MetadataHandler(AdminContext context, AutoTopics autoTopics,
         return names;
     }
 
-    private void Answer(Request request, MetadataRequest message)
+    private void Respond(Request request, MetadataRequest message)
     {
         var image = context.Image;
         var view = new View(image, request.Connection.Listener.Name, request.ApiVersion);
@@ -126,7 +126,7 @@ public sealed class MetadataHandler(AdminContext context, AutoTopics autoTopics,
         request.Complete(response);
     }
 
-    private static ErrorCode Malformed(short version, MetadataRequest message)
+    private static ErrorCode Validate(short version, MetadataRequest message)
     {
         foreach (var topic in message.Topics ?? [])
         {
@@ -148,7 +148,7 @@ public sealed class MetadataHandler(AdminContext context, AutoTopics autoTopics,
     {
         foreach (var broker in view.Image.Brokers.Values)
         {
-            if (!broker.IsFenced && broker.Endpoint(view.Listener) is { } endpoint)
+            if (!broker.IsFenced && broker.FindEndpoint(view.Listener) is { } endpoint)
             {
                 response.Brokers.Add(new MetadataResponse.MetadataResponseBroker
                 {
@@ -174,27 +174,27 @@ public sealed class MetadataHandler(AdminContext context, AutoTopics autoTopics,
         }
 
         var seen = new HashSet<(string?, Uuid)>();
-        foreach (var asked in message.Topics)
+        foreach (var requested in message.Topics)
         {
-            var byId = asked.TopicId != Uuid.Zero && view.Version >= FirstWithIdsOnly;
-            if (!seen.Add(byId ? (null, asked.TopicId) : (asked.Name, Uuid.Zero)))
+            var byId = requested.TopicId != Uuid.Zero && view.Version >= FirstVersionWithIdsOnly;
+            if (!seen.Add(byId ? (null, requested.TopicId) : (requested.Name, Uuid.Zero)))
             {
                 continue;
             }
 
-            var topic = byId ? view.Image.Topics.Find(asked.TopicId) : view.Image.Topics.Find(asked.Name!);
+            var topic = byId ? view.Image.Topics.Find(requested.TopicId) : view.Image.Topics.Find(requested.Name!);
             response.Topics.Add(topic is not null ? Describe(view, topic)
-                : byId ? Unknown(asked.TopicId)
-                : Absent(asked.Name!));
+                : byId ? CreateUnknownIdTopic(requested.TopicId)
+                : CreateUnknownTopic(requested.Name!));
         }
     }
 
-    private static MetadataResponse.MetadataResponseTopic Unknown(Uuid id) =>
+    private static MetadataResponse.MetadataResponseTopic CreateUnknownIdTopic(Uuid id) =>
         new() { ErrorCode = ErrorCode.UnknownTopicId, TopicId = id, Name = null };
 
-    private static MetadataResponse.MetadataResponseTopic Absent(string name) => new()
+    private static MetadataResponse.MetadataResponseTopic CreateUnknownTopic(string name) => new()
     {
-        ErrorCode = TopicNames.Problem(name) is null ? ErrorCode.UnknownTopicOrPartition : ErrorCode.InvalidTopicException,
+        ErrorCode = TopicNames.Validate(name) is null ? ErrorCode.UnknownTopicOrPartition : ErrorCode.InvalidTopicException,
         Name = name,
         IsInternal = TopicNames.IsInternal(name),
     };
@@ -215,36 +215,36 @@ public sealed class MetadataHandler(AdminContext context, AutoTopics autoTopics,
 
     private static MetadataResponse.MetadataResponsePartition Describe(in View view, int index, PartitionImage partition)
     {
-        var answer = new MetadataResponse.MetadataResponsePartition
+        var result = new MetadataResponse.MetadataResponsePartition
         {
-            ErrorCode = LeaderError(view, partition.Leader),
+            ErrorCode = GetLeaderError(view, partition.Leader),
             PartitionIndex = index,
             LeaderId = partition.Leader,
             LeaderEpoch = partition.LeaderEpoch,
             ReplicaNodes = [.. partition.Replicas],
             IsrNodes = [.. partition.Isr],
-            OfflineReplicas = PartitionView.Offline(view.Image, partition),
+            OfflineReplicas = PartitionView.GetOfflineReplicas(view.Image, partition),
         };
-        if (view.Version == 0 && answer.OfflineReplicas.Count > 0)
+        if (view.Version == 0 && result.OfflineReplicas.Count > 0)
         {
             // Version 0 has no field for offline replicas, so they are omitted.
-            answer.ReplicaNodes.RemoveAll(answer.OfflineReplicas.Contains);
-            answer.IsrNodes.RemoveAll(answer.OfflineReplicas.Contains);
-            answer.ErrorCode = answer.ErrorCode == ErrorCode.None ? ErrorCode.ReplicaNotAvailable : answer.ErrorCode;
+            result.ReplicaNodes.RemoveAll(result.OfflineReplicas.Contains);
+            result.IsrNodes.RemoveAll(result.OfflineReplicas.Contains);
+            result.ErrorCode = result.ErrorCode == ErrorCode.None ? ErrorCode.ReplicaNotAvailable : result.ErrorCode;
         }
 
-        return answer;
+        return result;
     }
 
-    private static ErrorCode LeaderError(in View view, int leader)
+    private static ErrorCode GetLeaderError(in View view, int leader)
     {
         if (leader == PartitionImage.NoLeader || view.Image.Brokers.Find(leader) is not { IsFenced: false } broker)
         {
             return ErrorCode.LeaderNotAvailable;
         }
 
-        return broker.Endpoint(view.Listener) is not null ? ErrorCode.None
-            : view.Version >= FirstWithListenerErrors ? ErrorCode.ListenerNotFound : ErrorCode.LeaderNotAvailable;
+        return broker.FindEndpoint(view.Listener) is not null ? ErrorCode.None
+            : view.Version >= FirstVersionWithListenerErrors ? ErrorCode.ListenerNotFound : ErrorCode.LeaderNotAvailable;
     }
 
     /// <summary>The inputs of one response. Immutable.</summary>

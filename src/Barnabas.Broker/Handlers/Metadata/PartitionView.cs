@@ -6,12 +6,12 @@ namespace Barnabas.Broker.Handlers.Metadata;
 internal static class PartitionView
 {
     /// <summary>Returns the replicas whose broker is fenced or unregistered, or whose log directory is offline.</summary>
-    public static List<int> Offline(MetadataImage image, PartitionImage partition)
+    public static List<int> GetOfflineReplicas(MetadataImage image, PartitionImage partition)
     {
         var offline = new List<int>();
         foreach (var id in partition.Replicas)
         {
-            if (image.Brokers.Find(id) is not { IsFenced: false } broker || !broker.HasOnline(partition.DirectoryOf(id)))
+            if (image.Brokers.Find(id) is not { IsFenced: false } broker || !broker.IsDirectoryOnline(partition.GetDirectory(id)))
             {
                 offline.Add(id);
             }

@@ -16,17 +16,17 @@ internal sealed class AlterReplicaLogDirsHandler(LocalReplicas replicas)
     protected override void Handle(Request request, AlterReplicaLogDirsRequest message)
     {
         // If a partition is listed several times, the last directory wins. The response is grouped by topic.
-        var wanted = new Dictionary<TopicPartition, string>();
+        var targets = new Dictionary<TopicPartition, string>();
         foreach (var (directory, topic) in message.Dirs.SelectMany(d => d.Topics.Select(t => (d, t))))
         {
             foreach (var partition in topic.Partitions)
             {
-                wanted[new TopicPartition(topic.Name, partition)] = directory.Path;
+                targets[new TopicPartition(topic.Name, partition)] = directory.Path;
             }
         }
 
         var response = new AlterReplicaLogDirsResponse();
-        foreach (var (partition, path) in wanted)
+        foreach (var (partition, path) in targets)
         {
             replicas.Move(partition, path, error => Add(response, partition, error));
         }

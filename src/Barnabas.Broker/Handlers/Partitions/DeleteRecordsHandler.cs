@@ -16,37 +16,37 @@ internal sealed class DeleteRecordsHandler(PartitionFinder partitions) : Message
     protected override void Handle(Request request, DeleteRecordsRequest message)
     {
         var response = new DeleteRecordsResponse();
-        var round = new ShardRound(() => request.Complete(response));
+        var fanOut = new ShardFanOut(() => request.Complete(response));
         foreach (var topic in message.Topics.GroupBy(t => t.Name, StringComparer.Ordinal))
         {
-            var answers = new DeleteRecordsResponse.DeleteRecordsTopicResult { Name = topic.Key };
-            foreach (var asked in topic.SelectMany(t => t.Partitions).GroupBy(p => p.PartitionIndex).Select(same => same.Last()))
+            var results = new DeleteRecordsResponse.DeleteRecordsTopicResult { Name = topic.Key };
+            foreach (var requested in topic.SelectMany(t => t.Partitions).GroupBy(p => p.PartitionIndex).Select(duplicates => duplicates.Last()))
             {
-                var answer = new DeleteRecordsResponse.DeleteRecordsPartitionResult
+                var result = new DeleteRecordsResponse.DeleteRecordsPartitionResult
                 {
-                    PartitionIndex = asked.PartitionIndex,
+                    PartitionIndex = requested.PartitionIndex,
                     LowWatermark = -1,
                 };
-                answers.Partitions.Add(answer);
-                answer.ErrorCode = Find(topic.Key, asked.PartitionIndex, out var replica);
-                if (answer.ErrorCode == ErrorCode.None)
+                results.Partitions.Add(result);
+                result.ErrorCode = Find(topic.Key, requested.PartitionIndex, out var replica);
+                if (result.ErrorCode == ErrorCode.None)
                 {
-                    round.Run(replica, ended => replica.DeleteRecords(
-                        asked.Offset, () => partitions.OthersAlive(replica), message.TimeoutMs, (error, start) =>
+                    fanOut.Run(replica, complete => replica.DeleteRecords(
+                        requested.Offset, () => partitions.GetLiveFollowers(replica), message.TimeoutMs, (error, start) =>
                         {
-                            (answer.ErrorCode, answer.LowWatermark) = (error, start);
-                            ended();
+                            (result.ErrorCode, result.LowWatermark) = (error, start);
+                            complete();
                         }));
                 }
             }
 
-            if (answers.Partitions.Count > 0)
+            if (results.Partitions.Count > 0)
             {
-                response.Topics.Add(answers);
+                response.Topics.Add(results);
             }
         }
 
-        round.End();
+        fanOut.End();
     }
 
     private ErrorCode Find(string topic, int partition, out Replica replica)

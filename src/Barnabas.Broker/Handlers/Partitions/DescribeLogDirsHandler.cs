@@ -26,17 +26,17 @@ internal sealed class DescribeLogDirsHandler(
         var response = new DescribeLogDirsResponse();
 
         // Null requests all partitions.
-        var wanted = message.Topics?.SelectMany(t => t.Partitions.Select(p => (t.Topic, p))).ToHashSet();
+        var requested = message.Topics?.SelectMany(t => t.Partitions.Select(p => (t.Topic, p))).ToHashSet();
         foreach (var path in paths)
         {
-            using var aside = new WorkAside(request);
-            response.Results.Add(Describe(path, wanted));
+            using var aside = new BackgroundQuotaScope(request);
+            response.Results.Add(Describe(path, requested));
         }
 
         request.Complete(response);
     }));
 
-    private DescribeLogDirsResponse.DescribeLogDirsResult Describe(string path, HashSet<(string, int)>? wanted)
+    private DescribeLogDirsResponse.DescribeLogDirsResult Describe(string path, HashSet<(string, int)>? requested)
     {
         var result = new DescribeLogDirsResponse.DescribeLogDirsResult { LogDir = path };
         if (directories.Find(path) is not { IsOnline: true } directory)
@@ -47,9 +47,9 @@ internal sealed class DescribeLogDirsHandler(
 
         try
         {
-            (result.UsableBytes, result.TotalBytes) = directory.Files.Space();
+            (result.UsableBytes, result.TotalBytes) = directory.Files.GetSpace();
             result.IsCordoned = directories.IsCordoned(directory);
-            AddTopics(result, directory, wanted);
+            AddTopics(result, directory, requested);
         }
         catch (IOException)
         {
@@ -60,18 +60,18 @@ internal sealed class DescribeLogDirsHandler(
     }
 
     private void AddTopics(
-        DescribeLogDirsResponse.DescribeLogDirsResult result, ReplicaDirectory directory, HashSet<(string, int)>? wanted)
+        DescribeLogDirsResponse.DescribeLogDirsResult result, ReplicaDirectory directory, HashSet<(string, int)>? requested)
     {
         // Only a future replica has an offset lag.
         foreach (var replica in replicas.Table.Snapshot(directory.Health).Where(r => r.Failure is null))
         {
-            Add(result, wanted, replica.Partition, new() { PartitionSize = replica.View.SizeBytes });
+            Add(result, requested, replica.Partition, new() { PartitionSize = replica.View.SizeBytes });
         }
 
-        foreach (var move in replicas.Moves.Now.Where(m => m.To == directory))
+        foreach (var move in replicas.Moves.InProgress.Where(m => m.To == directory))
         {
             var (source, copy) = (move.Source.View, move.View);
-            Add(result, wanted, move.Source.Partition, new()
+            Add(result, requested, move.Source.Partition, new()
             {
                 PartitionSize = copy?.SizeBytes ?? 0,
                 OffsetLag = Math.Max(0, source.LogEndOffset - (copy?.LogEndOffset ?? source.LogStartOffset)),
@@ -82,11 +82,11 @@ internal sealed class DescribeLogDirsHandler(
 
     private static void Add(
         DescribeLogDirsResponse.DescribeLogDirsResult result,
-        HashSet<(string, int)>? wanted,
+        HashSet<(string, int)>? requested,
         TopicPartition partition,
         DescribeLogDirsResponse.DescribeLogDirsPartition described)
     {
-        if (wanted?.Contains((partition.Topic, partition.Partition)) == false)
+        if (requested?.Contains((partition.Topic, partition.Partition)) == false)
         {
             return;
         }

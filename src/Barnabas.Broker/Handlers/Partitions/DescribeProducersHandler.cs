@@ -15,24 +15,24 @@ internal sealed class DescribeProducersHandler(PartitionFinder partitions)
     protected override void Handle(Request request, DescribeProducersRequest message)
     {
         var response = new DescribeProducersResponse();
-        var round = new ShardRound(() => request.Complete(response));
+        var fanOut = new ShardFanOut(() => request.Complete(response));
         foreach (var topic in message.Topics)
         {
-            var answers = new DescribeProducersResponse.TopicResponse { Name = topic.Name };
-            response.Topics.Add(answers);
+            var results = new DescribeProducersResponse.TopicResponse { Name = topic.Name };
+            response.Topics.Add(results);
             foreach (var index in topic.PartitionIndexes)
             {
-                var answer = new DescribeProducersResponse.PartitionResponse { PartitionIndex = index };
-                answers.Partitions.Add(answer);
-                (answer.ErrorCode, answer.ErrorMessage) = Find(topic.Name, index, out var replica);
-                if (answer.ErrorCode == ErrorCode.None)
+                var result = new DescribeProducersResponse.PartitionResponse { PartitionIndex = index };
+                results.Partitions.Add(result);
+                (result.ErrorCode, result.ErrorMessage) = Find(topic.Name, index, out var replica);
+                if (result.ErrorCode == ErrorCode.None)
                 {
-                    round.Run(replica, () => answer.ActiveProducers = replica.DescribeProducers().Select(Describe).ToList());
+                    fanOut.Run(replica, () => result.ActiveProducers = replica.DescribeProducers().Select(Describe).ToList());
                 }
             }
         }
 
-        round.End();
+        fanOut.End();
     }
 
     private static DescribeProducersResponse.ProducerState Describe(ProducerDescription producer) => new()
@@ -54,7 +54,7 @@ internal sealed class DescribeProducersHandler(PartitionFinder partitions)
             return (error, null);
         }
 
-        return TopicNames.Problem(topic) is { } problem
+        return TopicNames.Validate(topic) is { } problem
             ? (ErrorCode.InvalidTopicException, problem)
             : (error, "This server does not host this topic-partition.");
     }

@@ -24,90 +24,90 @@ internal sealed class ListOffsetsHandler(PartitionFinder partitions, Loop lookup
     /// <inheritdoc/>
     protected override void Handle(Request request, ListOffsetsRequest message)
     {
-        var questions = OffsetQuestions.Of(message);
+        var lookupSet = ListOffsetsLookupSet.From(message);
         var isLevelKnown = message.IsolationLevel is 0 or ReadCommitted;
         var limit = message.ReplicaId != ConsumerId ? ReadLimit.LogEnd
             : message.IsolationLevel == ReadCommitted ? ReadLimit.LastStable
             : ReadLimit.HighWatermark;
-        var slow = new Queue<OffsetQuestion>();
-        foreach (var question in questions.All)
+        var diskLookups = new Queue<ListOffsetsLookup>();
+        foreach (var lookup in lookupSet.All)
         {
-            var error = isLevelKnown ? Find(question, message.ReplicaId, request.ApiVersion) : ErrorCode.UnknownServerError;
+            var error = isLevelKnown ? Find(lookup, message.ReplicaId, request.ApiVersion) : ErrorCode.UnknownServerError;
             if (error != ErrorCode.None)
             {
-                question.Refuse(error);
+                lookup.Fail(error);
             }
-            else if (!TryAnswer(question, limit, message.ReplicaId == ConsumerId))
+            else if (!TryResolve(lookup, limit, message.ReplicaId == ConsumerId))
             {
-                slow.Enqueue(question);
+                diskLookups.Enqueue(lookup);
             }
         }
 
-        if (slow.Count == 0)
+        if (diskLookups.Count == 0)
         {
-            Answer(request, questions);
+            Respond(request, lookupSet);
             return;
         }
 
-        lookups.Post(new LookupTask(lookups, request, slow, limit, () => Answer(request, questions)));
+        lookups.Post(new LookupTask(lookups, request, diskLookups, limit, () => Respond(request, lookupSet)));
     }
 
-    private static void Answer(Request request, OffsetQuestions questions)
+    private static void Respond(Request request, ListOffsetsLookupSet lookupSet)
     {
         if (request.ApiVersion < FirstVersionWithEpochs)
         {
-            questions.LeaveEpochsOut();
+            lookupSet.ClearLeaderEpochs();
         }
 
         if (request.ApiVersion < FirstVersionWithOffsetNotAvailable)
         {
-            questions.Replace(ErrorCode.OffsetNotAvailable, ErrorCode.LeaderNotAvailable);
+            lookupSet.ReplaceError(ErrorCode.OffsetNotAvailable, ErrorCode.LeaderNotAvailable);
         }
 
-        request.Complete(questions.Response);
+        request.Complete(lookupSet.Response);
     }
 
-    private ErrorCode Find(OffsetQuestion question, int replicaId, short version)
+    private ErrorCode Find(ListOffsetsLookup lookup, int replicaId, short version)
     {
-        if (question.IsAskedTwice)
+        if (lookup.IsDuplicate)
         {
             return ErrorCode.InvalidRequest;
         }
 
-        if (version < SpecialOffsets.FirstVersionOf(question.Timestamp))
+        if (version < SpecialOffsets.GetFirstVersion(lookup.Timestamp))
         {
             return ErrorCode.UnsupportedVersion;
         }
 
         var error = replicaId == DebuggingId
-            ? partitions.Find(question.Topic, question.Partition, question.LeaderEpoch, out var replica)
-            : partitions.FindLeader(question.Topic, question.Partition, question.LeaderEpoch, out replica);
-        question.Replica = replica;
+            ? partitions.Find(lookup.Topic, lookup.Partition, lookup.LeaderEpoch, out var replica)
+            : partitions.FindLeader(lookup.Topic, lookup.Partition, lookup.LeaderEpoch, out replica);
+        lookup.Replica = replica;
         return error;
     }
 
     // Returns false if the lookup needs to read files.
-    private static bool TryAnswer(OffsetQuestion question, ReadLimit limit, bool isConsumer)
+    private static bool TryResolve(ListOffsetsLookup lookup, ReadLimit limit, bool isConsumer)
     {
-        var state = question.Replica.State;
-        var view = question.Replica.View;
+        var state = lookup.Replica.State;
+        var view = lookup.Replica.View;
 
         // A new leader cannot report the latest offset until its high watermark covers the previous epochs.
-        question.IsLatestUnknown = isConsumer && !view.KnowsWhatWasCommittedBefore(state.LeaderEpoch);
-        switch (question.Timestamp)
+        lookup.IsLatestUnknown = isConsumer && !view.HasHighWatermarkInEpoch(state.LeaderEpoch);
+        switch (lookup.Timestamp)
         {
-            case SpecialOffsets.Latest when question.IsLatestUnknown:
-                question.Refuse(ErrorCode.OffsetNotAvailable);
+            case SpecialOffsets.Latest when lookup.IsLatestUnknown:
+                lookup.Fail(ErrorCode.OffsetNotAvailable);
                 return true;
             case SpecialOffsets.Latest:
-                question.Answer(new TimestampedOffset(view.OffsetOf(limit), -1, state.LeaderEpoch));
+                lookup.SetResult(new TimestampedOffset(view.GetOffset(limit), -1, state.LeaderEpoch));
                 return true;
             case SpecialOffsets.Earliest or SpecialOffsets.EarliestLocal:
-                question.Answer(LogLookup.Earliest(view));
+                lookup.SetResult(LogLookup.Earliest(view));
                 return true;
             case SpecialOffsets.LatestTiered or SpecialOffsets.EarliestPendingUpload:
                 // There is no tiered storage. Kafka returns no offset in that case.
-                question.Answer(null);
+                lookup.SetResult(null);
                 return true;
             default:
                 return false;
@@ -118,22 +118,22 @@ internal sealed class ListOffsetsHandler(PartitionFinder partitions, Loop lookup
     /// Runs one lookup at a time and then requeues itself, so that a request with many partitions does not starve others. Owned by the
     /// lookup loop.
     /// </summary>
-    private sealed class LookupTask(Loop loop, Request request, Queue<OffsetQuestion> questions, ReadLimit limit, Action ended) : LoopTask
+    private sealed class LookupTask(Loop loop, Request request, Queue<ListOffsetsLookup> lookupSet, ReadLimit limit, Action onCompleted) : LoopTask
     {
         public override void Run()
         {
-            using (new WorkAside(request))
+            using (new BackgroundQuotaScope(request))
             {
-                questions.Dequeue().LookUp(limit);
+                lookupSet.Dequeue().LookUp(limit);
             }
 
-            if (questions.Count > 0)
+            if (lookupSet.Count > 0)
             {
                 loop.Post(this);
                 return;
             }
 
-            ended();
+            onCompleted();
         }
     }
 }

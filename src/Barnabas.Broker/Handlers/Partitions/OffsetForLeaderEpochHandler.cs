@@ -15,37 +15,37 @@ internal sealed class OffsetForLeaderEpochHandler(PartitionFinder partitions)
     {
         if (message.ReplicaId >= 0)
         {
-            request.ExemptNode();
+            request.ExemptIfBroker();
         }
 
         var response = new OffsetForLeaderEpochResponse();
         foreach (var topic in message.Topics)
         {
-            var answers = new OffsetForLeaderEpochResponse.OffsetForLeaderTopicResult { Topic = topic.Topic };
-            foreach (var asked in topic.Partitions)
+            var results = new OffsetForLeaderEpochResponse.OffsetForLeaderTopicResult { Topic = topic.Topic };
+            foreach (var requested in topic.Partitions)
             {
-                answers.Partitions.Add(Answer(topic.Topic, asked, message.ReplicaId == DebuggingId));
+                results.Partitions.Add(GetEpochEndOffset(topic.Topic, requested, message.ReplicaId == DebuggingId));
             }
 
-            response.Topics.Add(answers);
+            response.Topics.Add(results);
         }
 
         request.Complete(response);
     }
 
-    private OffsetForLeaderEpochResponse.EpochEndOffset Answer(
-        string topic, OffsetForLeaderEpochRequest.OffsetForLeaderPartition asked, bool isDebugging)
+    private OffsetForLeaderEpochResponse.EpochEndOffset GetEpochEndOffset(
+        string topic, OffsetForLeaderEpochRequest.OffsetForLeaderPartition requested, bool isDebugging)
     {
-        var answer = new OffsetForLeaderEpochResponse.EpochEndOffset { Partition = asked.Partition };
-        answer.ErrorCode = isDebugging
-            ? partitions.Find(topic, asked.Partition, asked.CurrentLeaderEpoch, out var replica)
-            : partitions.FindLeader(topic, asked.Partition, asked.CurrentLeaderEpoch, out replica);
-        if (answer.ErrorCode == ErrorCode.None)
+        var result = new OffsetForLeaderEpochResponse.EpochEndOffset { Partition = requested.Partition };
+        result.ErrorCode = isDebugging
+            ? partitions.Find(topic, requested.Partition, requested.CurrentLeaderEpoch, out var replica)
+            : partitions.FindLeader(topic, requested.Partition, requested.CurrentLeaderEpoch, out replica);
+        if (result.ErrorCode == ErrorCode.None)
         {
             var view = replica.View;
-            (answer.LeaderEpoch, answer.EndOffset) = view.Epochs.EndOffsetFor(asked.LeaderEpoch, view.LogEndOffset);
+            (result.LeaderEpoch, result.EndOffset) = view.Epochs.GetEndOffset(requested.LeaderEpoch, view.LogEndOffset);
         }
 
-        return answer;
+        return result;
     }
 }

@@ -22,7 +22,7 @@ internal sealed class PartitionFinder(ReplicaTable replicas, Func<MetadataImage>
     public const int AnyEpoch = -1;
 
     /// <summary>The replicas on this broker. Produce and Fetch check here first, and consult the metadata only on a miss.</summary>
-    public ReplicaTable Held => replicas;
+    public ReplicaTable LocalReplicas => replicas;
 
     /// <summary>Whether the topic exists in the metadata.</summary>
     public bool IsTopicKnown(string topic) => image().Topics.Find(topic) is not null;
@@ -40,33 +40,33 @@ internal sealed class PartitionFinder(ReplicaTable replicas, Func<MetadataImage>
     /// <summary>Like <see cref="FindLeader"/>, but also accepts a follower. Used by debugging tools.</summary>
     public ErrorCode Find(string topic, int partition, int leaderEpoch, out Replica replica)
     {
-        var held = replicas.Find(topic, partition);
-        replica = held!;
-        if (held is null)
+        var local = replicas.Find(topic, partition);
+        replica = local!;
+        if (local is null)
         {
-            return AbsenceOf(topic, partition);
+            return GetMissingReplicaError(topic, partition);
         }
 
         // Unlike in Fetch, any other negative epoch counts as stale.
         if (leaderEpoch < AnyEpoch)
         {
-            return held.Failure?.Error ?? ErrorCode.FencedLeaderEpoch;
+            return local.Failure?.Error ?? ErrorCode.FencedLeaderEpoch;
         }
 
-        var error = held.CheckLeader(leaderEpoch);
-        return error == ErrorCode.NotLeaderOrFollower && held.Failure is null ? ErrorCode.None : error;
+        var error = local.CheckLeader(leaderEpoch);
+        return error == ErrorCode.NotLeaderOrFollower && local.Failure is null ? ErrorCode.None : error;
     }
 
     /// <summary>Returns the name of a topic, or null if the ID is unknown.</summary>
-    public string? NameOf(Uuid topicId) => image().Topics.Find(topicId)?.Name;
+    public string? FindTopicName(Uuid topicId) => image().Topics.Find(topicId)?.Name;
 
     /// <summary>
     /// Returns the error for a partition that is not on this broker: UNKNOWN_TOPIC_ID without a name, NOT_LEADER_OR_FOLLOWER if the
     /// partition exists, and otherwise UNKNOWN_TOPIC_OR_PARTITION.
     /// </summary>
-    /// <param name="topic">The topic name, or null if <see cref="NameOf"/> could not resolve the ID.</param>
+    /// <param name="topic">The topic name, or null if <see cref="FindTopicName"/> could not resolve the ID.</param>
     /// <param name="partition">The partition index.</param>
-    public ErrorCode AbsenceOf(string? topic, int partition) =>
+    public ErrorCode GetMissingReplicaError(string? topic, int partition) =>
         topic is null ? ErrorCode.UnknownTopicId
         : image().Topics.Find(topic)?.Find(partition) is null ? ErrorCode.UnknownTopicOrPartition
         : ErrorCode.NotLeaderOrFollower;
@@ -82,10 +82,10 @@ internal sealed class PartitionFinder(ReplicaTable replicas, Func<MetadataImage>
     }
 
     /// <summary>Calls <see cref="NearestReplica.Find"/> with the latest metadata.</summary>
-    public int? NearestTo(in ConsumerPlace place, Replica replica, long offset) => NearestReplica.Find(place, replica, image(), offset);
+    public int? FindPreferredReadReplica(in ConsumerLocation location, Replica replica, long offset) => NearestReplica.Find(location, replica, image(), offset);
 
     /// <summary>Returns the unfenced followers of a partition that this broker leads.</summary>
-    public IEnumerable<int> OthersAlive(Replica replica)
+    public IEnumerable<int> GetLiveFollowers(Replica replica)
     {
         var metadata = image();
         return metadata.Topics.Find(replica.TopicId)?.Find(replica.Partition.Partition)?.Replicas
@@ -96,7 +96,7 @@ internal sealed class PartitionFinder(ReplicaTable replicas, Func<MetadataImage>
     /// <param name="topic">The topic name, or null for an unknown topic ID.</param>
     /// <param name="partition">The partition index.</param>
     /// <param name="listener">The client's listener, for which the leader's address is returned.</param>
-    public PartitionLeader? LeaderOf(string? topic, int partition, string listener)
+    public PartitionLeader? FindCurrentLeader(string? topic, int partition, string listener)
     {
         var metadata = image();
         if (topic is null || metadata.Topics.Find(topic)?.Find(partition) is not { } found)
@@ -105,6 +105,6 @@ internal sealed class PartitionFinder(ReplicaTable replicas, Func<MetadataImage>
         }
 
         var leader = metadata.Brokers.Find(found.Leader) is { IsFenced: false } broker ? broker : null;
-        return new PartitionLeader(found.Leader, found.LeaderEpoch, leader?.Endpoint(listener), leader?.Rack);
+        return new PartitionLeader(found.Leader, found.LeaderEpoch, leader?.FindEndpoint(listener), leader?.Rack);
     }
 }

@@ -19,7 +19,7 @@ internal static class SpecialOffsets
     public const long EarliestPendingUpload = -6;
 
     /// <summary>Returns the first ListOffsets version that supports a timestamp, or the maximum value for an unknown sentinel.</summary>
-    public static short FirstVersionOf(long timestamp) => timestamp switch
+    public static short GetFirstVersion(long timestamp) => timestamp switch
     {
         >= Earliest => 0,
         MaxTimestamp => 7,

@@ -20,24 +20,24 @@ internal sealed class WriteTxnMarkersHandler(PartitionFinder partitions, IClock 
     /// <inheritdoc/>
     protected override void Handle(Request request, WriteTxnMarkersRequest message)
     {
-        request.Exempt();
+        request.ExemptFromQuotas();
         var response = new WriteTxnMarkersResponse();
         var markers = new MarkerAppend<PartitionResult>(
-            (result, error) => result.ErrorCode = error, () => request.Complete(response), request.Applied);
+            (result, error) => result.ErrorCode = error, () => request.Complete(response), request.MarkApplied);
         var nowMs = clock.WallMs;
 
         // As in Kafka, the markers of one producer share a result, and the last marker of a partition determines its error.
         foreach (var producer in message.Markers.GroupBy(marker => marker.ProducerId))
         {
-            var answer = new WriteTxnMarkersResponse.WritableTxnMarkerResult { ProducerId = producer.Key };
+            var result = new WriteTxnMarkersResponse.WritableTxnMarkerResult { ProducerId = producer.Key };
             foreach (var marker in producer)
             {
-                Write(marker, answer, markers, nowMs);
+                Write(marker, result, markers, nowMs);
             }
 
-            if (answer.Topics.Count > 0)
+            if (result.Topics.Count > 0)
             {
-                response.Markers.Add(answer);
+                response.Markers.Add(result);
             }
         }
 
@@ -52,12 +52,12 @@ internal sealed class WriteTxnMarkersHandler(PartitionFinder partitions, IClock 
     {
         // Kafka fails to build a batch with negative values, and has no specific error code for that.
         var isWritable = marker is { ProducerId: >= 0, ProducerEpoch: >= 0, TransactionVersion: >= 0 };
-        var batch = isWritable ? Batch(marker, nowMs) : [];
+        var batch = isWritable ? CreateBatch(marker, nowMs) : [];
         foreach (var topic in marker.Topics)
         {
             foreach (var index in topic.PartitionIndexes)
             {
-                var result = ResultOf(answer, topic.Name, index);
+                var result = GetOrAddResult(answer, topic.Name, index);
                 var error = partitions.FindLeader(topic.Name, index, PartitionFinder.AnyEpoch, out var replica);
                 result.ErrorCode = error == ErrorCode.None && !isWritable ? ErrorCode.UnknownServerError : error;
                 if (result.ErrorCode == ErrorCode.None)
@@ -68,14 +68,14 @@ internal sealed class WriteTxnMarkersHandler(PartitionFinder partitions, IClock 
         }
     }
 
-    private static byte[] Batch(WriteTxnMarkersRequest.WritableTxnMarker marker, long nowMs)
+    private static byte[] CreateBatch(WriteTxnMarkersRequest.WritableTxnMarker marker, long nowMs)
     {
-        using var bytes = MarkerBatch.Make(
+        using var bytes = MarkerBatch.Create(
             marker.ProducerId, marker.ProducerEpoch, marker.TransactionResult, marker.CoordinatorEpoch, nowMs);
         return bytes.Written.ToArray();
     }
 
-    private static PartitionResult ResultOf(
+    private static PartitionResult GetOrAddResult(
         WriteTxnMarkersResponse.WritableTxnMarkerResult answer, string topic, int partition)
     {
         var topics = answer.Topics.Find(t => t.Name == topic);

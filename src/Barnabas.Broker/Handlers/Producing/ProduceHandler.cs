@@ -20,25 +20,25 @@ namespace Barnabas.Broker.Handlers.Producing;
 /// batches to the shards of their partitions.
 /// </summary>
 /// <param name="partitions">Resolves partitions.</param>
-/// <param name="slow">Loops on the background pool. Their number limits how many expensive requests are validated concurrently.</param>
+/// <param name="backgroundLoops">Loops on the background pool. Their number limits how many expensive requests are validated concurrently.</param>
 /// <param name="clock">Read once per request.</param>
 /// <param name="verifier">Verifies transactional batches with the coordinator.</param>
-/// <param name="opensCompressed">Returns whether <c>barnabas.produce.check</c> is currently <c>records</c>.</param>
+/// <param name="validatesCompressedRecords">Returns whether <c>barnabas.produce.check</c> is currently <c>records</c>.</param>
 /// <param name="traffic">The per-topic traffic counters, or null if metrics are disabled.</param>
 internal sealed class ProduceHandler(
-    PartitionFinder partitions, Loop[] slow, IClock clock, TransactionVerifier verifier, Func<bool> opensCompressed,
+    PartitionFinder partitions, Loop[] backgroundLoops, IClock clock, TransactionVerifier verifier, Func<bool> validatesCompressedRecords,
     BrokerTraffic? traffic = null) : IRequestHandler
 {
     /// <summary>The maximum estimated time to decompress one request's batches on an I/O loop, where it delays other connections.</summary>
-    private const int LoopUsMax = 1_000;
+    private const int MaxInlineUs = 1_000;
 
     /// <summary>
     /// The maximum decompressed size of a batch on an I/O loop. The fastest codec needs half a millisecond for this size.
     /// </summary>
-    private const int LoopOpenedBytesMax = 4 << 20;
+    private const int MaxInlineDecompressedBytes = 4 << 20;
 
-    private readonly WorkPool<ProduceWork> _pool = new(pool => new ProduceWork(pool, partitions, traffic));
-    private uint _nextSlow;
+    private readonly WorkPool<ProduceOperation> _pool = new(pool => new ProduceOperation(pool, partitions, traffic));
+    private uint _nextBackgroundLoop;
 
     /// <inheritdoc/>
     public ApiKey Key => ApiKey.Produce;
@@ -52,9 +52,9 @@ internal sealed class ProduceHandler(
         var work = _pool.Rent();
         work.Begin(request, view);
         Read(view, work);
-        if (!TryOpenHere(work))
+        if (!TryValidateInline(work))
         {
-            slow[Interlocked.Increment(ref _nextSlow) % (uint)slow.Length].Post(new SlowCheck(this, work));
+            backgroundLoops[Interlocked.Increment(ref _nextBackgroundLoop) % (uint)backgroundLoops.Length].Post(new BackgroundValidationTask(this, work));
             return;
         }
 
@@ -64,18 +64,18 @@ internal sealed class ProduceHandler(
     /// <summary>
     /// Validates the compressed batches on the current loop. Returns false if some are too expensive and remain to be validated.
     /// </summary>
-    private bool TryOpenHere(ProduceWork work)
+    private bool TryValidateInline(ProduceOperation work)
     {
-        var us = 0;
+        var estimatedUs = 0;
         foreach (var part in work.Parts)
         {
-            us += part.Work switch
+            estimatedUs += part.Work switch
             {
                 BatchWork.None => 0,
-                BatchWork.Open => BatchCheck.OpeningUs(part.Header),
-                _ => LoopUsMax,
+                BatchWork.Decompress => BatchCheck.EstimateDecompressionUs(part.Header),
+                _ => MaxInlineUs,
             };
-            if (us >= LoopUsMax)
+            if (estimatedUs >= MaxInlineUs)
             {
                 return false;
             }
@@ -83,7 +83,7 @@ internal sealed class ProduceHandler(
 
         foreach (var part in work.Parts)
         {
-            if (part.Work == BatchWork.Open && !TryOpen(part, NowMs, LoopOpenedBytesMax))
+            if (part.Work == BatchWork.Decompress && !TryDecompressAndValidate(part, NowMs, MaxInlineDecompressedBytes))
             {
                 return false;
             }
@@ -92,100 +92,100 @@ internal sealed class ProduceHandler(
         return true;
     }
 
-    private void Read(in ProduceRequestView view, ProduceWork work)
+    private void Read(in ProduceRequestView view, ProduceOperation work)
     {
         var nowMs = NowMs;
-        var refusalOfAcks = view.Acks is < -1 or > 1 ? ErrorCode.InvalidRequiredAcks : ErrorCode.None;
-        var transaction = new TransactionOfRequest(view, verifier);
-        var held = partitions.Held;
+        var acksError = view.Acks is < -1 or > 1 ? ErrorCode.InvalidRequiredAcks : ErrorCode.None;
+        var transaction = new ProduceTransactionState(view, verifier);
+        var localReplicas = partitions.LocalReplicas;
         var failure = ErrorCode.None;
         string? failureMessage = null;
-        var writer = WriterOf(work.Request);
+        var permissions = GetPermissions(work.Request);
         var cursor = view.Cursor();
         while (cursor.NextTopic())
         {
-            var known = view.Version >= ProduceWork.FirstVersionById
-                ? held.TryFind(cursor.TopicId, out var topic)
-                : held.TryFind(cursor.TopicName, out topic);
-            var isForbidden = writer is not null && (topic?.Name ?? work.TopicOf(cursor)) is { } name
-                && !writer.May(AccessOperation.Write, ResourceKind.Topic, name);
+            var known = view.Version >= ProduceOperation.FirstVersionById
+                ? localReplicas.TryFind(cursor.TopicId, out var topic)
+                : localReplicas.TryFind(cursor.TopicName, out topic);
+            var isDenied = permissions is not null && (topic?.Name ?? work.GetTopicName(cursor)) is { } name
+                && !permissions.Authorize(AccessOperation.Write, ResourceKind.Topic, name);
             while (cursor.NextPartition())
             {
                 var part = work.AddPart();
                 var records = work.Body.Slice(cursor.RecordsOffset, Math.Max(0, cursor.RecordsLength));
                 var frame = BatchFrame.Read(records, view.Version);
                 part.Replica = known ? topic!.Find(cursor.Partition) : null;
-                if (failure == ErrorCode.None && (frame.FailsRequest || IsStrayTransaction(frame, view, writer)))
+                if (failure == ErrorCode.None && (frame.FailsRequest || IsUnauthorizedTransaction(frame, view, permissions)))
                 {
                     failure = frame.FailsRequest ? frame.Error : ErrorCode.TransactionalIdAuthorizationFailed;
                     failureMessage = frame.Message;
                 }
 
-                var error = isForbidden ? ErrorCode.TopicAuthorizationFailed : PartRefusal(frame, part.Replica, work.TopicOf(part, cursor), cursor.Partition, refusalOfAcks);
+                var error = isDenied ? ErrorCode.TopicAuthorizationFailed : ValidatePartition(frame, part.Replica, work.GetTopicName(part, cursor), cursor.Partition, acksError);
                 if (error != ErrorCode.None)
                 {
-                    part.Refuse(error);
+                    part.Reject(error);
                     continue;
                 }
 
-                part.Batch = work.Piece(cursor.RecordsOffset, frame.SizeBytes);
+                part.Batch = work.GetBatchBytes(cursor.RecordsOffset, frame.SizeBytes);
                 if (frame.IsTransactional)
                 {
-                    part.Check = transaction.CheckOf(part.Batch.Span);
+                    part.Check = transaction.AddBatch(part.Batch.Span);
                 }
 
-                var rules = Rules(part.Replica!, nowMs);
-                Take(part, BatchCheck.Check(part.Batch.Span, rules), rules);
+                var rules = CreateRules(part.Replica!, nowMs);
+                ApplyResult(part, BatchCheck.Check(part.Batch.Span, rules), rules);
             }
         }
 
-        if (failure == ErrorCode.None && transaction.HasSeveralProducers)
+        if (failure == ErrorCode.None && transaction.HasMultipleProducers)
         {
             failure = ErrorCode.InvalidProducerIdMapping;
-            failureMessage = TransactionOfRequest.SeveralProducers;
+            failureMessage = ProduceTransactionState.MultipleProducersMessage;
         }
 
-        if (failure == ErrorCode.None && transaction.IsChecked)
+        if (failure == ErrorCode.None && transaction.NeedsVerification)
         {
-            work.MayAsk(verifier);
+            work.EnableVerification(verifier);
         }
 
         if (failure != ErrorCode.None)
         {
             foreach (var part in work.Parts)
             {
-                part.Refuse(failure, failureMessage);
+                part.Reject(failure, failureMessage);
             }
         }
     }
 
     // The checks are in Kafka's order, which determines the error code if several fail. The replica repeats the leadership check, because
     // the leader may change before the append.
-    private ErrorCode PartRefusal(in BatchFrame frame, Replica? replica, string? topic, int partition, ErrorCode refusalOfAcks)
+    private ErrorCode ValidatePartition(in BatchFrame frame, Replica? replica, string? topic, int partition, ErrorCode acksError)
     {
-        var absence = replica is null ? partitions.AbsenceOf(topic, partition) : ErrorCode.None;
-        if (absence is ErrorCode.UnknownTopicId or ErrorCode.UnknownTopicOrPartition)
+        var missingReplicaError = replica is null ? partitions.GetMissingReplicaError(topic, partition) : ErrorCode.None;
+        if (missingReplicaError is ErrorCode.UnknownTopicId or ErrorCode.UnknownTopicOrPartition)
         {
-            return absence;
+            return missingReplicaError;
         }
 
-        if (frame.Error != ErrorCode.None || refusalOfAcks != ErrorCode.None)
+        if (frame.Error != ErrorCode.None || acksError != ErrorCode.None)
         {
-            return frame.Error != ErrorCode.None ? frame.Error : refusalOfAcks;
+            return frame.Error != ErrorCode.None ? frame.Error : acksError;
         }
 
         // Coordinators can replay only the records that they wrote, so clients may not produce to internal topics.
-        return TopicNames.IsInternal(topic!) ? ErrorCode.InvalidTopicException : replica?.CheckLeader(-1) ?? absence;
+        return TopicNames.IsInternal(topic!) ? ErrorCode.InvalidTopicException : replica?.CheckLeader(-1) ?? missingReplicaError;
     }
 
     // A transactional batch fails the whole request if the request has no transactional ID, or one that the client may not use.
-    private static bool IsStrayTransaction(in BatchFrame frame, in ProduceRequestView view, Permissions? writer) =>
-        frame.IsTransactional && (!view.HasTransactionalId || writer?.May(
+    private static bool IsUnauthorizedTransaction(in BatchFrame frame, in ProduceRequestView view, Permissions? permissions) =>
+        frame.IsTransactional && (!view.HasTransactionalId || permissions?.Authorize(
             AccessOperation.Write, ResourceKind.TransactionalId, Encoding.UTF8.GetString(view.TransactionalId)) == false);
 
-    private static Permissions? WriterOf(Request request) => request.Connection.Listener.Handlers.Authorizer?.PermissionsOf(request);
+    private static Permissions? GetPermissions(Request request) => request.Connection.Listener.Handlers.Authorizer?.GetPermissions(request);
 
-    private BatchRules Rules(Replica replica, long nowMs)
+    private BatchRules CreateRules(Replica replica, long nowMs)
     {
         var config = replica.State.Config;
         return new BatchRules
@@ -197,21 +197,21 @@ internal sealed class ProduceHandler(
             TimestampBeforeMaxMs = config.TimestampBeforeMaxMs,
             TimestampAfterMaxMs = config.TimestampAfterMaxMs,
             KeysRequired = (config.Cleanup & Log.CleanupPolicy.Compact) != 0,
-            BatchBytesMax = config.MaxMessageBytes,
-            OpenedRecordBytesMax = config.MaxDecompressedMessageBytes,
+            MaxBatchBytes = config.MaxMessageBytes,
+            MaxDecompressedRecordBytes = config.MaxDecompressedMessageBytes,
             StoredCompression = config.StoredCompression,
             StoredCompressionLevel = config.StoredCompressionLevel,
-            OpensCompressed = opensCompressed(),
+            ValidatesCompressedRecords = validatesCompressedRecords(),
         };
     }
 
-    private static void Take(PartitionAppend part, in BatchVerdict verdict, in BatchRules rules)
+    private static void ApplyResult(PartitionAppend part, in BatchCheckResult result, in BatchRules rules)
     {
-        if (verdict.Error != ErrorCode.None)
+        if (result.Error != ErrorCode.None)
         {
-            part.Refuse(verdict.Error, verdict.Message);
-            part.RecordErrors = verdict.RecordErrors;
-            if (verdict.Error is not (ErrorCode.CorruptMessage or ErrorCode.MessageTooLarge))
+            part.Reject(result.Error, result.Message);
+            part.RecordErrors = result.RecordErrors;
+            if (result.Error is not (ErrorCode.CorruptMessage or ErrorCode.MessageTooLarge))
             {
                 // Kafka returns the log start offset when it rejects records, but not when it rejects a batch without reading its records.
                 part.LogStartOffset = part.Replica!.View.LogStartOffset;
@@ -220,55 +220,55 @@ internal sealed class ProduceHandler(
             return;
         }
 
-        part.Header = verdict.Header;
-        part.Work = verdict.Work;
-        if (verdict.Work == BatchWork.None)
+        part.Header = result.Header;
+        part.Work = result.Work;
+        if (result.Work == BatchWork.None)
         {
-            part.Header = verdict.Stamp(part.Batch.Span, rules);
+            part.Header = result.Stamp(part.Batch.Span, rules);
         }
     }
 
-    private bool TryOpen(PartitionAppend part, long nowMs, int openedBytesMax)
+    private bool TryDecompressAndValidate(PartitionAppend part, long nowMs, int maxDecompressedBytes)
     {
-        var rules = Rules(part.Replica!, nowMs);
-        if (!BatchCheck.TryOpen(part.Batch.Span, part.Header, rules, openedBytesMax, out var verdict))
+        var rules = CreateRules(part.Replica!, nowMs);
+        if (!BatchCheck.TryCheckCompressed(part.Batch.Span, part.Header, rules, maxDecompressedBytes, out var result))
         {
             return false;
         }
 
         part.Work = BatchWork.None;
-        Take(part, verdict, rules);
+        ApplyResult(part, result, rules);
         return true;
     }
 
-    private void Open(PartitionAppend part, long nowMs)
+    private void ValidateOrRewrite(PartitionAppend part, long nowMs)
     {
-        var rules = Rules(part.Replica!, nowMs);
-        var isOpened = part.Work == BatchWork.Open;
+        var rules = CreateRules(part.Replica!, nowMs);
+        var needsValidationOnly = part.Work == BatchWork.Decompress;
         part.Work = BatchWork.None;
-        if (isOpened)
+        if (needsValidationOnly)
         {
-            Take(part, BatchCheck.Open(part.Batch.Span, part.Header, rules), rules);
+            ApplyResult(part, BatchCheck.CheckCompressed(part.Batch.Span, part.Header, rules), rules);
             return;
         }
 
         using var output = new Base.Bytes.ByteWriter(part.Batch.Length + 4096);
-        var verdict = BatchRewriter.Rewrite(part.Batch.Span, part.Header, rules, output);
-        if (verdict.Error != ErrorCode.None)
+        var result = BatchRewriter.Rewrite(part.Batch.Span, part.Header, rules, output);
+        if (result.Error != ErrorCode.None)
         {
-            Take(part, verdict, rules);
+            ApplyResult(part, result, rules);
             return;
         }
 
-        part.OwnBatch(output.Written);
-        part.Header = verdict.Header;
+        part.ReplaceBatch(output.Written);
+        part.Header = result.Header;
     }
 
     /// <summary>
     /// Decompresses and validates the batches of one request on the background pool, then resumes the request. Owned by the pool until it
     /// has run.
     /// </summary>
-    private sealed class SlowCheck(ProduceHandler handler, ProduceWork work) : LoopTask
+    private sealed class BackgroundValidationTask(ProduceHandler handler, ProduceOperation work) : LoopTask
     {
         public override void Run()
         {
@@ -277,8 +277,8 @@ internal sealed class ProduceHandler(
             {
                 if (part.Error == ErrorCode.None && part.Work != BatchWork.None)
                 {
-                    using var aside = new WorkAside(work.Request);
-                    handler.Open(part, nowMs);
+                    using var aside = new BackgroundQuotaScope(work.Request);
+                    handler.ValidateOrRewrite(part, nowMs);
                 }
             }
 

@@ -15,65 +15,65 @@ internal sealed class TransactionVerifier(
     Action<string, AddPartitionsOperation> submit, Func<bool> isEnabled, int waitMs)
 {
     /// <summary>The first Produce versions that add partitions implicitly, and that support TRANSACTION_ABORTABLE.</summary>
-    private const short FirstProduceThatJoins = 12, FirstProduceWithAbortable = 11;
+    private const short FirstProduceWithImplicitAdd = 12, FirstProduceWithAbortable = 11;
 
     /// <summary>The corresponding versions of TxnOffsetCommit.</summary>
-    private const short FirstCommitThatJoins = 5, FirstCommitWithAbortable = 4;
+    private const short FirstCommitWithImplicitAdd = 5, FirstCommitWithAbortable = 4;
 
     /// <summary>Whether this Produce version needs the coordinator. Adding partitions implicitly cannot be disabled.</summary>
-    public bool Wants(short produceVersion) => produceVersion >= FirstProduceThatJoins || isEnabled();
+    public bool IsRequired(short produceVersion) => produceVersion >= FirstProduceWithImplicitAdd || isEnabled();
 
     /// <summary>Whether this TxnOffsetCommit version needs the coordinator.</summary>
-    public bool WantsForOffsets(short commitVersion) => commitVersion >= FirstCommitThatJoins || isEnabled();
+    public bool IsRequiredForOffsets(short commitVersion) => commitVersion >= FirstCommitWithImplicitAdd || isEnabled();
 
     /// <summary>Verifies the partitions of a Produce request. The callback runs on any thread.</summary>
-    public void Ask(string transactionalId, Asker asker, short version, Action<Func<TopicPartition, Verdict>> answer) =>
-        Ask(transactionalId, asker, version >= FirstProduceThatJoins, added => answer(
-            at => VerdictOf(added.Of(at), version >= FirstProduceWithAbortable)));
+    public void Verify(string transactionalId, TransactionVerificationQuery query, short version, Action<Func<TopicPartition, TransactionVerificationResult>> callback) =>
+        Verify(transactionalId, query, version >= FirstProduceWithImplicitAdd, added => callback(
+            partition => CreateResult(added.GetError(partition), version >= FirstProduceWithAbortable)));
 
     /// <summary>Verifies the offsets partition of a TxnOffsetCommit request. The callback runs on any thread.</summary>
-    public void AskForOffsets(string transactionalId, Asker asker, short version, Action<ErrorCode> answer) =>
-        Ask(transactionalId, asker, version >= FirstCommitThatJoins, added => answer(
-            CodeOf(added.Of(asker.Partitions[0]), version >= FirstCommitWithAbortable)));
+    public void VerifyOffsets(string transactionalId, TransactionVerificationQuery query, short version, Action<ErrorCode> callback) =>
+        Verify(transactionalId, query, version >= FirstCommitWithImplicitAdd, added => callback(
+            MapError(added.GetError(query.Partitions[0]), version >= FirstCommitWithAbortable)));
 
-    private void Ask(string transactionalId, Asker asker, bool joins, Action<AddedPartitions> answer)
+    private void Verify(string transactionalId, TransactionVerificationQuery query, bool addsPartitions, Action<AddedPartitions> callback)
     {
-        var question = new AddPartitions(transactionalId, asker.ProducerId, asker.Epoch, asker.Partitions)
+        var request = new AddPartitions(transactionalId, query.ProducerId, query.Epoch, query.Partitions)
         {
-            ClientVersion = joins ? (short)2 : (short)0,
-            VerifyOnly = !joins,
+            ClientVersion = addsPartitions ? (short)2 : (short)0,
+            VerifyOnly = !addsPartitions,
             WaitMs = waitMs,
         };
-        submit(transactionalId, new AddPartitionsOperation(question, answer));
+        submit(transactionalId, new AddPartitionsOperation(request, callback));
     }
 
-    private static ErrorCode CodeOf(ErrorCode error, bool knowsAbortable) => error switch
+    private static ErrorCode MapError(ErrorCode error, bool supportsAbortable) => error switch
     {
         // Producers do not expect PRODUCER_FENCED in these responses.
         ErrorCode.ProducerFenced => ErrorCode.InvalidProducerEpoch,
-        ErrorCode.TransactionAbortable when !knowsAbortable => ErrorCode.InvalidTxnState,
+        ErrorCode.TransactionAbortable when !supportsAbortable => ErrorCode.InvalidTxnState,
         _ => error,
     };
 
-    private static Verdict VerdictOf(ErrorCode error, bool knowsAbortable)
+    private static TransactionVerificationResult CreateResult(ErrorCode error, bool supportsAbortable)
     {
-        var code = CodeOf(error, knowsAbortable);
+        var code = MapError(error, supportsAbortable);
         return code switch
         {
-            ErrorCode.InvalidTxnState => new Verdict(code, "Partition was not added to the transaction"),
+            ErrorCode.InvalidTxnState => new TransactionVerificationResult(code, "Partition was not added to the transaction"),
 
             // Kafka returns NOT_ENOUGH_REPLICAS, because every client retries it without refreshing its metadata.
             ErrorCode.ConcurrentTransactions or ErrorCode.CoordinatorLoadInProgress or ErrorCode.CoordinatorNotAvailable
-                or ErrorCode.NotCoordinator => new Verdict(
+                or ErrorCode.NotCoordinator => new TransactionVerificationResult(
                     ErrorCode.NotEnoughReplicas,
                     $"Unable to verify the partition has been added to the transaction. Underlying error: {code.ProtocolName()}"),
-            _ => new Verdict(code, null),
+            _ => new TransactionVerificationResult(code, null),
         };
     }
 
     /// <summary>A producer and the partitions that it writes to. Immutable.</summary>
-    public sealed record Asker(long ProducerId, short Epoch, IReadOnlyList<TopicPartition> Partitions);
+    public sealed record TransactionVerificationQuery(long ProducerId, short Epoch, IReadOnlyList<TopicPartition> Partitions);
 
     /// <summary>The verification result for one partition of a Produce request. Immutable.</summary>
-    public readonly record struct Verdict(ErrorCode Error, string? Message);
+    public readonly record struct TransactionVerificationResult(ErrorCode Error, string? Message);
 }

@@ -9,6 +9,6 @@ internal sealed class AddRaftVoterHandler(AdminContext context)
     : ControllerHandler<AddRaftVoterRequest, AddRaftVoterResponse>(context, ApiKey.AddRaftVoter)
 {
     /// <inheritdoc/>
-    protected override AddRaftVoterResponse Failed(AddRaftVoterRequest request, ErrorCode error) =>
+    protected override AddRaftVoterResponse CreateErrorResponse(AddRaftVoterRequest request, ErrorCode error) =>
         new() { ErrorCode = error == ErrorCode.NotController ? ErrorCode.NotLeaderOrFollower : error, ErrorMessage = "" };
 }

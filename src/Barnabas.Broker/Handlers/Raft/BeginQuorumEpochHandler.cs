@@ -23,27 +23,27 @@ internal sealed class BeginQuorumEpochHandler(QuorumDriver quorum, string cluste
             return;
         }
 
-        if (message.Topics is not [{ TopicName: TopicNames.ClusterMetadata, Partitions: [{ PartitionIndex: 0 } said] }])
+        if (message.Topics is not [{ TopicName: TopicNames.ClusterMetadata, Partitions: [{ PartitionIndex: 0 } partition] }])
         {
             request.Complete(new BeginQuorumEpochResponse { ErrorCode = ErrorCode.InvalidRequest });
             return;
         }
 
         // This node always connects through its first controller listener, regardless of the listener on which the request arrived.
-        if ((message.LeaderEndpoints.Find(at => at.Name == quorum.Listener) ?? message.LeaderEndpoints.FirstOrDefault()) is { } place)
+        if ((message.LeaderEndpoints.Find(candidate => candidate.Name == quorum.Listener) ?? message.LeaderEndpoints.FirstOrDefault()) is { } endpoint)
         {
-            quorum.LeaderIsAt(said.LeaderId, new HostAndPort(place.Host, place.Port));
+            quorum.SetLeaderAddress(partition.LeaderId, new HostAndPort(endpoint.Host, endpoint.Port));
         }
 
-        var begin = new LeaderBegins(said.LeaderEpoch, new ReplicaKey(said.LeaderId, Uuid.Zero));
-        quorum.Take(begin, new ReplicaKey(message.VoterId, said.VoterDirectoryId), reply =>
+        var begin = new BeginEpochMessage(partition.LeaderEpoch, new ReplicaKey(partition.LeaderId, Uuid.Zero));
+        quorum.Receive(begin, new ReplicaKey(message.VoterId, partition.VoterDirectoryId), reply =>
         {
-            var answer = new BeginQuorumEpochResponse.PartitionData
+            var result = new BeginQuorumEpochResponse.PartitionData
             {
                 ErrorCode = reply.Error, LeaderId = reply.LeaderId, LeaderEpoch = reply.Epoch,
             };
-            var response = new BeginQuorumEpochResponse { Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [answer] }] };
-            if (request.ApiVersion >= 1 && quorum.EndpointOf(reply.LeaderId, request.Connection.Listener.Name) is { } leader)
+            var response = new BeginQuorumEpochResponse { Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [result] }] };
+            if (request.ApiVersion >= 1 && quorum.FindEndpoint(reply.LeaderId, request.Connection.Listener.Name) is { } leader)
             {
                 response.NodeEndpoints.Add(new() { NodeId = reply.LeaderId, Host = leader.Host, Port = leader.Port });
             }

@@ -22,23 +22,23 @@ internal sealed class EndQuorumEpochHandler(QuorumDriver quorum, string clusterI
             return;
         }
 
-        if (message.Topics is not [{ TopicName: TopicNames.ClusterMetadata, Partitions: [{ PartitionIndex: 0 } said] }])
+        if (message.Topics is not [{ TopicName: TopicNames.ClusterMetadata, Partitions: [{ PartitionIndex: 0 } partition] }])
         {
             request.Complete(new EndQuorumEpochResponse { ErrorCode = ErrorCode.InvalidRequest });
             return;
         }
 
-        var end = new LeaderEnds(said.LeaderEpoch, new ReplicaKey(said.LeaderId, Uuid.Zero), request.ApiVersion >= 1
-            ? [.. said.PreferredCandidates.Select(candidate => new ReplicaKey(candidate.CandidateId, candidate.CandidateDirectoryId))]
-            : [.. said.PreferredSuccessors.Select(id => new ReplicaKey(id, Uuid.Zero))]);
-        quorum.Take(end, new ReplicaKey(-1, Uuid.Zero), reply =>
+        var end = new EndEpochMessage(partition.LeaderEpoch, new ReplicaKey(partition.LeaderId, Uuid.Zero), request.ApiVersion >= 1
+            ? [.. partition.PreferredCandidates.Select(candidate => new ReplicaKey(candidate.CandidateId, candidate.CandidateDirectoryId))]
+            : [.. partition.PreferredSuccessors.Select(id => new ReplicaKey(id, Uuid.Zero))]);
+        quorum.Receive(end, new ReplicaKey(-1, Uuid.Zero), reply =>
         {
-            var answer = new EndQuorumEpochResponse.PartitionData
+            var result = new EndQuorumEpochResponse.PartitionData
             {
                 ErrorCode = reply.Error, LeaderId = reply.LeaderId, LeaderEpoch = reply.Epoch,
             };
-            var response = new EndQuorumEpochResponse { Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [answer] }] };
-            if (request.ApiVersion >= 1 && quorum.EndpointOf(reply.LeaderId, request.Connection.Listener.Name) is { } leader)
+            var response = new EndQuorumEpochResponse { Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [result] }] };
+            if (request.ApiVersion >= 1 && quorum.FindEndpoint(reply.LeaderId, request.Connection.Listener.Name) is { } leader)
             {
                 response.NodeEndpoints.Add(new() { NodeId = reply.LeaderId, Host = leader.Host, Port = leader.Port });
             }

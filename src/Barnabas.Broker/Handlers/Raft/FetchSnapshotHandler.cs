@@ -14,7 +14,7 @@ namespace Barnabas.Broker.Handlers.Raft;
 internal sealed class FetchSnapshotHandler(QuorumDriver quorum, string clusterId)
     : MessageHandler<FetchSnapshotRequest>(ApiKey.FetchSnapshot)
 {
-    private const int BytesMax = 8 << 20;
+    private const int MaxChunkBytes = 8 << 20;
 
     /// <inheritdoc/>
     protected override void Handle(Request request, FetchSnapshotRequest message)
@@ -25,33 +25,33 @@ internal sealed class FetchSnapshotHandler(QuorumDriver quorum, string clusterId
             return;
         }
 
-        if (message.Topics is not [{ Partitions: [var asked] } topic])
+        if (message.Topics is not [{ Partitions: [var requested] } topic])
         {
             request.Complete(new FetchSnapshotResponse { ErrorCode = ErrorCode.InvalidRequest });
             return;
         }
 
-        var isMetadata = topic.Name == TopicNames.ClusterMetadata && asked.Partition == 0;
+        var isMetadata = topic.Name == TopicNames.ClusterMetadata && requested.Partition == 0;
         var listener = request.Connection.Listener.Name;
-        quorum.Reading.Post(new ActionTask(() =>
+        quorum.ReadLoop.Post(new ActionTask(() =>
         {
             var status = quorum.Status;
-            var piece = new FetchSnapshotResponse.PartitionSnapshot
+            var chunk = new FetchSnapshotResponse.PartitionSnapshot
             {
-                Index = asked.Partition,
-                SnapshotId = new() { EndOffset = asked.SnapshotId.EndOffset, Epoch = asked.SnapshotId.Epoch },
+                Index = requested.Partition,
+                SnapshotId = new() { EndOffset = requested.SnapshotId.EndOffset, Epoch = requested.SnapshotId.Epoch },
                 CurrentLeader = new() { LeaderId = status.LeaderId, LeaderEpoch = status.LeaderEpoch },
-                Position = asked.Position,
+                Position = requested.Position,
                 UnalignedRecords = Array.Empty<byte>(),
             };
-            piece.ErrorCode = !isMetadata ? ErrorCode.UnknownTopicOrPartition : status.CheckLeads(asked.CurrentLeaderEpoch);
-            if (piece.ErrorCode == ErrorCode.None)
+            chunk.ErrorCode = !isMetadata ? ErrorCode.UnknownTopicOrPartition : status.CheckLeader(requested.CurrentLeaderEpoch);
+            if (chunk.ErrorCode == ErrorCode.None)
             {
-                Read(piece, Math.Clamp(message.MaxBytes, 0, BytesMax));
+                Read(chunk, Math.Clamp(message.MaxBytes, 0, MaxChunkBytes));
             }
 
-            var response = new FetchSnapshotResponse { Topics = [new() { Name = topic.Name, Partitions = [piece] }] };
-            if (request.ApiVersion >= 1 && status.LeaderOn(listener) is { } leader)
+            var response = new FetchSnapshotResponse { Topics = [new() { Name = topic.Name, Partitions = [chunk] }] };
+            if (request.ApiVersion >= 1 && status.FindLeaderEndpoint(listener) is { } leader)
             {
                 response.NodeEndpoints.Add(new() { NodeId = status.LeaderId, Host = leader.Host, Port = leader.Port });
             }
@@ -60,30 +60,30 @@ internal sealed class FetchSnapshotHandler(QuorumDriver quorum, string clusterId
         }));
     }
 
-    private void Read(FetchSnapshotResponse.PartitionSnapshot piece, int bytesMax)
+    private void Read(FetchSnapshotResponse.PartitionSnapshot chunk, int maxBytes)
     {
         try
         {
-            using var file = quorum.Node.Replica.Snapshots.Open(new SnapshotId(piece.SnapshotId.EndOffset, piece.SnapshotId.Epoch));
+            using var file = quorum.Node.Replica.Snapshots.Open(new SnapshotId(chunk.SnapshotId.EndOffset, chunk.SnapshotId.Epoch));
             if (file is null)
             {
-                piece.ErrorCode = ErrorCode.SnapshotNotFound;
+                chunk.ErrorCode = ErrorCode.SnapshotNotFound;
             }
-            else if (piece.Position < 0 || piece.Position >= file.Length)
+            else if (chunk.Position < 0 || chunk.Position >= file.Length)
             {
-                piece.ErrorCode = ErrorCode.PositionOutOfRange;
+                chunk.ErrorCode = ErrorCode.PositionOutOfRange;
             }
             else
             {
-                var bytes = new byte[Math.Min(bytesMax, file.Length - piece.Position)];
-                piece.Size = file.Length;
-                piece.UnalignedRecords = bytes[..file.Read(bytes, piece.Position)];
+                var bytes = new byte[Math.Min(maxBytes, file.Length - chunk.Position)];
+                chunk.Size = file.Length;
+                chunk.UnalignedRecords = bytes[..file.Read(bytes, chunk.Position)];
             }
         }
         catch (IOException)
         {
             // A newer snapshot may have just replaced the file.
-            piece.ErrorCode = ErrorCode.SnapshotNotFound;
+            chunk.ErrorCode = ErrorCode.SnapshotNotFound;
         }
     }
 }

@@ -12,7 +12,7 @@ namespace Barnabas.Broker.Handlers.Raft;
 /// <param name="clusterId">The cluster ID of this node.</param>
 internal sealed class QuorumFetchHandler(QuorumDriver quorum, string clusterId) : MessageHandler<FetchRequest>(ApiKey.Fetch)
 {
-    private const int BytesMax = 8 << 20;
+    private const int MaxResponseBytes = 8 << 20;
 
     /// <inheritdoc/>
     protected override void Handle(Request request, FetchRequest message)
@@ -24,7 +24,7 @@ internal sealed class QuorumFetchHandler(QuorumDriver quorum, string clusterId) 
         }
 
         // Only the metadata topic exists here. As in Kafka, it must be identified by ID, which requires version 13.
-        if (message.Topics is not [{ Partitions: [{ Partition: 0 } asked] } topic] || topic.TopicId != TopicNames.ClusterMetadataId)
+        if (message.Topics is not [{ Partitions: [{ Partition: 0 } requested] } topic] || topic.TopicId != TopicNames.ClusterMetadataId)
         {
             request.Complete(new FetchResponse { ErrorCode = ErrorCode.InvalidRequest });
             return;
@@ -33,65 +33,65 @@ internal sealed class QuorumFetchHandler(QuorumDriver quorum, string clusterId) 
         var nodeId = request.ApiVersion >= 15 ? message.ReplicaState.ReplicaId : message.ReplicaId;
         if (nodeId >= 0)
         {
-            request.Connection.WhenLost ??= () => quorum.Disconnected(nodeId);
+            request.Connection.OnDisconnected ??= () => quorum.OnFetcherDisconnected(nodeId);
         }
 
-        var parked = new Parked(quorum);
-        var mayWait = request.TryPark(parked) && !request.IsHurried;
-        parked.Call = new LogFetchCall
+        var parked = new ParkedMetadataFetch(quorum);
+        var mayWait = request.TryPark(parked) && !request.IsShuttingDown;
+        parked.Call = new MetadataFetchCall
         {
-            From = new ReplicaKey(nodeId, asked.ReplicaDirectoryId),
-            Asked = new LogFetch(asked.CurrentLeaderEpoch, asked.FetchOffset, asked.LastFetchedEpoch),
-            HighWatermark = asked.HighWatermark,
+            From = new ReplicaKey(nodeId, requested.ReplicaDirectoryId),
+            Request = new LogFetch(requested.CurrentLeaderEpoch, requested.FetchOffset, requested.LastFetchedEpoch),
+            HighWatermark = requested.HighWatermark,
             MaxWaitMs = mayWait ? message.MaxWaitMs : Math.Min(0, message.MaxWaitMs),
-            BytesMax = Math.Clamp(message.MaxBytes, 0, BytesMax),
-            Done = answer =>
+            MaxBytes = Math.Clamp(message.MaxBytes, 0, MaxResponseBytes),
+            Done = result =>
             {
                 request.Unpark();
-                request.Complete(Response(request, answer));
+                request.Complete(CreateResponse(request, result));
             },
         };
-        request.Applied();
-        quorum.Fetches.Ask(parked.Call);
+        request.MarkApplied();
+        quorum.Fetches.Submit(parked.Call);
     }
 
-    private static FetchResponse Response(Request request, LogFetchAnswer answer)
+    private static FetchResponse CreateResponse(Request request, MetadataFetchResult result)
     {
         var partition = new FetchResponse.PartitionData
         {
-            ErrorCode = answer.Error,
-            HighWatermark = answer.Error == ErrorCode.None ? answer.Status.HighWatermark : -1,
-            LogStartOffset = answer.Log.LogStartOffset,
-            CurrentLeader = new() { LeaderId = answer.Status.LeaderId, LeaderEpoch = answer.Status.LeaderEpoch },
+            ErrorCode = result.Error,
+            HighWatermark = result.Error == ErrorCode.None ? result.Status.HighWatermark : -1,
+            LogStartOffset = result.Log.LogStartOffset,
+            CurrentLeader = new() { LeaderId = result.Status.LeaderId, LeaderEpoch = result.Status.LeaderEpoch },
             AbortedTransactions = [],
-            Records = answer.Records,
+            Records = result.Records,
         };
-        if (answer.Verdict.Diverging is { } end)
+        if (result.Validation.Diverging is { } end)
         {
             partition.DivergingEpoch = new() { Epoch = end.Epoch, EndOffset = end.StartOffset };
         }
 
-        if (answer.Verdict.Snapshot is { } snapshot)
+        if (result.Validation.Snapshot is { } snapshot)
         {
             partition.SnapshotId = new() { EndOffset = snapshot.EndOffset, Epoch = snapshot.Epoch };
         }
 
         var response = new FetchResponse { Responses = [new() { TopicId = TopicNames.ClusterMetadataId, Partitions = [partition] }] };
-        if (request.ApiVersion >= 16 && answer.Status.LeaderOn(request.Connection.Listener.Name) is { } leader)
+        if (request.ApiVersion >= 16 && result.Status.FindLeaderEndpoint(request.Connection.Listener.Name) is { } leader)
         {
-            response.NodeEndpoints.Add(new() { NodeId = answer.Status.LeaderId, Host = leader.Host, Port = leader.Port });
+            response.NodeEndpoints.Add(new() { NodeId = result.Status.LeaderId, Host = leader.Host, Port = leader.Port });
         }
 
         return response;
     }
 
     /// <summary>Completes a parked fetch when its connection closes or the node shuts down. Safe for any thread.</summary>
-    private sealed class Parked(QuorumDriver quorum) : ICancelListener
+    private sealed class ParkedMetadataFetch(QuorumDriver quorum) : ICancelListener
     {
-        public LogFetchCall Call { get; set; } = null!;
+        public MetadataFetchCall Call { get; set; } = null!;
 
-        public void Cancelled(Request request) => quorum.Fetches.Hurry(Call);
+        public void OnCanceled(Request request) => quorum.Fetches.CompleteNow(Call);
 
-        public void Hurried(Request request) => quorum.Fetches.Hurry(Call);
+        public void OnShutdown(Request request) => quorum.Fetches.CompleteNow(Call);
     }
 }

@@ -9,6 +9,6 @@ internal sealed class RemoveRaftVoterHandler(AdminContext context)
     : ControllerHandler<RemoveRaftVoterRequest, RemoveRaftVoterResponse>(context, ApiKey.RemoveRaftVoter)
 {
     /// <inheritdoc/>
-    protected override RemoveRaftVoterResponse Failed(RemoveRaftVoterRequest request, ErrorCode error) =>
+    protected override RemoveRaftVoterResponse CreateErrorResponse(RemoveRaftVoterRequest request, ErrorCode error) =>
         new() { ErrorCode = error == ErrorCode.NotController ? ErrorCode.NotLeaderOrFollower : error, ErrorMessage = "" };
 }

@@ -10,6 +10,6 @@ internal sealed class UpdateRaftVoterHandler(AdminContext context)
     : ControllerHandler<UpdateRaftVoterRequest, UpdateRaftVoterResponse>(context, ApiKey.UpdateRaftVoter)
 {
     /// <inheritdoc/>
-    protected override UpdateRaftVoterResponse Failed(UpdateRaftVoterRequest request, ErrorCode error) => VoterRequests.UpdateResponse(
+    protected override UpdateRaftVoterResponse CreateErrorResponse(UpdateRaftVoterRequest request, ErrorCode error) => VoterRequests.CreateUpdateResponse(
         error == ErrorCode.NotController ? ErrorCode.NotLeaderOrFollower : error, Context.Quorum.Status, Context.Quorum.Listener);
 }

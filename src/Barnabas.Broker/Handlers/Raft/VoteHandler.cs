@@ -21,22 +21,22 @@ internal sealed class VoteHandler(QuorumDriver quorum, string clusterId) : Messa
             return;
         }
 
-        if (message.Topics is not [{ TopicName: TopicNames.ClusterMetadata, Partitions: [{ PartitionIndex: 0 } asked] }])
+        if (message.Topics is not [{ TopicName: TopicNames.ClusterMetadata, Partitions: [{ PartitionIndex: 0 } requested] }])
         {
             request.Complete(new VoteResponse { ErrorCode = ErrorCode.InvalidRequest });
             return;
         }
 
-        var wish = new VoteWish(
-            asked.ReplicaEpoch, new ReplicaKey(asked.ReplicaId, asked.ReplicaDirectoryId), asked.LastOffsetEpoch, asked.LastOffset, asked.PreVote);
-        quorum.Take(wish, new ReplicaKey(message.VoterId, asked.VoterDirectoryId), reply =>
+        var candidacy = new VoteMessage(
+            requested.ReplicaEpoch, new ReplicaKey(requested.ReplicaId, requested.ReplicaDirectoryId), requested.LastOffsetEpoch, requested.LastOffset, requested.PreVote);
+        quorum.Receive(candidacy, new ReplicaKey(message.VoterId, requested.VoterDirectoryId), reply =>
         {
-            var answer = new VoteResponse.PartitionData
+            var result = new VoteResponse.PartitionData
             {
                 ErrorCode = reply.Error, LeaderId = reply.LeaderId, LeaderEpoch = reply.Epoch, VoteGranted = reply.IsGranted,
             };
-            var response = new VoteResponse { Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [answer] }] };
-            if (request.ApiVersion >= 1 && quorum.EndpointOf(reply.LeaderId, request.Connection.Listener.Name) is { } leader)
+            var response = new VoteResponse { Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [result] }] };
+            if (request.ApiVersion >= 1 && quorum.FindEndpoint(reply.LeaderId, request.Connection.Listener.Name) is { } leader)
             {
                 response.NodeEndpoints.Add(new() { NodeId = reply.LeaderId, Host = leader.Host, Port = leader.Port });
             }

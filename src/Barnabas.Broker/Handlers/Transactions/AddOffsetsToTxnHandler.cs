@@ -10,8 +10,8 @@ namespace Barnabas.Broker.Handlers.Transactions;
 
 /// <summary>Adds the partition that stores a group's offsets to a transaction.</summary>
 /// <param name="coordinators">The transaction coordinators of this broker.</param>
-/// <param name="offsetsPartitionsDefault">The partition count to assume if the offsets topic does not exist yet.</param>
-internal sealed class AddOffsetsToTxnHandler(TransactionCoordinators coordinators, int offsetsPartitionsDefault)
+/// <param name="defaultOffsetsPartitions">The partition count to assume if the offsets topic does not exist yet.</param>
+internal sealed class AddOffsetsToTxnHandler(TransactionCoordinators coordinators, int defaultOffsetsPartitions)
     : MessageHandler<AddOffsetsToTxnRequest>(ApiKey.AddOffsetsToTxn)
 {
     private const short FirstVersionWithProducerFenced = 2;
@@ -20,15 +20,15 @@ internal sealed class AddOffsetsToTxnHandler(TransactionCoordinators coordinator
     protected override void Handle(Request request, AddOffsetsToTxnRequest message)
     {
         var topic = coordinators.Image.Topics.Find(GroupPartition.Topic);
-        var partition = CoordinatorPartition.Of(message.GroupId, topic?.Partitions.Length ?? offsetsPartitionsDefault);
-        var question = new AddPartitions(
+        var partition = CoordinatorPartition.GetPartition(message.GroupId, topic?.Partitions.Length ?? defaultOffsetsPartitions);
+        var addPartitions = new AddPartitions(
             message.TransactionalId, message.ProducerId, message.ProducerEpoch, [new TopicPartition(GroupPartition.Topic, partition)]);
         var call = new CoordinatorCall(request);
         var version = request.ApiVersion;
-        var operation = new AddPartitionsOperation(question, answer => call.Answer(new AddOffsetsToTxnResponse
+        var operation = new AddPartitionsOperation(addPartitions, result => call.Respond(new AddOffsetsToTxnResponse
         {
-            ErrorCode = OldCodes.Of(answer.Error, version >= FirstVersionWithProducerFenced),
+            ErrorCode = LegacyErrorCodes.Map(result.Error, version >= FirstVersionWithProducerFenced),
         }));
-        coordinators.Submit(message.TransactionalId, operation, call.Submitted);
+        coordinators.Submit(message.TransactionalId, operation, call.OnSubmitted);
     }
 }

@@ -20,87 +20,87 @@ using TransactionResult = AddPartitionsToTxnResponse.AddPartitionsToTxnResult;
 internal sealed class AddPartitionsToTxnHandler(TransactionCoordinators coordinators)
     : MessageHandler<AddPartitionsToTxnRequest>(ApiKey.AddPartitionsToTxn)
 {
-    private const short FirstVersionWithProducerFenced = 2, FirstVersionOfBrokers = 4;
+    private const short FirstVersionWithProducerFenced = 2, FirstVersionForBrokers = 4;
 
     /// <inheritdoc/>
     protected override void Handle(Request request, AddPartitionsToTxnRequest message)
     {
-        var isBroker = request.ApiVersion >= FirstVersionOfBrokers;
+        var isBroker = request.ApiVersion >= FirstVersionForBrokers;
         if (isBroker)
         {
-            request.Exempt();
+            request.ExemptFromQuotas();
         }
 
-        var asked = isBroker ? message.Transactions : [OfProducer(message)];
-        var answers = new TransactionResult?[asked.Count];
-        if (asked.Count == 0)
+        var requested = isBroker ? message.Transactions : [FromProducerRequest(message)];
+        var results = new TransactionResult?[requested.Count];
+        if (requested.Count == 0)
         {
             request.Complete(new AddPartitionsToTxnResponse());
             return;
         }
 
-        var call = new CoordinatorCall(request, asked.Count, () => isBroker
-            ? new AddPartitionsToTxnResponse { ResultsByTransaction = [.. answers.OfType<TransactionResult>()] }
-            : new AddPartitionsToTxnResponse { ResultsByTopicV3AndBelow = answers[0]!.TopicResults });
-        for (var i = 0; i < asked.Count; i++)
+        var call = new CoordinatorCall(request, requested.Count, () => isBroker
+            ? new AddPartitionsToTxnResponse { ResultsByTransaction = [.. results.OfType<TransactionResult>()] }
+            : new AddPartitionsToTxnResponse { ResultsByTopicV3AndBelow = results[0]!.TopicResults });
+        for (var i = 0; i < requested.Count; i++)
         {
             var index = i;
-            Ask(asked[i], request.ApiVersion, call, answer => answers[index] = answer);
+            Submit(requested[i], request.ApiVersion, call, result => results[index] = result);
         }
     }
 
-    private void Ask(
-        AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction asked,
+    private void Submit(
+        AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction requested,
         short version,
         CoordinatorCall call,
-        Action<TransactionResult> answer)
+        Action<TransactionResult> callback)
     {
-        var isBroker = version >= FirstVersionOfBrokers;
-        if (asked.Topics.Exists(topic => topic.Partitions.Exists(p => Problem(topic.Name, p, isBroker) != ErrorCode.None)))
+        var isBroker = version >= FirstVersionForBrokers;
+        if (requested.Topics.Exists(topic => topic.Partitions.Exists(p => ValidatePartition(topic.Name, p, isBroker) != ErrorCode.None)))
         {
-            answer(Result(asked, at => Problem(at.Topic, at.Partition, isBroker) is var problem and not ErrorCode.None
+            callback(CreateResult(requested, at => ValidatePartition(at.Topic, at.Partition, isBroker) is var problem and not ErrorCode.None
                 ? problem
                 : ErrorCode.OperationNotAttempted));
-            call.Answered();
-            call.Submitted();
+            call.OnCompleted();
+            call.OnSubmitted();
             return;
         }
 
-        var partitions = asked.Topics.SelectMany(topic => topic.Partitions, (topic, p) => new TopicPartition(topic.Name, p)).ToList();
-        var question = new AddPartitions(asked.TransactionalId, asked.ProducerId, asked.ProducerEpoch, partitions)
+        var partitions = requested.Topics.SelectMany(topic => topic.Partitions, (topic, p) => new TopicPartition(topic.Name, p)).ToList();
+        var addPartitions = new AddPartitions(requested.TransactionalId, requested.ProducerId, requested.ProducerEpoch, partitions)
         {
             ClientVersion = isBroker ? (short)2 : (short)0,
-            VerifyOnly = asked.VerifyOnly,
+            VerifyOnly = requested.VerifyOnly,
         };
-        var operation = new AddPartitionsOperation(question, added =>
+        var operation = new AddPartitionsOperation(addPartitions, added =>
         {
-            answer(Result(asked, at => OldCodes.Of(added.Of(at), version >= FirstVersionWithProducerFenced)));
-            call.Answered();
+            callback(CreateResult(requested, at => LegacyErrorCodes.Map(added.GetError(at), version >= FirstVersionWithProducerFenced)));
+            call.OnCompleted();
         });
-        coordinators.Submit(asked.TransactionalId, operation, call.Submitted);
+        coordinators.Submit(requested.TransactionalId, operation, call.OnSubmitted);
     }
 
     // Only brokers may add the offsets topic, on behalf of their groups. Producers use AddOffsetsToTxn.
-    private ErrorCode Problem(string topic, int partition, bool isBroker) =>
+    private ErrorCode ValidatePartition(string topic, int partition, bool isBroker) =>
         !isBroker && TopicNames.IsInternal(topic) ? ErrorCode.TopicAuthorizationFailed
         : coordinators.Image.Topics.Find(topic)?.Find(partition) is null ? ErrorCode.UnknownTopicOrPartition
         : ErrorCode.None;
 
-    private static TransactionResult Result(
-        AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction asked, Func<TopicPartition, ErrorCode> codeOf) => new()
+    private static TransactionResult CreateResult(
+        AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction requested, Func<TopicPartition, ErrorCode> getError) => new()
         {
-            TransactionalId = asked.TransactionalId,
-            TopicResults = asked.Topics.ConvertAll(topic => new TopicResult
+            TransactionalId = requested.TransactionalId,
+            TopicResults = requested.Topics.ConvertAll(topic => new TopicResult
             {
                 Name = topic.Name,
                 ResultsByPartition = topic.Partitions.ConvertAll(partition => new PartitionResult
                 {
-                    PartitionIndex = partition, PartitionErrorCode = codeOf(new TopicPartition(topic.Name, partition)),
+                    PartitionIndex = partition, PartitionErrorCode = getError(new TopicPartition(topic.Name, partition)),
                 }),
             }),
         };
 
-    private static AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction OfProducer(AddPartitionsToTxnRequest message) => new()
+    private static AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction FromProducerRequest(AddPartitionsToTxnRequest message) => new()
     {
         TransactionalId = message.V3AndBelowTransactionalId,
         ProducerId = message.V3AndBelowProducerId,

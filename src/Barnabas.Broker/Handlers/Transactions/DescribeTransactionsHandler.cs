@@ -19,17 +19,17 @@ internal sealed class DescribeTransactionsHandler(TransactionCoordinators coordi
             return;
         }
 
-        var answers = new DescribeTransactionsResponse.TransactionStateData[ids.Count];
-        var call = new CoordinatorCall(request, ids.Count, () => new DescribeTransactionsResponse { TransactionStates = [.. answers] });
+        var results = new DescribeTransactionsResponse.TransactionStateData[ids.Count];
+        var call = new CoordinatorCall(request, ids.Count, () => new DescribeTransactionsResponse { TransactionStates = [.. results] });
         for (var i = 0; i < ids.Count; i++)
         {
             var index = i;
-            var operation = new DescribeTransactionOperation(ids[i], answer =>
+            var operation = new DescribeTransactionOperation(ids[i], result =>
             {
-                answers[index] = answer;
-                call.Answered();
+                results[index] = result;
+                call.OnCompleted();
             });
-            coordinators.Submit(ids[i], operation, call.Submitted);
+            coordinators.Submit(ids[i], operation, call.OnSubmitted);
         }
     }
 }

@@ -15,11 +15,11 @@ internal sealed class EndTxnHandler(TransactionCoordinators coordinators) : Mess
     {
         var call = new CoordinatorCall(request);
         var version = request.ApiVersion;
-        var operation = new EndTransactionOperation(message, version >= FirstVersionWithEpochs, answer =>
+        var operation = new EndTransactionOperation(message, version >= FirstVersionWithEpochs, response =>
         {
-            answer.ErrorCode = OldCodes.Of(answer.ErrorCode, version >= FirstVersionWithProducerFenced);
-            call.Answer(answer);
+            response.ErrorCode = LegacyErrorCodes.Map(response.ErrorCode, version >= FirstVersionWithProducerFenced);
+            call.Respond(response);
         });
-        coordinators.Submit(message.TransactionalId, operation, call.Submitted);
+        coordinators.Submit(message.TransactionalId, operation, call.OnSubmitted);
     }
 }

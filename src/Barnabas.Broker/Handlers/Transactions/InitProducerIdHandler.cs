@@ -10,7 +10,7 @@ namespace Barnabas.Broker.Handlers.Transactions;
 /// <summary>
 /// Allocates a producer ID for an idempotent producer. Passes the requests of transactional producers to their coordinator.
 /// </summary>
-internal sealed class InitProducerIdHandler(ProducerIds ids, TransactionCoordinators coordinators)
+internal sealed class InitProducerIdHandler(ProducerIdAllocator ids, TransactionCoordinators coordinators)
     : MessageHandler<InitProducerIdRequest>(ApiKey.InitProducerId)
 {
     private const short FirstVersionWithProducerFenced = 4;
@@ -18,8 +18,8 @@ internal sealed class InitProducerIdHandler(ProducerIds ids, TransactionCoordina
     /// <inheritdoc/>
     protected override void Handle(Request request, InitProducerIdRequest message)
     {
-        var hasHalf = (message.ProducerId == -1) != (message.ProducerEpoch == -1);
-        if (hasHalf || message.TransactionalId is { Length: 0 })
+        var hasIdOrEpochOnly = (message.ProducerId == -1) != (message.ProducerEpoch == -1);
+        if (hasIdOrEpochOnly || message.TransactionalId is { Length: 0 })
         {
             Complete(request, ErrorCode.InvalidRequest);
         }
@@ -27,19 +27,19 @@ internal sealed class InitProducerIdHandler(ProducerIds ids, TransactionCoordina
         {
             var call = new CoordinatorCall(request);
             coordinators.Submit(
-                transactionalId, new InitProducerIdOperation(message, answer => call.Answer(ForClient(answer, request))), call.Submitted);
+                transactionalId, new InitProducerIdOperation(message, response => call.Respond(MapLegacyError(response, request))), call.OnSubmitted);
         }
         else
         {
             // Without a transactional ID, every request gets a new producer ID, regardless of the previous one.
-            ids.Take((error, id) => Complete(request, error, id));
+            ids.Allocate((error, id) => Complete(request, error, id));
         }
     }
 
-    private static InitProducerIdResponse ForClient(InitProducerIdResponse answer, Request request)
+    private static InitProducerIdResponse MapLegacyError(InitProducerIdResponse response, Request request)
     {
-        answer.ErrorCode = OldCodes.Of(answer.ErrorCode, request.ApiVersion >= FirstVersionWithProducerFenced);
-        return answer;
+        response.ErrorCode = LegacyErrorCodes.Map(response.ErrorCode, request.ApiVersion >= FirstVersionWithProducerFenced);
+        return response;
     }
 
     private static void Complete(Request request, ErrorCode error, long id = -1) => request.Complete(new InitProducerIdResponse

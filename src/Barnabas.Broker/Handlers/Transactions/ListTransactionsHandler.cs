@@ -16,49 +16,49 @@ internal sealed class ListTransactionsHandler(TransactionCoordinators coordinato
     {
         var unknown = message.StateFilters.FindAll(name => !TransactionStates.TryFind(name, out _));
         var text = message.TransactionalIdPattern ?? "";
-        if (TopicPattern.Mistake(text) is not null)
+        if (TopicPattern.Validate(text) is not null)
         {
             request.Complete(new ListTransactionsResponse { ErrorCode = ErrorCode.InvalidRegularExpression });
             return;
         }
 
-        var led = coordinators.Led();
+        var led = coordinators.GetLeaderReplicas();
         if (led.Count == 0)
         {
             request.Complete(new ListTransactionsResponse { UnknownStateFilters = unknown });
             return;
         }
 
-        var pattern = text.Length == 0 ? null : TopicPattern.Of(text);
-        var answers = new ListTransactionsResponse[led.Count];
-        var call = new CoordinatorCall(request, led.Count, () => Join(answers, unknown));
+        var pattern = text.Length == 0 ? null : TopicPattern.Compile(text);
+        var results = new ListTransactionsResponse[led.Count];
+        var call = new CoordinatorCall(request, led.Count, () => Merge(results, unknown));
         for (var i = 0; i < led.Count; i++)
         {
             var index = i;
-            var operation = new ListTransactionsOperation(message, pattern?.Matcher(), answer =>
+            var operation = new ListTransactionsOperation(message, pattern?.CreateMatcher(), result =>
             {
-                answers[index] = answer;
-                call.Answered();
+                results[index] = result;
+                call.OnCompleted();
             });
-            TransactionCoordinators.Submit(led[i], operation, call.Submitted);
+            TransactionCoordinators.Submit(led[i], operation, call.OnSubmitted);
         }
     }
 
     // A coordinator that has just moved away is skipped. A coordinator that is still loading fails the request, because its transactions
     // are unknown.
-    private static ListTransactionsResponse Join(ListTransactionsResponse[] answers, List<string> unknown)
+    private static ListTransactionsResponse Merge(ListTransactionsResponse[] results, List<string> unknown)
     {
-        var joined = new ListTransactionsResponse { UnknownStateFilters = unknown };
-        foreach (var answer in answers)
+        var merged = new ListTransactionsResponse { UnknownStateFilters = unknown };
+        foreach (var result in results)
         {
-            if (answer.ErrorCode is not ErrorCode.None and not ErrorCode.NotCoordinator)
+            if (result.ErrorCode is not ErrorCode.None and not ErrorCode.NotCoordinator)
             {
-                return new ListTransactionsResponse { ErrorCode = answer.ErrorCode };
+                return new ListTransactionsResponse { ErrorCode = result.ErrorCode };
             }
 
-            joined.TransactionStates.AddRange(answer.TransactionStates);
+            merged.TransactionStates.AddRange(result.TransactionStates);
         }
 
-        return joined;
+        return merged;
     }
 }

@@ -21,28 +21,28 @@ internal sealed class TxnOffsetCommitHandler(GroupCoordinators groups, Transacti
     /// <inheritdoc/>
     protected override void Handle(Request request, TxnOffsetCommitRequest message)
     {
-        var refused = new TxnOffsetCommitResponse();
-        message.Topics = Existing(
-            message.Topics, request.ApiVersion >= CommitInTransactionOperation.FirstVersionWithTopicIds, refused);
+        var rejected = new TxnOffsetCommitResponse();
+        message.Topics = FilterUnknownPartitions(
+            message.Topics, request.ApiVersion >= CommitInTransactionOperation.FirstVersionWithTopicIds, rejected);
         if (message.Topics.Count == 0)
         {
-            request.Complete(refused);
+            request.Complete(rejected);
             return;
         }
 
         var call = new CoordinatorCall(request);
-        var operation = new CommitInTransactionOperation(message, answer => call.Answer(Join(refused, answer)), request.ApiVersion);
+        var operation = new CommitInTransactionOperation(message, result => call.Respond(Merge(rejected, result)), request.ApiVersion);
         if (groups.Admit(message.GroupId, operation) is { } replica)
         {
-            new TransactionalCommit(replica, message, operation, call.Submitted, request.ApiVersion).Begin(verifier);
+            new TransactionalCommit(replica, message, operation, call.OnSubmitted, request.ApiVersion).Begin(verifier);
         }
         else
         {
-            call.Submitted();
+            call.OnSubmitted();
         }
     }
 
-    private List<RequestTopic> Existing(List<RequestTopic> topics, bool byId, TxnOffsetCommitResponse refused)
+    private List<RequestTopic> FilterUnknownPartitions(List<RequestTopic> topics, bool byId, TxnOffsetCommitResponse rejected)
     {
         var existing = new List<RequestTopic>(topics.Count);
         foreach (var topic in topics)
@@ -51,16 +51,16 @@ internal sealed class TxnOffsetCommitHandler(GroupCoordinators groups, Transacti
             var error = known is null && byId ? ErrorCode.UnknownTopicId : ErrorCode.UnknownTopicOrPartition;
             foreach (var partition in topic.Partitions.Where(partition => known?.Find(partition.PartitionIndex) is null))
             {
-                Of(refused, topic.Name, topic.TopicId).Partitions.Add(new ResponsePartition
+                GetOrAddTopic(rejected, topic.Name, topic.TopicId).Partitions.Add(new ResponsePartition
                 {
                     PartitionIndex = partition.PartitionIndex, ErrorCode = error,
                 });
             }
 
-            var good = topic.Partitions.FindAll(partition => known?.Find(partition.PartitionIndex) is not null);
-            if (good.Count > 0)
+            var valid = topic.Partitions.FindAll(partition => known?.Find(partition.PartitionIndex) is not null);
+            if (valid.Count > 0)
             {
-                existing.Add(new RequestTopic { Name = known!.Name, TopicId = known.Id, Partitions = good });
+                existing.Add(new RequestTopic { Name = known!.Name, TopicId = known.Id, Partitions = valid });
             }
         }
 
@@ -68,17 +68,17 @@ internal sealed class TxnOffsetCommitHandler(GroupCoordinators groups, Transacti
     }
 
     // As in Kafka, the rejected partitions come first within each topic.
-    private static TxnOffsetCommitResponse Join(TxnOffsetCommitResponse refused, TxnOffsetCommitResponse answer)
+    private static TxnOffsetCommitResponse Merge(TxnOffsetCommitResponse rejected, TxnOffsetCommitResponse result)
     {
-        foreach (var topic in answer.Topics)
+        foreach (var topic in result.Topics)
         {
-            Of(refused, topic.Name, topic.TopicId).Partitions.AddRange(topic.Partitions);
+            GetOrAddTopic(rejected, topic.Name, topic.TopicId).Partitions.AddRange(topic.Partitions);
         }
 
-        return refused;
+        return rejected;
     }
 
-    private static ResponseTopic Of(TxnOffsetCommitResponse response, string name, Uuid id)
+    private static ResponseTopic GetOrAddTopic(TxnOffsetCommitResponse response, string name, Uuid id)
     {
         foreach (var topic in response.Topics)
         {

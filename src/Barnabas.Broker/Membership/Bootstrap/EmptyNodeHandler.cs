@@ -12,11 +12,11 @@ namespace Barnabas.Broker.Membership.Bootstrap;
 /// </summary>
 /// <param name="nodeId">This node's ID.</param>
 /// <param name="empty">Returns the controllers known to be empty, including this one. Called on any thread.</param>
-internal sealed class EmptyNodeHandler(int nodeId, Func<IReadOnlyList<(int Id, HostAndPort At)>> empty)
+internal sealed class EmptyNodeHandler(int nodeId, Func<IReadOnlyList<(int Id, HostAndPort Address)>> empty)
     : MessageHandler<DescribeClusterRequest>(ApiKey.DescribeCluster)
 {
     /// <summary>Returns whether a response comes from an empty controller.</summary>
-    public static bool IsAnswer(DescribeClusterResponse? response) => response is { ErrorCode: ErrorCode.LeaderNotAvailable, ClusterId: "" };
+    public static bool IsEmptyResponse(DescribeClusterResponse? response) => response is { ErrorCode: ErrorCode.LeaderNotAvailable, ClusterId: "" };
 
     /// <inheritdoc/>
     protected override void Handle(Request request, DescribeClusterRequest message) => request.Complete(new DescribeClusterResponse
@@ -28,7 +28,7 @@ internal sealed class EmptyNodeHandler(int nodeId, Func<IReadOnlyList<(int Id, H
         ControllerId = nodeId,
         Brokers = [.. empty().Select(node => new DescribeClusterResponse.DescribeClusterBroker
         {
-            BrokerId = node.Id, Host = node.At.Host, Port = node.At.Port,
+            BrokerId = node.Id, Host = node.Address.Host, Port = node.Address.Port,
         })],
     });
 }

@@ -9,15 +9,15 @@ namespace Barnabas.Broker.Metrics.Prometheus;
 internal sealed record MetricFamily<T>(string Name, MetricKind Kind, Func<T, double> Value, string Help)
 {
     /// <summary>Writes the family with one sample per item.</summary>
-    public void Write(PrometheusText text, IEnumerable<T> things, Func<T, MetricLabels> labelsOf)
+    public void Write(PrometheusText text, IEnumerable<T> items, Func<T, MetricLabels> getLabels)
     {
         text.Begin(Name, Kind, Help);
-        foreach (var thing in things)
+        foreach (var item in items)
         {
-            var value = Value(thing);
+            var value = Value(item);
             if (!double.IsNaN(value))
             {
-                text.Add(labelsOf(thing), value);
+                text.Add(getLabels(item), value);
             }
         }
     }

@@ -18,7 +18,7 @@ internal readonly struct MetricLabels
     public ReadOnlySpan<byte> Text => _text;
 
     /// <summary>Encodes name and value pairs, escaping the values.</summary>
-    public static MetricLabels Of(params ReadOnlySpan<(string Name, string Value)> labels)
+    public static MetricLabels Create(params ReadOnlySpan<(string Name, string Value)> labels)
     {
         using var text = new ByteWriter();
         foreach (var (name, value) in labels)

@@ -13,24 +13,24 @@ using Barnabas.Cluster.Partitions;
 namespace Barnabas.Broker.Metrics.Prometheus;
 
 /// <summary>The components of a node that the metrics are read from. Immutable.</summary>
-internal sealed record MetricsParts(
+internal sealed record MetricsDependencies(
     int NodeId, string ClusterId, SystemClock Clock, NetworkTotals Network, IoLoopGroup Loops, QuorumDriver Quorum, PartitionChanges Changes)
 {
     /// <summary>The client quotas.</summary>
     public required ClientQuotas Quotas { get; init; }
 
     /// <summary>The broker's components; null on a dedicated controller.</summary>
-    public HostedParts? Hosted { get; init; }
+    public BrokerMetricsDependencies? Broker { get; init; }
 
     /// <summary>The last use of each trusted CA; null if the node does not use TLS.</summary>
-    public AuthorityUses? Authorities { get; init; }
+    public CaUsageTracker? Authorities { get; init; }
 
     /// <summary>The audit log, which counts denials and failed authentications.</summary>
     public required AuditLog Audit { get; init; }
 }
 
 /// <summary>The components of the broker role that the metrics are read from. Immutable.</summary>
-internal sealed record HostedParts(
+internal sealed record BrokerMetricsDependencies(
     ReplicaTable Replicas, ReplicaDirectories Directories, GroupCoordinators Groups, BrokerTraffic Traffic, RemoteLeaders Leaders);
 
 /// <summary>
@@ -38,16 +38,16 @@ internal sealed record HostedParts(
 /// existing counters, and sends requests only to group coordinators and to the leaders of their partitions. Any thread may call it; scrapes
 /// are serialized.
 /// </summary>
-internal sealed class MetricsPage(MetricsParts parts) : IDisposable
+internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposable
 {
-    private const int PieceBytes = 64 * 1024;
+    private const int ChunkBytes = 64 * 1024;
 
-    private readonly SemaphoreSlim _turn = new(1);
-    private readonly RequestFamilies _requests = new(parts.Network, parts.Loops);
-    private readonly QuotaFamilies _quotas = new(parts.Quotas);
-    private readonly GroupReader? _groups =
-        parts.Hosted is { } hosted
-            ? new GroupReader(hosted.Groups, hosted.Leaders, new RecordTimes(parts.Clock, hosted.Leaders), parts.ClusterId) : null;
+    private readonly SemaphoreSlim _scrapeLock = new(1);
+    private readonly RequestFamilies _requests = new(dependencies.Network, dependencies.Loops);
+    private readonly QuotaFamilies _quotas = new(dependencies.Quotas);
+    private readonly GroupLagReader? _groups =
+        dependencies.Broker is { } broker
+            ? new GroupLagReader(broker.Groups, broker.Leaders, new RecordTimes(dependencies.Clock, broker.Leaders), dependencies.ClusterId) : null;
 
     /// <summary>
     /// Returns the text in chunks, each valid until the next is requested, so that memory use is bounded by the largest family.
@@ -55,14 +55,14 @@ internal sealed class MetricsPage(MetricsParts parts) : IDisposable
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> WriteAsync()
     {
         using var text = new PrometheusText();
-        var image = parts.Quorum.Publisher.Image;
-        var partitions = parts.Hosted is { } hosted ? PartitionSample.All(hosted.Replicas, image.Topics) : [];
+        var image = dependencies.Quorum.Publisher.Image;
+        var partitions = dependencies.Broker is { } broker ? PartitionSample.All(broker.Replicas, image.Topics) : [];
         GroupSamples? groups = null;
-        await _turn.WaitAsync().ConfigureAwait(false);
+        await _scrapeLock.WaitAsync().ConfigureAwait(false);
         try
         {
             _requests.Write(text);
-            _quotas.Write(text, parts.Clock.MonotonicUs);
+            _quotas.Write(text, dependencies.Clock.MonotonicUs);
             if (_groups is not null)
             {
                 groups = await _groups.ReadAsync(partitions, image.Topics).ConfigureAwait(false);
@@ -70,14 +70,14 @@ internal sealed class MetricsPage(MetricsParts parts) : IDisposable
         }
         finally
         {
-            _turn.Release();
+            _scrapeLock.Release();
         }
 
         foreach (var write in (IEnumerable<Action<PrometheusText>>)
-            [.. Families(image), .. parts.Hosted is { } host ? HostedFamilies(host, image, partitions, groups!) : []])
+            [.. Families(image), .. dependencies.Broker is { } host ? BrokerFamilies(host, image, partitions, groups!) : []])
         {
             write(text);
-            if (text.Written.Length >= PieceBytes)
+            if (text.Written.Length >= ChunkBytes)
             {
                 yield return text.Written;
                 text.Clear();
@@ -88,89 +88,89 @@ internal sealed class MetricsPage(MetricsParts parts) : IDisposable
     }
 
     /// <inheritdoc/>
-    public void Dispose() => _turn.Dispose();
+    public void Dispose() => _scrapeLock.Dispose();
 
     private Action<PrometheusText>[] Families(MetadataImage image) =>
-        [ProcessFamilies.Write, WriteAccess, text => WriteController(text, image), WriteQuorum, text => WriteCluster(text, image)];
+        [ProcessFamilies.Write, WriteSecurity, text => WriteController(text, image), WriteQuorum, text => WriteCluster(text, image)];
 
-    private IEnumerable<Action<PrometheusText>> HostedFamilies(
-        HostedParts hosted, MetadataImage image, List<PartitionSample> partitions, GroupSamples groups)
+    private IEnumerable<Action<PrometheusText>> BrokerFamilies(
+        BrokerMetricsDependencies broker, MetadataImage image, List<PartitionSample> partitions, GroupSamples groups)
     {
         var led = partitions.FindAll(partition => partition.State.IsLeader);
-        var (topics, all) = hosted.Traffic.Read(image.Topics);
+        var (topics, all) = broker.Traffic.Read(image.Topics);
         return
         [
             text => TrafficFamilies.Write(text, topics, all),
-            text => WriteReplicas(text, hosted, partitions, led),
-            .. PartitionFamilies.OfReplicas.Select(family => new Action<PrometheusText>(text => family.Write(text, partitions, p => p.Labels))),
-            .. PartitionFamilies.OfLeaders.Select(family => new Action<PrometheusText>(text => family.Write(text, led, p => p.Labels))),
-            .. GroupFamilies.Of(groups),
+            text => WriteReplicas(text, broker, partitions, led),
+            .. PartitionFamilies.ReplicaMetrics.Select(family => new Action<PrometheusText>(text => family.Write(text, partitions, p => p.Labels))),
+            .. PartitionFamilies.LeaderMetrics.Select(family => new Action<PrometheusText>(text => family.Write(text, led, p => p.Labels))),
+            .. GroupFamilies.GetWriters(groups),
         ];
     }
 
-    private void WriteAccess(PrometheusText text)
+    private void WriteSecurity(PrometheusText text)
     {
-        Counter(text, "barnabas_access_denied_total", parts.Audit.DeniedCount, "Number of operations denied by the authorizer");
-        Counter(text, "barnabas_access_would_be_denied_total", parts.Audit.WouldBeDeniedCount, "Number of operations that ACLs would have denied in shadow mode");
-        Counter(text, "barnabas_logins_failed_total", parts.Audit.FailedLoginCount, "Number of failed authentications");
-        Counter(text, "barnabas_tls_handshakes_done_total", parts.Network.GreetedCount, "Number of successful TLS handshakes");
-        Counter(text, "barnabas_tls_handshakes_failed_total", parts.Network.UngreetedCounts.Failed, "Number of failed TLS handshakes");
-        Gauge(text, "barnabas_tls_handshakes_open", parts.Network.GuestCount, "Number of TLS handshakes in progress");
-        var nowMs = parts.Clock.WallMs;
-        if (parts.Authorities?.All(nowMs) is { Count: > 0 } uses)
+        Counter(text, "barnabas_access_denied_total", dependencies.Audit.DeniedCount, "Number of operations denied by the authorizer");
+        Counter(text, "barnabas_access_would_be_denied_total", dependencies.Audit.WouldBeDeniedCount, "Number of operations that ACLs would have denied in shadow mode");
+        Counter(text, "barnabas_logins_failed_total", dependencies.Audit.FailedAuthenticationCount, "Number of failed authentications");
+        Counter(text, "barnabas_tls_handshakes_done_total", dependencies.Network.CompletedHandshakeCount, "Number of successful TLS handshakes");
+        Counter(text, "barnabas_tls_handshakes_failed_total", dependencies.Network.FailedHandshakeCounts.Failed, "Number of failed TLS handshakes");
+        Gauge(text, "barnabas_tls_handshakes_open", dependencies.Network.PendingHandshakeCount, "Number of TLS handshakes in progress");
+        var nowMs = dependencies.Clock.WallMs;
+        if (dependencies.Authorities?.GetAll(nowMs) is { Count: > 0 } uses)
         {
             text.Begin("barnabas_tls_authority_last_used_timestamp_seconds", MetricKind.Gauge, "Time when a certificate issued by a trusted CA was last in use");
             foreach (var (authority, subject, lastMs) in uses)
             {
-                text.Add(MetricLabels.Of(("authority", authority.Subject), ("until", authority.Until), ("subject", subject)), lastMs / 1000);
+                text.Add(MetricLabels.Create(("authority", authority.Subject), ("until", authority.ExpiryDate), ("subject", subject)), lastMs / 1000);
             }
         }
     }
 
-    private void WriteReplicas(PrometheusText text, HostedParts hosted, List<PartitionSample> partitions, List<PartitionSample> led)
+    private void WriteReplicas(PrometheusText text, BrokerMetricsDependencies broker, List<PartitionSample> partitions, List<PartitionSample> led)
     {
-        const string Of = "kafka_server_replicamanager_";
-        Gauge(text, Of + "partitioncount", partitions.Count, "Number of partitions on this broker");
-        Gauge(text, Of + "leadercount", led.Count, "Number of partitions that this broker leads");
-        Gauge(text, Of + "underreplicatedpartitions", led.Count(p => p.IsUnderReplicated), "Number of led partitions with replicas outside the ISR");
-        Gauge(text, Of + "underminisrpartitioncount", led.Count(p => p.IsUnderMinInSync),
+        const string Prefix = "kafka_server_replicamanager_";
+        Gauge(text, Prefix + "partitioncount", partitions.Count, "Number of partitions on this broker");
+        Gauge(text, Prefix + "leadercount", led.Count, "Number of partitions that this broker leads");
+        Gauge(text, Prefix + "underreplicatedpartitions", led.Count(p => p.IsUnderReplicated), "Number of led partitions with replicas outside the ISR");
+        Gauge(text, Prefix + "underminisrpartitioncount", led.Count(p => p.IsUnderMinIsr),
             "Number of led partitions whose ISR is smaller than min.insync.replicas");
-        Gauge(text, Of + "atminisrpartitioncount", led.Count(p => p.IsAtMinInSync), "Number of led partitions whose ISR size equals min.insync.replicas");
-        Counter(text, Of + "isrshrinks_total", parts.Changes.Shrinks, "Number of ISR shrinks");
-        Counter(text, Of + "isrexpands_total", parts.Changes.Expansions, "Number of ISR expansions");
-        Gauge(text, "kafka_log_logmanager_offlinelogdirectorycount", hosted.Directories.All.Count(d => !d.IsOnline),
+        Gauge(text, Prefix + "atminisrpartitioncount", led.Count(p => p.IsAtMinIsr), "Number of led partitions whose ISR size equals min.insync.replicas");
+        Counter(text, Prefix + "isrshrinks_total", dependencies.Changes.Shrinks, "Number of ISR shrinks");
+        Counter(text, Prefix + "isrexpands_total", dependencies.Changes.Expansions, "Number of ISR expansions");
+        Gauge(text, "kafka_log_logmanager_offlinelogdirectorycount", broker.Directories.All.Count(d => !d.IsOnline),
             "Number of offline log directories");
     }
 
     // Only the active controller reports cluster-wide values, so that sums across nodes are correct.
     private void WriteController(PrometheusText text, MetadataImage image)
     {
-        const string Of = "kafka_controller_kafkacontroller_";
-        var isActive = parts.Quorum.Status.LeaderId == parts.NodeId;
+        const string Prefix = "kafka_controller_kafkacontroller_";
+        var isActive = dependencies.Quorum.Status.LeaderId == dependencies.NodeId;
         var partitions = isActive ? image.Topics.All.SelectMany(topic => topic.Partitions).ToList() : [];
-        Gauge(text, Of + "activecontrollercount", isActive ? 1 : 0, "1 on the active controller, otherwise 0");
-        Gauge(text, Of + "offlinepartitionscount", partitions.Count(p => p.Leader == PartitionImage.NoLeader), "Number of partitions without a leader");
-        Gauge(text, Of + "preferredreplicaimbalancecount", partitions.Count(p => p.Leader != p.Replicas[0]),
+        Gauge(text, Prefix + "activecontrollercount", isActive ? 1 : 0, "1 on the active controller, otherwise 0");
+        Gauge(text, Prefix + "offlinepartitionscount", partitions.Count(p => p.Leader == PartitionImage.NoLeader), "Number of partitions without a leader");
+        Gauge(text, Prefix + "preferredreplicaimbalancecount", partitions.Count(p => p.Leader != p.Replicas[0]),
             "Number of partitions that are not led by their preferred replica");
-        Counter(text, "kafka_controller_controllerstats_uncleanleaderelections_total", isActive ? parts.Changes.UncleanElections : 0,
+        Counter(text, "kafka_controller_controllerstats_uncleanleaderelections_total", isActive ? dependencies.Changes.UncleanElections : 0,
             "Number of unclean leader elections");
     }
 
     private void WriteQuorum(PrometheusText text)
     {
-        const string Of = "kafka_server_raftmetrics_";
-        var status = parts.Quorum.Status;
-        Gauge(text, Of + "current_leader", status.LeaderId, "Node ID of the quorum leader, or -1");
-        Gauge(text, Of + "current_epoch", status.LeaderEpoch, "Current epoch of the quorum");
-        Gauge(text, Of + "high_watermark", status.HighWatermark, "High watermark of the metadata log");
-        Gauge(text, Of + "log_end_offset", status.EndOffset, "Log end offset of the metadata log");
-        text.Begin(Of + "current_state", MetricKind.Gauge, "1 for this node's current role in the quorum");
-        text.Add(MetricLabels.Of(("current_state", status.Role)), 1);
+        const string Prefix = "kafka_server_raftmetrics_";
+        var status = dependencies.Quorum.Status;
+        Gauge(text, Prefix + "current_leader", status.LeaderId, "Node ID of the quorum leader, or -1");
+        Gauge(text, Prefix + "current_epoch", status.LeaderEpoch, "Current epoch of the quorum");
+        Gauge(text, Prefix + "high_watermark", status.HighWatermark, "High watermark of the metadata log");
+        Gauge(text, Prefix + "log_end_offset", status.EndOffset, "Log end offset of the metadata log");
+        text.Begin(Prefix + "current_state", MetricKind.Gauge, "1 for this node's current role in the quorum");
+        text.Add(MetricLabels.Create(("current_state", status.Role)), 1);
     }
 
     private void WriteCluster(PrometheusText text, MetadataImage image)
     {
-        if (parts.Quorum.Status.LeaderId != parts.NodeId)
+        if (dependencies.Quorum.Status.LeaderId != dependencies.NodeId)
         {
             return;
         }
@@ -180,13 +180,13 @@ internal sealed class MetricsPage(MetricsParts parts) : IDisposable
         foreach (var broker in image.Brokers.Values.Where(broker => image.IsActive(broker.Id)))
         {
             var address = broker.Endpoints is [var first, ..] ? $"{first.Host}:{first.Port}" : "";
-            text.Add(MetricLabels.Of(("id", broker.Id.ToString(CultureInfo.InvariantCulture)), ("address", address)), 1);
+            text.Add(MetricLabels.Create(("id", broker.Id.ToString(CultureInfo.InvariantCulture)), ("address", address)), 1);
         }
 
         text.Begin("kafka_topic_partitions", MetricKind.Gauge, "Number of partitions of the topic");
         foreach (var topic in image.Topics.All)
         {
-            text.Add(MetricLabels.Of(("topic", topic.Name)), topic.Partitions.Length);
+            text.Add(MetricLabels.Create(("topic", topic.Name)), topic.Partitions.Length);
         }
     }
 

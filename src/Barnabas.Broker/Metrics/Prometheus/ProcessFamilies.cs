@@ -21,7 +21,7 @@ internal static class ProcessFamilies
         // Count the entries without allocating their names, because there may be very many.
         var open = new FileSystemEnumerable<bool>(Files, static (ref FileSystemEntry _) => true).Count();
         Add(text, "process_open_fds", MetricKind.Gauge, open, "Number of open file descriptors");
-        Add(text, "process_max_fds", MetricKind.Gauge, Platform.Disk.FileReserve.Limit, "Maximum number of open file descriptors");
+        Add(text, "process_max_fds", MetricKind.Gauge, Platform.Disk.DescriptorReserve.Limit, "Maximum number of open file descriptors");
         foreach (var (name, bytes) in DiskBytes())
         {
             Add(text, $"kafka_server_kafkaserver_linux_disk_{name}", MetricKind.Gauge, bytes, "Bytes transferred between this process and storage");
@@ -41,7 +41,7 @@ internal static class ProcessFamilies
                 }
             }
         }
-        catch (Exception hidden) when (hidden is IOException or UnauthorizedAccessException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             // Some containers hide this file.
         }

@@ -14,8 +14,8 @@ internal sealed class PrometheusText : IDisposable
     /// <summary>The HTTP content type of the format.</summary>
     public const string ContentType = "text/plain; version=0.0.4; charset=utf-8";
 
-    private const int NumberBytesMax = 32;
-    private const double WholeMax = 1L << 53;
+    private const int MaxNumberBytes = 32;
+    private const double MaxExactInteger = 1L << 53;
     private readonly HashSet<string> _families = new(StringComparer.Ordinal);
     private readonly ByteWriter _text = new(64 * 1024);
     private byte[] _name = [];
@@ -69,9 +69,9 @@ internal sealed class PrometheusText : IDisposable
         else
         {
             // Nearly all values are integers, which are much faster to format.
-            var number = _text.Take(NumberBytesMax);
+            var number = _text.Take(MaxNumberBytes);
             int bytes;
-            if ((long)value == value && Math.Abs(value) < WholeMax)
+            if ((long)value == value && Math.Abs(value) < MaxExactInteger)
             {
                 ((long)value).TryFormat(number, out bytes, provider: CultureInfo.InvariantCulture);
             }
@@ -80,7 +80,7 @@ internal sealed class PrometheusText : IDisposable
                 value.TryFormat(number, out bytes, provider: CultureInfo.InvariantCulture);
             }
 
-            _text.Truncate(_text.Length - NumberBytesMax + bytes);
+            _text.Truncate(_text.Length - MaxNumberBytes + bytes);
         }
 
         _text.WriteUInt8((byte)'\n');

@@ -10,43 +10,43 @@ namespace Barnabas.Broker.Metrics.Prometheus;
 internal sealed class QuotaFamilies(ClientQuotas quotas)
 {
     /// <summary>Clients can choose any number of client IDs, so only the most throttled ones are reported.</summary>
-    private const int AccountsMax = 1_000;
+    private const int MaxAccounts = 1_000;
 
-    private const double UsOfPercent = 10_000;
+    private const double UsPerPercent = 10_000;
 
     private static readonly (QuotaKind Kind, string Name, string Rate, double Unit, string Help)[] Kinds =
     [
         (QuotaKind.Produced, "produce", "byte_rate", 1, "Bytes per second that a client produces"),
         (QuotaKind.Fetched, "fetch", "byte_rate", 1, "Bytes per second that a client fetches"),
-        (QuotaKind.RequestTime, "request", "request_time", UsOfPercent, "Thread time that a client uses, as a percentage of one thread"),
+        (QuotaKind.RequestTime, "request", "request_time", UsPerPercent, "Thread time that a client uses, as a percentage of one thread"),
     ];
 
-    private Dictionary<QuotaAccount, Sample> _before = [];
+    private Dictionary<QuotaAccount, Sample> _previous = [];
 
     /// <summary>Writes the metrics, if any quota is in use.</summary>
     public void Write(PrometheusText text, long nowUs)
     {
-        var now = quotas.Accounts.ToDictionary(account => account, account => new Sample(nowUs, account.Taken, account.Waits));
+        var now = quotas.Accounts.ToDictionary(account => account, account => new Sample(nowUs, account.Total, account.Waits));
         foreach (var (kind, name, rate, unit, help) in Kinds)
         {
-            var shown = now.Where(pair => pair.Key.Kind == kind).OrderByDescending(pair => pair.Value.Waits.SumUs).Take(AccountsMax)
-                .Select(pair => (Labels: LabelsOf(pair.Key), Passed: pair.Value.Since(_before.GetValueOrDefault(pair.Key)))).ToList();
+            var shown = now.Where(pair => pair.Key.Kind == kind).OrderByDescending(pair => pair.Value.Waits.SumUs).Take(MaxAccounts)
+                .Select(pair => (Labels: CreateLabels(pair.Key), Passed: pair.Value.Since(_previous.GetValueOrDefault(pair.Key)))).ToList();
             if (shown.Count == 0)
             {
                 continue;
             }
 
             text.Begin($"kafka_server_{name}_{rate}", MetricKind.Gauge, help);
-            shown.ForEach(each => text.Add(each.Labels, each.Passed.PerSecond / unit));
+            shown.ForEach(sample => text.Add(sample.Labels, sample.Passed.PerSecond / unit));
             text.Begin($"kafka_server_{name}_throttle_time", MetricKind.Gauge, "Average throttle time of a client, in milliseconds");
-            shown.ForEach(each => text.Add(each.Labels, each.Passed.WaitMs));
+            shown.ForEach(sample => text.Add(sample.Labels, sample.Passed.WaitMs));
         }
 
-        _before = now;
+        _previous = now;
     }
 
-    private static MetricLabels LabelsOf(QuotaAccount account) =>
-        MetricLabels.Of(("user", account.Rule.User ?? ""), ("client_id", account.Rule.ClientId ?? ""));
+    private static MetricLabels CreateLabels(QuotaAccount account) =>
+        MetricLabels.Create(("user", account.Rule.User ?? ""), ("client_id", account.Rule.ClientId ?? ""));
 
     /// <summary>The counters of a quota account at one point in time.</summary>
     private readonly record struct Sample(long AtUs, long Taken, (long Count, long SumUs) Waits)

@@ -12,16 +12,16 @@ namespace Barnabas.Broker.Metrics.Prometheus;
 internal sealed class RecordTimes(IClock clock, RemoteLeaders leaders)
 {
     /// <summary>The time that one scrape may spend on lookups. Later scrapes perform the remaining ones.</summary>
-    private static readonly TimeSpan ReadTimeMax = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxReadTime = TimeSpan.FromSeconds(1);
 
-    private Dictionary<(Uuid Topic, int Partition, long Offset), long> _before = [];
+    private Dictionary<(Uuid Topic, int Partition, long Offset), long> _previous = [];
     private Dictionary<(Uuid Topic, int Partition, long Offset), long> _writtenMs = [];
     private long _startedAt;
 
     /// <summary>Begins a scrape, and evicts the timestamps that the previous scrape did not use.</summary>
     public void Begin()
     {
-        (_before, _writtenMs) = (_writtenMs, _before);
+        (_previous, _writtenMs) = (_writtenMs, _previous);
         _writtenMs.Clear();
         _startedAt = Stopwatch.GetTimestamp();
     }
@@ -39,9 +39,9 @@ internal sealed class RecordTimes(IClock clock, RemoteLeaders leaders)
 
     private async ValueTask<double> GetAgeSecondsAsync((Uuid Topic, int Partition, long Offset) key, Func<ValueTask<long?>> readTimestamp)
     {
-        if (!_writtenMs.TryGetValue(key, out var writtenMs) && !_before.TryGetValue(key, out writtenMs))
+        if (!_writtenMs.TryGetValue(key, out var writtenMs) && !_previous.TryGetValue(key, out writtenMs))
         {
-            if (Stopwatch.GetElapsedTime(_startedAt) > ReadTimeMax || await readTimestamp().ConfigureAwait(false) is not { } read)
+            if (Stopwatch.GetElapsedTime(_startedAt) > MaxReadTime || await readTimestamp().ConfigureAwait(false) is not { } read)
             {
                 return double.NaN;
             }

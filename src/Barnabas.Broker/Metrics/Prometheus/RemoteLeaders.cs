@@ -18,7 +18,7 @@ internal readonly record struct RemotePartition(TopicImage Topic, int Index)
 /// Requests the offsets and timestamps that a group coordinator needs to compute lag, because it rarely leads the partitions that its
 /// groups read. If a leader does not respond in time, its values remain unknown. Stateless and thread-safe.
 /// </summary>
-internal sealed class RemoteLeaders(BrokerLinks brokers)
+internal sealed class RemoteLeaders(BrokerConnections brokers)
 {
     private const int TimeoutMs = 1000, ConsumerReplicaId = -1;
 
@@ -96,7 +96,7 @@ internal sealed class RemoteLeaders(BrokerLinks brokers)
         where TResponse : class, IMessage<TResponse>
     {
         var response = new TaskCompletionSource<TResponse?>(TaskCreationOptions.RunContinuationsAsynchronously);
-        brokers.Ask<TResponse>(brokerId, request, TimeoutMs, response.SetResult);
+        brokers.Send<TResponse>(brokerId, request, TimeoutMs, response.SetResult);
         await ((Task)response.Task).WaitAsync(TimeSpan.FromMilliseconds(2 * TimeoutMs)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return response.Task.IsCompleted ? await response.Task.ConfigureAwait(false) : null;
     }

@@ -17,13 +17,13 @@ internal sealed class RequestFamilies(NetworkTotals network, IoLoopGroup loops)
 
     // As in Kafka, an API without new requests keeps its previous quantiles.
     private readonly long[]?[] _quantilesUs = new long[]?[ApiTable.KeyCount];
-    private long _seenUs = SystemClock.Instance.MonotonicUs;
-    private long _seenBusyUs = loops.Io.Sum(host => host.Thread.BusyUs);
+    private long _lastScrapeUs = SystemClock.Instance.MonotonicUs;
+    private long _lastBusyUs = loops.Io.Sum(host => host.Thread.BusyUs);
 
     public void Write(PrometheusText text)
     {
         WriteTimes(text);
-        var idle = IdleShare();
+        var idle = GetIdleRatio();
         text.Begin("kafka_network_socketserver_networkprocessoravgidle_percent", MetricKind.Gauge,
             "Fraction of time that the I/O threads were idle, from 0 to 1");
         text.Add(MetricLabels.None, idle);
@@ -33,7 +33,7 @@ internal sealed class RequestFamilies(NetworkTotals network, IoLoopGroup loops)
         text.Begin("kafka_server_socket_server_metrics_connection_count", MetricKind.Gauge, "Number of open connections");
         foreach (var listener in network.Listeners)
         {
-            text.Add(MetricLabels.Of(("listener", listener.Name)), listener.ConnectionCount);
+            text.Add(MetricLabels.Create(("listener", listener.Name)), listener.ConnectionCount);
         }
     }
 
@@ -68,19 +68,19 @@ internal sealed class RequestFamilies(NetworkTotals network, IoLoopGroup loops)
     {
         for (var i = 0; i < Quantiles.Length; i++)
         {
-            text.Add(MetricLabels.Of(("request", request), ("quantile", Quantiles[i])), quantilesUs[i] / 1000.0);
+            text.Add(MetricLabels.Create(("request", request), ("quantile", Quantiles[i])), quantilesUs[i] / 1000.0);
         }
 
         text.AddTotals(
-            MetricLabels.Of(("request", request)), network.Counters.Sum(c => c.LatencyUs(key)) / 1000.0, network.Counters.Sum(c => c.Requests(key)));
+            MetricLabels.Create(("request", request)), network.Counters.Sum(c => c.LatencyUs(key)) / 1000.0, network.Counters.Sum(c => c.Requests(key)));
     }
 
-    private double IdleShare()
+    private double GetIdleRatio()
     {
         var nowUs = SystemClock.Instance.MonotonicUs;
         var busyUs = loops.Io.Sum(host => host.Thread.BusyUs);
-        var share = 1 - ((busyUs - _seenBusyUs) / (double)Math.Max(1, (nowUs - _seenUs) * loops.Io.Count));
-        (_seenUs, _seenBusyUs) = (nowUs, busyUs);
-        return Math.Clamp(share, 0, 1);
+        var ratio = 1 - ((busyUs - _lastBusyUs) / (double)Math.Max(1, (nowUs - _lastScrapeUs) * loops.Io.Count));
+        (_lastScrapeUs, _lastBusyUs) = (nowUs, busyUs);
+        return Math.Clamp(ratio, 0, 1);
     }
 }

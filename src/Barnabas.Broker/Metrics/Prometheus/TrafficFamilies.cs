@@ -20,7 +20,7 @@ internal static class TrafficFamilies
         List<(MetricLabels Labels, TrafficSums Sums)> samples = [(MetricLabels.None, all)];
         foreach (var (topic, sums) in topics)
         {
-            samples.Add((MetricLabels.Of(("topic", topic)), sums));
+            samples.Add((MetricLabels.Create(("topic", topic)), sums));
         }
 
         foreach (var family in All)

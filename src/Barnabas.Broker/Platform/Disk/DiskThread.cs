@@ -10,13 +10,13 @@ namespace Barnabas.Broker.Platform.Disk;
 /// needed.</param>
 internal sealed class DiskThread(ILoopHost timers, IoLoop thread) : ILoopHost, IDisposable
 {
-    private int _isBegun;
+    private int _isStarted;
 
     /// <inheritdoc/>
     public void Schedule(Loop loop)
     {
         thread.Post(loop.TurnTask);
-        if (Interlocked.Exchange(ref _isBegun, 1) == 0)
+        if (Interlocked.Exchange(ref _isStarted, 1) == 0)
         {
             thread.Start();
         }
@@ -28,7 +28,7 @@ internal sealed class DiskThread(ILoopHost timers, IoLoop thread) : ILoopHost, I
     /// <summary>Stops the thread after its current work. The loops must be permanently idle.</summary>
     public void Dispose()
     {
-        Volatile.Write(ref _isBegun, 1);
+        Volatile.Write(ref _isStarted, 1);
         thread.Dispose();
     }
 }

@@ -28,16 +28,16 @@ public sealed class FileDisk : IDisk
             FileOpen.Read => FileDiskNative.ReadOnly,
             FileOpen.ReadWrite => FileDiskNative.ReadWrite,
             FileOpen.OpenOrCreate => FileDiskNative.ReadWrite | FileDiskNative.Create,
-            _ => FileDiskNative.ReadWrite | FileDiskNative.Create | FileDiskNative.CutToNothing,
+            _ => FileDiskNative.ReadWrite | FileDiskNative.Create | FileDiskNative.TruncateOnOpen,
         };
         return new FileDiskFile(path, FileDiskNative.Open(path, flags));
     }
 
     /// <inheritdoc/>
-    public bool FileExists(string path) => Look(path) is { } found && (found & FileAttributes.Directory) == 0;
+    public bool FileExists(string path) => GetAttributes(path) is { } found && (found & FileAttributes.Directory) == 0;
 
     /// <inheritdoc/>
-    public bool DirectoryExists(string path) => Look(path) is { } found && (found & FileAttributes.Directory) != 0;
+    public bool DirectoryExists(string path) => GetAttributes(path) is { } found && (found & FileAttributes.Directory) != 0;
 
     /// <inheritdoc/>
     public void CreateDirectory(string path) => Guard("mkdir", path, static p => Directory.CreateDirectory(p));
@@ -82,10 +82,10 @@ public sealed class FileDisk : IDisk
     }
 
     /// <inheritdoc/>
-    public string RealPath(string path) => FilePlace.RealPath(path);
+    public string RealPath(string path) => FileLocation.RealPath(path);
 
     /// <inheritdoc/>
-    public string IdentityOf(string path) => FilePlace.IdentityOf(path);
+    public string GetIdentity(string path) => FileLocation.GetIdentity(path);
 
     /// <inheritdoc/>
     public void SetReadOnly(string path)
@@ -151,11 +151,11 @@ public sealed class FileDisk : IDisk
     }
 
     /// <inheritdoc/>
-    public (long FreeBytes, long TotalBytes) Space(string path)
+    public (long FreeBytes, long TotalBytes) GetSpace(string path)
     {
         if (_native)
         {
-            return FileDiskNative.Space(path);
+            return FileDiskNative.GetSpace(path);
         }
 
         var space = (0L, 0L);
@@ -168,10 +168,10 @@ public sealed class FileDisk : IDisk
     }
 
     /// <inheritdoc/>
-    public IDisposable? TryLock(string path) => FileDiskLock.TryTake(path, _native);
+    public IDisposable? TryLock(string path) => FileDiskLock.TryAcquire(path, _native);
 
     /// <summary>
-    /// Runs a .NET call, and converts every failure to an <see cref="IOException"/>, or to a <see cref="ShortageException"/> if a resource
+    /// Runs a .NET call, and converts every failure to an <see cref="IOException"/>, or to a <see cref="ResourceExhaustedException"/> if a resource
     /// is exhausted.
     /// </summary>
     internal static void Guard(string call, string path, Action<string> action)
@@ -180,11 +180,11 @@ public sealed class FileDisk : IDisk
         {
             action(path);
         }
-        catch (IOException e) when (FileDiskNative.ShortageOf(e.HResult, $"{call} {path}: {e.Message}") is { } shortage)
+        catch (IOException e) when (FileDiskNative.GetResourceException(e.HResult, $"{call} {path}: {e.Message}") is { } exhausted)
         {
-            if (shortage is DiskFullException || !FileReserve.TryGive())
+            if (exhausted is DiskFullException || !DescriptorReserve.TryRelease())
             {
-                throw shortage;
+                throw exhausted;
             }
 
             Guard(call, path, action);
@@ -201,7 +201,7 @@ public sealed class FileDisk : IDisk
 
     // Returns null if the path does not exist. I/O errors must throw: if they counted as absence, a failed sync would look like a deleted
     // log.
-    private static FileAttributes? Look(string path)
+    private static FileAttributes? GetAttributes(string path)
     {
         try
         {

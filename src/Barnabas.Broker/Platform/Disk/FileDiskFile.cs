@@ -12,7 +12,7 @@ public sealed unsafe class FileDiskFile : IDiskFile, IKernelFile
     /// The maximum size of one write call. Larger writes make ext4 allocate larger folios, which costs up to eight times the CPU of the
     /// write once memory is fragmented. One extra call per 128 KiB has no measurable cost.
     /// </summary>
-    private const int CallBytesMax = 128 << 10;
+    private const int MaxWriteBytes = 128 << 10;
 
     private int _descriptor;
 
@@ -29,7 +29,7 @@ public sealed unsafe class FileDiskFile : IDiskFile, IKernelFile
     public string Path { get; }
 
     /// <inheritdoc/>
-    public long Length => FileDiskNative.LengthOf(_descriptor, Path);
+    public long Length => FileDiskNative.GetLength(_descriptor, Path);
 
     /// <inheritdoc/>
     public int Read(Span<byte> buffer, long position) => FileDiskNative.ReadAt(_descriptor, buffer, position, Path);
@@ -39,7 +39,7 @@ public sealed unsafe class FileDiskFile : IDiskFile, IKernelFile
 
     /// <inheritdoc/>
     public bool IsResident(long position, int length) =>
-        PageCache.Holds(_descriptor, position, length) || !PageCache.CanTell(System.IO.Path.GetDirectoryName(Path)!);
+        PageCache.IsResident(_descriptor, position, length) || !PageCache.ReportsResidency(System.IO.Path.GetDirectoryName(Path)!);
 
     /// <inheritdoc/>
     public void Write(ReadOnlySpan<byte> bytes, long position)
@@ -53,19 +53,19 @@ public sealed unsafe class FileDiskFile : IDiskFile, IKernelFile
     /// <inheritdoc/>
     public void Write(ReadOnlySpan<BytePiece> pieces, long position)
     {
-        Span<FileDiskNative.IoVector> vector = stackalloc FileDiskNative.IoVector[Math.Min(pieces.Length, FileDiskNative.PiecesMax)];
+        Span<FileDiskNative.IoVector> vector = stackalloc FileDiskNative.IoVector[Math.Min(pieces.Length, FileDiskNative.MaxIoVectors)];
         var piece = 0;
         var offset = 0;
         while (piece < pieces.Length)
         {
             // The writes of a large buffer end at multiples of the call size, so that each fills one large folio instead of several small
             // ones.
-            var bytesMax = CallBytesMax - (pieces[piece].Length > CallBytesMax ? (int)(position % CallBytesMax) : 0);
+            var maxBytes = MaxWriteBytes - (pieces[piece].Length > MaxWriteBytes ? (int)(position % MaxWriteBytes) : 0);
             var count = 0;
             var bytes = 0;
-            while (piece < pieces.Length && count < vector.Length && bytes < bytesMax)
+            while (piece < pieces.Length && count < vector.Length && bytes < maxBytes)
             {
-                var length = Math.Min(pieces[piece].Length - offset, bytesMax - bytes);
+                var length = Math.Min(pieces[piece].Length - offset, maxBytes - bytes);
                 vector[count++] = new FileDiskNative.IoVector { Start = pieces[piece].Pointer + offset, Length = (nuint)length };
                 bytes += length;
                 offset += length;

@@ -11,39 +11,39 @@ namespace Barnabas.Broker.Platform.Disk;
 internal sealed class FileDiskLock : IDisposable
 {
     private static readonly ConcurrentDictionary<string, byte> Held = new(StringComparer.Ordinal);
-    private readonly string _place;
+    private readonly string _identity;
     private readonly int _descriptor;
     private readonly FileStream? _stream;
     private int _released;
 
-    private FileDiskLock(string place, int descriptor, FileStream? stream)
+    private FileDiskLock(string identity, int descriptor, FileStream? stream)
     {
-        _place = place;
+        _identity = identity;
         _descriptor = descriptor;
         _stream = stream;
     }
 
     /// <summary>Acquires the lock, creating the file if necessary. Returns null if this or another process already holds it.</summary>
-    internal static FileDiskLock? TryTake(string path, bool native)
+    internal static FileDiskLock? TryAcquire(string path, bool native)
     {
         var full = Path.GetFullPath(path);
-        var place = Path.Join(FilePlace.IdentityOf(Path.GetDirectoryName(full)!), Path.GetFileName(full));
-        if (!Held.TryAdd(place, 0))
+        var identity = Path.Join(FileLocation.GetIdentity(Path.GetDirectoryName(full)!), Path.GetFileName(full));
+        if (!Held.TryAdd(identity, 0))
         {
             return null;
         }
 
-        FileDiskLock? taken = null;
+        FileDiskLock? acquired = null;
         try
         {
-            taken = native ? TryNative(full, place) : TryPortable(full, place);
-            return taken;
+            acquired = native ? TryNative(full, identity) : TryPortable(full, identity);
+            return acquired;
         }
         finally
         {
-            if (taken is null)
+            if (acquired is null)
             {
-                Held.TryRemove(place, out _);
+                Held.TryRemove(identity, out _);
             }
         }
     }
@@ -62,15 +62,15 @@ internal sealed class FileDiskLock : IDisposable
             FileDiskNative.Close(_descriptor);
         }
 
-        Held.TryRemove(_place, out _);
+        Held.TryRemove(_identity, out _);
     }
 
-    private static FileDiskLock? TryNative(string path, string place)
+    private static FileDiskLock? TryNative(string path, string identity)
     {
         while (true)
         {
             var descriptor = FileDiskNative.Open(path, FileDiskNative.ReadWrite | FileDiskNative.Create);
-            var isTaken = false;
+            var isAcquired = false;
             try
             {
                 if (!FileDiskNative.TryLock(descriptor, path))
@@ -79,15 +79,15 @@ internal sealed class FileDiskLock : IDisposable
                 }
 
                 // The previous holder may have deleted the file before unlocking it. Another process could then create and lock a new one.
-                isTaken = FilePlace.HasName(descriptor);
-                if (isTaken)
+                isAcquired = FileLocation.HasName(descriptor);
+                if (isAcquired)
                 {
-                    return new FileDiskLock(place, descriptor, null);
+                    return new FileDiskLock(identity, descriptor, null);
                 }
             }
             finally
             {
-                if (!isTaken)
+                if (!isAcquired)
                 {
                     FileDiskNative.Close(descriptor);
                 }
@@ -95,11 +95,11 @@ internal sealed class FileDiskLock : IDisposable
         }
     }
 
-    private static FileDiskLock? TryPortable(string path, string place)
+    private static FileDiskLock? TryPortable(string path, string identity)
     {
         try
         {
-            return new FileDiskLock(place, -1, new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None));
+            return new FileDiskLock(identity, -1, new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None));
         }
         catch (IOException e) when (e is not (FileNotFoundException or DirectoryNotFoundException))
         {

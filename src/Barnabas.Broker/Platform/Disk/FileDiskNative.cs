@@ -9,17 +9,17 @@ namespace Barnabas.Broker.Platform.Disk;
 /// </summary>
 internal static unsafe partial class FileDiskNative
 {
-    internal const int ReadOnly = 0, ReadWrite = 2, Create = 0x40, CutToNothing = 0x200, CloseOnExec = 0x80000;
+    internal const int ReadOnly = 0, ReadWrite = 2, Create = 0x40, TruncateOnOpen = 0x200, CloseOnExec = 0x80000;
     private const int EndOfFile = 2, KeepSize = 1, SetLock = 6, NoAccessTime = 0x40000;
     private const short WriteLock = 1;
 
     /// <summary>EXDEV, which has this value on all Unix systems.</summary>
     internal const int CrossDevice = 18;
-    private const int NotPermitted = 1, NoEntry = 2, Interrupted = 4, TryAgain = 11, NoMemory = 12, NoAccess = 13, TooManyInAll = 23,
+    private const int NotPermitted = 1, NoEntry = 2, Interrupted = 4, TryAgain = 11, NoMemory = 12, NoAccess = 13, TooManyFilesInSystem = 23,
         TooManyFiles = 24, NoSpace = 28, NotSupported = 95, QuotaExceeded = 122, QuotaExceededOnMacOS = 69;
 
     /// <summary>The maximum number of buffers per pwritev call.</summary>
-    internal const int PiecesMax = 512;
+    internal const int MaxIoVectors = 512;
 
     internal static int Open(string path, int flags)
     {
@@ -33,15 +33,15 @@ internal static unsafe partial class FileDiskNative
                 descriptor = OpenFile(path, flags | CloseOnExec, 0x1A4);
             }
         }
-        while (descriptor < 0 && (IsInterrupted() || (Marshal.GetLastPInvokeError() is TooManyFiles or TooManyInAll && FileReserve.TryGive())));
+        while (descriptor < 0 && (IsInterrupted() || (Marshal.GetLastPInvokeError() is TooManyFiles or TooManyFilesInSystem && DescriptorReserve.TryRelease())));
 
-        return descriptor >= 0 ? descriptor : throw Failure("open", path);
+        return descriptor >= 0 ? descriptor : throw CreateException("open", path);
     }
 
     internal static void Close(int descriptor)
     {
         CloseFile(descriptor);
-        FileReserve.TryRefill();
+        DescriptorReserve.TryRefill();
     }
 
     internal static int ReadAt(int descriptor, Span<byte> buffer, long position, string path)
@@ -63,7 +63,7 @@ internal static unsafe partial class FileDiskNative
                 }
                 else if (!IsInterrupted())
                 {
-                    throw Failure("pread", path);
+                    throw CreateException("pread", path);
                 }
             }
         }
@@ -78,7 +78,7 @@ internal static unsafe partial class FileDiskNative
             var written = PWrite(descriptor, start, (nuint)length, position);
             if (written < 0 && !IsInterrupted())
             {
-                throw Failure("pwrite", path);
+                throw CreateException("pwrite", path);
             }
 
             if (written > 0)
@@ -90,7 +90,7 @@ internal static unsafe partial class FileDiskNative
         }
     }
 
-    /// <summary>Writes up to <see cref="PiecesMax"/> buffers. A partial write modifies the vector.</summary>
+    /// <summary>Writes up to <see cref="MaxIoVectors"/> buffers. A partial write modifies the vector.</summary>
     internal static void WriteAt(int descriptor, Span<IoVector> vector, long position, string path)
     {
         fixed (IoVector* first = vector)
@@ -102,7 +102,7 @@ internal static unsafe partial class FileDiskNative
                 var written = PWriteV(descriptor, next, count, position);
                 if (written < 0 && !IsInterrupted())
                 {
-                    throw Failure("pwritev", path);
+                    throw CreateException("pwritev", path);
                 }
 
                 position += written > 0 ? written : 0;
@@ -120,10 +120,10 @@ internal static unsafe partial class FileDiskNative
         }
     }
 
-    internal static long LengthOf(int descriptor, string path)
+    internal static long GetLength(int descriptor, string path)
     {
         var length = Seek(descriptor, 0, EndOfFile);
-        return length >= 0 ? length : throw Failure("lseek", path);
+        return length >= 0 ? length : throw CreateException("lseek", path);
     }
 
     internal static void Truncate(int descriptor, long length, string path) =>
@@ -147,7 +147,7 @@ internal static unsafe partial class FileDiskNative
 
             if (!IsInterrupted())
             {
-                throw Failure("fallocate", path);
+                throw CreateException("fallocate", path);
             }
         }
 
@@ -163,24 +163,24 @@ internal static unsafe partial class FileDiskNative
             return true;
         }
 
-        return Marshal.GetLastPInvokeError() is TryAgain or NoAccess ? false : throw Failure("fcntl", path);
+        return Marshal.GetLastPInvokeError() is TryAgain or NoAccess ? false : throw CreateException("fcntl", path);
     }
 
     internal static void Rename(string from, string to)
     {
         if (RenameFile(from, to) != 0)
         {
-            var failure = Failure("rename", from);
+            var failure = CreateException("rename", from);
             throw failure.HResult == CrossDevice ? new CrossDeviceException(failure.Message) : failure;
         }
     }
 
-    internal static (long FreeBytes, long TotalBytes) Space(string path)
+    internal static (long FreeBytes, long TotalBytes) GetSpace(string path)
     {
         var words = stackalloc ulong[32];
         if (StatVfs(path, words) != 0)
         {
-            throw Failure("statvfs", path);
+            throw CreateException("statvfs", path);
         }
 
         // These are f_frsize, f_blocks and f_bavail in the 64-bit layout.
@@ -188,29 +188,29 @@ internal static unsafe partial class FileDiskNative
     }
 
     /// <summary>Creates the exception for the errno of the last call.</summary>
-    internal static IOException Failure(string call, string path)
+    internal static IOException CreateException(string call, string path)
     {
         var errno = Marshal.GetLastPInvokeError();
-        var text = $"{call} {path}: {NameOf(errno)} ({Marshal.GetPInvokeErrorMessage(errno)})";
+        var text = $"{call} {path}: {GetErrnoName(errno)} ({Marshal.GetPInvokeErrorMessage(errno)})";
         return errno switch
         {
             NotPermitted or NoAccess => new DiskAccessException(text),
             NoEntry => new FileNotFoundException(text, path) { HResult = errno },
-            _ => (call is "fsync" or "fdatasync" ? null : ShortageOf(errno, text)) ?? new IOException(text, errno),
+            _ => (call is "fsync" or "fdatasync" ? null : GetResourceException(errno, text)) ?? new IOException(text, errno),
         };
     }
 
     /// <summary>Returns the exception for a temporarily exhausted resource, or null for any other error.</summary>
     /// <param name="code">An errno, or an HRESULT on Windows.</param>
     /// <param name="text">The exception message.</param>
-    internal static ShortageException? ShortageOf(int code, string text) => OperatingSystem.IsWindows()
+    internal static ResourceExhaustedException? GetResourceException(int code, string text) => OperatingSystem.IsWindows()
         ? (uint)code switch
         {
             // ERROR_HANDLE_DISK_FULL, ERROR_DISK_FULL, ERROR_DISK_QUOTA_EXCEEDED
             0x80070027 or 0x80070070 or 0x8007050F => new DiskFullException(text, code),
 
             // ERROR_TOO_MANY_OPEN_FILES, ERROR_NOT_ENOUGH_MEMORY, ERROR_OUTOFMEMORY, ERROR_NO_SYSTEM_RESOURCES
-            0x80070004 or 0x80070008 or 0x8007000E or 0x800705AA => new ShortageException(text, code),
+            0x80070004 or 0x80070008 or 0x8007000E or 0x800705AA => new ResourceExhaustedException(text, code),
             _ => null,
         }
         : code switch
@@ -218,7 +218,7 @@ internal static unsafe partial class FileDiskNative
             NoSpace => new DiskFullException(text, code),
             QuotaExceeded when OperatingSystem.IsLinux() => new DiskFullException(text, code),
             QuotaExceededOnMacOS when OperatingSystem.IsMacOS() => new DiskFullException(text, code),
-            NoMemory or TooManyInAll or TooManyFiles => new ShortageException(text, code),
+            NoMemory or TooManyFilesInSystem or TooManyFiles => new ResourceExhaustedException(text, code),
             _ => null,
         };
 
@@ -228,14 +228,14 @@ internal static unsafe partial class FileDiskNative
         {
             if (!IsInterrupted())
             {
-                throw Failure(name, path);
+                throw CreateException(name, path);
             }
         }
     }
 
     private static bool IsInterrupted() => Marshal.GetLastPInvokeError() == Interrupted;
 
-    private static string NameOf(int errno) => errno switch
+    private static string GetErrnoName(int errno) => errno switch
     {
         1 => "EPERM",
         2 => "ENOENT",

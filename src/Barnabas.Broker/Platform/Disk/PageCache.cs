@@ -10,12 +10,12 @@ namespace Barnabas.Broker.Platform.Disk;
 /// </summary>
 internal static unsafe partial class PageCache
 {
-    private const int CacheStat = 451, DoNotCache = 0x80, PieceBytes = 1 << 20;
+    private const int CacheStat = 451, DoNotCache = 0x80, ChunkBytes = 1 << 20;
     private const int NotPermitted = 1, Interrupted = 4, InvalidArgument = 22, NoSuchCall = 38, NotSupported = 95;
     private static readonly int PageBytes = Environment.SystemPageSize;
 
     // Whether each device reports its cached pages correctly.
-    private static readonly ConcurrentDictionary<ulong, bool> Tells = new();
+    private static readonly ConcurrentDictionary<ulong, bool> DeviceReportsResidency = new();
 
     // The call number depends on the architecture, and C libraries before 2023 may lack a wrapper.
     private static readonly int PReadV2 = RuntimeInformation.ProcessArchitecture switch
@@ -25,12 +25,12 @@ internal static unsafe partial class PageCache
         _ => -1,
     };
 
-    private static bool _cannotTell;
+    private static bool _isUnsupported;
 
     /// <summary>Returns whether every page of the range is in memory or being read. This costs about 0.3 µs plus 1 µs per MiB.</summary>
-    public static bool Holds(int descriptor, long position, int length)
+    public static bool IsResident(int descriptor, long position, int length)
     {
-        if (length <= 0 || Volatile.Read(ref _cannotTell))
+        if (length <= 0 || Volatile.Read(ref _isUnsupported))
         {
             return true;
         }
@@ -42,34 +42,34 @@ internal static unsafe partial class PageCache
             // The call failed for this file. If it is unavailable altogether, it is not tried again.
             if (Marshal.GetLastPInvokeError() is NoSuchCall or NotPermitted)
             {
-                Volatile.Write(ref _cannotTell, true);
+                Volatile.Write(ref _isUnsupported, true);
             }
 
             return true;
         }
 
-        var wanted = ((position + length - 1) / PageBytes) - (position / PageBytes) + 1;
-        return (long)pages[0] >= wanted;
+        var pageCount = ((position + length - 1) / PageBytes) - (position / PageBytes) + 1;
+        return (long)pages[0] >= pageCount;
     }
 
     /// <summary>
     /// Returns false if the directory's file system reports even newly written data as uncached. Each device is probed once, with an
     /// unnamed file.
     /// </summary>
-    public static bool CanTell(string directory) => Tells.GetOrAdd(FilePlace.DeviceOf(directory), static (_, path) => Probe(path), directory);
+    public static bool ReportsResidency(string directory) => DeviceReportsResidency.GetOrAdd(FileLocation.GetDevice(directory), static (_, path) => Probe(path), directory);
 
     private static bool Probe(string directory)
     {
         // O_TMPFILE includes O_DIRECTORY, whose value depends on the architecture.
-        var nameless = 0x400000 | (RuntimeInformation.ProcessArchitecture == Architecture.Arm64 ? 0x4000 : 0x10000);
+        var tmpFileFlag = 0x400000 | (RuntimeInformation.ProcessArchitecture == Architecture.Arm64 ? 0x4000 : 0x10000);
         try
         {
-            var descriptor = FileDiskNative.Open(directory, FileDiskNative.ReadWrite | nameless);
+            var descriptor = FileDiskNative.Open(directory, FileDiskNative.ReadWrite | tmpFileFlag);
             try
             {
                 var one = (byte)1;
                 FileDiskNative.WriteAt(descriptor, &one, 1, 0, directory);
-                return Holds(descriptor, 0, 1);
+                return IsResident(descriptor, 0, 1);
             }
             finally
             {
@@ -86,14 +86,14 @@ internal static unsafe partial class PageCache
     public static int ReadUncached(int descriptor, Span<byte> buffer, long position, string path)
     {
         var done = 0;
-        var isKnown = PReadV2 >= 0;
+        var isSupported = PReadV2 >= 0;
         fixed (byte* start = buffer)
         {
-            while (done < buffer.Length && isKnown)
+            while (done < buffer.Length && isSupported)
             {
                 var piece = new FileDiskNative.IoVector
                 {
-                    Start = start + done, Length = (nuint)Math.Min(PieceBytes, buffer.Length - done),
+                    Start = start + done, Length = (nuint)Math.Min(ChunkBytes, buffer.Length - done),
                 };
                 var read = ReadOnce(PReadV2, descriptor, &piece, 1, (nint)(position + done), 0, DoNotCache);
                 if (read == 0)
@@ -112,10 +112,10 @@ internal static unsafe partial class PageCache
                     case Interrupted:
                         break;
                     case NotSupported or InvalidArgument or NoSuchCall:
-                        isKnown = false;
+                        isSupported = false;
                         break;
                     default:
-                        throw FileDiskNative.Failure("preadv2", path);
+                        throw FileDiskNative.CreateException("preadv2", path);
                 }
             }
         }

@@ -61,7 +61,7 @@ internal sealed class PortableDiskFile : IDiskFile
         {
             RandomAccess.Write(_handle, bytes, position);
         }
-        catch (IOException e) when (FileDiskNative.ShortageOf(e.HResult, $"write {Path}: {e.Message}") is { } shortage)
+        catch (IOException e) when (FileDiskNative.GetResourceException(e.HResult, $"write {Path}: {e.Message}") is { } shortage)
         {
             throw shortage;
         }
@@ -88,7 +88,7 @@ internal sealed class PortableDiskFile : IDiskFile
     public void Dispose()
     {
         _handle.Dispose();
-        FileReserve.TryRefill();
+        DescriptorReserve.TryRefill();
     }
 }
 
@@ -103,11 +103,11 @@ internal static partial class PortableSync
     internal static void Data(SafeFileHandle handle, string path)
     {
         var failed = OperatingSystem.IsWindows() ? !FlushFileBuffers(handle)
-            : OperatingSystem.IsMacOS() ? !ReachDisk(() => FControl(handle, FullSync), () => FSync(handle))
+            : OperatingSystem.IsMacOS() ? !FullSyncOrFallBack(() => FControl(handle, FullSync), () => FSync(handle))
             : !Retry(() => FSync(handle));
         if (failed)
         {
-            throw FileDiskNative.Failure("fsync", path);
+            throw FileDiskNative.CreateException("fsync", path);
         }
     }
 
@@ -116,7 +116,7 @@ internal static partial class PortableSync
     /// network shares. A failed sync is never retried, because the retry would report success. Returns false on failure, with the last
     /// system error set.
     /// </summary>
-    internal static bool ReachDisk(Func<int> fullSync, Func<int> sync)
+    internal static bool FullSyncOrFallBack(Func<int> fullSync, Func<int> sync)
     {
         const int InvalidArgument = 22, NoSuchCall = 25, NotSupported = 45, NotSupportedByProtocol = 102;
         return Retry(fullSync)
@@ -141,7 +141,7 @@ internal static partial class PortableSync
         var descriptor = OpenDirectory(path, 0);
         if (descriptor < 0)
         {
-            throw FileDiskNative.Failure("open", path);
+            throw FileDiskNative.CreateException("open", path);
         }
 
         using var handle = new SafeFileHandle(descriptor, ownsHandle: true);

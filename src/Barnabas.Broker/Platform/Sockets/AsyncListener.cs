@@ -10,13 +10,13 @@ namespace Barnabas.Broker.Platform.Sockets;
 /// A listening .NET socket with one pending accept. Owned by the first of its loops; any thread may use <see cref="Paused"/> and
 /// <see cref="Close"/>. It keeps a spare socket, so that it can still reject waiting peers when the process has run out of descriptors.
 /// </summary>
-internal sealed class AsyncListener : IWireListener
+internal sealed class AsyncListener : ITransportListener
 {
     private const int RetryMs = 100;
 
     private readonly Socket _socket;
     private readonly IReadOnlyList<Loop> _loops;
-    private readonly IWireAcceptor _acceptor;
+    private readonly ITransportAcceptor _acceptor;
     private readonly SocketAsyncEventArgs _accept = new();
     private readonly ActionTask _accepted;
     private readonly ActionTimer _retry;
@@ -26,13 +26,13 @@ internal sealed class AsyncListener : IWireListener
     private bool _paused;
     private bool _closed;
 
-    public AsyncListener(Socket socket, IReadOnlyList<Loop> loops, IWireAcceptor acceptor, bool paused)
+    public AsyncListener(Socket socket, IReadOnlyList<Loop> loops, ITransportAcceptor acceptor, bool paused)
     {
         _socket = socket;
         _loops = loops;
         _acceptor = acceptor;
         _paused = paused;
-        _accepted = new ActionTask(Accepted);
+        _accepted = new ActionTask(OnAccepted);
         _retry = new ActionTimer(AcceptNext);
         _accept.Completed += (_, _) => _loops[0].Post(_accepted);
         EndPoint = (IPEndPoint)socket.LocalEndPoint!;
@@ -85,27 +85,27 @@ internal sealed class AsyncListener : IWireListener
         }
     }
 
-    private void Accepted()
+    private void OnAccepted()
     {
         _accepting = false;
         var socket = _accept.AcceptSocket;
         switch (_accept.SocketError)
         {
             case SocketError.Success when !_closed:
-                Take(socket!);
+                Admit(socket!);
                 AcceptNext();
                 break;
             case SocketError.TooManyOpenSockets when !_socket.Poll(0, SelectMode.SelectRead):
                 // The system reports this error even if no peer is waiting. A synchronous accept would then block.
-                RestForAWhile();
+                BackOff();
                 break;
             case SocketError.TooManyOpenSockets:
-                _acceptor.Refused($"out of file descriptors; {FileReserve.Advice}");
-                TurnOneAway();
+                _acceptor.OnAcceptFailed($"out of file descriptors; {DescriptorReserve.Advice}");
+                RejectOneConnection();
                 break;
             case SocketError.NoBufferSpaceAvailable:
-                _acceptor.Refused("the system is out of memory for sockets");
-                RestForAWhile();
+                _acceptor.OnAcceptFailed("the system is out of memory for sockets");
+                BackOff();
                 break;
             default:
                 socket?.Dispose();
@@ -114,12 +114,12 @@ internal sealed class AsyncListener : IWireListener
         }
     }
 
-    private void Take(Socket socket)
+    private void Admit(Socket socket)
     {
-        if (!FileReserve.LeavesRoom((int)socket.Handle))
+        if (!DescriptorReserve.CanKeepConnection((int)socket.Handle))
         {
             socket.Dispose();
-            _acceptor.Refused($"out of file descriptors; {FileReserve.Advice}");
+            _acceptor.OnAcceptFailed($"out of file descriptors; {DescriptorReserve.Advice}");
             return;
         }
 
@@ -147,7 +147,7 @@ internal sealed class AsyncListener : IWireListener
     }
 
     /// <summary>Uses the spare descriptor to accept and close one connection, so that the peer fails immediately.</summary>
-    private void TurnOneAway()
+    private void RejectOneConnection()
     {
         try
         {
@@ -160,11 +160,11 @@ internal sealed class AsyncListener : IWireListener
         {
             // The peer gave up first, or another thread took the descriptor.
             _spare = OpenSpare();
-            RestForAWhile();
+            BackOff();
         }
     }
 
-    private void RestForAWhile()
+    private void BackOff()
     {
         if (!_closed)
         {

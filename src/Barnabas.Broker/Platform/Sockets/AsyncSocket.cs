@@ -11,9 +11,9 @@ namespace Barnabas.Broker.Platform.Sockets;
 /// data with a zero-byte receive. It waits for buffer space by sending a copied chunk asynchronously, which the next send then counts as
 /// accepted.
 /// </summary>
-internal sealed class AsyncSocket : IWireSocket
+internal sealed class AsyncSocket : ITransportSocket
 {
-    private const int PieceBytesMax = 64 * 1024;
+    private const int MaxChunkBytes = 64 * 1024;
 
     private readonly Socket _socket;
     private readonly Loop _loop;
@@ -21,9 +21,9 @@ internal sealed class AsyncSocket : IWireSocket
     private readonly ActionTask _readable;
     private SocketAsyncEventArgs? _send;
     private ActionTask? _writable;
-    private IWireEvents? _events;
-    private byte[]? _piece;
-    private int _pieceBytes;
+    private ITransportEvents? _events;
+    private byte[]? _chunk;
+    private int _chunkBytes;
     private int _sentAhead;
     private bool _reading = true;
     private bool _waiting;
@@ -35,7 +35,7 @@ internal sealed class AsyncSocket : IWireSocket
         _socket = socket;
         _loop = loop;
         RemoteEndPoint = remote;
-        _readable = new ActionTask(Readable);
+        _readable = new ActionTask(OnReadable);
         _receive.SetBuffer(Array.Empty<byte>(), 0, 0);
         _receive.Completed += (_, _) => _loop.Post(_readable);
     }
@@ -55,10 +55,10 @@ internal sealed class AsyncSocket : IWireSocket
     }
 
     /// <summary>Passes the connection to the acceptor. Runs on the connection's loop.</summary>
-    public void Begin(IWireAcceptor acceptor)
+    public void Begin(ITransportAcceptor acceptor)
     {
         Prepare();
-        _events = acceptor.Accepted(this, _loop);
+        _events = acceptor.OnAccepted(this, _loop);
         if (_events is null)
         {
             Close();
@@ -69,13 +69,13 @@ internal sealed class AsyncSocket : IWireSocket
     }
 
     /// <summary>Starts connecting, and reports the result to <paramref name="events"/>. Runs on the connection's loop.</summary>
-    public void Connect(IWireEvents events)
+    public void Connect(ITransportEvents events)
     {
         var connecting = new SocketAsyncEventArgs { RemoteEndPoint = RemoteEndPoint };
-        connecting.Completed += (_, _) => _loop.Post(new ActionTask(() => Connected(connecting, events)));
+        connecting.Completed += (_, _) => _loop.Post(new ActionTask(() => OnConnected(connecting, events)));
         if (!_socket.ConnectAsync(connecting))
         {
-            _loop.Post(new ActionTask(() => Connected(connecting, events)));
+            _loop.Post(new ActionTask(() => OnConnected(connecting, events)));
         }
     }
 
@@ -85,8 +85,8 @@ internal sealed class AsyncSocket : IWireSocket
         return error switch
         {
             SocketError.Success => count,
-            SocketError.WouldBlock => WireResult.WouldBlock,
-            _ => WireResult.Broken,
+            SocketError.WouldBlock => TransportResult.WouldBlock,
+            _ => TransportResult.Broken,
         };
     }
 
@@ -97,26 +97,26 @@ internal sealed class AsyncSocket : IWireSocket
             return 0;
         }
 
-        var taken = Math.Min(_sentAhead, bytes.Length);
-        _sentAhead -= taken;
-        if (taken == bytes.Length)
+        var accepted = Math.Min(_sentAhead, bytes.Length);
+        _sentAhead -= accepted;
+        if (accepted == bytes.Length)
         {
-            return taken;
+            return accepted;
         }
 
-        var count = _socket.Send(bytes[taken..], SocketFlags.None, out var error);
+        var count = _socket.Send(bytes[accepted..], SocketFlags.None, out var error);
         if (error is not (SocketError.Success or SocketError.WouldBlock))
         {
-            return WireResult.Broken;
+            return TransportResult.Broken;
         }
 
-        taken += Math.Max(count, 0);
-        if (taken < bytes.Length)
+        accepted += Math.Max(count, 0);
+        if (accepted < bytes.Length)
         {
-            SendPiece(bytes[taken..]);
+            SendChunk(bytes[accepted..]);
         }
 
-        return taken;
+        return accepted;
     }
 
     public int SendFile(IByteSource file, long position, int length) => FileSender.ReadAndSend(this, file, position, length);
@@ -134,7 +134,7 @@ internal sealed class AsyncSocket : IWireSocket
         _send?.Dispose();
     }
 
-    private void Connected(SocketAsyncEventArgs connecting, IWireEvents events)
+    private void OnConnected(SocketAsyncEventArgs connecting, ITransportEvents events)
     {
         var error = connecting.SocketError;
         connecting.Dispose();
@@ -182,7 +182,7 @@ internal sealed class AsyncSocket : IWireSocket
         }
     }
 
-    private void Readable()
+    private void OnReadable()
     {
         _waiting = false;
         if (_closed || !_reading)
@@ -198,31 +198,31 @@ internal sealed class AsyncSocket : IWireSocket
     /// Sends a copy of the leading bytes asynchronously. They count as unsent until that completes, so that closing cannot lose them
     /// unnoticed.
     /// </summary>
-    private void SendPiece(ReadOnlySpan<byte> bytes)
+    private void SendChunk(ReadOnlySpan<byte> bytes)
     {
-        _pieceBytes = Math.Min(bytes.Length, PieceBytesMax);
-        _piece = ArrayPool<byte>.Shared.Rent(_pieceBytes);
-        bytes[.._pieceBytes].CopyTo(_piece);
+        _chunkBytes = Math.Min(bytes.Length, MaxChunkBytes);
+        _chunk = ArrayPool<byte>.Shared.Rent(_chunkBytes);
+        bytes[.._chunkBytes].CopyTo(_chunk);
         if (_send is null)
         {
-            _writable = new ActionTask(Writable);
+            _writable = new ActionTask(OnWritable);
             _send = new SocketAsyncEventArgs();
             _send.Completed += (_, _) => _loop.Post(_writable);
         }
 
         _sending = true;
-        _send.SetBuffer(_piece, 0, _pieceBytes);
+        _send.SetBuffer(_chunk, 0, _chunkBytes);
         if (!_socket.SendAsync(_send))
         {
             _loop.Post(_writable!);
         }
     }
 
-    private void Writable()
+    private void OnWritable()
     {
         _sending = false;
-        ArrayPool<byte>.Shared.Return(_piece!);
-        _piece = null;
+        ArrayPool<byte>.Shared.Return(_chunk!);
+        _chunk = null;
         if (_closed)
         {
             return;

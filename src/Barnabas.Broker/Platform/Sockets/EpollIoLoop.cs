@@ -10,7 +10,7 @@ namespace Barnabas.Broker.Platform.Sockets;
 /// </summary>
 public sealed unsafe class EpollIoLoop : IoLoop
 {
-    private const int EventsMax = 256;
+    private const int MaxEvents = 256;
 
     // The kernel packs struct epoll_event on x64 only.
     private static readonly int EventBytes = RuntimeInformation.ProcessArchitecture == Architecture.X64 ? 12 : 16;
@@ -22,19 +22,19 @@ public sealed unsafe class EpollIoLoop : IoLoop
     private readonly List<EpollItem?> _items = [null];
     private readonly Stack<int> _freeItems = new();
     private readonly Dictionary<Loop, EpollPort> _ports = [];
-    private readonly List<EpollPort> _touched = [];
+    private readonly List<EpollPort> _readyPorts = [];
     private uint _generation;
 
     /// <summary>Opens the epoll descriptor and the eventfd that wakes it.</summary>
     public EpollIoLoop(string name)
         : base(name)
     {
-        _events = (byte*)NativeMemory.Alloc((nuint)(EventsMax * EventBytes));
+        _events = (byte*)NativeMemory.Alloc((nuint)(MaxEvents * EventBytes));
         _epoll = SystemCalls.EpollCreate(SystemCalls.CloseOnExec);
         _wakeUp = SystemCalls.EventDescriptor(0, SystemCalls.CloseOnExec | SystemCalls.NonBlocking);
         if (_epoll < 0 || _wakeUp < 0)
         {
-            throw SystemCalls.Failure("epoll_create1");
+            throw SystemCalls.CreateException("epoll_create1");
         }
 
         // The eventfd is edge-triggered, so that its counter never has to be read.
@@ -85,35 +85,35 @@ public sealed unsafe class EpollIoLoop : IoLoop
     /// <inheritdoc/>
     protected override void Wait(int timeoutMs)
     {
-        var count = SystemCalls.EpollWait(_epoll, _events, EventsMax, timeoutMs);
+        var count = SystemCalls.EpollWait(_epoll, _events, MaxEvents, timeoutMs);
         if (count < 0 && SystemCalls.LastError != SystemCalls.ErrorInterrupted)
         {
-            throw SystemCalls.Failure("epoll_wait");
+            throw SystemCalls.CreateException("epoll_wait");
         }
 
         for (var i = 0; i < count; i++)
         {
             var at = _events + (i * EventBytes);
-            Note(*(ulong*)(at + DataOffset), *(uint*)at);
+            RecordEvents(*(ulong*)(at + DataOffset), *(uint*)at);
         }
     }
 
     /// <inheritdoc/>
     protected override void RunReady()
     {
-        if (_touched.Count == 0)
+        if (_readyPorts.Count == 0)
         {
             return;
         }
 
         var since = Stopwatch.GetTimestamp();
-        foreach (var port in _touched)
+        foreach (var port in _readyPorts)
         {
             port.Loop.PostOrRun(port);
-            Watch(port.Loop.Name, ref since);
+            RecordTurn(port.Loop.Name, ref since);
         }
 
-        _touched.Clear();
+        _readyPorts.Clear();
     }
 
     /// <inheritdoc/>
@@ -131,7 +131,7 @@ public sealed unsafe class EpollIoLoop : IoLoop
         NativeMemory.Free(_events);
     }
 
-    private void Note(ulong handle, uint events)
+    private void RecordEvents(ulong handle, uint events)
     {
         var item = _items[(int)(uint)handle];
         if (item is null || item.Handle != handle)
@@ -139,9 +139,9 @@ public sealed unsafe class EpollIoLoop : IoLoop
             return;
         }
 
-        if (item.Port!.Note(item, events))
+        if (item.Port!.RecordEvents(item, events))
         {
-            _touched.Add(item.Port);
+            _readyPorts.Add(item.Port);
         }
     }
 
@@ -152,7 +152,7 @@ public sealed unsafe class EpollIoLoop : IoLoop
         *(ulong*)(record + DataOffset) = handle;
         if (SystemCalls.EpollControl(_epoll, operation, descriptor, record) < 0)
         {
-            throw SystemCalls.Failure("epoll_ctl");
+            throw SystemCalls.CreateException("epoll_ctl");
         }
     }
 }
@@ -187,7 +187,7 @@ internal sealed class EpollPort(Loop loop) : LoopTask
     public override string Name => loop.Name;
 
     /// <summary>Records events for the next turn, and returns whether this task must be queued.</summary>
-    public bool Note(EpollItem item, uint events)
+    public bool RecordEvents(EpollItem item, uint events)
     {
         if (item.Pending == 0)
         {

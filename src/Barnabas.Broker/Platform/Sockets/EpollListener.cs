@@ -10,22 +10,22 @@ namespace Barnabas.Broker.Platform.Sockets;
 /// A listening socket in an epoll loop. Owned by the first of its loops; any thread may use <see cref="Paused"/> and <see cref="Close"/>.
 /// It keeps a spare descriptor, so that it can still reject waiting peers when the process has run out of descriptors.
 /// </summary>
-internal sealed unsafe class EpollListener : EpollItem, IWireListener
+internal sealed unsafe class EpollListener : EpollItem, ITransportListener
 {
-    private const int AcceptsPerTurnMax = 64;
-    private const int AddressBytesMax = 128;
+    private const int MaxAcceptsPerTurn = 64;
+    private const int MaxAddressBytes = 128;
     private const int RetryMs = 100;
 
     private readonly Socket _socket;
     private readonly IReadOnlyList<Loop> _loops;
-    private readonly IWireAcceptor _acceptor;
+    private readonly ITransportAcceptor _acceptor;
     private readonly ActionTimer _retry;
     private int _next;
     private int _spare = -1;
     private bool _paused;
     private bool _closed;
 
-    public EpollListener(Socket socket, IReadOnlyList<Loop> loops, IWireAcceptor acceptor, bool paused)
+    public EpollListener(Socket socket, IReadOnlyList<Loop> loops, ITransportAcceptor acceptor, bool paused)
     {
         _socket = socket;
         _loops = loops;
@@ -47,7 +47,7 @@ internal sealed unsafe class EpollListener : EpollItem, IWireListener
         }
     }
 
-    private EpollIoLoop Epoll => EpollWire.ThreadOf(_loops[0]);
+    private EpollIoLoop Epoll => EpollTransport.GetThread(_loops[0]);
 
     /// <summary>Starts watching the socket. Runs on the first loop.</summary>
     public void Begin()
@@ -74,7 +74,7 @@ internal sealed unsafe class EpollListener : EpollItem, IWireListener
 
     public override void OnEvents(uint events)
     {
-        for (var i = 0; i < AcceptsPerTurnMax && !_closed && !Paused; i++)
+        for (var i = 0; i < MaxAcceptsPerTurn && !_closed && !Paused; i++)
         {
             if (!AcceptOne())
             {
@@ -85,18 +85,18 @@ internal sealed unsafe class EpollListener : EpollItem, IWireListener
 
     private bool AcceptOne()
     {
-        var address = stackalloc byte[AddressBytesMax];
-        var length = AddressBytesMax;
+        var address = stackalloc byte[MaxAddressBytes];
+        var length = MaxAddressBytes;
         var descriptor = SystemCalls.Accept((int)_socket.Handle, address, &length, SystemCalls.NonBlocking | SystemCalls.CloseOnExec);
         if (descriptor < 0)
         {
-            return AcceptFailed(SystemCalls.LastError);
+            return OnAcceptError(SystemCalls.LastError);
         }
 
-        if (!FileReserve.LeavesRoom(descriptor))
+        if (!DescriptorReserve.CanKeepConnection(descriptor))
         {
             SystemCalls.Close(descriptor);
-            _acceptor.Refused($"out of file descriptors; {FileReserve.Advice}");
+            _acceptor.OnAcceptFailed($"out of file descriptors; {DescriptorReserve.Advice}");
             return true;
         }
 
@@ -114,18 +114,18 @@ internal sealed unsafe class EpollListener : EpollItem, IWireListener
     }
 
     /// <summary>Handles an accept error, and returns whether to continue accepting.</summary>
-    private bool AcceptFailed(int error)
+    private bool OnAcceptError(int error)
     {
         switch (error)
         {
             case SystemCalls.ErrorAgain:
                 return false;
-            case SystemCalls.ErrorTooManyFiles or SystemCalls.ErrorTooManyFilesInAll:
-                _acceptor.Refused($"out of file descriptors; {FileReserve.Advice}");
-                return TurnOneAway();
+            case SystemCalls.ErrorTooManyFiles or SystemCalls.ErrorTooManyFilesInSystem:
+                _acceptor.OnAcceptFailed($"out of file descriptors; {DescriptorReserve.Advice}");
+                return RejectOneConnection();
             case SystemCalls.ErrorNoBuffers or SystemCalls.ErrorNoMemory:
-                _acceptor.Refused("the system is out of memory for sockets");
-                RestForAWhile();
+                _acceptor.OnAcceptFailed("the system is out of memory for sockets");
+                BackOff();
                 return false;
             default:
                 // The error concerns only the waiting peer or its network, so the next accept may succeed.
@@ -134,7 +134,7 @@ internal sealed unsafe class EpollListener : EpollItem, IWireListener
     }
 
     /// <summary>Uses the spare descriptor to accept and close one connection, so that the peer fails immediately.</summary>
-    private bool TurnOneAway()
+    private bool RejectOneConnection()
     {
         if (_spare >= 0)
         {
@@ -152,11 +152,11 @@ internal sealed unsafe class EpollListener : EpollItem, IWireListener
             }
         }
 
-        RestForAWhile();
+        BackOff();
         return false;
     }
 
-    private void RestForAWhile()
+    private void BackOff()
     {
         Epoll.Modify(this, 0);
         _loops[0].Timers.Set(_retry, _loops[0].NowUs + (RetryMs * 1000L));

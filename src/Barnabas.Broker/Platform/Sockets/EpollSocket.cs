@@ -8,7 +8,7 @@ namespace Barnabas.Broker.Platform.Sockets;
 /// One connection in an epoll loop. It is level-triggered, and unsubscribes from an event the first time that it is unwanted. Owned by its
 /// loop.
 /// </summary>
-internal sealed unsafe class EpollSocket(int descriptor, IPEndPoint remote, Loop loop, IWireAcceptor? acceptor) : EpollItem, IWireSocket
+internal sealed unsafe class EpollSocket(int descriptor, IPEndPoint remote, Loop loop, ITransportAcceptor? acceptor) : EpollItem, ITransportSocket
 {
     private const int LevelSocket = 1;
     private const int OptionError = 4;
@@ -16,7 +16,7 @@ internal sealed unsafe class EpollSocket(int descriptor, IPEndPoint remote, Loop
     private const int LevelTcp = 6;
     private const int OptionNoDelay = 1;
 
-    private IWireEvents? _events;
+    private ITransportEvents? _events;
     private uint _armed;
     private bool _reading = true;
     private bool _writing;
@@ -41,7 +41,7 @@ internal sealed unsafe class EpollSocket(int descriptor, IPEndPoint remote, Loop
     }
 
     /// <summary>Starts connecting. Runs on the socket's loop.</summary>
-    public static EpollSocket Connect(IPEndPoint endPoint, Loop loop, IWireEvents events)
+    public static EpollSocket Connect(IPEndPoint endPoint, Loop loop, ITransportEvents events)
     {
         var descriptor = SystemCalls.Socket(
             (int)endPoint.Serialize().Family, SystemCalls.Stream | SystemCalls.NonBlocking | SystemCalls.CloseOnExec, 0);
@@ -50,7 +50,7 @@ internal sealed unsafe class EpollSocket(int descriptor, IPEndPoint remote, Loop
         if (error is not (0 or SystemCalls.ErrorInProgress))
         {
             socket.WasRefused = error == SystemCalls.ErrorRefused;
-            loop.Post(new ActionTask(socket.TellBroken));
+            loop.Post(new ActionTask(socket.NotifyBroken));
         }
 
         return socket;
@@ -74,7 +74,7 @@ internal sealed unsafe class EpollSocket(int descriptor, IPEndPoint remote, Loop
         fixed (byte* bytes = buffer)
         {
             var count = SystemCalls.Receive(descriptor, bytes, (nuint)buffer.Length, 0);
-            return count >= 0 ? (int)count : IsTemporary() ? WireResult.WouldBlock : WireResult.Broken;
+            return count >= 0 ? (int)count : IsTemporary() ? TransportResult.WouldBlock : TransportResult.Broken;
         }
     }
 
@@ -83,7 +83,7 @@ internal sealed unsafe class EpollSocket(int descriptor, IPEndPoint remote, Loop
         fixed (byte* first = bytes)
         {
             var flags = SystemCalls.SendNoSignal | (more ? SystemCalls.SendMore : 0);
-            return Sent(SystemCalls.Send(descriptor, first, (nuint)bytes.Length, flags), bytes.Length);
+            return CompleteSend(SystemCalls.Send(descriptor, first, (nuint)bytes.Length, flags), bytes.Length);
         }
     }
 
@@ -103,14 +103,14 @@ internal sealed unsafe class EpollSocket(int descriptor, IPEndPoint remote, Loop
             return FileSender.ReadAndSend(this, file, position, length);
         }
 
-        return count == 0 ? WireResult.FileEnded : Sent(count, length);
+        return count == 0 ? TransportResult.FileEnded : CompleteSend(count, length);
     }
 
     public void Close()
     {
         if (Handle != 0)
         {
-            EpollWire.ThreadOf(loop).Remove(this);
+            EpollTransport.GetThread(loop).Remove(this);
             SystemCalls.Close(descriptor);
         }
 
@@ -155,7 +155,7 @@ internal sealed unsafe class EpollSocket(int descriptor, IPEndPoint remote, Loop
     private void Begin()
     {
         Watch(SystemCalls.EpollIn);
-        _events = acceptor!.Accepted(this, loop);
+        _events = acceptor!.OnAccepted(this, loop);
         if (_events is null)
         {
             Close();
@@ -168,7 +168,7 @@ internal sealed unsafe class EpollSocket(int descriptor, IPEndPoint remote, Loop
         SystemCalls.SetOption(descriptor, LevelTcp, OptionNoDelay, &one, sizeof(int));
         SystemCalls.SetOption(descriptor, LevelSocket, OptionKeepAlive, &one, sizeof(int));
         _armed = events;
-        EpollWire.ThreadOf(loop).Add(this, descriptor, _armed, loop);
+        EpollTransport.GetThread(loop).Add(this, descriptor, _armed, loop);
     }
 
     /// <summary>
@@ -210,13 +210,13 @@ internal sealed unsafe class EpollSocket(int descriptor, IPEndPoint remote, Loop
     }
 
     // The handler is null if the owner has closed the socket in the meantime.
-    private void TellBroken() => _events?.OnBroken();
+    private void NotifyBroken() => _events?.OnBroken();
 
-    private int Sent(nint count, int wanted)
+    private int CompleteSend(nint count, int wanted)
     {
         if (count < 0 && !IsTemporary())
         {
-            return WireResult.Broken;
+            return TransportResult.Broken;
         }
 
         var sent = (int)Math.Max(count, 0);
@@ -235,7 +235,7 @@ internal sealed unsafe class EpollSocket(int descriptor, IPEndPoint remote, Loop
         if (wanted != _armed)
         {
             _armed = wanted;
-            EpollWire.ThreadOf(loop).Modify(this, wanted);
+            EpollTransport.GetThread(loop).Modify(this, wanted);
         }
     }
 

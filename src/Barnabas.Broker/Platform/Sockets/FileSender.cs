@@ -5,30 +5,30 @@ namespace Barnabas.Broker.Platform.Sockets;
 /// <summary>Sends file data through a buffer, if the kernel cannot send it directly. Thread-safe, with one buffer per thread.</summary>
 internal static class FileSender
 {
-    private const int PieceBytes = 64 * 1024;
+    private const int ChunkBytes = 64 * 1024;
 
     [ThreadStatic]
-    private static byte[]? _piece;
+    private static byte[]? _chunk;
 
-    /// <summary>Reads and sends chunks until the socket is full. The result is as for <see cref="IWireSocket.SendFile"/>.</summary>
-    public static int ReadAndSend(IWireSocket socket, IByteSource file, long position, int length)
+    /// <summary>Reads and sends chunks until the socket is full. The result is as for <see cref="ITransportSocket.SendFile"/>.</summary>
+    public static int ReadAndSend(ITransportSocket socket, IByteSource file, long position, int length)
     {
         if (file.InMemory is { IsEmpty: false } bytes)
         {
             return socket.Send(bytes.Slice((int)position, length), more: false);
         }
 
-        var piece = _piece ??= new byte[PieceBytes];
+        var chunk = _chunk ??= new byte[ChunkBytes];
         var total = 0;
         while (total < length)
         {
-            var read = file.Read(piece.AsSpan(0, Math.Min(piece.Length, length - total)), position + total);
+            var read = file.Read(chunk.AsSpan(0, Math.Min(chunk.Length, length - total)), position + total);
             if (read <= 0)
             {
-                return WireResult.FileEnded;
+                return TransportResult.FileEnded;
             }
 
-            var sent = socket.Send(piece.AsSpan(0, read), total + read < length);
+            var sent = socket.Send(chunk.AsSpan(0, read), total + read < length);
             if (sent < 0)
             {
                 return sent;

@@ -8,11 +8,11 @@ internal static class ListenSocket
 {
     /// <summary>Returns a bound, listening, non-blocking socket.</summary>
     /// <exception cref="IOException">The address is in use, not local, or not permitted.</exception>
-    public static Socket Open(IPEndPoint endPoint, int backlogMax)
+    public static Socket Open(IPEndPoint endPoint, int maxBacklog)
     {
         // As in Java, a wildcard address covers both IPv4 and IPv6 if the system supports both.
-        var isEvery = endPoint.Address.Equals(IPAddress.Any) || endPoint.Address.Equals(IPAddress.IPv6Any);
-        var address = !isEvery ? endPoint.Address : Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any;
+        var isWildcard = endPoint.Address.Equals(IPAddress.Any) || endPoint.Address.Equals(IPAddress.IPv6Any);
+        var address = !isWildcard ? endPoint.Address : Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any;
         var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         try
         {
@@ -24,7 +24,7 @@ internal static class ListenSocket
 
             socket.Blocking = false;
             socket.Bind(new IPEndPoint(address, endPoint.Port));
-            socket.Listen(backlogMax);
+            socket.Listen(maxBacklog);
             return socket;
         }
         catch (SocketException failure)

@@ -16,13 +16,13 @@ internal readonly record struct AuditEvent(
     /// <summary>Writes the event's fields as JSON properties.</summary>
     public void Write(Utf8JsonWriter json, long times)
     {
-        var isLogin = Resource is null;
+        var isAuthentication = Resource is null;
         json.WriteString("outcome", Outcome);
         json.WriteString("principal", Principal);
         json.WriteString("host", Host);
-        json.WriteString(isLogin ? "mechanism" : "api", Api);
-        json.WriteString(isLogin ? "reason" : "operation", Operation);
-        if (!isLogin)
+        json.WriteString(isAuthentication ? "mechanism" : "api", Api);
+        json.WriteString(isAuthentication ? "reason" : "operation", Operation);
+        if (!isAuthentication)
         {
             json.WriteString("resource", Resource);
             json.WriteString("name", Name);
@@ -36,9 +36,9 @@ internal readonly record struct AuditEvent(
 
     /// <summary>Formats the event for the log, for example <c>User:bob from 10.0.0.7: Write on Topic orders denied (Produce)</c>.</summary>
     public override string ToString() => Resource is null
-        ? $"\"{Escaped(Principal)}\" from {Host} failed to authenticate with {Api}: {Escaped(Operation)}"
-        : $"{Escaped(Principal)} from {Host}: {Operation} on {Resource} {Escaped(Name!)} {Outcome} ({Api})";
+        ? $"\"{Escape(Principal)}\" from {Host} failed to authenticate with {Api}: {Escape(Operation)}"
+        : $"{Escape(Principal)} from {Host}: {Operation} on {Resource} {Escape(Name!)} {Outcome} ({Api})";
 
     // Names are untrusted input, and must not inject line breaks into the log.
-    private static string Escaped(string text) => JsonEncodedText.Encode(text).ToString();
+    private static string Escape(string text) => JsonEncodedText.Encode(text).ToString();
 }

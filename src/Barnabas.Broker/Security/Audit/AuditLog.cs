@@ -14,23 +14,23 @@ namespace Barnabas.Broker.Security.Audit;
 /// </summary>
 internal sealed class AuditLog
 {
-    /// <summary>The maximum number of distinct events per <see cref="AgainMs"/>. Further events are only counted.</summary>
-    public const int EventsMax = 1000;
+    /// <summary>The maximum number of distinct events per <see cref="AggregationIntervalMs"/>. Further events are only counted.</summary>
+    public const int MaxEvents = 1000;
 
     /// <summary>The interval during which repetitions of an event are aggregated.</summary>
-    public const long AgainMs = 60_000;
+    public const long AggregationIntervalMs = 60_000;
 
     private const string Source = "audit";
 
-    private readonly Lock _gate = new();
-    private readonly Dictionary<AuditEvent, long> _times = [];
+    private readonly Lock _lock = new();
+    private readonly Dictionary<AuditEvent, long> _repetitions = [];
     private readonly AuditSettings _settings;
     private readonly IDisk _disk;
     private readonly OperatorLog _log;
     private readonly Loop _loop;
     private readonly LoopTimer _timer;
-    private bool _isTimed, _hasFailed;
-    private long _untold, _denied, _wouldBeDenied, _failedLogins;
+    private bool _isTimerSet, _hasFailed;
+    private long _dropped, _denied, _wouldBeDenied, _failedAuthentications;
 
     /// <summary>Creates an audit log.</summary>
     /// <param name="settings">The events to record, and their destination.</param>
@@ -40,7 +40,7 @@ internal sealed class AuditLog
     public AuditLog(AuditSettings settings, IDisk disk, OperatorLog log, Loop loop)
     {
         (_settings, _disk, _log, _loop) = (settings, disk, log, loop);
-        _timer = new LoopTimer(loop, Repeat);
+        _timer = new LoopTimer(loop, FlushRepetitions);
         if (settings.File is not null)
         {
             // Open the file now, so that a wrong path is reported before the first event is lost.
@@ -55,19 +55,19 @@ internal sealed class AuditLog
     public long WouldBeDeniedCount => Volatile.Read(ref _wouldBeDenied);
 
     /// <summary>The number of failed authentications.</summary>
-    public long FailedLoginCount => Volatile.Read(ref _failedLogins);
+    public long FailedAuthenticationCount => Volatile.Read(ref _failedAuthentications);
 
     /// <summary>Records an authorization decision.</summary>
-    public void Judged(in AuditedAccess access)
+    public void OnAuthorization(in AuditedAccess access)
     {
         if (!access.IsAllowed)
         {
             Interlocked.Increment(ref access.IsShadow ? ref _wouldBeDenied : ref _denied);
         }
 
-        if (access.IsAllowed ? _settings.TellsAllowed : _settings.TellsDenied)
+        if (access.IsAllowed ? _settings.LogsAllowed : _settings.LogsDenied)
         {
-            Tell(new AuditEvent(
+            Record(new AuditEvent(
                 access.IsAllowed ? "allowed" : access.IsShadow ? "would be denied" : "denied",
                 access.Caller.Name, access.Caller.Host, $"{access.Api}", $"{access.Operation}", $"{access.Kind}", access.Name));
         }
@@ -78,81 +78,81 @@ internal sealed class AuditLog
     /// <param name="address">The client's address.</param>
     /// <param name="mechanism">The mechanism, such as SCRAM-SHA-512 or TLS.</param>
     /// <param name="reason">The reason for the failure, which must not contain secrets.</param>
-    public void LoginFailed(string? claimedName, IPAddress address, string mechanism, string reason)
+    public void OnAuthenticationFailed(string? claimedName, IPAddress address, string mechanism, string reason)
     {
-        Interlocked.Increment(ref _failedLogins);
-        if (_settings.TellsDenied)
+        Interlocked.Increment(ref _failedAuthentications);
+        if (_settings.LogsDenied)
         {
-            Tell(new AuditEvent("login failed", claimedName ?? "", Caller.TextOf(address), mechanism, reason, null, null));
+            Record(new AuditEvent("login failed", claimedName ?? "", Caller.FormatAddress(address), mechanism, reason, null, null));
         }
     }
 
-    /// <summary>Writes the pending repetition counts, stops the timer, and then calls <paramref name="ended"/>.</summary>
-    public void Close(Action ended) => _loop.Post(new ActionTask(() =>
+    /// <summary>Writes the pending repetition counts, stops the timer, and then calls <paramref name="onClosed"/>.</summary>
+    public void Close(Action onClosed) => _loop.Post(new ActionTask(() =>
     {
-        Repeat();
+        FlushRepetitions();
         _timer.Cancel();
-        ended();
+        onClosed();
     }));
 
-    private void Tell(AuditEvent told)
+    private void Record(AuditEvent auditEvent)
     {
-        lock (_gate)
+        lock (_lock)
         {
-            if (_times.TryGetValue(told, out var times))
+            if (_repetitions.TryGetValue(auditEvent, out var times))
             {
-                _times[told] = times + 1;
+                _repetitions[auditEvent] = times + 1;
                 return;
             }
 
-            if (_times.Count >= EventsMax)
+            if (_repetitions.Count >= MaxEvents)
             {
-                _untold++;
+                _dropped++;
                 return;
             }
 
-            _times.Add(told, 0);
+            _repetitions.Add(auditEvent, 0);
         }
 
         _loop.Post(new ActionTask(() =>
         {
-            Write([(told, 1)]);
-            if (!_isTimed)
+            Write([(auditEvent, 1)]);
+            if (!_isTimerSet)
             {
-                _isTimed = true;
-                _timer.Set(AgainMs);
+                _isTimerSet = true;
+                _timer.Set(AggregationIntervalMs);
             }
         }));
     }
 
     // A repeated event gets another line and stays aggregated. All other events are forgotten.
-    private void Repeat()
+    private void FlushRepetitions()
     {
-        List<(AuditEvent Told, long Times)> again;
-        long untold;
-        lock (_gate)
+        List<(AuditEvent Event, long Times)> repeated;
+        long dropped;
+        lock (_lock)
         {
-            again = [.. _times.Where(pair => pair.Value > 0).Select(pair => (pair.Key, pair.Value))];
-            untold = _untold;
-            _times.Clear();
-            _untold = 0;
-            again.ForEach(pair => _times.Add(pair.Told, 0));
+            repeated = [.. _repetitions.Where(pair => pair.Value > 0).Select(pair => (pair.Key, pair.Value))];
+            dropped = _dropped;
+            _repetitions.Clear();
+            _dropped = 0;
+            repeated.ForEach(pair => _repetitions.Add(pair.Event, 0));
         }
 
-        Write(again);
-        if (untold > 0)
+        Write(repeated);
+        if (dropped > 0)
         {
-            _log.Warn(Source, $"{untold} audit events were dropped: the limit is {EventsMax} distinct events per minute");
+            _log.Warn(Source, $"{dropped} audit events were dropped: the limit is {MaxEvents} distinct events per minute");
         }
 
-        _isTimed = again.Count > 0;
-        if (_isTimed)
+        _isTimerSet = repeated.Count > 0;
+        if (_isTimerSet)
         {
-            _timer.Set(AgainMs);
+            _timer.Set(AggregationIntervalMs);
         }
     }
 
-    private void Write(List<(AuditEvent Told, long Times)> events)
+    private void Write(List<(AuditEvent Event, long Times)> events)
     {
         if (events.Count == 0)
         {
@@ -161,15 +161,15 @@ internal sealed class AuditLog
 
         if (_settings.File is null)
         {
-            foreach (var (told, times) in events)
+            foreach (var (auditEvent, times) in events)
             {
-                _log.Info(Source, times > 1 ? $"{told}, {times} times" : told.ToString(), json => told.Write(json, times));
+                _log.Info(Source, times > 1 ? $"{auditEvent}, {times} times" : auditEvent.ToString(), json => auditEvent.Write(json, times));
             }
 
             return;
         }
 
-        Append(Lines(events));
+        Append(FormatLines(events));
     }
 
     private void Append(ReadOnlySpan<byte> lines)
@@ -181,27 +181,27 @@ internal sealed class AuditLog
             file.Write(lines, file.Length);
             _hasFailed = false;
         }
-        catch (IOException fault)
+        catch (IOException exception)
         {
             if (!_hasFailed)
             {
                 _hasFailed = true;
-                _log.Error(Source, $"{AuditSettings.FileKey}: cannot write to {_settings.File}; audit events are being lost", fault);
+                _log.Error(Source, $"{AuditSettings.FileKey}: cannot write to {_settings.File}; audit events are being lost", exception);
             }
         }
     }
 
-    private ReadOnlySpan<byte> Lines(List<(AuditEvent Told, long Times)> events)
+    private ReadOnlySpan<byte> FormatLines(List<(AuditEvent Event, long Times)> events)
     {
         var lines = new ArrayBufferWriter<byte>();
-        foreach (var (told, times) in events)
+        foreach (var (auditEvent, times) in events)
         {
             using (var json = new Utf8JsonWriter(lines, OperatorLog.JsonLine))
             {
                 json.WriteStartObject();
                 json.WriteString("time", DateTimeOffset.FromUnixTimeMilliseconds(_loop.NowWallMs).UtcDateTime);
                 json.WriteNumber("node", _settings.NodeId);
-                told.Write(json, times);
+                auditEvent.Write(json, times);
                 json.WriteEndObject();
             }
 

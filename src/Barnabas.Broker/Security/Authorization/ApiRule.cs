@@ -5,28 +5,28 @@ namespace Barnabas.Broker.Security.Authorization;
 /// <summary>The authorization requirements of one API. Immutable.</summary>
 internal sealed class ApiRule
 {
-    private readonly Func<Permissions, IMessage, short, Admission> _judge;
+    private readonly Func<Permissions, IMessage, short, RequestAuthorizer> _authorize;
 
-    private ApiRule(Func<Permissions, IMessage, short, Admission> judge) => _judge = judge;
+    private ApiRule(Func<Permissions, IMessage, short, RequestAuthorizer> authorize) => _authorize = authorize;
 
     /// <summary>The rule for an API that needs no permission.</summary>
-    public static ApiRule Free { get; } = new((_, _, _) => Admission.Whole);
+    public static ApiRule Unrestricted { get; } = new((_, _, _) => RequestAuthorizer.Allowed);
 
     /// <summary>Whether the controller authorizes the request, using the principal that the broker forwards.</summary>
-    public bool IsOfController { get; private init; }
+    public bool IsEvaluatedByController { get; private init; }
 
     /// <summary>Creates a rule that inspects a request and removes its unauthorized parts.</summary>
-    public static ApiRule Of<TRequest>(Func<Permissions, TRequest, Admission> judge)
-        where TRequest : IMessage => new((who, asked, _) => judge(who, (TRequest)asked));
+    public static ApiRule Create<TRequest>(Func<Permissions, TRequest, RequestAuthorizer> authorize)
+        where TRequest : IMessage => new((permissions, request, _) => authorize(permissions, (TRequest)request));
 
     /// <summary>Creates a rule that depends on the request's version.</summary>
-    public static ApiRule Of<TRequest>(Func<Permissions, TRequest, short, Admission> judge)
-        where TRequest : IMessage => new((who, asked, version) => judge(who, (TRequest)asked, version));
+    public static ApiRule Create<TRequest>(Func<Permissions, TRequest, short, RequestAuthorizer> authorize)
+        where TRequest : IMessage => new((permissions, request, version) => authorize(permissions, (TRequest)request, version));
 
     /// <summary>Creates a rule that the controller evaluates.</summary>
-    public static ApiRule OfController<TRequest>(Func<Permissions, TRequest, Admission> judge)
-        where TRequest : IMessage => new((who, asked, _) => judge(who, (TRequest)asked)) { IsOfController = true };
+    public static ApiRule CreateForController<TRequest>(Func<Permissions, TRequest, RequestAuthorizer> authorize)
+        where TRequest : IMessage => new((permissions, request, _) => authorize(permissions, (TRequest)request)) { IsEvaluatedByController = true };
 
     /// <summary>Authorizes a request.</summary>
-    public Admission Judge(Permissions who, IMessage asked, short version) => _judge(who, asked, version);
+    public RequestAuthorizer Authorize(Permissions permissions, IMessage request, short version) => _authorize(permissions, request, version);
 }

@@ -11,138 +11,138 @@ namespace Barnabas.Broker.Security.Authorization;
 /// </summary>
 internal static class ApiRules
 {
-    private const AccessOperation Alter = AccessOperation.Alter, Describe = AccessOperation.Describe, NodeAction = AccessOperation.ClusterAction;
+    private const AccessOperation Alter = AccessOperation.Alter, Describe = AccessOperation.Describe, ClusterAction = AccessOperation.ClusterAction;
 
-    private static readonly ApiRule?[] All = Arrange(new()
+    private static readonly ApiRule?[] All = IndexByApiKey(new()
     {
         // These APIs need no permission.
-        [ApiKey.ApiVersions] = ApiRule.Free,
-        [ApiKey.SaslHandshake] = ApiRule.Free,
-        [ApiKey.SaslAuthenticate] = ApiRule.Free,
-        [ApiKey.GetTelemetrySubscriptions] = ApiRule.Free,
-        [ApiKey.PushTelemetry] = ApiRule.Free,
+        [ApiKey.ApiVersions] = ApiRule.Unrestricted,
+        [ApiKey.SaslHandshake] = ApiRule.Unrestricted,
+        [ApiKey.SaslAuthenticate] = ApiRule.Unrestricted,
+        [ApiKey.GetTelemetrySubscriptions] = ApiRule.Unrestricted,
+        [ApiKey.PushTelemetry] = ApiRule.Unrestricted,
 
         // ProduceHandler and FetchHandler authorize their requests themselves, because they do not decode them into objects. The Fetch
         // entry applies to the metadata log on the controller listener.
-        [ApiKey.Produce] = ApiRule.Free,
-        [ApiKey.Fetch] = Nodes<FetchRequest>(error => new FetchResponse { ErrorCode = error }),
+        [ApiKey.Produce] = ApiRule.Unrestricted,
+        [ApiKey.Fetch] = InterNode<FetchRequest>(error => new FetchResponse { ErrorCode = error }),
 
-        [ApiKey.Metadata] = ApiRule.Of<MetadataRequest>(TopicRules.Metadata),
-        [ApiKey.DescribeTopicPartitions] = ApiRule.Of<DescribeTopicPartitionsRequest>(TopicRules.DescribePartitions),
-        [ApiKey.ListOffsets] = ApiRule.Of<ListOffsetsRequest>(TopicRules.ListOffsets),
-        [ApiKey.OffsetForLeaderEpoch] = ApiRule.Of<OffsetForLeaderEpochRequest>(TopicRules.OffsetForLeaderEpoch),
-        [ApiKey.DeleteRecords] = ApiRule.Of<DeleteRecordsRequest>(TopicRules.DeleteRecords),
-        [ApiKey.DescribeProducers] = ApiRule.Of<DescribeProducersRequest>(TopicRules.DescribeProducers),
-        [ApiKey.CreateTopics] = ApiRule.OfController<CreateTopicsRequest>(TopicChangeRules.Create),
-        [ApiKey.DeleteTopics] = ApiRule.OfController<DeleteTopicsRequest>(TopicChangeRules.Delete),
-        [ApiKey.CreatePartitions] = ApiRule.OfController<CreatePartitionsRequest>(TopicChangeRules.CreatePartitions),
+        [ApiKey.Metadata] = ApiRule.Create<MetadataRequest>(TopicRules.Metadata),
+        [ApiKey.DescribeTopicPartitions] = ApiRule.Create<DescribeTopicPartitionsRequest>(TopicRules.DescribePartitions),
+        [ApiKey.ListOffsets] = ApiRule.Create<ListOffsetsRequest>(TopicRules.ListOffsets),
+        [ApiKey.OffsetForLeaderEpoch] = ApiRule.Create<OffsetForLeaderEpochRequest>(TopicRules.OffsetForLeaderEpoch),
+        [ApiKey.DeleteRecords] = ApiRule.Create<DeleteRecordsRequest>(TopicRules.DeleteRecords),
+        [ApiKey.DescribeProducers] = ApiRule.Create<DescribeProducersRequest>(TopicRules.DescribeProducers),
+        [ApiKey.CreateTopics] = ApiRule.CreateForController<CreateTopicsRequest>(TopicChangeRules.Create),
+        [ApiKey.DeleteTopics] = ApiRule.CreateForController<DeleteTopicsRequest>(TopicChangeRules.Delete),
+        [ApiKey.CreatePartitions] = ApiRule.CreateForController<CreatePartitionsRequest>(TopicChangeRules.CreatePartitions),
 
-        [ApiKey.FindCoordinator] = ApiRule.Of<FindCoordinatorRequest>(GroupRules.FindCoordinator),
-        [ApiKey.JoinGroup] = Group<JoinGroupRequest>(asked => asked.GroupId, error => new JoinGroupResponse { ErrorCode = error, ProtocolName = "" }),
-        [ApiKey.SyncGroup] = Group<SyncGroupRequest>(asked => asked.GroupId, error => new SyncGroupResponse { ErrorCode = error }),
-        [ApiKey.Heartbeat] = Group<HeartbeatRequest>(asked => asked.GroupId, error => new HeartbeatResponse { ErrorCode = error }),
-        [ApiKey.LeaveGroup] = Group<LeaveGroupRequest>(asked => asked.GroupId, error => new LeaveGroupResponse { ErrorCode = error }),
-        [ApiKey.OffsetCommit] = ApiRule.Of<OffsetCommitRequest>(GroupOffsetRules.Commit),
-        [ApiKey.OffsetFetch] = ApiRule.Of<OffsetFetchRequest>(GroupOffsetRules.Fetch),
-        [ApiKey.OffsetDelete] = ApiRule.Of<OffsetDeleteRequest>(GroupOffsetRules.Delete),
-        [ApiKey.DescribeGroups] = ApiRule.Of<DescribeGroupsRequest>(GroupRules.Describe),
-        [ApiKey.ListGroups] = ApiRule.Of<ListGroupsRequest>(GroupRules.List),
-        [ApiKey.DeleteGroups] = ApiRule.Of<DeleteGroupsRequest>(GroupRules.Delete),
-        [ApiKey.ConsumerGroupHeartbeat] = ApiRule.Of<ConsumerGroupHeartbeatRequest>(GroupRules.Heartbeat),
-        [ApiKey.ConsumerGroupDescribe] = ApiRule.Of<ConsumerGroupDescribeRequest>(GroupRules.Describe),
+        [ApiKey.FindCoordinator] = ApiRule.Create<FindCoordinatorRequest>(GroupRules.FindCoordinator),
+        [ApiKey.JoinGroup] = Group<JoinGroupRequest>(request => request.GroupId, error => new JoinGroupResponse { ErrorCode = error, ProtocolName = "" }),
+        [ApiKey.SyncGroup] = Group<SyncGroupRequest>(request => request.GroupId, error => new SyncGroupResponse { ErrorCode = error }),
+        [ApiKey.Heartbeat] = Group<HeartbeatRequest>(request => request.GroupId, error => new HeartbeatResponse { ErrorCode = error }),
+        [ApiKey.LeaveGroup] = Group<LeaveGroupRequest>(request => request.GroupId, error => new LeaveGroupResponse { ErrorCode = error }),
+        [ApiKey.OffsetCommit] = ApiRule.Create<OffsetCommitRequest>(GroupOffsetRules.Commit),
+        [ApiKey.OffsetFetch] = ApiRule.Create<OffsetFetchRequest>(GroupOffsetRules.Fetch),
+        [ApiKey.OffsetDelete] = ApiRule.Create<OffsetDeleteRequest>(GroupOffsetRules.Delete),
+        [ApiKey.DescribeGroups] = ApiRule.Create<DescribeGroupsRequest>(GroupRules.Describe),
+        [ApiKey.ListGroups] = ApiRule.Create<ListGroupsRequest>(GroupRules.List),
+        [ApiKey.DeleteGroups] = ApiRule.Create<DeleteGroupsRequest>(GroupRules.Delete),
+        [ApiKey.ConsumerGroupHeartbeat] = ApiRule.Create<ConsumerGroupHeartbeatRequest>(GroupRules.Heartbeat),
+        [ApiKey.ConsumerGroupDescribe] = ApiRule.Create<ConsumerGroupDescribeRequest>(GroupRules.Describe),
 
-        [ApiKey.InitProducerId] = ApiRule.Of<InitProducerIdRequest>(TransactionRules.InitProducerId),
-        [ApiKey.AddPartitionsToTxn] = ApiRule.Of<AddPartitionsToTxnRequest>(TransactionRules.AddPartitions),
-        [ApiKey.AddOffsetsToTxn] = ApiRule.Of<AddOffsetsToTxnRequest>(TransactionRules.AddOffsets),
-        [ApiKey.EndTxn] = ApiRule.Of<EndTxnRequest>(TransactionRules.End),
-        [ApiKey.TxnOffsetCommit] = ApiRule.Of<TxnOffsetCommitRequest>(TransactionRules.CommitOffsets),
-        [ApiKey.WriteTxnMarkers] = ApiRule.Of<WriteTxnMarkersRequest>(TransactionRules.WriteMarkers),
-        [ApiKey.DescribeTransactions] = ApiRule.Of<DescribeTransactionsRequest>(TransactionRules.Describe),
-        [ApiKey.ListTransactions] = ApiRule.Of<ListTransactionsRequest>(TransactionRules.List),
+        [ApiKey.InitProducerId] = ApiRule.Create<InitProducerIdRequest>(TransactionRules.InitProducerId),
+        [ApiKey.AddPartitionsToTxn] = ApiRule.Create<AddPartitionsToTxnRequest>(TransactionRules.AddPartitions),
+        [ApiKey.AddOffsetsToTxn] = ApiRule.Create<AddOffsetsToTxnRequest>(TransactionRules.AddOffsets),
+        [ApiKey.EndTxn] = ApiRule.Create<EndTxnRequest>(TransactionRules.End),
+        [ApiKey.TxnOffsetCommit] = ApiRule.Create<TxnOffsetCommitRequest>(TransactionRules.CommitOffsets),
+        [ApiKey.WriteTxnMarkers] = ApiRule.Create<WriteTxnMarkersRequest>(TransactionRules.WriteMarkers),
+        [ApiKey.DescribeTransactions] = ApiRule.Create<DescribeTransactionsRequest>(TransactionRules.Describe),
+        [ApiKey.ListTransactions] = ApiRule.Create<ListTransactionsRequest>(TransactionRules.List),
 
-        [ApiKey.DescribeConfigs] = ApiRule.Of<DescribeConfigsRequest>(ConfigRights.Describe),
-        [ApiKey.AlterConfigs] = ApiRule.OfController<AlterConfigsRequest>(ConfigRights.Alter),
-        [ApiKey.IncrementalAlterConfigs] = ApiRule.OfController<IncrementalAlterConfigsRequest>(ConfigRights.Alter),
+        [ApiKey.DescribeConfigs] = ApiRule.Create<DescribeConfigsRequest>(ConfigAuthorizationRules.Describe),
+        [ApiKey.AlterConfigs] = ApiRule.CreateForController<AlterConfigsRequest>(ConfigAuthorizationRules.Alter),
+        [ApiKey.IncrementalAlterConfigs] = ApiRule.CreateForController<IncrementalAlterConfigsRequest>(ConfigAuthorizationRules.Alter),
         [ApiKey.ListConfigResources] = Cluster<ListConfigResourcesRequest>(
             AccessOperation.DescribeConfigs, (_, error) => new ListConfigResourcesResponse { ErrorCode = error }),
         [ApiKey.DescribeClientQuotas] = Cluster<DescribeClientQuotasRequest>(AccessOperation.DescribeConfigs, (_, error) => new DescribeClientQuotasResponse
         {
-            ErrorCode = error, ErrorMessage = Denials.TextOf(error), Entries = null,
+            ErrorCode = error, ErrorMessage = Denials.GetMessage(error), Entries = null,
         }),
         [ApiKey.AlterClientQuotas] = ClusterChange<AlterClientQuotasRequest>(
-            AccessOperation.AlterConfigs, (asked, error) => QuotaChanges.Refused(asked, error, Denials.TextOf(error))),
+            AccessOperation.AlterConfigs, (request, error) => QuotaChanges.CreateErrorResponse(request, error, Denials.GetMessage(error))),
 
         [ApiKey.DescribeAcls] = Cluster<DescribeAclsRequest>(Describe, (_, error) => new DescribeAclsResponse
         {
-            ErrorCode = error, ErrorMessage = Denials.TextOf(error),
+            ErrorCode = error, ErrorMessage = Denials.GetMessage(error),
         }),
         [ApiKey.CreateAcls] = ClusterChange<CreateAclsRequest>(
-            Alter, (asked, error) => AccessRuleChanges.Refused(asked, error, Denials.TextOf(error))),
+            Alter, (request, error) => AclChanges.CreateErrorResponse(request, error, Denials.GetMessage(error))),
         [ApiKey.DeleteAcls] = ClusterChange<DeleteAclsRequest>(
-            Alter, (asked, error) => AccessRuleChanges.Refused(asked, error, Denials.TextOf(error))),
-        [ApiKey.DescribeUserScramCredentials] = Cluster<DescribeUserScramCredentialsRequest>(Describe, (asked, error) => new DescribeUserScramCredentialsResponse
+            Alter, (request, error) => AclChanges.CreateErrorResponse(request, error, Denials.GetMessage(error))),
+        [ApiKey.DescribeUserScramCredentials] = Cluster<DescribeUserScramCredentialsRequest>(Describe, (request, error) => new DescribeUserScramCredentialsResponse
         {
             ErrorCode = error,
-            ErrorMessage = Denials.TextOf(error),
-            Results = (asked.Users ?? []).ConvertAll(_ => new DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult { ErrorCode = error }),
+            ErrorMessage = Denials.GetMessage(error),
+            Results = (request.Users ?? []).ConvertAll(_ => new DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult { ErrorCode = error }),
         }),
         [ApiKey.AlterUserScramCredentials] = ClusterChange<AlterUserScramCredentialsRequest>(
-            Alter, (asked, error) => ScramChanges.Refused(asked, error, Denials.TextOf(error))),
+            Alter, (request, error) => ScramChanges.CreateErrorResponse(request, error, Denials.GetMessage(error))),
 
         // The token itself determines which principals may renew and expire it.
-        [ApiKey.CreateDelegationToken] = ApiRule.Of<CreateDelegationTokenRequest>(TokenRules.Create),
-        [ApiKey.RenewDelegationToken] = ApiRule.Free,
-        [ApiKey.ExpireDelegationToken] = ApiRule.Free,
-        [ApiKey.DescribeDelegationToken] = ApiRule.Of<DescribeDelegationTokenRequest>(TokenRules.Describe),
+        [ApiKey.CreateDelegationToken] = ApiRule.Create<CreateDelegationTokenRequest>(TokenRules.Create),
+        [ApiKey.RenewDelegationToken] = ApiRule.Unrestricted,
+        [ApiKey.ExpireDelegationToken] = ApiRule.Unrestricted,
+        [ApiKey.DescribeDelegationToken] = ApiRule.Create<DescribeDelegationTokenRequest>(TokenRules.Describe),
 
-        [ApiKey.DescribeCluster] = ApiRule.Of<DescribeClusterRequest>(ClusterRules.Describe),
-        [ApiKey.AlterReplicaLogDirs] = Cluster<AlterReplicaLogDirsRequest>(Alter, ClusterRules.NoMoves),
+        [ApiKey.DescribeCluster] = ApiRule.Create<DescribeClusterRequest>(ClusterRules.Describe),
+        [ApiKey.AlterReplicaLogDirs] = Cluster<AlterReplicaLogDirsRequest>(Alter, ClusterRules.DenyReplicaMoves),
         [ApiKey.DescribeLogDirs] = Cluster<DescribeLogDirsRequest>(Describe, (_, error) => new DescribeLogDirsResponse { ErrorCode = error }),
-        [ApiKey.ElectLeaders] = ClusterChange<ElectLeadersRequest>(Alter, ClusterRules.NoElections),
-        [ApiKey.AlterPartitionReassignments] = ClusterChange<AlterPartitionReassignmentsRequest>(Alter, ClusterRules.NoReassignments),
+        [ApiKey.ElectLeaders] = ClusterChange<ElectLeadersRequest>(Alter, ClusterRules.DenyElections),
+        [ApiKey.AlterPartitionReassignments] = ClusterChange<AlterPartitionReassignmentsRequest>(Alter, ClusterRules.DenyReassignments),
         [ApiKey.ListPartitionReassignments] = ClusterChange<ListPartitionReassignmentsRequest>(Describe, (_, error) => new ListPartitionReassignmentsResponse
         {
-            ErrorCode = error, ErrorMessage = Denials.TextOf(error),
+            ErrorCode = error, ErrorMessage = Denials.GetMessage(error),
         }),
         [ApiKey.DescribeQuorum] = ClusterChange<DescribeQuorumRequest>(Describe, (_, error) => new DescribeQuorumResponse
         {
-            ErrorCode = error, ErrorMessage = Denials.TextOf(error),
+            ErrorCode = error, ErrorMessage = Denials.GetMessage(error),
         }),
         [ApiKey.UpdateFeatures] = ClusterChange<UpdateFeaturesRequest>(Alter, (_, error) => new UpdateFeaturesResponse
         {
-            ErrorCode = error, ErrorMessage = Denials.TextOf(error),
+            ErrorCode = error, ErrorMessage = Denials.GetMessage(error),
         }),
         [ApiKey.UnregisterBroker] = ClusterChange<UnregisterBrokerRequest>(Alter, (_, error) => new UnregisterBrokerResponse
         {
-            ErrorCode = error, ErrorMessage = Denials.TextOf(error),
+            ErrorCode = error, ErrorMessage = Denials.GetMessage(error),
         }),
         [ApiKey.UnregisterController] = ClusterChange<UnregisterControllerRequest>(Alter, (_, error) => new UnregisterControllerResponse { ErrorCode = error }),
         [ApiKey.AddRaftVoter] = ClusterChange<AddRaftVoterRequest>(Alter, (_, error) => new AddRaftVoterResponse
         {
-            ErrorCode = error, ErrorMessage = Denials.TextOf(error),
+            ErrorCode = error, ErrorMessage = Denials.GetMessage(error),
         }),
         [ApiKey.RemoveRaftVoter] = ClusterChange<RemoveRaftVoterRequest>(Alter, (_, error) => new RemoveRaftVoterResponse
         {
-            ErrorCode = error, ErrorMessage = Denials.TextOf(error),
+            ErrorCode = error, ErrorMessage = Denials.GetMessage(error),
         }),
 
         // These APIs are used only between nodes.
-        [ApiKey.UpdateRaftVoter] = Nodes<UpdateRaftVoterRequest>(error => new UpdateRaftVoterResponse { ErrorCode = error }),
-        [ApiKey.Vote] = Nodes<VoteRequest>(error => new VoteResponse { ErrorCode = error }),
-        [ApiKey.BeginQuorumEpoch] = Nodes<BeginQuorumEpochRequest>(error => new BeginQuorumEpochResponse { ErrorCode = error }),
-        [ApiKey.EndQuorumEpoch] = Nodes<EndQuorumEpochRequest>(error => new EndQuorumEpochResponse { ErrorCode = error }),
-        [ApiKey.FetchSnapshot] = Nodes<FetchSnapshotRequest>(error => new FetchSnapshotResponse { ErrorCode = error }),
-        [ApiKey.Envelope] = Nodes<EnvelopeRequest>(error => new EnvelopeResponse { ErrorCode = error }),
-        [ApiKey.AlterPartition] = Nodes<AlterPartitionRequest>(error => new AlterPartitionResponse { ErrorCode = error }),
-        [ApiKey.BrokerRegistration] = Nodes<BrokerRegistrationRequest>(error => new BrokerRegistrationResponse { ErrorCode = error }),
-        [ApiKey.BrokerHeartbeat] = Nodes<BrokerHeartbeatRequest>(error => new BrokerHeartbeatResponse { ErrorCode = error }),
-        [ApiKey.ControllerRegistration] = Nodes<ControllerRegistrationRequest>(error => new ControllerRegistrationResponse { ErrorCode = error }),
-        [ApiKey.AllocateProducerIds] = Nodes<AllocateProducerIdsRequest>(error => new AllocateProducerIdsResponse { ErrorCode = error }),
-        [ApiKey.AssignReplicasToDirs] = Nodes<AssignReplicasToDirsRequest>(error => new AssignReplicasToDirsResponse { ErrorCode = error }),
+        [ApiKey.UpdateRaftVoter] = InterNode<UpdateRaftVoterRequest>(error => new UpdateRaftVoterResponse { ErrorCode = error }),
+        [ApiKey.Vote] = InterNode<VoteRequest>(error => new VoteResponse { ErrorCode = error }),
+        [ApiKey.BeginQuorumEpoch] = InterNode<BeginQuorumEpochRequest>(error => new BeginQuorumEpochResponse { ErrorCode = error }),
+        [ApiKey.EndQuorumEpoch] = InterNode<EndQuorumEpochRequest>(error => new EndQuorumEpochResponse { ErrorCode = error }),
+        [ApiKey.FetchSnapshot] = InterNode<FetchSnapshotRequest>(error => new FetchSnapshotResponse { ErrorCode = error }),
+        [ApiKey.Envelope] = InterNode<EnvelopeRequest>(error => new EnvelopeResponse { ErrorCode = error }),
+        [ApiKey.AlterPartition] = InterNode<AlterPartitionRequest>(error => new AlterPartitionResponse { ErrorCode = error }),
+        [ApiKey.BrokerRegistration] = InterNode<BrokerRegistrationRequest>(error => new BrokerRegistrationResponse { ErrorCode = error }),
+        [ApiKey.BrokerHeartbeat] = InterNode<BrokerHeartbeatRequest>(error => new BrokerHeartbeatResponse { ErrorCode = error }),
+        [ApiKey.ControllerRegistration] = InterNode<ControllerRegistrationRequest>(error => new ControllerRegistrationResponse { ErrorCode = error }),
+        [ApiKey.AllocateProducerIds] = InterNode<AllocateProducerIdsRequest>(error => new AllocateProducerIdsResponse { ErrorCode = error }),
+        [ApiKey.AssignReplicasToDirs] = InterNode<AssignReplicasToDirsRequest>(error => new AssignReplicasToDirsResponse { ErrorCode = error }),
     });
 
     /// <summary>Returns the rule for an API, which must have one.</summary>
-    public static ApiRule Of(ApiKey api)
+    public static ApiRule Get(ApiKey api)
     {
         var rule = Find(api);
         Check.That(rule is not null);
@@ -152,7 +152,7 @@ internal static class ApiRules
     /// <summary>Returns the rule for an API, or null.</summary>
     public static ApiRule? Find(ApiKey api) => (uint)api < (uint)All.Length ? All[(int)api] : null;
 
-    private static ApiRule?[] Arrange(Dictionary<ApiKey, ApiRule> rules)
+    private static ApiRule?[] IndexByApiKey(Dictionary<ApiKey, ApiRule> rules)
     {
         var all = new ApiRule?[ApiTable.KeyCount];
         foreach (var (api, rule) in rules)
@@ -163,20 +163,20 @@ internal static class ApiRules
         return all;
     }
 
-    private static ApiRule Cluster<TRequest>(AccessOperation operation, Func<TRequest, ErrorCode, IMessage> refused)
-        where TRequest : IMessage => ApiRule.Of<TRequest>((who, asked) => JudgeCluster(who, operation, asked, refused));
+    private static ApiRule Cluster<TRequest>(AccessOperation operation, Func<TRequest, ErrorCode, IMessage> createErrorResponse)
+        where TRequest : IMessage => ApiRule.Create<TRequest>((permissions, request) => AuthorizeCluster(permissions, operation, request, createErrorResponse));
 
-    private static ApiRule ClusterChange<TRequest>(AccessOperation operation, Func<TRequest, ErrorCode, IMessage> refused)
-        where TRequest : IMessage => ApiRule.OfController<TRequest>((who, asked) => JudgeCluster(who, operation, asked, refused));
+    private static ApiRule ClusterChange<TRequest>(AccessOperation operation, Func<TRequest, ErrorCode, IMessage> createErrorResponse)
+        where TRequest : IMessage => ApiRule.CreateForController<TRequest>((permissions, request) => AuthorizeCluster(permissions, operation, request, createErrorResponse));
 
-    private static ApiRule Nodes<TRequest>(Func<ErrorCode, IMessage> refused)
-        where TRequest : IMessage => Cluster<TRequest>(NodeAction, (_, error) => refused(error));
+    private static ApiRule InterNode<TRequest>(Func<ErrorCode, IMessage> createErrorResponse)
+        where TRequest : IMessage => Cluster<TRequest>(ClusterAction, (_, error) => createErrorResponse(error));
 
-    private static Admission JudgeCluster<TRequest>(
-        Permissions who, AccessOperation operation, TRequest asked, Func<TRequest, ErrorCode, IMessage> refused) =>
-        who.May(operation) ? Admission.Whole : Admission.Refused(refused(asked, ErrorCode.ClusterAuthorizationFailed));
+    private static RequestAuthorizer AuthorizeCluster<TRequest>(
+        Permissions permissions, AccessOperation operation, TRequest request, Func<TRequest, ErrorCode, IMessage> createErrorResponse) =>
+        permissions.Authorize(operation) ? RequestAuthorizer.Allowed : RequestAuthorizer.Denied(createErrorResponse(request, ErrorCode.ClusterAuthorizationFailed));
 
-    private static ApiRule Group<TRequest>(Func<TRequest, string> groupOf, Func<ErrorCode, IMessage> refused)
-        where TRequest : IMessage => ApiRule.Of<TRequest>((who, asked) => who.May(AccessOperation.Read, ResourceKind.Group, groupOf(asked))
-            ? Admission.Whole : Admission.Refused(refused(ErrorCode.GroupAuthorizationFailed)));
+    private static ApiRule Group<TRequest>(Func<TRequest, string> getGroupId, Func<ErrorCode, IMessage> createErrorResponse)
+        where TRequest : IMessage => ApiRule.Create<TRequest>((permissions, request) => permissions.Authorize(AccessOperation.Read, ResourceKind.Group, getGroupId(request))
+            ? RequestAuthorizer.Allowed : RequestAuthorizer.Denied(createErrorResponse(ErrorCode.GroupAuthorizationFailed)));
 }

@@ -13,13 +13,13 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Security.Authorization;
 
 /// <summary>Warns at startup about security settings that lock out all clients or the node's own peers. Immutable.</summary>
-internal sealed class AuthorizationWarnings(BrokerConfig config, OperatorLog log, NodeTls? tls, NodeLogins? sasl)
+internal sealed class AuthorizationWarnings(BrokerConfig config, OperatorLog log, TlsManager? tls, SaslManager? sasl)
 {
     private Principal ControllerPrincipal => sasl?.ToControllers is { } login ? login.Name
-        : tls?.NameAtControllers(ListenerReader.ToControllers(config)) ?? Principal.Anonymous;
+        : tls?.GetControllerPrincipal(ListenerReader.GetControllerListener(config)) ?? Principal.Anonymous;
 
     private Principal InterBrokerPrincipal => sasl?.ToBrokers is { } login ? login.Name
-        : tls?.NameAtBrokers(ListenerReader.ToBrokers(config)) ?? Principal.Anonymous;
+        : tls?.GetInterBrokerPrincipal(ListenerReader.GetInterBrokerListener(config)) ?? Principal.Anonymous;
 
     /// <summary>Warns if no client can authenticate to a single-node cluster, or if no principal is authorized for anything.</summary>
     public void WarnIfClientsAreLockedOut(MetadataNode node)
@@ -31,9 +31,9 @@ internal sealed class AuthorizationWarnings(BrokerConfig config, OperatorLog log
         }
 
         // The bootstrap records of a new cluster are not in its log yet.
-        var (stored, bootstrap) = (node.Replica.Images.Latest.Kept, node.Bootstrap.Select(record => record.Message).ToList());
-        Warn(LoginReader.Lockout(config, stored.ScramCredentials.Any() || bootstrap.OfType<UserScramCredentialRecord>().Any()));
-        Warn(NodeRights.Lockout(config, stored.AccessRights.Any() || bootstrap.OfType<AccessControlEntryRecord>().Any()));
+        var (stored, bootstrap) = (node.Replica.Images.Latest.Security, node.Bootstrap.Select(record => record.Message).ToList());
+        Warn(SaslConfigReader.FindLockout(config, stored.ScramCredentials.Any() || bootstrap.OfType<UserScramCredentialRecord>().Any()));
+        Warn(NodeAuthorizationCheck.FindLockout(config, stored.Acls.Any() || bootstrap.OfType<AccessControlEntryRecord>().Any()));
     }
 
     /// <summary>
@@ -42,7 +42,7 @@ internal sealed class AuthorizationWarnings(BrokerConfig config, OperatorLog log
     /// </summary>
     public void WarnIfNodeIsUnauthorized(MetadataImage image)
     {
-        if (config.Access is not { IsOn: true, IsShadow: false } access || !config.HasPeers)
+        if (config.Authorization is not { IsEnabled: true, IsShadow: false } access || !config.HasPeers)
         {
             return;
         }
@@ -53,15 +53,15 @@ internal sealed class AuthorizationWarnings(BrokerConfig config, OperatorLog log
         }
         else
         {
-            sasl.WhenNamed(Check);
+            sasl.WhenPrincipalsKnown(Check);
         }
 
         void Check()
         {
-            var acls = AccessRules.None(access.Settings).Follow(image);
+            var acls = AclAuthorizer.CreateEmpty(access.Settings).Update(image);
             HashSet<Principal> principals = config.HasBroker ? [ControllerPrincipal, InterBrokerPrincipal] : [ControllerPrincipal];
-            Warn(NodeRights.Problem(config, acls, principals, knowsRules: image.EndOffset > 0)
-                ?? NodeRights.ElectionProblem(config, ControllerPrincipal));
+            Warn(NodeAuthorizationCheck.CheckClusterAction(config, acls, principals, hasLoadedAcls: image.EndOffset > 0)
+                ?? NodeAuthorizationCheck.CheckControllerIsSuperUser(config, ControllerPrincipal));
         }
     }
 

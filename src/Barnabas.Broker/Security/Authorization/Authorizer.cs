@@ -18,17 +18,17 @@ namespace Barnabas.Broker.Security.Authorization;
 /// <param name="image">Returns the latest committed metadata.</param>
 /// <param name="config">Returns the node's current configuration.</param>
 internal sealed class Authorizer(
-    AccessSettings settings, bool isShadow, AuditLog audit, Func<MetadataImage> image, Func<BrokerConfig> config) : IMetadataSubscriber
+    AuthorizerSettings settings, bool isShadow, AuditLog audit, Func<MetadataImage> image, Func<BrokerConfig> config) : IMetadataSubscriber
 {
-    private readonly AccessRules _superUsersOnly = AccessRules.None(settings with { AllowsWithoutRule = false });
-    private AccessRules _rules = AccessRules.None(settings);
+    private readonly AclAuthorizer _superUsersOnly = AclAuthorizer.CreateEmpty(settings with { AllowsIfNoAclFound = false });
+    private AclAuthorizer _acls = AclAuthorizer.CreateEmpty(settings);
     private volatile bool _isLoaded;
 
     /// <summary>
     /// The effective ACLs. Until <see cref="CompleteInitialLoad"/>, only super users pass, as in Kafka (KIP-801): the part of the metadata
     /// log that the node has not seen may deny what its snapshot or <c>allow.everyone.if.no.acl.found</c> allows.
     /// </summary>
-    public AccessRules Rules => _isLoaded ? Volatile.Read(ref _rules) : _superUsersOnly;
+    public AclAuthorizer Acls => _isLoaded ? Volatile.Read(ref _acls) : _superUsersOnly;
 
     /// <summary>Whether denials are only recorded, not enforced.</summary>
     public bool IsShadow => isShadow;
@@ -40,35 +40,35 @@ internal sealed class Authorizer(
     public MetadataImage Image => image();
 
     /// <summary>Whether topics are created automatically.</summary>
-    public bool CreatesTopics => config().Logs.AutoCreateTopics;
+    public bool AutoCreatesTopics => config().Logs.AutoCreateTopics;
 
     /// <summary>Enables the ACLs, once the node has caught up with the committed metadata log.</summary>
     public void CompleteInitialLoad() => _isLoaded = true;
 
     /// <inheritdoc/>
-    public void OnMetadata(MetadataDelta delta) => Volatile.Write(ref _rules, _rules.Follow(delta.After));
+    public void OnMetadata(MetadataDelta delta) => Volatile.Write(ref _acls, _acls.Update(delta.After));
 
     /// <summary>Returns the permissions of a request's principal.</summary>
-    public Permissions PermissionsOf(Request request) => new(
-        this, Rules, request.Connection.Caller, request.ApiKey, request.Connection.Listener.Handlers.Listener == ApiListeners.Controller);
+    public Permissions GetPermissions(Request request) => new(
+        this, Acls, request.Connection.Caller, request.ApiKey, request.Connection.Listener.Handlers.Listener == ApiListeners.Controller);
 
     /// <summary>
     /// Removes the unauthorized parts of a request, and returns true if its handler may proceed. Otherwise, completes the request with an
     /// error. Requests that the controller authorizes pass unchanged.
     /// </summary>
-    public bool Admits(Request request, IMessage message)
+    public bool TryAuthorize(Request request, IMessage message)
     {
-        var permissions = PermissionsOf(request);
+        var permissions = GetPermissions(request);
         request.Permissions = permissions;
-        if (ApiRules.Of(request.ApiKey) is not { IsOfController: false } rule)
+        if (ApiRules.Get(request.ApiKey) is not { IsEvaluatedByController: false } rule)
         {
             return true;
         }
 
-        var admission = rule.Judge(permissions, message, request.ApiVersion);
-        if (admission.Refusal is { } refusal)
+        var admission = rule.Authorize(permissions, message, request.ApiVersion);
+        if (admission.ErrorResponse is { } errorResponse)
         {
-            request.Complete(refusal);
+            request.Complete(errorResponse);
             return false;
         }
 
@@ -77,10 +77,10 @@ internal sealed class Authorizer(
     }
 
     /// <summary>Authorizes a request on the controller, and removes its unauthorized parts from the message.</summary>
-    public Admission Judge(Caller caller, IMessage message, short version)
+    public RequestAuthorizer AuthorizeOnController(Caller caller, IMessage message, short version)
     {
         var api = (ApiKey)message.Schema.Key;
-        return ApiRules.Of(api) is { IsOfController: true } rule
-            ? rule.Judge(new Permissions(this, Rules, caller, api, isController: true), message, version) : Admission.Whole;
+        return ApiRules.Get(api) is { IsEvaluatedByController: true } rule
+            ? rule.Authorize(new Permissions(this, Acls, caller, api, isController: true), message, version) : RequestAuthorizer.Allowed;
     }
 }

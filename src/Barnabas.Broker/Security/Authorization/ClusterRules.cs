@@ -9,42 +9,42 @@ namespace Barnabas.Broker.Security.Authorization;
 internal static class ClusterRules
 {
     /// <summary>Any principal may describe the brokers. Describing the controllers requires Alter on the cluster.</summary>
-    public static Admission Describe(Permissions who, DescribeClusterRequest asked) =>
-        who.IsController && !who.May(AccessOperation.Alter)
-            ? Admission.Refused(new DescribeClusterResponse
+    public static RequestAuthorizer Describe(Permissions permissions, DescribeClusterRequest request) =>
+        permissions.IsController && !permissions.Authorize(AccessOperation.Alter)
+            ? RequestAuthorizer.Denied(new DescribeClusterResponse
             {
-                ErrorCode = ErrorCode.ClusterAuthorizationFailed, ErrorMessage = Denials.TextOf(ErrorCode.ClusterAuthorizationFailed),
+                ErrorCode = ErrorCode.ClusterAuthorizationFailed, ErrorMessage = Denials.GetMessage(ErrorCode.ClusterAuthorizationFailed),
             })
-        : !asked.IncludeClusterAuthorizedOperations ? Admission.Whole
-        : Admission.With<DescribeClusterResponse>(answer => answer.ClusterAuthorizedOperations = OperationsOf(who));
+        : !request.IncludeClusterAuthorizedOperations ? RequestAuthorizer.Allowed
+        : RequestAuthorizer.WithAmendment<DescribeClusterResponse>(response => response.ClusterAuthorizedOperations = GetAuthorizedOperations(permissions));
 
     /// <summary>Returns the principal's authorized operations on the cluster, or none if it lacks Describe.</summary>
-    public static int OperationsOf(Permissions who) => who.Has(AccessOperation.Describe)
-        ? who.OperationsOn(ResourceKind.Cluster, ResourceKinds.ClusterName) : 0;
+    public static int GetAuthorizedOperations(Permissions permissions) => permissions.IsAllowed(AccessOperation.Describe)
+        ? permissions.GetAuthorizedOperations(ResourceKind.Cluster, ResourceKinds.ClusterName) : 0;
 
-    public static IMessage NoMoves(AlterReplicaLogDirsRequest asked, ErrorCode error) => new AlterReplicaLogDirsResponse
+    public static IMessage DenyReplicaMoves(AlterReplicaLogDirsRequest request, ErrorCode error) => new AlterReplicaLogDirsResponse
     {
-        Results = [.. asked.Dirs.SelectMany(directory => directory.Topics).GroupBy(topic => topic.Name, StringComparer.Ordinal)
+        Results = [.. request.Dirs.SelectMany(directory => directory.Topics).GroupBy(topic => topic.Name, StringComparer.Ordinal)
             .Select(topic => new AlterReplicaLogDirsResponse.AlterReplicaLogDirTopicResult
             {
                 TopicName = topic.Key,
-                Partitions = [.. topic.SelectMany(each => each.Partitions).Select(partition =>
+                Partitions = [.. topic.SelectMany(entry => entry.Partitions).Select(partition =>
                     new AlterReplicaLogDirsResponse.AlterReplicaLogDirPartitionResult { PartitionIndex = partition, ErrorCode = error })],
             })],
     };
 
-    public static IMessage NoElections(ElectLeadersRequest asked, ErrorCode error) => ManualElections.Refused(asked, error, Denials.TextOf(error));
+    public static IMessage DenyElections(ElectLeadersRequest request, ErrorCode error) => ManualElections.CreateErrorResponse(request, error, Denials.GetMessage(error));
 
-    public static IMessage NoReassignments(AlterPartitionReassignmentsRequest asked, ErrorCode error) => new AlterPartitionReassignmentsResponse
+    public static IMessage DenyReassignments(AlterPartitionReassignmentsRequest request, ErrorCode error) => new AlterPartitionReassignmentsResponse
     {
         ErrorCode = error,
-        ErrorMessage = Denials.TextOf(error),
-        Responses = asked.Topics.ConvertAll(topic => new AlterPartitionReassignmentsResponse.ReassignableTopicResponse
+        ErrorMessage = Denials.GetMessage(error),
+        Responses = request.Topics.ConvertAll(topic => new AlterPartitionReassignmentsResponse.ReassignableTopicResponse
         {
             Name = topic.Name,
             Partitions = topic.Partitions.ConvertAll(partition => new AlterPartitionReassignmentsResponse.ReassignablePartitionResponse
             {
-                PartitionIndex = partition.PartitionIndex, ErrorCode = error, ErrorMessage = Denials.TextOf(error),
+                PartitionIndex = partition.PartitionIndex, ErrorCode = error, ErrorMessage = Denials.GetMessage(error),
             }),
         }),
     };

@@ -7,24 +7,24 @@ namespace Barnabas.Broker.Security.Authorization;
 internal static class Denials
 {
     /// <summary>Removes the unauthorized items from a request's list, and returns them.</summary>
-    public static List<T> Take<T>(List<T> asked, Predicate<T> may)
+    public static List<T> RemoveDenied<T>(List<T> items, Predicate<T> isAllowed)
     {
-        var refused = new List<T>();
-        asked.RemoveAll(item =>
+        var denied = new List<T>();
+        items.RemoveAll(item =>
         {
-            if (may(item))
+            if (isAllowed(item))
             {
                 return false;
             }
 
-            refused.Add(item);
+            denied.Add(item);
             return true;
         });
-        return refused;
+        return denied;
     }
 
     /// <summary>Returns the authorization error for a resource type.</summary>
-    public static ErrorCode CodeOf(ResourceKind kind) => kind switch
+    public static ErrorCode GetErrorCode(ResourceKind kind) => kind switch
     {
         ResourceKind.Topic => ErrorCode.TopicAuthorizationFailed,
         ResourceKind.Group => ErrorCode.GroupAuthorizationFailed,
@@ -34,7 +34,7 @@ internal static class Denials
     };
 
     /// <summary>Returns Kafka's message for an authorization error.</summary>
-    public static string TextOf(ErrorCode error) => error switch
+    public static string GetMessage(ErrorCode error) => error switch
     {
         ErrorCode.TopicAuthorizationFailed => "Topic authorization failed.",
         ErrorCode.GroupAuthorizationFailed => "Group authorization failed.",

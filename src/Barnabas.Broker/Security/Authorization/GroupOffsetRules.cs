@@ -11,36 +11,36 @@ internal static class GroupOffsetRules
     private const ErrorCode ForbiddenGroup = ErrorCode.GroupAuthorizationFailed, ForbiddenTopic = ErrorCode.TopicAuthorizationFailed;
     private const short FirstFetchWithGroups = 8;
 
-    public static Admission Commit(Permissions who, OffsetCommitRequest asked)
+    public static RequestAuthorizer Commit(Permissions permissions, OffsetCommitRequest request)
     {
-        if (!who.May(AccessOperation.Read, ResourceKind.Group, asked.GroupId))
+        if (!permissions.Authorize(AccessOperation.Read, ResourceKind.Group, request.GroupId))
         {
-            return Admission.Refused(new OffsetCommitResponse { Topics = asked.Topics.ConvertAll(topic => Refused(topic, ForbiddenGroup)) });
+            return RequestAuthorizer.Denied(new OffsetCommitResponse { Topics = request.Topics.ConvertAll(topic => CreateTopicError(topic, ForbiddenGroup)) });
         }
 
-        var refused = Take(who, AccessOperation.Read, asked.Topics, topic => NameOf(who.Image, topic.Name, topic.TopicId));
-        return refused.Count == 0 ? Admission.Whole
-            : Admission.With<OffsetCommitResponse>(answer => answer.Topics.AddRange(refused.ConvertAll(topic => Refused(topic, ForbiddenTopic))));
+        var denied = RemoveDenied(permissions, AccessOperation.Read, request.Topics, topic => GetTopicName(permissions.Image, topic.Name, topic.TopicId));
+        return denied.Count == 0 ? RequestAuthorizer.Allowed
+            : RequestAuthorizer.WithAmendment<OffsetCommitResponse>(response => response.Topics.AddRange(denied.ConvertAll(topic => CreateTopicError(topic, ForbiddenTopic))));
     }
 
     /// <summary>A request for all of a group's offsets returns only the topics that the principal may describe.</summary>
-    public static Admission Fetch(Permissions who, OffsetFetchRequest asked, short version) =>
-        version >= FirstFetchWithGroups ? FetchMany(who, asked) : FetchOne(who, asked, version);
+    public static RequestAuthorizer Fetch(Permissions permissions, OffsetFetchRequest request, short version) =>
+        version >= FirstFetchWithGroups ? FetchMany(permissions, request) : FetchOne(permissions, request, version);
 
     /// <summary>Deleting offsets requires Delete on the group and Read on the topic.</summary>
-    public static Admission Delete(Permissions who, OffsetDeleteRequest asked)
+    public static RequestAuthorizer Delete(Permissions permissions, OffsetDeleteRequest request)
     {
-        if (!who.May(AccessOperation.Delete, ResourceKind.Group, asked.GroupId))
+        if (!permissions.Authorize(AccessOperation.Delete, ResourceKind.Group, request.GroupId))
         {
-            return Admission.Refused(new OffsetDeleteResponse { ErrorCode = ForbiddenGroup });
+            return RequestAuthorizer.Denied(new OffsetDeleteResponse { ErrorCode = ForbiddenGroup });
         }
 
-        var refused = Take(who, AccessOperation.Read, asked.Topics, topic => topic.Name);
-        return refused.Count == 0 ? Admission.Whole : Admission.With<OffsetDeleteResponse>(answer =>
+        var denied = RemoveDenied(permissions, AccessOperation.Read, request.Topics, topic => topic.Name);
+        return denied.Count == 0 ? RequestAuthorizer.Allowed : RequestAuthorizer.WithAmendment<OffsetDeleteResponse>(response =>
         {
-            if (answer.ErrorCode == ErrorCode.None)
+            if (response.ErrorCode == ErrorCode.None)
             {
-                answer.Topics.AddRange(refused.ConvertAll(topic => new OffsetDeleteResponse.OffsetDeleteResponseTopic
+                response.Topics.AddRange(denied.ConvertAll(topic => new OffsetDeleteResponse.OffsetDeleteResponseTopic
                 {
                     Name = topic.Name,
                     Partitions = topic.Partitions.ConvertAll(partition =>
@@ -51,13 +51,13 @@ internal static class GroupOffsetRules
     }
 
     /// <summary>Returns the name of a topic that a request identifies by name or ID, or null for an unknown ID.</summary>
-    public static string? NameOf(MetadataImage image, string name, Uuid id) => id == Uuid.Zero ? name : image.Topics.Find(id)?.Name;
+    public static string? GetTopicName(MetadataImage image, string name, Uuid id) => id == Uuid.Zero ? name : image.Topics.Find(id)?.Name;
 
     /// <summary>Removes the unauthorized topics from a request, and returns them. Unknown topic IDs remain.</summary>
-    public static List<T> Take<T>(Permissions who, AccessOperation operation, List<T> topics, Func<T, string?> nameOf) =>
-        Denials.Take(topics, topic => nameOf(topic) is not { } name || who.May(operation, ResourceKind.Topic, name));
+    public static List<T> RemoveDenied<T>(Permissions permissions, AccessOperation operation, List<T> topics, Func<T, string?> getName) =>
+        Denials.RemoveDenied(topics, topic => getName(topic) is not { } name || permissions.Authorize(operation, ResourceKind.Topic, name));
 
-    private static OffsetCommitResponse.OffsetCommitResponseTopic Refused(OffsetCommitRequest.OffsetCommitRequestTopic topic, ErrorCode error) => new()
+    private static OffsetCommitResponse.OffsetCommitResponseTopic CreateTopicError(OffsetCommitRequest.OffsetCommitRequestTopic topic, ErrorCode error) => new()
     {
         Name = topic.Name,
         TopicId = topic.TopicId,
@@ -65,25 +65,25 @@ internal static class GroupOffsetRules
             new OffsetCommitResponse.OffsetCommitResponsePartition { PartitionIndex = partition.PartitionIndex, ErrorCode = error }),
     };
 
-    private static Admission FetchMany(Permissions who, OffsetFetchRequest asked)
+    private static RequestAuthorizer FetchMany(Permissions permissions, OffsetFetchRequest request)
     {
-        var groups = Denials.Take(asked.Groups, group => who.May(AccessOperation.Describe, ResourceKind.Group, group.GroupId));
+        var groups = Denials.RemoveDenied(request.Groups, group => permissions.Authorize(AccessOperation.Describe, ResourceKind.Group, group.GroupId));
         var topics = new Dictionary<string, List<OffsetFetchRequest.OffsetFetchRequestTopics>>(StringComparer.Ordinal);
-        foreach (var group in asked.Groups)
+        foreach (var group in request.Groups)
         {
             topics[group.GroupId] = group.Topics is null ? []
-                : Take(who, AccessOperation.Describe, group.Topics, topic => NameOf(who.Image, topic.Name, topic.TopicId));
+                : RemoveDenied(permissions, AccessOperation.Describe, group.Topics, topic => GetTopicName(permissions.Image, topic.Name, topic.TopicId));
         }
 
-        var listed = asked.Groups.Where(group => group.Topics is null).Select(group => group.GroupId).ToHashSet(StringComparer.Ordinal);
-        return Admission.With<OffsetFetchResponse>(answer =>
+        var listed = request.Groups.Where(group => group.Topics is null).Select(group => group.GroupId).ToHashSet(StringComparer.Ordinal);
+        return RequestAuthorizer.WithAmendment<OffsetFetchResponse>(response =>
         {
-            foreach (var group in answer.Groups.Where(group => group.ErrorCode == ErrorCode.None))
+            foreach (var group in response.Groups.Where(group => group.ErrorCode == ErrorCode.None))
             {
                 if (listed.Contains(group.GroupId))
                 {
-                    group.Topics.RemoveAll(topic => NameOf(who.Image, topic.Name, topic.TopicId) is not { } name
-                        || !who.Has(AccessOperation.Describe, ResourceKind.Topic, name));
+                    group.Topics.RemoveAll(topic => GetTopicName(permissions.Image, topic.Name, topic.TopicId) is not { } name
+                        || !permissions.IsAllowed(AccessOperation.Describe, ResourceKind.Topic, name));
                 }
 
                 group.Topics.AddRange(topics[group.GroupId].ConvertAll(topic => new OffsetFetchResponse.OffsetFetchResponseTopics
@@ -97,42 +97,42 @@ internal static class GroupOffsetRules
                 }));
             }
 
-            answer.Groups.AddRange(groups.ConvertAll(group => new OffsetFetchResponse.OffsetFetchResponseGroup
+            response.Groups.AddRange(groups.ConvertAll(group => new OffsetFetchResponse.OffsetFetchResponseGroup
             {
                 GroupId = group.GroupId, ErrorCode = ForbiddenGroup,
             }));
         });
     }
 
-    private static Admission FetchOne(Permissions who, OffsetFetchRequest asked, short version)
+    private static RequestAuthorizer FetchOne(Permissions permissions, OffsetFetchRequest request, short version)
     {
         const short FirstWithGroupError = 2;
-        if (!who.May(AccessOperation.Describe, ResourceKind.Group, asked.GroupId))
+        if (!permissions.Authorize(AccessOperation.Describe, ResourceKind.Group, request.GroupId))
         {
             // Before version 2, the response has no top-level error, so each partition carries the group's error.
-            return Admission.Refused(new OffsetFetchResponse
+            return RequestAuthorizer.Denied(new OffsetFetchResponse
             {
-                ErrorCode = ForbiddenGroup, Topics = version >= FirstWithGroupError ? [] : asked.Topics!.ConvertAll(topic => Refused(topic, ForbiddenGroup)),
+                ErrorCode = ForbiddenGroup, Topics = version >= FirstWithGroupError ? [] : request.Topics!.ConvertAll(topic => CreateTopicError(topic, ForbiddenGroup)),
             });
         }
 
-        var isList = asked.Topics is null;
-        var refused = isList ? [] : Take(who, AccessOperation.Describe, asked.Topics!, topic => topic.Name);
-        return Admission.With<OffsetFetchResponse>(answer =>
+        var isList = request.Topics is null;
+        var denied = isList ? [] : RemoveDenied(permissions, AccessOperation.Describe, request.Topics!, topic => topic.Name);
+        return RequestAuthorizer.WithAmendment<OffsetFetchResponse>(response =>
         {
             if (isList)
             {
-                answer.Topics.RemoveAll(topic => !who.Has(AccessOperation.Describe, ResourceKind.Topic, topic.Name));
+                response.Topics.RemoveAll(topic => !permissions.IsAllowed(AccessOperation.Describe, ResourceKind.Topic, topic.Name));
             }
 
-            if (answer.ErrorCode == ErrorCode.None)
+            if (response.ErrorCode == ErrorCode.None)
             {
-                answer.Topics.AddRange(refused.ConvertAll(topic => Refused(topic, ForbiddenTopic)));
+                response.Topics.AddRange(denied.ConvertAll(topic => CreateTopicError(topic, ForbiddenTopic)));
             }
         });
     }
 
-    private static OffsetFetchResponse.OffsetFetchResponseTopic Refused(OffsetFetchRequest.OffsetFetchRequestTopic topic, ErrorCode error) => new()
+    private static OffsetFetchResponse.OffsetFetchResponseTopic CreateTopicError(OffsetFetchRequest.OffsetFetchRequestTopic topic, ErrorCode error) => new()
     {
         Name = topic.Name,
         Partitions = topic.PartitionIndexes.ConvertAll(partition => new OffsetFetchResponse.OffsetFetchResponsePartition

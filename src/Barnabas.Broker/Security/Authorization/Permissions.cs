@@ -10,12 +10,12 @@ namespace Barnabas.Broker.Security.Authorization;
 /// The permissions of one request's principal, under the ACLs at the time of its arrival. Only <see cref="Amend"/> changes, before the
 /// request proceeds; any thread may query it.
 /// </summary>
-internal sealed class Permissions(Authorizer authorizer, AccessRules rules, Caller caller, ApiKey api, bool isController)
+internal sealed class Permissions(Authorizer authorizer, AclAuthorizer acls, Caller caller, ApiKey api, bool isController)
 {
     /// <summary>The principal and its address.</summary>
     public Caller Caller => caller;
 
-    private AccessRules Rules => rules;
+    private AclAuthorizer Acls => acls;
 
     /// <summary>Whether the request arrived on a controller listener.</summary>
     public bool IsController => isController;
@@ -24,38 +24,38 @@ internal sealed class Permissions(Authorizer authorizer, AccessRules rules, Call
     public MetadataImage Image => authorizer.Image;
 
     /// <summary>Whether topics are created automatically.</summary>
-    public bool CreatesTopics => authorizer.CreatesTopics;
+    public bool AutoCreatesTopics => authorizer.AutoCreatesTopics;
 
     /// <summary>Returns whether another instance has the same caller and the same ACLs.</summary>
-    public bool IsAs(Permissions other) => ReferenceEquals(caller, other.Caller) && ReferenceEquals(rules, other.Rules);
+    public bool IsEquivalentTo(Permissions other) => ReferenceEquals(caller, other.Caller) && ReferenceEquals(acls, other.Acls);
 
     /// <summary>Modifies the response before it is sent; may be null.</summary>
     public Action<IMessage>? Amend { get; set; }
 
     /// <summary>Returns whether an operation may proceed, and records the decision in the audit log.</summary>
-    public bool May(AccessOperation operation, ResourceKind kind, string name)
+    public bool Authorize(AccessOperation operation, ResourceKind kind, string name)
     {
-        var isAllowed = rules.May(caller, operation, kind, name);
-        authorizer.Audit.Judged(new AuditedAccess(caller, api, operation, kind, name, isAllowed, authorizer.IsShadow));
+        var isAllowed = acls.IsAllowed(caller, operation, kind, name);
+        authorizer.Audit.OnAuthorization(new AuditedAccess(caller, api, operation, kind, name, isAllowed, authorizer.IsShadow));
         return isAllowed || authorizer.IsShadow;
     }
 
     /// <summary>Authorizes and audits an operation on the cluster.</summary>
-    public bool May(AccessOperation operation) => May(operation, ResourceKind.Cluster, ResourceKinds.ClusterName);
+    public bool Authorize(AccessOperation operation) => Authorize(operation, ResourceKind.Cluster, ResourceKinds.ClusterName);
 
     /// <summary>
     /// Returns whether an operation is allowed, without auditing it. Use it to filter lists and to test alternative permissions, where a
     /// negative result is not a denial.
     /// </summary>
-    public bool Has(AccessOperation operation, ResourceKind kind, string name) => authorizer.IsShadow || rules.May(caller, operation, kind, name);
+    public bool IsAllowed(AccessOperation operation, ResourceKind kind, string name) => authorizer.IsShadow || acls.IsAllowed(caller, operation, kind, name);
 
     /// <summary>Returns whether an operation on the cluster is allowed, without auditing it.</summary>
-    public bool Has(AccessOperation operation) => Has(operation, ResourceKind.Cluster, ResourceKinds.ClusterName);
+    public bool IsAllowed(AccessOperation operation) => IsAllowed(operation, ResourceKind.Cluster, ResourceKinds.ClusterName);
 
     /// <summary>Returns whether an operation is allowed on at least one resource of a type.</summary>
-    public bool HasAny(AccessOperation operation, ResourceKind kind) => authorizer.IsShadow || rules.MayWithAny(caller, operation, kind);
+    public bool IsAllowedOnAny(AccessOperation operation, ResourceKind kind) => authorizer.IsShadow || acls.IsAllowedOnAny(caller, operation, kind);
 
     /// <summary>Returns the authorized operations on a resource, as Kafka's bit field.</summary>
-    public int OperationsOn(ResourceKind kind, string name) =>
-        ResourceKinds.OperationsOf(kind) & (authorizer.IsShadow ? ~0 : rules.OperationsOf(caller, kind, name));
+    public int GetAuthorizedOperations(ResourceKind kind, string name) =>
+        ResourceKinds.GetOperations(kind) & (authorizer.IsShadow ? ~0 : acls.GetAllowedOperations(caller, kind, name));
 }

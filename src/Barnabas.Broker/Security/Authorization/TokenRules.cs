@@ -9,18 +9,18 @@ namespace Barnabas.Broker.Security.Authorization;
 internal static class TokenRules
 {
     /// <summary>Any principal may create a token for itself. A token for another owner requires CreateTokens on that user.</summary>
-    public static Admission Create(Permissions who, CreateDelegationTokenRequest asked)
+    public static RequestAuthorizer Create(Permissions permissions, CreateDelegationTokenRequest request)
     {
-        var (type, name) = (asked.OwnerPrincipalType, asked.OwnerPrincipalName);
-        var isForAnother = name is { Length: > 0 } && new Principal(type ?? Principal.UserType, name) != who.Caller.Principal;
-        return !isForAnother || who.May(AccessOperation.CreateTokens, ResourceKind.User, $"{type}:{name}") ? Admission.Whole
-            : Admission.Refused(new CreateDelegationTokenResponse
+        var (type, name) = (request.OwnerPrincipalType, request.OwnerPrincipalName);
+        var isForAnother = name is { Length: > 0 } && new Principal(type ?? Principal.UserType, name) != permissions.Caller.Principal;
+        return !isForAnother || permissions.Authorize(AccessOperation.CreateTokens, ResourceKind.User, $"{type}:{name}") ? RequestAuthorizer.Allowed
+            : RequestAuthorizer.Denied(new CreateDelegationTokenResponse
             {
                 ErrorCode = ErrorCode.DelegationTokenAuthorizationFailed,
                 PrincipalType = type!,
                 PrincipalName = name!,
-                TokenRequesterPrincipalType = who.Caller.Principal.Type,
-                TokenRequesterPrincipalName = who.Caller.Principal.Name,
+                TokenRequesterPrincipalType = permissions.Caller.Principal.Type,
+                TokenRequesterPrincipalName = permissions.Caller.Principal.Name,
                 IssueTimestampMs = -1,
                 ExpiryTimestampMs = -1,
                 MaxTimestampMs = -1,
@@ -30,13 +30,13 @@ internal static class TokenRules
     /// <summary>
     /// A principal sees the tokens that it owns, requested or may renew. Other tokens require a permission on the token or its owner.
     /// </summary>
-    public static Admission Describe(Permissions who, DescribeDelegationTokenRequest asked) =>
-        Admission.With<DescribeDelegationTokenResponse>(answer => answer.Tokens.RemoveAll(token =>
-            !IsHim(who, token.PrincipalType, token.PrincipalName)
-            && !IsHim(who, token.TokenRequesterPrincipalType, token.TokenRequesterPrincipalName)
-            && !token.Renewers.Exists(renewer => IsHim(who, renewer.PrincipalType, renewer.PrincipalName))
-            && !who.Has(AccessOperation.Describe, ResourceKind.DelegationToken, token.TokenId)
-            && !who.Has(AccessOperation.DescribeTokens, ResourceKind.User, $"{token.PrincipalType}:{token.PrincipalName}")));
+    public static RequestAuthorizer Describe(Permissions permissions, DescribeDelegationTokenRequest request) =>
+        RequestAuthorizer.WithAmendment<DescribeDelegationTokenResponse>(response => response.Tokens.RemoveAll(token =>
+            !IsCaller(permissions, token.PrincipalType, token.PrincipalName)
+            && !IsCaller(permissions, token.TokenRequesterPrincipalType, token.TokenRequesterPrincipalName)
+            && !token.Renewers.Exists(renewer => IsCaller(permissions, renewer.PrincipalType, renewer.PrincipalName))
+            && !permissions.IsAllowed(AccessOperation.Describe, ResourceKind.DelegationToken, token.TokenId)
+            && !permissions.IsAllowed(AccessOperation.DescribeTokens, ResourceKind.User, $"{token.PrincipalType}:{token.PrincipalName}")));
 
-    private static bool IsHim(Permissions who, string type, string name) => who.Caller.Principal == new Principal(type, name);
+    private static bool IsCaller(Permissions permissions, string type, string name) => permissions.Caller.Principal == new Principal(type, name);
 }

@@ -12,21 +12,21 @@ internal static class TopicChangeRules
     /// <summary>
     /// Create on the cluster covers every topic. The response includes a new topic's configuration only with DescribeConfigs.
     /// </summary>
-    public static Admission Create(Permissions who, CreateTopicsRequest asked)
+    public static RequestAuthorizer Create(Permissions permissions, CreateTopicsRequest request)
     {
-        var refused = who.Has(AccessOperation.Create) ? [] : TopicRules.Take(who, AccessOperation.Create, asked.Topics, topic => topic.Name);
-        return Admission.With<CreateTopicsResponse>(answer =>
+        var denied = permissions.IsAllowed(AccessOperation.Create) ? [] : TopicRules.RemoveDenied(permissions, AccessOperation.Create, request.Topics, topic => topic.Name);
+        return RequestAuthorizer.WithAmendment<CreateTopicsResponse>(response =>
         {
-            foreach (var topic in answer.Topics)
+            foreach (var topic in response.Topics)
             {
-                if (topic.ErrorCode == ErrorCode.None && !who.Has(AccessOperation.DescribeConfigs, ResourceKind.Topic, topic.Name))
+                if (topic.ErrorCode == ErrorCode.None && !permissions.IsAllowed(AccessOperation.DescribeConfigs, ResourceKind.Topic, topic.Name))
                 {
                     topic.TopicConfigErrorCode = Forbidden;
                     (topic.NumPartitions, topic.ReplicationFactor, topic.Configs) = (-1, -1, []);
                 }
             }
 
-            answer.Topics.AddRange(refused.DistinctBy(topic => topic.Name).Select(topic => new CreateTopicsResponse.CreatableTopicResult
+            response.Topics.AddRange(denied.DistinctBy(topic => topic.Name).Select(topic => new CreateTopicsResponse.CreatableTopicResult
             {
                 Name = topic.Name, ErrorCode = Forbidden, ErrorMessage = "Authorization failed.", Configs = [],
             }));
@@ -34,19 +34,19 @@ internal static class TopicChangeRules
     }
 
     /// <summary>When deleting by ID, the response reveals the topic's name only if the principal may describe it.</summary>
-    public static Admission Delete(Permissions who, DeleteTopicsRequest asked)
+    public static RequestAuthorizer Delete(Permissions permissions, DeleteTopicsRequest request)
     {
-        if (who.Has(AccessOperation.Delete))
+        if (permissions.IsAllowed(AccessOperation.Delete))
         {
-            return Admission.Whole;
+            return RequestAuthorizer.Allowed;
         }
 
-        var refused = new List<DeleteTopicsResponse.DeletableTopicResult>();
-        asked.TopicNames.RemoveAll(name => IsRefused(name, Uuid.Zero));
-        asked.Topics.RemoveAll(topic => IsRefused(topic.Name, topic.TopicId));
-        return refused.Count == 0 ? Admission.Whole : Admission.With<DeleteTopicsResponse>(answer => answer.Responses.AddRange(refused));
+        var denied = new List<DeleteTopicsResponse.DeletableTopicResult>();
+        request.TopicNames.RemoveAll(name => IsDenied(name, Uuid.Zero));
+        request.Topics.RemoveAll(topic => IsDenied(topic.Name, topic.TopicId));
+        return denied.Count == 0 ? RequestAuthorizer.Allowed : RequestAuthorizer.WithAmendment<DeleteTopicsResponse>(response => response.Responses.AddRange(denied));
 
-        bool IsRefused(string? name, Uuid id)
+        bool IsDenied(string? name, Uuid id)
         {
             if ((name is null) == (id == Uuid.Zero))
             {
@@ -54,36 +54,36 @@ internal static class TopicChangeRules
                 return false;
             }
 
-            var topic = name is null ? who.Image.Topics.Find(id) : who.Image.Topics.Find(name);
+            var topic = name is null ? permissions.Image.Topics.Find(id) : permissions.Image.Topics.Find(name);
             if (topic is null && name is null)
             {
                 return false;
             }
 
             var known = topic?.Name ?? name!;
-            var isVisible = who.Has(AccessOperation.Describe, ResourceKind.Topic, known);
-            if ((isVisible && topic is null) || who.May(AccessOperation.Delete, ResourceKind.Topic, known))
+            var isVisible = permissions.IsAllowed(AccessOperation.Describe, ResourceKind.Topic, known);
+            if ((isVisible && topic is null) || permissions.Authorize(AccessOperation.Delete, ResourceKind.Topic, known))
             {
                 return false;
             }
 
-            refused.Add(isVisible ? Refused(topic!.Name, topic.Id, Forbidden, Denials.TextOf(Forbidden))
-                : Refused(name, id, Forbidden, Denials.TextOf(Forbidden)));
+            denied.Add(isVisible ? CreateTopicError(topic!.Name, topic.Id, Forbidden, Denials.GetMessage(Forbidden))
+                : CreateTopicError(name, id, Forbidden, Denials.GetMessage(Forbidden)));
             return true;
         }
     }
 
     /// <summary>Adding partitions requires Alter on the topic.</summary>
-    public static Admission CreatePartitions(Permissions who, CreatePartitionsRequest asked)
+    public static RequestAuthorizer CreatePartitions(Permissions permissions, CreatePartitionsRequest request)
     {
-        var refused = TopicRules.Take(who, AccessOperation.Alter, asked.Topics, topic => topic.Name);
-        return refused.Count == 0 ? Admission.Whole : Admission.With<CreatePartitionsResponse>(answer => answer.Results.AddRange(
-            refused.DistinctBy(topic => topic.Name).Select(topic => new CreatePartitionsResponse.CreatePartitionsTopicResult
+        var denied = TopicRules.RemoveDenied(permissions, AccessOperation.Alter, request.Topics, topic => topic.Name);
+        return denied.Count == 0 ? RequestAuthorizer.Allowed : RequestAuthorizer.WithAmendment<CreatePartitionsResponse>(response => response.Results.AddRange(
+            denied.DistinctBy(topic => topic.Name).Select(topic => new CreatePartitionsResponse.CreatePartitionsTopicResult
             {
                 Name = topic.Name, ErrorCode = Forbidden,
             })));
     }
 
-    private static DeleteTopicsResponse.DeletableTopicResult Refused(string? name, Uuid id, ErrorCode error, string message) =>
+    private static DeleteTopicsResponse.DeletableTopicResult CreateTopicError(string? name, Uuid id, ErrorCode error, string message) =>
         new() { Name = name, TopicId = id, ErrorCode = error, ErrorMessage = message };
 }

@@ -14,59 +14,59 @@ internal static class TopicRules
     /// Topics that the principal may not describe are omitted from a full listing. If requested explicitly, they return only an
     /// authorization error.
     /// </summary>
-    public static Admission Metadata(Permissions who, MetadataRequest asked)
+    public static RequestAuthorizer Metadata(Permissions permissions, MetadataRequest request)
     {
-        var refused = new List<MetadataResponse.MetadataResponseTopic>();
-        asked.Topics?.RemoveAll(topic => Refusal(who, asked, topic, refused));
-        var isList = asked.Topics is null;
-        return Admission.With<MetadataResponse>(answer =>
+        var denied = new List<MetadataResponse.MetadataResponseTopic>();
+        request.Topics?.RemoveAll(topic => IsDenied(permissions, request, topic, denied));
+        var isList = request.Topics is null;
+        return RequestAuthorizer.WithAmendment<MetadataResponse>(response =>
         {
             if (isList)
             {
-                answer.Topics.RemoveAll(topic => !who.Has(AccessOperation.Describe, ResourceKind.Topic, topic.Name!));
+                response.Topics.RemoveAll(topic => !permissions.IsAllowed(AccessOperation.Describe, ResourceKind.Topic, topic.Name!));
             }
 
-            if (asked.IncludeTopicAuthorizedOperations)
+            if (request.IncludeTopicAuthorizedOperations)
             {
-                answer.Topics.ForEach(topic => topic.TopicAuthorizedOperations = topic.Name is null ? 0 : who.OperationsOn(ResourceKind.Topic, topic.Name));
+                response.Topics.ForEach(topic => topic.TopicAuthorizedOperations = topic.Name is null ? 0 : permissions.GetAuthorizedOperations(ResourceKind.Topic, topic.Name));
             }
 
-            if (asked.IncludeClusterAuthorizedOperations)
+            if (request.IncludeClusterAuthorizedOperations)
             {
-                answer.ClusterAuthorizedOperations = ClusterRules.OperationsOf(who);
+                response.ClusterAuthorizedOperations = ClusterRules.GetAuthorizedOperations(permissions);
             }
 
-            answer.Topics.AddRange(refused);
+            response.Topics.AddRange(denied);
         });
     }
 
     /// <summary>
     /// Works like <see cref="Metadata"/>, except that the handler filters a full listing itself, because it is paginated.
     /// </summary>
-    public static Admission DescribePartitions(Permissions who, DescribeTopicPartitionsRequest asked)
+    public static RequestAuthorizer DescribePartitions(Permissions permissions, DescribeTopicPartitionsRequest request)
     {
         // An empty list means all topics, so a request whose topics are all denied must not reach the handler.
-        var refused = Take(who, AccessOperation.Describe, asked.Topics, topic => topic.Name)
+        var denied = RemoveDenied(permissions, AccessOperation.Describe, request.Topics, topic => topic.Name)
             .Select(topic => new DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponseTopic { ErrorCode = Forbidden, Name = topic.Name })
             .DistinctBy(topic => topic.Name).ToList();
-        if (refused.Count > 0 && asked.Topics.Count == 0)
+        if (denied.Count > 0 && request.Topics.Count == 0)
         {
-            return Admission.Refused(new DescribeTopicPartitionsResponse { Topics = refused });
+            return RequestAuthorizer.Denied(new DescribeTopicPartitionsResponse { Topics = denied });
         }
 
-        return Admission.With<DescribeTopicPartitionsResponse>(answer =>
+        return RequestAuthorizer.WithAmendment<DescribeTopicPartitionsResponse>(response =>
         {
-            answer.Topics.ForEach(topic => topic.TopicAuthorizedOperations = who.OperationsOn(ResourceKind.Topic, topic.Name!));
-            answer.Topics.AddRange(refused);
+            response.Topics.ForEach(topic => topic.TopicAuthorizedOperations = permissions.GetAuthorizedOperations(ResourceKind.Topic, topic.Name!));
+            response.Topics.AddRange(denied);
         });
     }
 
     /// <summary>Listing offsets requires Describe on the topic.</summary>
-    public static Admission ListOffsets(Permissions who, ListOffsetsRequest asked)
+    public static RequestAuthorizer ListOffsets(Permissions permissions, ListOffsetsRequest request)
     {
-        var refused = Take(who, AccessOperation.Describe, asked.Topics, topic => topic.Name);
-        return refused.Count == 0 ? Admission.Whole : Admission.With<ListOffsetsResponse>(answer => answer.Topics.AddRange(
-            refused.ConvertAll(topic => new ListOffsetsResponse.ListOffsetsTopicResponse
+        var denied = RemoveDenied(permissions, AccessOperation.Describe, request.Topics, topic => topic.Name);
+        return denied.Count == 0 ? RequestAuthorizer.Allowed : RequestAuthorizer.WithAmendment<ListOffsetsResponse>(response => response.Topics.AddRange(
+            denied.ConvertAll(topic => new ListOffsetsResponse.ListOffsetsTopicResponse
             {
                 Name = topic.Name,
                 Partitions = topic.Partitions.ConvertAll(partition =>
@@ -75,16 +75,16 @@ internal static class TopicRules
     }
 
     /// <summary>Followers have ClusterAction, and need no permission on individual topics.</summary>
-    public static Admission OffsetForLeaderEpoch(Permissions who, OffsetForLeaderEpochRequest asked)
+    public static RequestAuthorizer OffsetForLeaderEpoch(Permissions permissions, OffsetForLeaderEpochRequest request)
     {
-        if (who.Has(AccessOperation.ClusterAction))
+        if (permissions.IsAllowed(AccessOperation.ClusterAction))
         {
-            return Admission.Whole;
+            return RequestAuthorizer.Allowed;
         }
 
-        var refused = Take(who, AccessOperation.Describe, asked.Topics, topic => topic.Topic);
-        return refused.Count == 0 ? Admission.Whole : Admission.With<OffsetForLeaderEpochResponse>(answer => answer.Topics.AddRange(
-            refused.ConvertAll(topic => new OffsetForLeaderEpochResponse.OffsetForLeaderTopicResult
+        var denied = RemoveDenied(permissions, AccessOperation.Describe, request.Topics, topic => topic.Topic);
+        return denied.Count == 0 ? RequestAuthorizer.Allowed : RequestAuthorizer.WithAmendment<OffsetForLeaderEpochResponse>(response => response.Topics.AddRange(
+            denied.ConvertAll(topic => new OffsetForLeaderEpochResponse.OffsetForLeaderTopicResult
             {
                 Topic = topic.Topic,
                 Partitions = topic.Partitions.ConvertAll(partition =>
@@ -93,11 +93,11 @@ internal static class TopicRules
     }
 
     /// <summary>Deleting records requires Delete on the topic.</summary>
-    public static Admission DeleteRecords(Permissions who, DeleteRecordsRequest asked)
+    public static RequestAuthorizer DeleteRecords(Permissions permissions, DeleteRecordsRequest request)
     {
-        var refused = Take(who, AccessOperation.Delete, asked.Topics, topic => topic.Name);
-        return refused.Count == 0 ? Admission.Whole : Admission.With<DeleteRecordsResponse>(answer => answer.Topics.AddRange(
-            refused.ConvertAll(topic => new DeleteRecordsResponse.DeleteRecordsTopicResult
+        var denied = RemoveDenied(permissions, AccessOperation.Delete, request.Topics, topic => topic.Name);
+        return denied.Count == 0 ? RequestAuthorizer.Allowed : RequestAuthorizer.WithAmendment<DeleteRecordsResponse>(response => response.Topics.AddRange(
+            denied.ConvertAll(topic => new DeleteRecordsResponse.DeleteRecordsTopicResult
             {
                 Name = topic.Name,
                 Partitions = topic.Partitions.ConvertAll(partition => new DeleteRecordsResponse.DeleteRecordsPartitionResult
@@ -108,46 +108,46 @@ internal static class TopicRules
     }
 
     /// <summary>Describing producers requires Read on the topic.</summary>
-    public static Admission DescribeProducers(Permissions who, DescribeProducersRequest asked)
+    public static RequestAuthorizer DescribeProducers(Permissions permissions, DescribeProducersRequest request)
     {
-        var refused = Take(who, AccessOperation.Read, asked.Topics, topic => topic.Name);
-        return refused.Count == 0 ? Admission.Whole : Admission.With<DescribeProducersResponse>(answer => answer.Topics.AddRange(
-            refused.ConvertAll(topic => new DescribeProducersResponse.TopicResponse
+        var denied = RemoveDenied(permissions, AccessOperation.Read, request.Topics, topic => topic.Name);
+        return denied.Count == 0 ? RequestAuthorizer.Allowed : RequestAuthorizer.WithAmendment<DescribeProducersResponse>(response => response.Topics.AddRange(
+            denied.ConvertAll(topic => new DescribeProducersResponse.TopicResponse
             {
                 Name = topic.Name,
                 Partitions = topic.PartitionIndexes.ConvertAll(partition =>
                     new DescribeProducersResponse.PartitionResponse
                     {
-                        PartitionIndex = partition, ErrorCode = Forbidden, ErrorMessage = Denials.TextOf(Forbidden),
+                        PartitionIndex = partition, ErrorCode = Forbidden, ErrorMessage = Denials.GetMessage(Forbidden),
                     }),
             })));
     }
 
     /// <summary>Removes the unauthorized topics from a request, and returns them.</summary>
-    public static List<T> Take<T>(Permissions who, AccessOperation operation, List<T> topics, Func<T, string> nameOf) =>
-        Denials.Take(topics, topic => who.May(operation, ResourceKind.Topic, nameOf(topic)));
+    public static List<T> RemoveDenied<T>(Permissions permissions, AccessOperation operation, List<T> topics, Func<T, string> getName) =>
+        Denials.RemoveDenied(topics, topic => permissions.Authorize(operation, ResourceKind.Topic, getName(topic)));
 
-    private static bool Refusal(
-        Permissions who, MetadataRequest asked, MetadataRequest.MetadataRequestTopic topic, List<MetadataResponse.MetadataResponseTopic> refused)
+    private static bool IsDenied(
+        Permissions permissions, MetadataRequest request, MetadataRequest.MetadataRequestTopic topic, List<MetadataResponse.MetadataResponseTopic> denied)
     {
         var isById = topic.TopicId != Uuid.Zero;
-        var found = isById ? who.Image.Topics.Find(topic.TopicId) : topic.Name is null ? null : who.Image.Topics.Find(topic.Name);
+        var found = isById ? permissions.Image.Topics.Find(topic.TopicId) : topic.Name is null ? null : permissions.Image.Topics.Find(topic.Name);
         if ((found?.Name ?? topic.Name) is not { } name)
         {
             // Unknown IDs reveal nothing, and the handler rejects a topic without a name.
             return false;
         }
 
-        if (!who.May(AccessOperation.Describe, ResourceKind.Topic, name))
+        if (!permissions.Authorize(AccessOperation.Describe, ResourceKind.Topic, name))
         {
-            refused.Add(new() { ErrorCode = Forbidden, Name = isById ? null : name, TopicId = isById ? topic.TopicId : Uuid.Zero });
+            denied.Add(new() { ErrorCode = Forbidden, Name = isById ? null : name, TopicId = isById ? topic.TopicId : Uuid.Zero });
             return true;
         }
 
-        var isCreated = found is null && asked.AllowAutoTopicCreation && who.CreatesTopics;
-        if (isCreated && !who.Has(AccessOperation.Create) && !who.May(AccessOperation.Create, ResourceKind.Topic, name))
+        var isCreated = found is null && request.AllowAutoTopicCreation && permissions.AutoCreatesTopics;
+        if (isCreated && !permissions.IsAllowed(AccessOperation.Create) && !permissions.Authorize(AccessOperation.Create, ResourceKind.Topic, name))
         {
-            refused.Add(new() { ErrorCode = Forbidden, Name = name, IsInternal = TopicNames.IsInternal(name) });
+            denied.Add(new() { ErrorCode = Forbidden, Name = name, IsInternal = TopicNames.IsInternal(name) });
             return true;
         }
 

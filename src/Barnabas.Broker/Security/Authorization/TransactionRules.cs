@@ -10,72 +10,72 @@ internal static class TransactionRules
     private const ErrorCode ForbiddenId = ErrorCode.TransactionalIdAuthorizationFailed, ForbiddenTopic = ErrorCode.TopicAuthorizationFailed;
 
     // From this version on, only brokers send the request, and it covers several transactions.
-    private const short FirstAddOfBrokers = 4;
+    private const short FirstBrokerOnlyAddVersion = 4;
 
     /// <summary>Write on any topic is sufficient for an idempotent producer.</summary>
-    public static Admission InitProducerId(Permissions who, InitProducerIdRequest asked)
+    public static RequestAuthorizer InitProducerId(Permissions permissions, InitProducerIdRequest request)
     {
-        var error = asked.TransactionalId is { } id
-            ? who.May(AccessOperation.Write, ResourceKind.TransactionalId, id) ? ErrorCode.None : ForbiddenId
-            : who.HasAny(AccessOperation.Write, ResourceKind.Topic) || who.May(AccessOperation.IdempotentWrite) ? ErrorCode.None
+        var error = request.TransactionalId is { } id
+            ? permissions.Authorize(AccessOperation.Write, ResourceKind.TransactionalId, id) ? ErrorCode.None : ForbiddenId
+            : permissions.IsAllowedOnAny(AccessOperation.Write, ResourceKind.Topic) || permissions.Authorize(AccessOperation.IdempotentWrite) ? ErrorCode.None
             : ErrorCode.ClusterAuthorizationFailed;
-        return error == ErrorCode.None ? Admission.Whole
-            : Admission.Refused(new InitProducerIdResponse { ErrorCode = error, ProducerId = -1, ProducerEpoch = -1 });
+        return error == ErrorCode.None ? RequestAuthorizer.Allowed
+            : RequestAuthorizer.Denied(new InitProducerIdResponse { ErrorCode = error, ProducerId = -1, ProducerEpoch = -1 });
     }
 
     /// <summary>If one partition is unauthorized, no partition is added to the transaction.</summary>
-    public static Admission AddPartitions(Permissions who, AddPartitionsToTxnRequest asked, short version)
+    public static RequestAuthorizer AddPartitions(Permissions permissions, AddPartitionsToTxnRequest request, short version)
     {
-        if (version >= FirstAddOfBrokers)
+        if (version >= FirstBrokerOnlyAddVersion)
         {
-            return who.May(AccessOperation.ClusterAction) ? Admission.Whole
-                : Admission.Refused(new AddPartitionsToTxnResponse { ErrorCode = ErrorCode.ClusterAuthorizationFailed });
+            return permissions.Authorize(AccessOperation.ClusterAction) ? RequestAuthorizer.Allowed
+                : RequestAuthorizer.Denied(new AddPartitionsToTxnResponse { ErrorCode = ErrorCode.ClusterAuthorizationFailed });
         }
 
-        if (!who.May(AccessOperation.Write, ResourceKind.TransactionalId, asked.V3AndBelowTransactionalId))
+        if (!permissions.Authorize(AccessOperation.Write, ResourceKind.TransactionalId, request.V3AndBelowTransactionalId))
         {
-            return Admission.Refused(Answer(asked, (_, _) => ForbiddenId));
+            return RequestAuthorizer.Denied(CreateResponse(request, (_, _) => ForbiddenId));
         }
 
-        var refused = asked.V3AndBelowTopics.Select(topic => topic.Name)
-            .Where(topic => !who.May(AccessOperation.Write, ResourceKind.Topic, topic)).ToHashSet(StringComparer.Ordinal);
-        var topics = who.Image.Topics;
-        return refused.Count == 0 ? Admission.Whole : Admission.Refused(Answer(asked, (topic, partition) =>
-            refused.Contains(topic) ? ForbiddenTopic
+        var denied = request.V3AndBelowTopics.Select(topic => topic.Name)
+            .Where(topic => !permissions.Authorize(AccessOperation.Write, ResourceKind.Topic, topic)).ToHashSet(StringComparer.Ordinal);
+        var topics = permissions.Image.Topics;
+        return denied.Count == 0 ? RequestAuthorizer.Allowed : RequestAuthorizer.Denied(CreateResponse(request, (topic, partition) =>
+            denied.Contains(topic) ? ForbiddenTopic
             : topics.Find(topic)?.Find(partition) is null ? ErrorCode.UnknownTopicOrPartition
             : ErrorCode.OperationNotAttempted));
     }
 
-    public static Admission AddOffsets(Permissions who, AddOffsetsToTxnRequest asked)
+    public static RequestAuthorizer AddOffsets(Permissions permissions, AddOffsetsToTxnRequest request)
     {
-        var error = MayCommit(who, asked.TransactionalId, asked.GroupId);
-        return error == ErrorCode.None ? Admission.Whole : Admission.Refused(new AddOffsetsToTxnResponse { ErrorCode = error });
+        var error = AuthorizeCommit(permissions, request.TransactionalId, request.GroupId);
+        return error == ErrorCode.None ? RequestAuthorizer.Allowed : RequestAuthorizer.Denied(new AddOffsetsToTxnResponse { ErrorCode = error });
     }
 
-    public static Admission End(Permissions who, EndTxnRequest asked) =>
-        who.May(AccessOperation.Write, ResourceKind.TransactionalId, asked.TransactionalId) ? Admission.Whole
-            : Admission.Refused(new EndTxnResponse { ErrorCode = ForbiddenId });
+    public static RequestAuthorizer End(Permissions permissions, EndTxnRequest request) =>
+        permissions.Authorize(AccessOperation.Write, ResourceKind.TransactionalId, request.TransactionalId) ? RequestAuthorizer.Allowed
+            : RequestAuthorizer.Denied(new EndTxnResponse { ErrorCode = ForbiddenId });
 
-    public static Admission CommitOffsets(Permissions who, TxnOffsetCommitRequest asked)
+    public static RequestAuthorizer CommitOffsets(Permissions permissions, TxnOffsetCommitRequest request)
     {
-        var error = MayCommit(who, asked.TransactionalId, asked.GroupId);
+        var error = AuthorizeCommit(permissions, request.TransactionalId, request.GroupId);
         if (error != ErrorCode.None)
         {
-            return Admission.Refused(new TxnOffsetCommitResponse { Topics = asked.Topics.ConvertAll(topic => Refused(topic, error)) });
+            return RequestAuthorizer.Denied(new TxnOffsetCommitResponse { Topics = request.Topics.ConvertAll(topic => CreateTopicError(topic, error)) });
         }
 
-        var refused = GroupOffsetRules.Take(
-            who, AccessOperation.Read, asked.Topics, topic => GroupOffsetRules.NameOf(who.Image, topic.Name, topic.TopicId));
-        return refused.Count == 0 ? Admission.Whole
-            : Admission.With<TxnOffsetCommitResponse>(answer => answer.Topics.AddRange(refused.ConvertAll(topic => Refused(topic, ForbiddenTopic))));
+        var denied = GroupOffsetRules.RemoveDenied(
+            permissions, AccessOperation.Read, request.Topics, topic => GroupOffsetRules.GetTopicName(permissions.Image, topic.Name, topic.TopicId));
+        return denied.Count == 0 ? RequestAuthorizer.Allowed
+            : RequestAuthorizer.WithAmendment<TxnOffsetCommitResponse>(response => response.Topics.AddRange(denied.ConvertAll(topic => CreateTopicError(topic, ForbiddenTopic))));
     }
 
     /// <summary>Markers are written by coordinators (ClusterAction) and by operators who abort hanging transactions (Alter).</summary>
-    public static Admission WriteMarkers(Permissions who, WriteTxnMarkersRequest asked) =>
-        who.Has(AccessOperation.Alter) || who.May(AccessOperation.ClusterAction) ? Admission.Whole
-            : Admission.Refused(new WriteTxnMarkersResponse
+    public static RequestAuthorizer WriteMarkers(Permissions permissions, WriteTxnMarkersRequest request) =>
+        permissions.IsAllowed(AccessOperation.Alter) || permissions.Authorize(AccessOperation.ClusterAction) ? RequestAuthorizer.Allowed
+            : RequestAuthorizer.Denied(new WriteTxnMarkersResponse
             {
-                Markers = asked.Markers.ConvertAll(marker => new WriteTxnMarkersResponse.WritableTxnMarkerResult
+                Markers = request.Markers.ConvertAll(marker => new WriteTxnMarkersResponse.WritableTxnMarkerResult
                 {
                     ProducerId = marker.ProducerId,
                     Topics = marker.Topics.ConvertAll(topic => new WriteTxnMarkersResponse.WritableTxnMarkerTopicResult
@@ -90,41 +90,41 @@ internal static class TransactionRules
             });
 
     /// <summary>The response includes only those topics of a transaction that the principal may describe.</summary>
-    public static Admission Describe(Permissions who, DescribeTransactionsRequest asked)
+    public static RequestAuthorizer Describe(Permissions permissions, DescribeTransactionsRequest request)
     {
-        var refused = Denials.Take(asked.TransactionalIds, id => who.May(AccessOperation.Describe, ResourceKind.TransactionalId, id));
-        return Admission.With<DescribeTransactionsResponse>(answer =>
+        var denied = Denials.RemoveDenied(request.TransactionalIds, id => permissions.Authorize(AccessOperation.Describe, ResourceKind.TransactionalId, id));
+        return RequestAuthorizer.WithAmendment<DescribeTransactionsResponse>(response =>
         {
-            answer.TransactionStates.ForEach(state =>
-                state.Topics.RemoveAll(topic => !who.Has(AccessOperation.Describe, ResourceKind.Topic, topic.Topic)));
-            answer.TransactionStates.AddRange(refused.ConvertAll(id => new DescribeTransactionsResponse.TransactionStateData
+            response.TransactionStates.ForEach(state =>
+                state.Topics.RemoveAll(topic => !permissions.IsAllowed(AccessOperation.Describe, ResourceKind.Topic, topic.Topic)));
+            response.TransactionStates.AddRange(denied.ConvertAll(id => new DescribeTransactionsResponse.TransactionStateData
             {
                 TransactionalId = id, ErrorCode = ForbiddenId,
             }));
         });
     }
 
-    public static Admission List(Permissions who, ListTransactionsRequest asked) => Admission.With<ListTransactionsResponse>(answer =>
-        answer.TransactionStates.RemoveAll(state => !who.Has(AccessOperation.Describe, ResourceKind.TransactionalId, state.TransactionalId)));
+    public static RequestAuthorizer List(Permissions permissions, ListTransactionsRequest request) => RequestAuthorizer.WithAmendment<ListTransactionsResponse>(response =>
+        response.TransactionStates.RemoveAll(state => !permissions.IsAllowed(AccessOperation.Describe, ResourceKind.TransactionalId, state.TransactionalId)));
 
-    private static ErrorCode MayCommit(Permissions who, string transactionalId, string group) =>
-        !who.May(AccessOperation.Write, ResourceKind.TransactionalId, transactionalId) ? ForbiddenId
-        : !who.May(AccessOperation.Read, ResourceKind.Group, group) ? ErrorCode.GroupAuthorizationFailed
+    private static ErrorCode AuthorizeCommit(Permissions permissions, string transactionalId, string group) =>
+        !permissions.Authorize(AccessOperation.Write, ResourceKind.TransactionalId, transactionalId) ? ForbiddenId
+        : !permissions.Authorize(AccessOperation.Read, ResourceKind.Group, group) ? ErrorCode.GroupAuthorizationFailed
         : ErrorCode.None;
 
-    private static AddPartitionsToTxnResponse Answer(AddPartitionsToTxnRequest asked, Func<string, int, ErrorCode> codeOf) => new()
+    private static AddPartitionsToTxnResponse CreateResponse(AddPartitionsToTxnRequest request, Func<string, int, ErrorCode> getErrorCode) => new()
     {
-        ResultsByTopicV3AndBelow = [.. asked.V3AndBelowTopics.Select(topic => new AddPartitionsToTxnResponse.AddPartitionsToTxnTopicResult
+        ResultsByTopicV3AndBelow = [.. request.V3AndBelowTopics.Select(topic => new AddPartitionsToTxnResponse.AddPartitionsToTxnTopicResult
         {
             Name = topic.Name,
             ResultsByPartition = topic.Partitions.ConvertAll(partition => new AddPartitionsToTxnResponse.AddPartitionsToTxnPartitionResult
             {
-                PartitionIndex = partition, PartitionErrorCode = codeOf(topic.Name, partition),
+                PartitionIndex = partition, PartitionErrorCode = getErrorCode(topic.Name, partition),
             }),
         })],
     };
 
-    private static TxnOffsetCommitResponse.TxnOffsetCommitResponseTopic Refused(
+    private static TxnOffsetCommitResponse.TxnOffsetCommitResponseTopic CreateTopicError(
         TxnOffsetCommitRequest.TxnOffsetCommitRequestTopic topic, ErrorCode error) => new()
     {
         Name = topic.Name,

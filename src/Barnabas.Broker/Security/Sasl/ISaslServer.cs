@@ -9,43 +9,43 @@ namespace Barnabas.Broker.Security.Sasl;
 internal interface ISaslServer
 {
     /// <summary>The unverified user name that the client sent, for logs; empty until it is known.</summary>
-    string Claimed { get; }
+    string ClaimedUser { get; }
 
     /// <summary>Evaluates the client's next message.</summary>
-    /// <param name="words">The untrusted message.</param>
+    /// <param name="message">The untrusted message.</param>
     /// <param name="nowMs">The wall-clock time in milliseconds.</param>
-    SaslVerdict Hear(ReadOnlySpan<byte> words, long nowMs);
+    SaslResult Evaluate(ReadOnlySpan<byte> message, long nowMs);
 }
 
 /// <summary>The result of evaluating a SASL message. Immutable.</summary>
-internal abstract record SaslVerdict
+internal abstract record SaslResult
 {
     /// <summary>The server sends a challenge, and expects another message.</summary>
-    public sealed record More(byte[] Answer) : SaslVerdict;
+    public sealed record Challenge(byte[] Message) : SaslResult;
 
     /// <summary>Authentication succeeded.</summary>
-    /// <param name="Answer">The final message to the client; may be empty.</param>
-    /// <param name="Who">The authenticated principal.</param>
-    public sealed record Accepted(byte[] Answer, Principal Who) : SaslVerdict
+    /// <param name="FinalMessage">The final message to the client; may be empty.</param>
+    /// <param name="Principal">The authenticated principal.</param>
+    public sealed record Accepted(byte[] FinalMessage, Principal Principal) : SaslResult
     {
         /// <summary>The wall-clock time in milliseconds at which the credential expires.</summary>
         public long ExpiresAtMs { get; init; } = long.MaxValue;
 
         /// <summary>Whether the client used a delegation token.</summary>
-        public bool IsByToken { get; init; }
+        public bool IsDelegationToken { get; init; }
     }
 
     /// <summary>Authentication failed.</summary>
     /// <param name="Reason">The reason for the operator, which must not be revealed to the client.</param>
-    public sealed record Refused(string Reason) : SaslVerdict
+    public sealed record Rejected(string Reason) : SaslResult
     {
         /// <summary>The error message for the client, or null for the generic invalid-credentials message.</summary>
-        public string? Told { get; init; }
+        public string? ClientMessage { get; init; }
     }
 
     /// <summary>
     /// The evaluation needs asynchronous work. <paramref name="Work"/> starts it, and invokes its callback on any thread when the same
     /// message can be evaluated again.
     /// </summary>
-    public sealed record Later(Action<Action> Work) : SaslVerdict;
+    public sealed record Deferred(Action<Action> Work) : SaslResult;
 }

@@ -8,42 +8,42 @@ namespace Barnabas.Broker.Security.Sasl;
 /// <param name="passwords">The passwords, by user name.</param>
 internal sealed class PlainServer(IReadOnlyDictionary<string, string> passwords) : ISaslServer
 {
-    private const string Wrong = "Authentication failed: Invalid username or password";
+    private const string InvalidCredentialsMessage = "Authentication failed: Invalid username or password";
 
-    public string Claimed { get; private set; } = "";
+    public string ClaimedUser { get; private set; } = "";
 
-    public SaslVerdict Hear(ReadOnlySpan<byte> words, long nowMs)
+    public SaslResult Evaluate(ReadOnlySpan<byte> message, long nowMs)
     {
-        var parts = Encoding.UTF8.GetString(words).Split('\0');
+        var parts = Encoding.UTF8.GetString(message).Split('\0');
         if (parts.Length != 3)
         {
-            return new SaslVerdict.Refused($"the PLAIN message is malformed: it has {parts.Length} parts instead of 3")
+            return new SaslResult.Rejected($"the PLAIN message is malformed: it has {parts.Length} parts instead of 3")
             {
-                Told = $"Invalid SASL/PLAIN response: expected 3 tokens, got {parts.Length}",
+                ClientMessage = $"Invalid SASL/PLAIN response: expected 3 tokens, got {parts.Length}",
             };
         }
 
-        var (actsAs, user, password) = (parts[0], parts[1], parts[2]);
-        Claimed = user;
+        var (authorizationId, user, password) = (parts[0], parts[1], parts[2]);
+        ClaimedUser = user;
         if (user.Length == 0 || password.Length == 0)
         {
-            var what = user.Length == 0 ? "username" : "password";
-            return new SaslVerdict.Refused($"the {what} is empty") { Told = $"Authentication failed: {what} not specified" };
+            var field = user.Length == 0 ? "username" : "password";
+            return new SaslResult.Rejected($"the {field} is empty") { ClientMessage = $"Authentication failed: {field} not specified" };
         }
 
         // An unknown user takes as long as a wrong password.
         var isKnown = passwords.TryGetValue(user, out var expected);
-        var isRight = IsSame(password, expected ?? "") | IsSame(password, AsJavaReadsIt(expected ?? ""));
-        if (!(isRight & isKnown))
+        var isMatch = IsSame(password, expected ?? "") | IsSame(password, AsJavaReadsIt(expected ?? ""));
+        if (!(isMatch & isKnown))
         {
-            return new SaslVerdict.Refused(isKnown ? "the password is wrong" : "the user does not exist") { Told = Wrong };
+            return new SaslResult.Rejected(isKnown ? "the password is wrong" : "the user does not exist") { ClientMessage = InvalidCredentialsMessage };
         }
 
-        return actsAs.Length == 0 || actsAs == user
-            ? new SaslVerdict.Accepted([], new Principal(Principal.UserType, user))
-            : new SaslVerdict.Refused("the client requested the authorization ID of another user")
+        return authorizationId.Length == 0 || authorizationId == user
+            ? new SaslResult.Accepted([], new Principal(Principal.UserType, user))
+            : new SaslResult.Rejected("the client requested the authorization ID of another user")
             {
-                Told = "Authentication failed: Client requested an authorization id that is different from username",
+                ClientMessage = "Authentication failed: Client requested an authorization id that is different from username",
             };
     }
 

@@ -17,43 +17,43 @@ namespace Barnabas.Broker.Security.Sasl;
 /// <param name="tokens">Provides a stronger shared secret; null if delegation tokens are disabled.</param>
 internal sealed class ScramDecoys(Func<string> clusterId, TokenKeys? tokens)
 {
-    private static readonly Shape Usual = new(ScramHash.IterationsMin, ScramHash.SaltBytes, IsText: true);
+    private static readonly Shape DefaultShape = new(ScramHash.MinIterations, ScramHash.SaltBytes, IsText: true);
 
-    private volatile Census? _census;
+    private volatile ShapeCache? _cache;
 
     /// <summary>Returns the salt and iteration count for an unknown user.</summary>
-    public (byte[] Salt, int Iterations) OfUser(ScramHash hash, string name, KeptImage image)
+    public (byte[] Salt, int Iterations) ForUser(ScramHash hash, string name, SecurityImage image)
     {
         // Rendezvous hashing keeps a name's shape stable while other shapes are added and removed.
-        var seed = SeedOf($"user {hash.Name} {name}");
-        var shape = ShapesIn(image)[hash.Type].MaxBy(each => BinaryPrimitives.ReadInt64BigEndian(Draw(seed, $"lot {each}", sizeof(long)))) ?? Usual;
-        return (SaltOf(seed, shape), shape.Iterations);
+        var seed = DeriveSeed($"user {hash.Name} {name}");
+        var shape = GetShapes(image)[hash.Type].MaxBy(entry => BinaryPrimitives.ReadInt64BigEndian(DeriveBytes(seed, $"lot {entry}", sizeof(long)))) ?? DefaultShape;
+        return (DeriveSalt(seed, shape), shape.Iterations);
     }
 
     /// <summary>
     /// Returns the salt for a token ID, whether or not the token exists. It differs from an unknown user's salt, because comparing the two
     /// would reveal which users exist.
     /// </summary>
-    public byte[] OfToken(ScramHash hash, string id) => SaltOf(SeedOf($"token {hash.Name} {id}"), Usual);
+    public byte[] ForToken(ScramHash hash, string id) => DeriveSalt(DeriveSeed($"token {hash.Name} {id}"), DefaultShape);
 
-    private byte[] SeedOf(string what) =>
-        ScramHash.Sha256.Sign(tokens?.Of($"decoys {clusterId()}") ?? Encoding.UTF8.GetBytes(clusterId()), what);
+    private byte[] DeriveSeed(string purpose) =>
+        ScramHash.Sha256.Sign(tokens?.ComputeHmac($"decoys {clusterId()}") ?? Encoding.UTF8.GetBytes(clusterId()), purpose);
 
-    private ILookup<sbyte, Shape> ShapesIn(KeptImage image)
+    private ILookup<sbyte, Shape> GetShapes(SecurityImage image)
     {
-        if (_census is not { } census || census.Image != image)
+        if (_cache is not { } cache || cache.Image != image)
         {
-            _census = census = new Census(image, image.ScramCredentials
+            _cache = cache = new ShapeCache(image, image.ScramCredentials
                 .Select(user => (user.Mechanism, Shape: new Shape(user.Iterations, user.Salt.Length, !user.Salt.AsSpan().ContainsAnyExcept(ScramHash.SaltDigits))))
-                .Distinct().ToLookup(each => each.Mechanism, each => each.Shape));
+                .Distinct().ToLookup(entry => entry.Mechanism, entry => entry.Shape));
         }
 
-        return census.Shapes;
+        return cache.Shapes;
     }
 
-    private static byte[] SaltOf(byte[] seed, Shape shape)
+    private static byte[] DeriveSalt(byte[] seed, Shape shape)
     {
-        var salt = Draw(seed, $"salt {shape}", shape.SaltBytes);
+        var salt = DeriveBytes(seed, $"salt {shape}", shape.SaltBytes);
         for (var i = 0; shape.IsText && i < salt.Length; i++)
         {
             // Java's tools encode a 130-bit number. If that needs one more digit, the text begins with 10 to 1o.
@@ -64,7 +64,7 @@ internal sealed class ScramDecoys(Func<string> clusterId, TokenKeys? tokens)
         return salt;
     }
 
-    private static byte[] Draw(byte[] seed, string purpose, int bytes) =>
+    private static byte[] DeriveBytes(byte[] seed, string purpose, int bytes) =>
         Rfc2898DeriveBytes.Pbkdf2(seed, Encoding.UTF8.GetBytes(purpose), iterations: 1, HashAlgorithmName.SHA256, bytes);
 
     /// <summary>The non-random properties of a credential that an unauthenticated client can observe.</summary>
@@ -75,5 +75,5 @@ internal sealed class ScramDecoys(Func<string> clusterId, TokenKeys? tokens)
     }
 
     /// <summary>The shapes by mechanism, cached so that an authentication does not scan all users.</summary>
-    private sealed record Census(KeptImage Image, ILookup<sbyte, Shape> Shapes);
+    private sealed record ShapeCache(SecurityImage Image, ILookup<sbyte, Shape> Shapes);
 }

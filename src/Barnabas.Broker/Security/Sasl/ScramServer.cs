@@ -13,90 +13,90 @@ namespace Barnabas.Broker.Security.Sasl;
 /// <param name="nonce">An unpredictable, unique text without commas.</param>
 internal sealed class ScramServer(ScramHash hash, ScramUsers users, string nonce) : ISaslServer
 {
-    private const string Unreadable = "the SCRAM message is malformed";
+    private const string MalformedMessage = "the SCRAM message is malformed";
 
     // This is "n,," in Base64, which means no channel binding. The Java client sends it regardless of its actual GS2 header.
-    private const string Unbound = "biws";
+    private const string NoChannelBinding = "biws";
 
     private string _header = "", _first = "", _challenge = "", _clientNonce = "";
     private ScramSecret? _secret;
-    private bool _isByToken;
+    private bool _isDelegationToken;
 
-    public string Claimed { get; private set; } = "";
+    public string ClaimedUser { get; private set; } = "";
 
-    public SaslVerdict Hear(ReadOnlySpan<byte> words, long nowMs)
+    public SaslResult Evaluate(ReadOnlySpan<byte> message, long nowMs)
     {
-        var text = Encoding.UTF8.GetString(words);
-        return _secret is null ? HearName(text, nowMs) : HearProof(text, _secret);
+        var text = Encoding.UTF8.GetString(message);
+        return _secret is null ? EvaluateClientFirst(text, nowMs) : EvaluateClientFinal(text, _secret);
     }
 
-    private SaslVerdict HearName(string text, long nowMs)
+    private SaslResult EvaluateClientFirst(string text, long nowMs)
     {
         // The format is n,a=AUTHZID,n=NAME,r=NONCE, with optional extensions. The GS2 header ends at the second comma.
         var end = text.IndexOf(',', Math.Min(2, text.Length));
         if (end < 0 || text[0] is not ('n' or 'y') || text[1] != ',')
         {
-            return new SaslVerdict.Refused(text.StartsWith("p=", StringComparison.Ordinal) ? "the client requested channel binding, which is not supported" : Unreadable);
+            return new SaslResult.Rejected(text.StartsWith("p=", StringComparison.Ordinal) ? "the client requested channel binding, which is not supported" : MalformedMessage);
         }
 
         (_header, _first) = (text[..(end + 1)], text[(end + 1)..]);
-        var actsAs = ScramText.Field(_header[2..], "a") ?? "";
+        var authorizationId = ScramText.Field(_header[2..], "a") ?? "";
         if (!_first.StartsWith("n=", StringComparison.Ordinal) || !ScramText.TryUnescapeName(ScramText.Field(_first, "n")!, out var name)
-            || !ScramText.TryUnescapeName(actsAs, out var actsAsName) || ScramText.Field(_first, "r") is not { Length: > 0 } clientNonce || name.Length == 0)
+            || !ScramText.TryUnescapeName(authorizationId, out var authorizationName) || ScramText.Field(_first, "r") is not { Length: > 0 } clientNonce || name.Length == 0)
         {
-            return new SaslVerdict.Refused(Unreadable);
+            return new SaslResult.Rejected(MalformedMessage);
         }
 
-        (Claimed, _clientNonce) = (name, clientNonce);
-        _isByToken = string.Equals(ScramText.Field(_first, "tokenauth"), "true", StringComparison.OrdinalIgnoreCase);
-        if (actsAsName.Length > 0 && actsAsName != name)
+        (ClaimedUser, _clientNonce) = (name, clientNonce);
+        _isDelegationToken = string.Equals(ScramText.Field(_first, "tokenauth"), "true", StringComparison.OrdinalIgnoreCase);
+        if (authorizationName.Length > 0 && authorizationName != name)
         {
-            return new SaslVerdict.Refused("the client requested the authorization ID of another user")
+            return new SaslResult.Rejected("the client requested the authorization ID of another user")
             {
-                Told = "Authentication failed: Client requested an authorization id that is different from username",
+                ClientMessage = "Authentication failed: Client requested an authorization id that is different from username",
             };
         }
 
-        _secret = _isByToken ? users.FindToken(hash, name, nowMs) : users.Find(hash, name);
+        _secret = _isDelegationToken ? users.FindToken(hash, name, nowMs) : users.Find(hash, name);
         if (_secret is null)
         {
-            return new SaslVerdict.Later(done => users.PrepareToken(hash, name, done));
+            return new SaslResult.Deferred(done => users.PrepareToken(hash, name, done));
         }
 
         _challenge = $"r={clientNonce}{nonce},s={Convert.ToBase64String(_secret.Salt)},i={_secret.Iterations}";
-        return new SaslVerdict.More(Encoding.UTF8.GetBytes(_challenge));
+        return new SaslResult.Challenge(Encoding.UTF8.GetBytes(_challenge));
     }
 
-    private SaslVerdict HearProof(string text, ScramSecret secret)
+    private SaslResult EvaluateClientFinal(string text, ScramSecret secret)
     {
         var end = text.LastIndexOf(",p=", StringComparison.Ordinal);
         if (end < 0 || !ScramText.TryDecode(text[(end + 3)..], out var proof) || proof.Length != hash.Bytes)
         {
-            return new SaslVerdict.Refused(Unreadable);
+            return new SaslResult.Rejected(MalformedMessage);
         }
 
         var withoutProof = text[..end];
         var binding = ScramText.Field(withoutProof, "c");
-        if (binding != Unbound && binding != Convert.ToBase64String(Encoding.UTF8.GetBytes(_header)))
+        if (binding != NoChannelBinding && binding != Convert.ToBase64String(Encoding.UTF8.GetBytes(_header)))
         {
-            return new SaslVerdict.Refused("the channel binding does not match the first message");
+            return new SaslResult.Rejected("the channel binding does not match the first message");
         }
 
         // Before version 2.6.1, librdkafka repeats its own nonce. That is safe, because the proof covers the whole message and the
         // challenge.
-        var both = _clientNonce + nonce;
-        if (ScramText.Field(withoutProof, "r") is var said && said != both && said != _clientNonce + both)
+        var combinedNonce = _clientNonce + nonce;
+        if (ScramText.Field(withoutProof, "r") is var receivedNonce && receivedNonce != combinedNonce && receivedNonce != _clientNonce + combinedNonce)
         {
-            return new SaslVerdict.Refused("the nonce does not match the challenge");
+            return new SaslResult.Rejected("the nonce does not match the challenge");
         }
 
-        var all = $"{_first},{_challenge},{withoutProof}";
-        var clientKey = ScramHash.Cover(proof, hash.Sign(secret.StoredKey, all));
-        return CryptographicOperations.FixedTimeEquals(hash.StoredKey(clientKey), secret.StoredKey) && secret.Who is { } who
-            ? new SaslVerdict.Accepted(Encoding.UTF8.GetBytes($"v={Convert.ToBase64String(hash.Sign(secret.ServerKey, all))}"), who)
+        var authMessage = $"{_first},{_challenge},{withoutProof}";
+        var clientKey = ScramHash.Xor(proof, hash.Sign(secret.StoredKey, authMessage));
+        return CryptographicOperations.FixedTimeEquals(hash.StoredKey(clientKey), secret.StoredKey) && secret.Principal is { } principal
+            ? new SaslResult.Accepted(Encoding.UTF8.GetBytes($"v={Convert.ToBase64String(hash.Sign(secret.ServerKey, authMessage))}"), principal)
             {
-                ExpiresAtMs = secret.ExpiresAtMs, IsByToken = _isByToken,
+                ExpiresAtMs = secret.ExpiresAtMs, IsDelegationToken = _isDelegationToken,
             }
-            : new SaslVerdict.Refused(secret.Flaw ?? "the password is wrong");
+            : new SaslResult.Rejected(secret.Error ?? "the password is wrong");
     }
 }

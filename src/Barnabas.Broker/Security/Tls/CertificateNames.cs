@@ -17,52 +17,52 @@ public sealed class CertificateNames
     /// <param name="listener">The listener that the client connects to; may be null if no listener has its own rules.</param>
     /// <param name="origin">The source of the settings, for error messages.</param>
     /// <exception cref="ArgumentException">The rules are invalid, or a listener must be specified.</exception>
-    public static CertificateNames Of(IEnumerable<KeyValuePair<string, string>> settings, string? listener, string origin)
+    public static CertificateNames FromSettings(IEnumerable<KeyValuePair<string, string>> settings, string? listener, string origin)
     {
         var rules = settings.Where(setting => setting.Key.EndsWith(PrincipalMapping.Key, StringComparison.Ordinal)).GroupBy(setting => setting.Key)
-            .ToDictionary(same => same.Key, same => same.Last().Value, StringComparer.Ordinal);
-        if (listener is null && rules.Keys.FirstOrDefault(key => key != PrincipalMapping.Key) is { } own)
+            .ToDictionary(group => group.Key, group => group.Last().Value, StringComparer.Ordinal);
+        if (listener is null && rules.Keys.FirstOrDefault(key => key != PrincipalMapping.Key) is { } listenerKey)
         {
-            throw new ArgumentException($"{origin} sets {own}; specify the listener with --listener");
+            throw new ArgumentException($"{origin} sets {listenerKey}; specify the listener with --listener");
         }
 
         try
         {
             return new CertificateNames(PrincipalMapping.Read(
-                (listener is null ? null : rules.GetValueOrDefault(ConfigLoader.PrefixOf(listener) + PrincipalMapping.Key))
+                (listener is null ? null : rules.GetValueOrDefault(ConfigLoader.GetListenerPrefix(listener) + PrincipalMapping.Key))
                 ?? rules.GetValueOrDefault(PrincipalMapping.Key) ?? PrincipalMapping.Default, origin));
         }
-        catch (StartupException fault)
+        catch (StartupException exception)
         {
-            throw new ArgumentException(fault.Message, fault);
+            throw new ArgumentException(exception.Message, exception);
         }
     }
 
     /// <summary>Creates an instance from a <c>server.properties</c> file, which may belong to another host.</summary>
-    /// <inheritdoc cref="Of"/>
-    public static CertificateNames OfFile(string file, string? listener)
+    /// <inheritdoc cref="FromSettings"/>
+    public static CertificateNames FromFile(string file, string? listener)
     {
         try
         {
-            return Of(PropertiesFile.Read(file).Select(entry => KeyValuePair.Create(entry.Key, entry.Value)), listener, file);
+            return FromSettings(PropertiesFile.Read(file).Select(entry => KeyValuePair.Create(entry.Key, entry.Value)), listener, file);
         }
-        catch (StartupException fault)
+        catch (StartupException exception)
         {
-            throw new ArgumentException(fault.Message, fault);
+            throw new ArgumentException(exception.Message, exception);
         }
     }
 
     /// <summary>Returns the principal name for a subject.</summary>
     /// <exception cref="ArgumentException">No rule maps the subject.</exception>
-    public string NameOf(string subject)
+    public string GetPrincipalName(string subject)
     {
         try
         {
-            return _rules.NameOf(subject);
+            return _rules.GetPrincipalName(subject);
         }
-        catch (UnnamedException fault)
+        catch (PrincipalMappingException exception)
         {
-            throw new ArgumentException($"a broker would reject this certificate: {fault.Message}", fault);
+            throw new ArgumentException($"a broker would reject this certificate: {exception.Message}", exception);
         }
     }
 }

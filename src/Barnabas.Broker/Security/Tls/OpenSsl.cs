@@ -5,34 +5,34 @@ using Barnabas.Protocol;
 namespace Barnabas.Broker.Security.Tls;
 
 /// <summary>
-/// The OpenSSL 3 bindings for TLS. Read <see cref="Problem"/> before any other member: it loads the library lazily, so a node without TLS
+/// The OpenSSL 3 bindings for TLS. Read <see cref="LoadError"/> before any other member: it loads the library lazily, so a node without TLS
 /// loads nothing, and it reports a missing library, on which .NET's own cryptography would abort the process. Any thread may call them.
 /// </summary>
 internal static unsafe partial class OpenSsl
 {
-    public const int ErrorSsl = 1, ErrorWantRead = 2, ErrorWantWrite = 3, ErrorEnded = 6;
+    public const int ErrorSsl = 1, ErrorWantRead = 2, ErrorWantWrite = 3, ErrorZeroReturn = 6;
     public const int Tls10 = 0x0301, Tls11 = 0x0302, Tls12 = 0x0303, Tls13 = 0x0304;
     public const int ControlMode = 33, ControlReadAhead = 41, ControlSessionCache = 44, ControlHostName = 55, ControlChain = 89,
-        ControlLeastVersion = 123, ControlMostVersion = 124;
+        ControlMinVersion = 123, ControlMaxVersion = 124;
 
     /// <summary>
     /// These modes send records one at a time from a buffer that may move, and release OpenSSL's buffers between records.
     /// </summary>
     public const int ModePartialWrite = 1, ModeMovingBuffer = 2, ModeReleaseBuffers = 16, ModeChainAsGiven = 8;
-    public const ulong OptionNoTicket = 0x4000, OptionNoCompression = 0x20000, OptionServerChooses = 0x400000,
+    public const ulong OptionNoTicket = 0x4000, OptionNoCompression = 0x20000, OptionServerPreference = 0x400000,
         OptionNoRenegotiation = 0x40000000;
     public const int VerifyPeer = 1, VerifyNeedsCertificate = 2;
-    public const ulong AnyTrustedCertificateIsARoot = 0x80000;
+    public const ulong VerifyPartialChain = 0x80000;
     public const int RetryRead = 0x9, RetryWrite = 0xA, RetryFlags = 0xF;
     public const int ControlFlush = 11;
 
     private const string Ssl = "barnabas-ssl", Crypto = "barnabas-crypto";
     private const ulong NoExitHandler = 0x80000;
 
-    private static readonly Lazy<string?> Found = new(Load);
+    private static readonly Lazy<string?> LoadResult = new(Load);
 
     /// <summary>The reason why TLS is unavailable on this host, or null.</summary>
-    public static string? Problem => Found.Value;
+    public static string? LoadError => LoadResult.Value;
 
     /// <summary>The library's name and version.</summary>
     public static string Version => Marshal.PtrToStringUTF8(VersionText(0))!;
@@ -180,7 +180,7 @@ internal static unsafe partial class OpenSsl
     public static partial nint VerdictOf(nint session);
 
     [LibraryImport(Crypto, EntryPoint = "X509_verify_cert_error_string")]
-    public static partial nint TextOfVerdict(nint verdict);
+    public static partial nint TextOfVerdict(nint result);
 
     [LibraryImport(Ssl, EntryPoint = "SSL_get1_peer_certificate")]
     public static partial nint PeerCertificate(nint session);

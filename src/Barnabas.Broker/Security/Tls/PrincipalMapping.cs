@@ -7,7 +7,7 @@ using Barnabas.Broker.Config.Regexes;
 namespace Barnabas.Broker.Security.Tls;
 
 /// <summary>The exception that is thrown when no rule maps a peer's certificate to a principal.</summary>
-internal sealed class UnnamedException(string message) : Exception(message);
+internal sealed class PrincipalMappingException(string message) : Exception(message);
 
 /// <summary>
 /// The rules in <c>ssl.principal.mapping.rules</c>, which map a certificate's subject to a principal name. The first rule that matches the
@@ -19,7 +19,7 @@ internal sealed class PrincipalMapping
     public const string Key = "ssl.principal.mapping.rules", Default = "DEFAULT";
 
     private const string RuleStart = "RULE:";
-    private static readonly TimeSpan MatchTimeMax = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan MatchTimeout = TimeSpan.FromMilliseconds(100);
 
     private readonly List<Rule> _rules;
 
@@ -33,11 +33,11 @@ internal sealed class PrincipalMapping
 
     /// <summary>Returns the rules of a listener.</summary>
     /// <exception cref="StartupException">The rules are invalid.</exception>
-    public static PrincipalMapping Of(BrokerConfig config, string listener)
+    public static PrincipalMapping ForListener(BrokerConfig config, string listener)
     {
-        var own = ConfigLoader.PrefixOf(listener) + Key;
-        var key = config.Find(own) is null ? Key : own;
-        return Read(config.Find(key) ?? Default, config.OriginOf(key));
+        var listenerKey = ConfigLoader.GetListenerPrefix(listener) + Key;
+        var key = config.Find(listenerKey) is null ? Key : listenerKey;
+        return Read(config.Find(key) ?? Default, config.GetOrigin(key));
     }
 
     /// <summary>Parses the rules without splitting them first, because patterns may contain commas and spaces.</summary>
@@ -45,58 +45,58 @@ internal sealed class PrincipalMapping
     public static PrincipalMapping Read(string text, string origin)
     {
         var rules = new List<Rule>();
-        var rest = text.AsSpan().Trim();
-        while (!rest.IsEmpty)
+        var remaining = text.AsSpan().Trim();
+        while (!remaining.IsEmpty)
         {
-            if (rest.StartsWith(Default))
+            if (remaining.StartsWith(Default))
             {
                 rules.Add(new Rule(null, "", ' '));
-                rest = rest[Default.Length..];
+                remaining = remaining[Default.Length..];
             }
-            else if (rest.StartsWith(RuleStart) && TakePart(rest[RuleStart.Length..], out var pattern, out var behind)
-                && TakePart(behind, out var replacement, out behind))
+            else if (remaining.StartsWith(RuleStart) && TryReadPart(remaining[RuleStart.Length..], out var pattern, out var after)
+                && TryReadPart(after, out var replacement, out after))
             {
-                var letter = behind is ['L' or 'U', ..] ? behind[0] : ' ';
-                rest = letter == ' ' ? behind : behind[1..];
+                var letter = after is ['L' or 'U', ..] ? after[0] : ' ';
+                remaining = letter == ' ' ? after : after[1..];
                 var regex = Compile(pattern, origin);
                 rules.Add(new Rule(regex, QuoteMissingGroups(replacement, regex.GroupCount), letter));
             }
             else
             {
-                throw Wrong(origin, rest.ToString());
+                throw InvalidRule(origin, remaining.ToString());
             }
 
-            rest = rest.TrimStart();
-            if (!rest.IsEmpty && rest[0] != ',')
+            remaining = remaining.TrimStart();
+            if (!remaining.IsEmpty && remaining[0] != ',')
             {
-                throw Wrong(origin, rest.ToString());
+                throw InvalidRule(origin, remaining.ToString());
             }
 
-            rest = rest.IsEmpty ? rest : rest[1..].TrimStart();
+            remaining = remaining.IsEmpty ? remaining : remaining[1..].TrimStart();
         }
 
         return new PrincipalMapping(rules);
     }
 
     /// <summary>Returns the principal name for a subject.</summary>
-    /// <exception cref="UnnamedException">No rule matches, or the matching rule is invalid or takes too long.</exception>
-    public string NameOf(string subject)
+    /// <exception cref="PrincipalMappingException">No rule matches, or the matching rule is invalid or takes too long.</exception>
+    public string GetPrincipalName(string subject)
     {
         try
         {
-            return NameIn(subject);
+            return ApplyRules(subject);
         }
-        catch (FormatException fault)
+        catch (FormatException exception)
         {
-            throw new UnnamedException($"the rule of {Key} that matches the certificate subject {subject} is invalid: {fault.Message}");
+            throw new PrincipalMappingException($"the rule of {Key} that matches the certificate subject {subject} is invalid: {exception.Message}");
         }
         catch (RegexMatchTimeoutException)
         {
-            throw new UnnamedException($"a rule of {Key} took more than {MatchTimeMax.TotalMilliseconds} ms to match the certificate subject {subject}; simplify the rule");
+            throw new PrincipalMappingException($"a rule of {Key} took more than {MatchTimeout.TotalMilliseconds} ms to match the certificate subject {subject}; simplify the rule");
         }
     }
 
-    private string NameIn(string subject)
+    private string ApplyRules(string subject)
     {
         foreach (var rule in _rules)
         {
@@ -112,18 +112,18 @@ internal sealed class PrincipalMapping
             }
         }
 
-        throw new UnnamedException($"no rule of {Key} matches the certificate subject {subject}");
+        throw new PrincipalMappingException($"no rule of {Key} matches the certificate subject {subject}");
     }
 
     /// <summary>Splits the text at the next unescaped slash.</summary>
-    private static bool TakePart(ReadOnlySpan<char> text, out string part, out ReadOnlySpan<char> behind)
+    private static bool TryReadPart(ReadOnlySpan<char> text, out string part, out ReadOnlySpan<char> after)
     {
         for (var i = 0; i < text.Length; i++)
         {
             if (text[i] == '/')
             {
                 part = text[..i].ToString();
-                behind = text[(i + 1)..];
+                after = text[(i + 1)..];
                 return true;
             }
 
@@ -131,7 +131,7 @@ internal sealed class PrincipalMapping
         }
 
         part = "";
-        behind = default;
+        after = default;
         return false;
     }
 
@@ -139,11 +139,11 @@ internal sealed class PrincipalMapping
     {
         try
         {
-            return new JavaRegex(pattern, MatchTimeMax);
+            return new JavaRegex(pattern, MatchTimeout);
         }
-        catch (ArgumentException fault)
+        catch (ArgumentException exception)
         {
-            throw new StartupException($"{origin}: {Key}: '{pattern}' is not a valid regular expression: {fault.Message}", fault);
+            throw new StartupException($"{origin}: {Key}: '{pattern}' is not a valid regular expression: {exception.Message}", exception);
         }
     }
 
@@ -168,6 +168,6 @@ internal sealed class PrincipalMapping
         return text.ToString();
     }
 
-    private static StartupException Wrong(string origin, string rest) =>
-        new($"{origin}: {Key}: '{rest}' is not a valid rule; use DEFAULT or RULE:pattern/replacement/ with an optional L or U, separated by commas");
+    private static StartupException InvalidRule(string origin, string remaining) =>
+        new($"{origin}: {Key}: '{remaining}' is not a valid rule; use DEFAULT or RULE:pattern/replacement/ with an optional L or U, separated by commas");
 }

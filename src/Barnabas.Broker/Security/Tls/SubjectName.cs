@@ -14,15 +14,15 @@ public static class SubjectName
 
     /// <summary>Formats a certificate's subject.</summary>
     /// <exception cref="AsnContentException">The subject is malformed.</exception>
-    public static string Of(byte[] certificate)
+    public static string FromCertificate(byte[] certificate)
     {
         using var parsed = X509CertificateLoader.LoadCertificate(certificate);
-        return TextOf(parsed.SubjectName.RawData);
+        return Format(parsed.SubjectName.RawData);
     }
 
     /// <summary>Formats an encoded distinguished name, with its components in reverse order.</summary>
-    /// <inheritdoc cref="Of"/>
-    public static string TextOf(byte[] name)
+    /// <inheritdoc cref="FromCertificate"/>
+    public static string Format(byte[] name)
     {
         var parts = new AsnReader(name, AsnEncodingRules.BER).ReadSequence();
         var texts = new List<string>();
@@ -60,15 +60,15 @@ public static class SubjectName
             _ => null,
         };
         text.Append(name ?? type).Append('=');
-        if (name is null || ValueOf(encoded) is not { } value)
+        if (name is null || DecodeString(encoded) is not { } value)
         {
             // An attribute with an unknown type or a non-string value is written as its hexadecimal encoding.
             text.Append('#').Append(Convert.ToHexStringLower(encoded));
             return;
         }
 
-        var first = IndexOfOther(value);
-        var last = value.Length - IndexOfOther(string.Concat(value.Reverse()));
+        var first = IndexOfNonSpace(value);
+        var last = value.Length - IndexOfNonSpace(string.Concat(value.Reverse()));
         for (var i = 0; i < value.Length; i++)
         {
             var isEdge = i < first || i >= last;
@@ -76,9 +76,9 @@ public static class SubjectName
         }
     }
 
-    private static int IndexOfOther(string value) => value.AsSpan().IndexOfAnyExcept(' ', '\r') is >= 0 and var at ? at : value.Length;
+    private static int IndexOfNonSpace(string value) => value.AsSpan().IndexOfAnyExcept(' ', '\r') is >= 0 and var at ? at : value.Length;
 
-    private static string? ValueOf(ReadOnlySpan<byte> encoded)
+    private static string? DecodeString(ReadOnlySpan<byte> encoded)
     {
         var tag = AsnDecoder.ReadEncodedValue(encoded, AsnEncodingRules.BER, out var start, out var length, out _);
         var content = encoded.Slice(start, length);

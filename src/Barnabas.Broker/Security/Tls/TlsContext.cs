@@ -24,32 +24,32 @@ internal sealed unsafe class TlsContext : SafeHandle
     public override bool IsInvalid => handle == 0;
 
     /// <summary>Whether the peer's host name is verified.</summary>
-    public bool ChecksHost { get; private init; }
+    public bool VerifiesHostName { get; private init; }
 
     private (byte[] Certificate, TrustedAuthority Authority)[] Trusted { get; init; } = [];
 
     /// <summary>Returns the truststore entry for a certificate, or null.</summary>
-    public TrustedAuthority? AuthorityOf(byte[] certificate) =>
+    public TrustedAuthority? FindAuthority(byte[] certificate) =>
         Array.Find(Trusted, trusted => trusted.Certificate.AsSpan().SequenceEqual(certificate)).Authority;
 
     /// <summary>Creates a context for incoming connections.</summary>
     /// <exception cref="CertificateStoreException">The key and certificate do not match, or OpenSSL rejects a setting.</exception>
-    public static TlsContext ForServer(TlsSettings settings, CertificateStore own, CertificateStore? trusted)
+    public static TlsContext ForServer(TlsSettings settings, CertificateStore keystore, CertificateStore? trusted)
     {
-        var context = New(settings, own, trusted);
+        var context = Create(settings, keystore, trusted);
         var handle = context.handle;
-        var asks = settings.ClientCertificate != CertificateNeed.None;
-        OpenSsl.SetOptions(handle, OpenSsl.OptionServerChooses | (asks ? OpenSsl.OptionNoTicket : 0));
-        if (asks)
+        var requestsCertificate = settings.ClientCertificate != ClientAuthMode.None;
+        OpenSsl.SetOptions(handle, OpenSsl.OptionServerPreference | (requestsCertificate ? OpenSsl.OptionNoTicket : 0));
+        if (requestsCertificate)
         {
             // Disable session tickets, because a resumed session would skip verification even if the client's CA has been removed.
             OpenSsl.SetTickets(handle, 0);
             OpenSsl.SetVerify(
-                handle, OpenSsl.VerifyPeer | (settings.ClientCertificate == CertificateNeed.Required ? OpenSsl.VerifyNeedsCertificate : 0), 0);
+                handle, OpenSsl.VerifyPeer | (settings.ClientCertificate == ClientAuthMode.Required ? OpenSsl.VerifyNeedsCertificate : 0), 0);
             foreach (var authority in trusted!.Certificates)
             {
                 // Clients with several certificates select one by these CA names.
-                context.With(authority, certificate => OpenSsl.NameAuthority(handle, certificate));
+                context.WithNativeCertificate(authority, certificate => OpenSsl.NameAuthority(handle, certificate));
             }
         }
 
@@ -58,9 +58,9 @@ internal sealed unsafe class TlsContext : SafeHandle
 
     /// <summary>Creates a context for outgoing connections.</summary>
     /// <inheritdoc cref="ForServer"/>
-    public static TlsContext ForClient(TlsSettings settings, CertificateStore? own, CertificateStore? trusted)
+    public static TlsContext ForClient(TlsSettings settings, CertificateStore? keystore, CertificateStore? trusted)
     {
-        var context = New(settings, own, trusted);
+        var context = Create(settings, keystore, trusted);
         if (trusted is null)
         {
             OpenSsl.TrustMachine(context.handle);
@@ -77,14 +77,14 @@ internal sealed unsafe class TlsContext : SafeHandle
         return true;
     }
 
-    private static TlsContext New(TlsSettings settings, CertificateStore? own, CertificateStore? trusted)
+    private static TlsContext Create(TlsSettings settings, CertificateStore? keystore, CertificateStore? trusted)
     {
-        Base.Check.That(OpenSsl.Problem is null);
+        Base.Check.That(OpenSsl.LoadError is null);
         OpenSsl.ClearErrors();
         var context = new TlsContext(OpenSsl.NewContext(OpenSsl.AnyVersion()))
         {
-            ChecksHost = settings.ChecksHost,
-            Trusted = [.. (trusted?.Certificates ?? []).Select(certificate => (certificate.RawData, TrustedAuthority.Of(certificate)))],
+            VerifiesHostName = settings.VerifiesHostName,
+            Trusted = [.. (trusted?.Certificates ?? []).Select(certificate => (certificate.RawData, TrustedAuthority.FromCertificate(certificate)))],
         };
         var handle = context.handle;
         OpenSsl.SetOptions(handle, OpenSsl.OptionNoCompression | OpenSsl.OptionNoRenegotiation);
@@ -94,17 +94,17 @@ internal sealed unsafe class TlsContext : SafeHandle
         OpenSsl.Control(handle, OpenSsl.ControlReadAhead, 1, 0);
         OpenSsl.SetReadBuffer(handle, ReadBufferBytes);
         SetVersions(handle, ConfigRules.Items(settings.Protocols), ConfigRules.Items(settings.Ciphers));
-        if (own is not null)
+        if (keystore is not null)
         {
-            context.Use(own);
+            context.UseKeystore(keystore);
         }
 
         foreach (var authority in trusted?.Certificates ?? [])
         {
-            context.With(authority, certificate => OpenSsl.AddTrusted(OpenSsl.TrustOf(handle), certificate));
+            context.WithNativeCertificate(authority, certificate => OpenSsl.AddTrusted(OpenSsl.TrustOf(handle), certificate));
         }
 
-        OpenSsl.SetTrustFlags(OpenSsl.TrustOf(handle), OpenSsl.AnyTrustedCertificateIsARoot);
+        OpenSsl.SetTrustFlags(OpenSsl.TrustOf(handle), OpenSsl.VerifyPartialChain);
         return context;
     }
 
@@ -118,45 +118,45 @@ internal sealed unsafe class TlsContext : SafeHandle
             "TLSv1.3" => OpenSsl.Tls13,
             _ => throw new CertificateStoreException($"ssl.enabled.protocols contains the unknown version {version}; use TLSv1.2,TLSv1.3"),
         }).DefaultIfEmpty(OpenSsl.Tls12).ToList();
-        var (least, most) = (numbers.Min(), numbers.Max());
+        var (minVersion, maxVersion) = (numbers.Min(), numbers.Max());
         if (ciphers.Length > 0)
         {
-            var newer = ciphers.Where(Suites13.Split(' ').Contains).ToList();
-            var older = ciphers.Except(newer).Select(OpenSslName).ToList();
-            (least, most) = (older.Count == 0 ? Math.Max(least, OpenSsl.Tls13) : least, newer.Count == 0 ? Math.Min(most, OpenSsl.Tls12) : most);
-            Check((newer.Count == 0 || OpenSsl.SetCiphers13(context, string.Join(':', newer)) == 1)
-                && (older.Count == 0 || OpenSsl.SetCiphers(context, string.Join(':', older)) == 1), "ssl.cipher.suites contains no usable cipher suite");
+            var tls13Suites = ciphers.Where(Suites13.Split(' ').Contains).ToList();
+            var tls12Suites = ciphers.Except(tls13Suites).Select(OpenSslName).ToList();
+            (minVersion, maxVersion) = (tls12Suites.Count == 0 ? Math.Max(minVersion, OpenSsl.Tls13) : minVersion, tls13Suites.Count == 0 ? Math.Min(maxVersion, OpenSsl.Tls12) : maxVersion);
+            Check((tls13Suites.Count == 0 || OpenSsl.SetCiphers13(context, string.Join(':', tls13Suites)) == 1)
+                && (tls12Suites.Count == 0 || OpenSsl.SetCiphers(context, string.Join(':', tls12Suites)) == 1), "ssl.cipher.suites contains no usable cipher suite");
         }
 
-        OpenSsl.Control(context, OpenSsl.ControlLeastVersion, least, 0);
-        OpenSsl.Control(context, OpenSsl.ControlMostVersion, most, 0);
-        Check(least <= most, "ssl.cipher.suites contains no cipher suite for the versions in ssl.enabled.protocols");
+        OpenSsl.Control(context, OpenSsl.ControlMinVersion, minVersion, 0);
+        OpenSsl.Control(context, OpenSsl.ControlMaxVersion, maxVersion, 0);
+        Check(minVersion <= maxVersion, "ssl.cipher.suites contains no cipher suite for the versions in ssl.enabled.protocols");
     }
 
     private static string OpenSslName(string cipher) => Marshal.PtrToStringUTF8(OpenSsl.CipherNamed(cipher)) is { } name && name != "(NONE)"
         ? name : throw new CertificateStoreException($"ssl.cipher.suites contains {cipher}, which the installed OpenSSL does not support");
 
-    private static void Check(bool isRight, string problem)
+    private static void Check(bool condition, string problem)
     {
-        if (!isRight)
+        if (!condition)
         {
             throw new CertificateStoreException($"{problem}: {OpenSsl.TakeError()}");
         }
     }
 
-    private void Use(CertificateStore own)
+    private void UseKeystore(CertificateStore keystore)
     {
-        var chain = own.Chain;
-        With(chain[0], certificate => OpenSsl.UseCertificate(handle, certificate));
+        var chain = keystore.Chain;
+        WithNativeCertificate(chain[0], certificate => OpenSsl.UseCertificate(handle, certificate));
         foreach (var next in chain.Skip(1))
         {
-            With(next, certificate => (int)OpenSsl.Control(handle, OpenSsl.ControlChain, 1, certificate));
+            WithNativeCertificate(next, certificate => (int)OpenSsl.Control(handle, OpenSsl.ControlChain, 1, certificate));
         }
 
-        fixed (byte* first = own.Key)
+        fixed (byte* first = keystore.Key)
         {
             var at = first;
-            var key = OpenSsl.ReadKey(0, &at, own.Key!.Length);
+            var key = OpenSsl.ReadKey(0, &at, keystore.Key!.Length);
             Check(key != 0, "OpenSSL cannot read the private key");
             var isUsed = OpenSsl.UseKey(handle, key) == 1;
             OpenSsl.FreeKey(key);
@@ -164,7 +164,7 @@ internal sealed unsafe class TlsContext : SafeHandle
         }
     }
 
-    private void With(X509Certificate2 certificate, Func<nint, int> use)
+    private void WithNativeCertificate(X509Certificate2 certificate, Func<nint, int> use)
     {
         var bytes = certificate.RawData;
         fixed (byte* first = bytes)

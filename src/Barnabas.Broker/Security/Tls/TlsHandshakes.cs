@@ -12,98 +12,98 @@ namespace Barnabas.Broker.Security.Tls;
 internal sealed class TlsHandshakes
 {
     /// <summary>The handshake timeout, which also applies to a connection that sends nothing.</summary>
-    public const long DurationMsMax = 10_000;
+    public const long TimeoutMs = 10_000;
 
     private readonly NetworkServer _server;
     private readonly Loop _loop;
-    private readonly LinkedList<Guest> _guests = new(), _heard = new(), _answered = new();
+    private readonly LinkedList<PendingHandshake> _pending = new(), _queued = new(), _inProgress = new();
     private readonly LoopTimer _next, _deadline;
 
     public TlsHandshakes(NetworkServer server, Loop loop)
     {
         (_server, _loop) = (server, loop);
-        _next = new LoopTimer(loop, GreetNext);
-        _deadline = new LoopTimer(loop, EndSlow);
+        _next = new LoopTimer(loop, ProcessNext);
+        _deadline = new LoopTimer(loop, CloseExpired);
     }
 
     /// <summary>
     /// Registers a new connection on a TLS listener. Its handshake is delayed by <paramref name="waitUs"/> to enforce the IP quota.
     /// </summary>
-    public IWireEvents Begin(Listener listener, IWireSocket socket, long waitUs)
+    public ITransportEvents Begin(Listener listener, ITransportSocket socket, long waitUs)
     {
-        MakeRoom(_guests, _server.Limits.UngreetedMax);
-        var guest = new Guest(this, listener, socket, _loop.NowUs + waitUs);
-        _guests.AddLast(guest.Place);
-        if (_guests.Count == 1)
+        EvictOldestIfFull(_pending, _server.Limits.MaxPendingHandshakes);
+        var handshake = new PendingHandshake(this, listener, socket, _loop.NowUs + waitUs);
+        _pending.AddLast(handshake.PendingNode);
+        if (_pending.Count == 1)
         {
-            _deadline.Set(DurationMsMax);
+            _deadline.Set(TimeoutMs);
         }
 
-        return guest.Socket;
+        return handshake.Socket;
     }
 
     /// <summary>Closes all pending connections.</summary>
     public void CloseAll()
     {
-        while (_guests.First is { } first)
+        while (_pending.First is { } first)
         {
-            first.Value.GiveUp(null);
+            first.Value.Abort(null);
         }
     }
 
-    private void GreetNext()
+    private void ProcessNext()
     {
-        if (_heard.First?.Value is { } guest)
+        if (_queued.First?.Value is { } handshake)
         {
-            _heard.RemoveFirst();
-            MakeRoom(_answered, _server.Limits.HandshakesMax);
-            _answered.AddLast(guest.PlaceOfHeard);
-            guest.Socket.GoOn();
+            _queued.RemoveFirst();
+            EvictOldestIfFull(_inProgress, _server.Limits.MaxActiveHandshakes);
+            _inProgress.AddLast(handshake.QueueNode);
+            handshake.Socket.ContinueHandshake();
         }
 
-        if (_heard.Count > 0)
+        if (_queued.Count > 0)
         {
             _next.Set(0);
         }
     }
 
-    private void EndSlow()
+    private void CloseExpired()
     {
-        while (_guests.First is { } first && first.Value.DueUs <= _loop.NowUs)
+        while (_pending.First is { } first && first.Value.DueUs <= _loop.NowUs)
         {
-            first.Value.GiveUp($"the peer did not complete the handshake within {DurationMsMax / 1000} s");
+            first.Value.Abort($"the peer did not complete the handshake within {TimeoutMs / 1000} s");
         }
 
-        if (_guests.First is { } next)
+        if (_pending.First is { } next)
         {
             _loop.Timers.Set(_deadline, next.Value.DueUs);
         }
     }
 
-    private static void MakeRoom(LinkedList<Guest> guests, int countMax)
+    private static void EvictOldestIfFull(LinkedList<PendingHandshake> handshakes, int maxCount)
     {
-        if (guests.Count >= countMax)
+        if (handshakes.Count >= maxCount)
         {
-            guests.First!.Value.GiveUp("too many handshakes were pending, and this one was the oldest");
+            handshakes.First!.Value.Abort("too many handshakes were pending, and this one was the oldest");
         }
     }
 
     /// <summary>A connection with a pending handshake. Owned by the loop.</summary>
-    private sealed class Guest : ITlsGreeter
+    private sealed class PendingHandshake : ITlsHandshakeEvents
     {
-        private readonly TlsHandshakes _all;
+        private readonly TlsHandshakes _owner;
         private readonly Listener _listener;
-        private readonly long _turnUs;
-        private LoopTimer? _turn;
+        private readonly long _startUs;
+        private LoopTimer? _startTimer;
         private bool _hasFailed;
 
-        public Guest(TlsHandshakes all, Listener listener, IWireSocket socket, long turnUs)
+        public PendingHandshake(TlsHandshakes owner, Listener listener, ITransportSocket socket, long startUs)
         {
-            (_all, _listener, _turnUs) = (all, listener, turnUs);
-            Socket = new TlsSocket(all._loop, this, () => listener.Tls!.Context, host: null) { Below = socket };
-            DueUs = all._loop.DueIn(DurationMsMax);
-            (Place, PlaceOfHeard) = (new LinkedListNode<Guest>(this), new LinkedListNode<Guest>(this));
-            all._server.CountGuests(1);
+            (_owner, _listener, _startUs) = (owner, listener, startUs);
+            Socket = new TlsSocket(owner._loop, this, () => listener.Tls!.Context, host: null) { Inner = socket };
+            DueUs = owner._loop.DueIn(TimeoutMs);
+            (PendingNode, QueueNode) = (new LinkedListNode<PendingHandshake>(this), new LinkedListNode<PendingHandshake>(this));
+            owner._server.AddPendingHandshakes(1);
         }
 
         public TlsSocket Socket { get; }
@@ -111,94 +111,94 @@ internal sealed class TlsHandshakes
         public long DueUs { get; }
 
         /// <summary>The node in the list of all pending connections.</summary>
-        public LinkedListNode<Guest> Place { get; }
+        public LinkedListNode<PendingHandshake> PendingNode { get; }
 
         /// <summary>
         /// The node in the queue of received ClientHellos, and later in the list of handshakes that hold an OpenSSL session.
         /// </summary>
-        public LinkedListNode<Guest> PlaceOfHeard { get; }
+        public LinkedListNode<PendingHandshake> QueueNode { get; }
 
         /// <summary>Closes the connection. <paramref name="cause"/> is reported only if the peer has sent anything.</summary>
-        public void GiveUp(string? cause)
+        public void Abort(string? cause)
         {
             if (!_hasFailed)
             {
-                Report(Socket.HasHeard ? cause : null);
+                Report(Socket.HasReceived ? cause : null);
             }
 
             Socket.Close();
-            Gone(Socket);
+            OnClosed(Socket);
         }
 
-        public void Heard(TlsSocket socket)
+        public void OnClientHello(TlsSocket socket)
         {
-            if (_turnUs > _all._loop.NowUs)
+            if (_startUs > _owner._loop.NowUs)
             {
-                _all._loop.Timers.Set(_turn = new LoopTimer(_all._loop, LineUp), _turnUs);
+                _owner._loop.Timers.Set(_startTimer = new LoopTimer(_owner._loop, Enqueue), _startUs);
             }
             else
             {
-                LineUp();
+                Enqueue();
             }
         }
 
-        public IWireEvents? Greeted(TlsSocket socket)
+        public ITransportEvents? OnCompleted(TlsSocket socket)
         {
-            Leave();
+            Unregister();
             try
             {
                 var (tls, subject) = (_listener.Tls!, socket.PeerSubject());
-                var principal = tls.PrincipalOf(subject);
-                socket.CountPeer(tls.Uses, subject);
-                var connection = _all._server.Accept(_listener, socket, _all._loop);
+                var principal = tls.GetPrincipal(subject);
+                socket.TrackPeerCa(tls.CaUsage, subject);
+                var connection = _owner._server.Accept(_listener, socket, _owner._loop);
                 if (connection is not null)
                 {
                     connection.Principal = principal;
-                    _all._server.CountGreeted();
+                    _owner._server.OnHandshakeCompleted();
                 }
 
                 return connection;
             }
-            catch (Exception fault) when (fault is AsnContentException or UnnamedException)
+            catch (Exception exception) when (exception is AsnContentException or PrincipalMappingException)
             {
-                Report(fault.Message);
-                _all._server.Forget(_listener, socket.RemoteEndPoint);
+                Report(exception.Message);
+                _owner._server.ReleaseSlot(_listener, socket.RemoteEndPoint);
                 return null;
             }
         }
 
-        public void Failed(TlsSocket socket, string? cause)
+        public void OnFailed(TlsSocket socket, string? cause)
         {
             _hasFailed = true;
-            Report(cause ?? (socket.HasHeard ? "the peer disconnected during the handshake" : null));
+            Report(cause ?? (socket.HasReceived ? "the peer disconnected during the handshake" : null));
         }
 
-        public void Gone(TlsSocket socket)
+        public void OnClosed(TlsSocket socket)
         {
-            Leave();
-            _all._server.Forget(_listener, socket.RemoteEndPoint);
+            Unregister();
+            _owner._server.ReleaseSlot(_listener, socket.RemoteEndPoint);
         }
 
-        private void LineUp()
+        private void Enqueue()
         {
-            _all._heard.AddLast(PlaceOfHeard);
-            if (!_all._next.IsSet)
+            _owner._queued.AddLast(QueueNode);
+            if (!_owner._next.IsSet)
             {
-                _all._next.Set(0);
+                _owner._next.Set(0);
             }
         }
 
-        private void Report(string? cause) => _all._server.OnUngreeted(_listener, Socket.RemoteEndPoint, cause, _all._loop.NowUs);
+        private void Report(string? cause) => _owner._server.OnHandshakeFailed(_listener, Socket.RemoteEndPoint, cause, _owner._loop.NowUs);
 
-        private void Leave()
+        private void Unregister()
         {
-            _all._server.CountGuests(-1);
-            _all._guests.Remove(Place);
-            PlaceOfHeard.List?.Remove(PlaceOfHeard);
-            _turn?.Cancel();
-            if (_all._guests.Count == 0)
+            _owner._server.AddPendingHandshakes(-1);
+            _owner._pending.Remove(PendingNode);
+            QueueNode.List?.Remove(QueueNode);
+            _startTimer?.Cancel();
+            if (_owner._pending.Count == 0)
             {
-                _all._deadline.Cancel();
+                _owner._deadline.Cancel();
             }
         }
     }

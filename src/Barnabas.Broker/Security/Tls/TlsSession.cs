@@ -14,9 +14,9 @@ internal enum TlsStep
     Done,
 
     /// <summary>The handshake continues when the socket becomes readable or writable.</summary>
-    Waits,
+    Pending,
 
-    /// <summary>The handshake failed; see <see cref="TlsSession.Fault"/>.</summary>
+    /// <summary>The handshake failed; see <see cref="TlsSession.FailureReason"/>.</summary>
     Failed,
 }
 
@@ -26,31 +26,31 @@ internal enum TlsStep
 /// </summary>
 internal sealed unsafe class TlsSession
 {
-    private const int RecordBytesMax = 16 * 1024;
+    private const int MaxRecordBytes = 16 * 1024;
 
-    private static readonly nint SocketKind = NewSocketKind();
+    private static readonly nint BioMethod = CreateBioMethod();
 
     [ThreadStatic]
     private static TlsSession? _current;
 
     private readonly TlsContext _context;
-    private readonly IWireSocket _socket;
-    private readonly FirstMessage? _first;
+    private readonly ITransportSocket _socket;
+    private readonly ClientHelloBuffer? _first;
     private nint _session;
     private int _waitingBytes, _sentAhead;
-    private bool _hasMore, _isFull, _isFaulty, _hasEnded, _readNeedsRoom;
+    private bool _hasMore, _isFull, _hasFailed, _hasEnded, _readNeedsWrite;
 
     /// <summary>Creates a session.</summary>
     /// <param name="context">The key, trusted CAs and TLS versions.</param>
     /// <param name="socket">The connected socket.</param>
     /// <param name="host">The server's host name on the client side; null on the server side.</param>
     /// <param name="first">The bytes that were already received from the peer, or null.</param>
-    public TlsSession(TlsContext context, IWireSocket socket, string? host, FirstMessage? first = null)
+    public TlsSession(TlsContext context, ITransportSocket socket, string? host, ClientHelloBuffer? first = null)
     {
         (_context, _socket, _first) = (context, socket, first);
         _session = OpenSsl.NewSession(context.DangerousGetHandle());
         Check.That(_session != 0);
-        var bio = OpenSsl.NewSocket(SocketKind);
+        var bio = OpenSsl.NewSocket(BioMethod);
         OpenSsl.SetSocketReady(bio, 1);
         OpenSsl.SetSocket(_session, bio, bio);
         if (host is null)
@@ -60,15 +60,15 @@ internal sealed unsafe class TlsSession
         else
         {
             OpenSsl.BeClient(_session);
-            Expect(host, context.ChecksHost);
+            SetServerName(host, context.VerifiesHostName);
         }
     }
 
     /// <summary>The reason why the handshake failed; null if the peer just disconnected.</summary>
-    public string? Fault { get; private set; }
+    public string? FailureReason { get; private set; }
 
     /// <summary>Whether this side has sent any bytes.</summary>
-    public bool HasSpoken { get; private set; }
+    public bool HasSent { get; private set; }
 
     /// <summary>Whether reads may use the socket. If false, only buffered bytes are processed.</summary>
     public bool ReadsSocket { get; set; } = true;
@@ -90,15 +90,15 @@ internal sealed unsafe class TlsSession
         var error = OpenSsl.ErrorOf(_session, result);
         if (error is OpenSsl.ErrorWantRead or OpenSsl.ErrorWantWrite)
         {
-            return TlsStep.Waits;
+            return TlsStep.Pending;
         }
 
-        _isFaulty = true;
-        Fault = error == OpenSsl.ErrorSsl ? ReasonOf(OpenSsl.TakeError()) : null;
+        _hasFailed = true;
+        FailureReason = error == OpenSsl.ErrorSsl ? DescribeError(OpenSsl.TakeError()) : null;
         return TlsStep.Failed;
     }
 
-    /// <summary>Receives plaintext, with the contract of <see cref="IWireSocket.Receive"/>.</summary>
+    /// <summary>Receives plaintext, with the contract of <see cref="ITransportSocket.Receive"/>.</summary>
     public int Receive(Span<byte> buffer)
     {
         HasMore = false;
@@ -115,8 +115,8 @@ internal sealed unsafe class TlsSession
             if (count <= 0)
             {
                 // A close or an error that follows these bytes is reported by the next call.
-                var result = ResultOf(count, isRead: true);
-                HasMore = total > 0 && result != WireResult.WouldBlock;
+                var result = ToSocketResult(count, isRead: true);
+                HasMore = total > 0 && result != TransportResult.WouldBlock;
                 return total > 0 ? total : result;
             }
 
@@ -127,7 +127,7 @@ internal sealed unsafe class TlsSession
         return total;
     }
 
-    /// <summary>Sends plaintext, with the contract of <see cref="IWireSocket.Send"/>.</summary>
+    /// <summary>Sends plaintext, with the contract of <see cref="ITransportSocket.Send"/>.</summary>
     public int Send(ReadOnlySpan<byte> bytes, bool more)
     {
         if (_waitingBytes > 0)
@@ -141,10 +141,10 @@ internal sealed unsafe class TlsSession
         _sentAhead -= taken;
         while (taken < bytes.Length)
         {
-            var piece = bytes.Slice(taken, Math.Min(bytes.Length - taken, RecordBytesMax));
+            var piece = bytes.Slice(taken, Math.Min(bytes.Length - taken, MaxRecordBytes));
             _hasMore = more || taken + piece.Length < bytes.Length;
             var count = Write(piece);
-            if (count == WireResult.WouldBlock)
+            if (count == TransportResult.WouldBlock)
             {
                 _waitingBytes = piece.Length;
                 break;
@@ -162,26 +162,26 @@ internal sealed unsafe class TlsSession
     }
 
     /// <summary>Resumes writing when the socket becomes writable. Returns true if no record is pending anymore.</summary>
-    public bool GoOn()
+    public bool ResumeWrite()
     {
         _isFull = false;
-        HasMore |= _readNeedsRoom;
-        _readNeedsRoom = false;
+        HasMore |= _readNeedsWrite;
+        _readNeedsWrite = false;
         if (_waitingBytes == 0)
         {
             return true;
         }
 
         // The record is already encrypted. OpenSSL only requires the write to be repeated with the same length.
-        Span<byte> asked = stackalloc byte[RecordBytesMax];
+        Span<byte> placeholder = stackalloc byte[MaxRecordBytes];
         Begin();
         int count;
-        fixed (byte* first = asked)
+        fixed (byte* first = placeholder)
         {
             count = OpenSsl.Write(_session, first, _waitingBytes);
         }
 
-        if (count <= 0 && ResultOf(count) == WireResult.WouldBlock)
+        if (count <= 0 && ToSocketResult(count) == TransportResult.WouldBlock)
         {
             return false;
         }
@@ -201,7 +201,7 @@ internal sealed unsafe class TlsSession
             return null;
         }
 
-        var bytes = BytesOf(certificate);
+        var bytes = EncodeCertificate(certificate);
         OpenSsl.FreeCertificate(certificate);
         return bytes;
     }
@@ -210,15 +210,15 @@ internal sealed unsafe class TlsSession
     public TrustedAuthority? PeerAuthority()
     {
         var chain = OpenSsl.VerifiedChain(_session);
-        return chain == 0 ? null : _context.AuthorityOf(BytesOf(OpenSsl.ItemOf(chain, OpenSsl.CountOf(chain) - 1)));
+        return chain == 0 ? null : _context.FindAuthority(EncodeCertificate(OpenSsl.ItemOf(chain, OpenSsl.CountOf(chain) - 1)));
     }
 
     /// <summary>Frees the session, after sending close_notify if that is requested and possible.</summary>
-    public void Close(bool saysGoodbye)
+    public void Close(bool sendCloseNotify)
     {
         if (_session != 0)
         {
-            if (saysGoodbye && !_isFaulty && !_hasEnded && _waitingBytes == 0)
+            if (sendCloseNotify && !_hasFailed && !_hasEnded && _waitingBytes == 0)
             {
                 Begin();
                 OpenSsl.Shutdown(_session);
@@ -230,7 +230,7 @@ internal sealed unsafe class TlsSession
         }
     }
 
-    private static byte[] BytesOf(nint certificate)
+    private static byte[] EncodeCertificate(nint certificate)
     {
         var bytes = new byte[OpenSsl.WriteCertificate(certificate, null)];
         fixed (byte* first = bytes)
@@ -242,7 +242,7 @@ internal sealed unsafe class TlsSession
         return bytes;
     }
 
-    private static nint NewSocketKind()
+    private static nint CreateBioMethod()
     {
         // This is a custom source/sink BIO type without a file descriptor.
         const int Type = 0x400 | 200;
@@ -260,8 +260,8 @@ internal sealed unsafe class TlsSession
         var session = _current!;
         var buffer = new Span<byte>(into, bytes);
         var count = session._first?.Take(buffer) is > 0 and var first ? first
-            : session.ReadsSocket ? session._socket.Receive(buffer) : WireResult.WouldBlock;
-        if (count == WireResult.WouldBlock)
+            : session.ReadsSocket ? session._socket.Receive(buffer) : TransportResult.WouldBlock;
+        if (count == TransportResult.WouldBlock)
         {
             OpenSsl.SetSocketFlags(bio, OpenSsl.RetryRead);
             return -1;
@@ -278,7 +278,7 @@ internal sealed unsafe class TlsSession
         var session = _current!;
         var count = session._isFull ? 0 : session._socket.Send(new ReadOnlySpan<byte>(from, bytes), session._hasMore);
         session._isFull |= count >= 0 && count < bytes;
-        session.HasSpoken |= count > 0;
+        session.HasSent |= count > 0;
         if (count == 0)
         {
             OpenSsl.SetSocketFlags(bio, OpenSsl.RetryWrite);
@@ -303,30 +303,30 @@ internal sealed unsafe class TlsSession
         fixed (byte* first = piece)
         {
             var count = OpenSsl.Write(_session, first, piece.Length);
-            return count > 0 ? count : ResultOf(count);
+            return count > 0 ? count : ToSocketResult(count);
         }
     }
 
     /// <summary>Converts a non-positive OpenSSL result to a socket result.</summary>
-    private int ResultOf(int count, bool isRead = false)
+    private int ToSocketResult(int count, bool isRead = false)
     {
         switch (OpenSsl.ErrorOf(_session, count))
         {
             case OpenSsl.ErrorWantRead:
-                return WireResult.WouldBlock;
+                return TransportResult.WouldBlock;
             case OpenSsl.ErrorWantWrite:
                 // A read can need to write: after the peer's key update, this side must send its own first.
-                _readNeedsRoom |= isRead;
-                return WireResult.WouldBlock;
-            case OpenSsl.ErrorEnded when isRead:
-                return WireResult.Ended;
+                _readNeedsWrite |= isRead;
+                return TransportResult.WouldBlock;
+            case OpenSsl.ErrorZeroReturn when isRead:
+                return TransportResult.Ended;
             default:
-                _isFaulty = true;
-                return WireResult.Broken;
+                _hasFailed = true;
+                return TransportResult.Broken;
         }
     }
 
-    private void Expect(string host, bool isChecked)
+    private void SetServerName(string host, bool isChecked)
     {
         var isAddress = IPAddress.TryParse(host, out var address);
         if (!isAddress)
@@ -345,10 +345,10 @@ internal sealed unsafe class TlsSession
     }
 
     /// <summary>Translates common OpenSSL errors into messages that an operator can act on.</summary>
-    private string ReasonOf(string error) => error switch
+    private string DescribeError(string error) => error switch
     {
         // A failed verification may queue other errors first, for example with an invalid signature.
-        _ when OpenSsl.VerdictOf(_session) is not 0 and var verdict => $"the peer's certificate was rejected: {Marshal.PtrToStringUTF8(OpenSsl.TextOfVerdict(verdict))}",
+        _ when OpenSsl.VerdictOf(_session) is not 0 and var verifyResult => $"the peer's certificate was rejected: {Marshal.PtrToStringUTF8(OpenSsl.TextOfVerdict(verifyResult))}",
         "peer did not return a certificate" => "the peer sent no certificate, but one is required",
         "wrong version number" or "http request" or "https proxy request" or "packet length too long" or "record layer failure"
             or "bad record type" or "unknown protocol" => "the peer is not using TLS",

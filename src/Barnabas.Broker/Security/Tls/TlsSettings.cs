@@ -16,19 +16,19 @@ internal sealed record StoreSettings(string? Location, string? Text, string? Pas
 }
 
 /// <summary>The <c>ssl.</c> settings for a listener, or for connections to that listener on other nodes. Immutable.</summary>
-/// <param name="Own">The keystore, or null.</param>
-/// <param name="Trusted">The truststore, or null to use the system's CAs.</param>
+/// <param name="Keystore">The keystore, or null.</param>
+/// <param name="Truststore">The truststore, or null to use the system's CAs.</param>
 /// <param name="Protocols"><c>ssl.enabled.protocols</c>.</param>
 /// <param name="Ciphers"><c>ssl.cipher.suites</c>; empty for OpenSSL's defaults.</param>
-internal sealed record TlsSettings(StoreSettings? Own, StoreSettings? Trusted, string Protocols, string Ciphers)
+internal sealed record TlsSettings(StoreSettings? Keystore, StoreSettings? Truststore, string Protocols, string Ciphers)
 {
     private const string ClientKeys = "barnabas.ssl.client.";
 
     /// <summary>Whether client certificates are requested or required.</summary>
-    public CertificateNeed ClientCertificate { get; init; }
+    public ClientAuthMode ClientCertificate { get; init; }
 
     /// <summary>Whether the server's host name is verified.</summary>
-    public bool ChecksHost { get; init; } = true;
+    public bool VerifiesHostName { get; init; } = true;
 
     /// <summary><c>ssl.allow.dn.changes</c>: whether a dynamically configured keystore may have another subject.</summary>
     public bool AllowsOtherSubject { get; init; }
@@ -37,31 +37,31 @@ internal sealed record TlsSettings(StoreSettings? Own, StoreSettings? Trusted, s
     public bool AllowsOtherNames { get; init; }
 
     /// <summary>Returns the settings for a listener's incoming connections.</summary>
-    public static TlsSettings OfListener(BrokerConfig config, ListenerConfig listener) => Of(config, listener.Name) with
+    public static TlsSettings ForListener(BrokerConfig config, ListenerConfig listener) => Read(config, listener.Name) with
     {
-        ClientCertificate = ClientCertificates.NeedOf(config, listener.Name, listener.Protocol),
+        ClientCertificate = ClientCertificates.GetMode(config, listener.Name, listener.Protocol),
     };
 
     /// <summary>Returns the settings for connections to a listener of other nodes, which may use a separate client keystore.</summary>
-    public static TlsSettings OfLinks(BrokerConfig config, string listener)
+    public static TlsSettings ForPeerConnections(BrokerConfig config, string listener)
     {
-        var settings = Of(config, listener);
+        var settings = Read(config, listener);
         return config.Text(ClientKeys + "keystore.location") is not { Length: > 0 } location ? settings : settings with
         {
-            Own = new StoreSettings(location, null, config.Text(ClientKeys + "keystore.password"), config.Text(ClientKeys + "key.password")),
+            Keystore = new StoreSettings(location, null, config.Text(ClientKeys + "keystore.password"), config.Text(ClientKeys + "key.password")),
         };
     }
 
-    private static TlsSettings Of(BrokerConfig config, string listener)
+    private static TlsSettings Read(BrokerConfig config, string listener)
     {
-        string? Text(string key) => TextOf(config, listener, key) is { Length: > 0 } text ? text : null;
+        string? Text(string key) => GetListenerValue(config, listener, key) is { Length: > 0 } text ? text : null;
         var inline = Text("ssl.keystore.certificate.chain") is { } chain ? chain + "\n" + Text("ssl.keystore.key") : null;
         return new TlsSettings(
             Store(Text("ssl.keystore.location"), inline, Text("ssl.keystore.password"), Text("ssl.key.password")),
             Store(Text("ssl.truststore.location"), Text("ssl.truststore.certificates"), Text("ssl.truststore.password"), null),
             Text("ssl.enabled.protocols") ?? "", Text("ssl.cipher.suites") ?? "")
         {
-            ChecksHost = Text("ssl.endpoint.identification.algorithm") is not null,
+            VerifiesHostName = Text("ssl.endpoint.identification.algorithm") is not null,
             AllowsOtherSubject = bool.Parse(Text("ssl.allow.dn.changes")!),
             AllowsOtherNames = bool.Parse(Text("ssl.allow.san.changes")!),
         };
@@ -71,5 +71,5 @@ internal sealed record TlsSettings(StoreSettings? Own, StoreSettings? Trusted, s
         location is null && text is null ? null : new StoreSettings(location, location is null ? text : null, password, keyPassword);
 
     /// <summary>A key with the listener's prefix takes precedence.</summary>
-    private static string? TextOf(BrokerConfig config, string listener, string key) => config.Find(ConfigLoader.PrefixOf(listener) + key) ?? config.Text(key);
+    private static string? GetListenerValue(BrokerConfig config, string listener, string key) => config.Find(ConfigLoader.GetListenerPrefix(listener) + key) ?? config.Text(key);
 }

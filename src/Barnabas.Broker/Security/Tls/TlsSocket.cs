@@ -6,13 +6,13 @@ using Barnabas.Broker.Platform.Sockets;
 namespace Barnabas.Broker.Security.Tls;
 
 /// <summary>Receives the events of a TLS handshake, on the socket's loop.</summary>
-internal interface ITlsGreeter
+internal interface ITlsHandshakeEvents
 {
-    /// <summary>Called when the ClientHello has arrived. The implementation must call <see cref="TlsSocket.GoOn"/>, now or later.</summary>
-    void Heard(TlsSocket socket);
+    /// <summary>Called when the ClientHello has arrived. The implementation must call <see cref="TlsSocket.ContinueHandshake"/>, now or later.</summary>
+    void OnClientHello(TlsSocket socket);
 
     /// <summary>Called when the handshake is complete. Returns the socket's new owner, or null to close the socket.</summary>
-    IWireEvents? Greeted(TlsSocket socket);
+    ITransportEvents? OnCompleted(TlsSocket socket);
 
     /// <summary>
     /// Called when the handshake fails. If an alert was sent, the socket stays open until the peer disconnects or the implementation closes
@@ -20,91 +20,91 @@ internal interface ITlsGreeter
     /// </summary>
     /// <param name="socket">The socket.</param>
     /// <param name="cause">The reason, or null if the peer just disconnected.</param>
-    void Failed(TlsSocket socket, string? cause);
+    void OnFailed(TlsSocket socket, string? cause);
 
     /// <summary>Called when the socket of a failed handshake has been closed.</summary>
-    void Gone(TlsSocket socket);
+    void OnClosed(TlsSocket socket);
 }
 
 /// <summary>
 /// A TLS connection over a socket of any transport. After the handshake, its owner uses it like a plain socket. Owned by its loop.
 /// </summary>
 /// <param name="loop">The socket's loop.</param>
-/// <param name="greeter">Receives the handshake events.</param>
+/// <param name="handshakeEvents">Receives the handshake events.</param>
 /// <param name="context">Returns the current TLS context; called when the handshake begins.</param>
 /// <param name="host">The server's host name on the client side; null on the server side.</param>
-internal sealed class TlsSocket(Loop loop, ITlsGreeter greeter, Func<TlsContext> context, string? host) : IWireSocket, IWireEvents
+internal sealed class TlsSocket(Loop loop, ITlsHandshakeEvents handshakeEvents, Func<TlsContext> context, string? host) : ITransportSocket, ITransportEvents
 {
-    private const int WasteBytes = 4096;
+    private const int DrainBytes = 4096;
 
-    private readonly FirstMessage? _first = host is null ? new FirstMessage() : null;
+    private readonly ClientHelloBuffer? _first = host is null ? new ClientHelloBuffer() : null;
 
     private TlsSession? _session;
-    private IWireEvents? _owner;
-    private ActionTask? _again;
-    private (AuthorityUses All, AuthorityUses.Use Own)? _use;
+    private ITransportEvents? _owner;
+    private ActionTask? _bufferedReadTask;
+    private (CaUsageTracker Tracker, CaUsageTracker.Usage Usage)? _use;
     private Stage _stage;
-    private bool _isToldAgain;
+    private bool _isReadScheduled;
 
     private enum Stage
     {
         /// <summary>The handshake has not begun, or the ClientHello is incomplete.</summary>
         New,
-        Greeting,
+        Handshaking,
         Open,
 
         /// <summary>
         /// The handshake failed. The socket is drained, because closing it with unread bytes could discard the alert for the peer.
         /// </summary>
-        Refused,
+        Draining,
         Closed,
     }
 
     /// <summary>The underlying socket. It must be set before any event is delivered.</summary>
-    public IWireSocket Below { get; set; } = null!;
+    public ITransportSocket Inner { get; set; } = null!;
 
     /// <summary>Whether the peer has sent any bytes.</summary>
-    public bool HasHeard => _first is { HasBegun: true };
+    public bool HasReceived => _first is { HasBegun: true };
 
     /// <inheritdoc/>
-    public IPEndPoint RemoteEndPoint => Below.RemoteEndPoint;
+    public IPEndPoint RemoteEndPoint => Inner.RemoteEndPoint;
 
     /// <inheritdoc/>
-    public bool WasRefused => Below.WasRefused;
+    public bool WasRefused => Inner.WasRefused;
 
     /// <inheritdoc/>
     public bool Reading
     {
-        get => Below.Reading;
+        get => Inner.Reading;
         set
         {
-            Below.Reading = value;
-            TellAgain();
+            Inner.Reading = value;
+            ScheduleBufferedRead();
         }
     }
 
     /// <summary>Returns the subject of the peer's verified certificate, or null.</summary>
     /// <exception cref="System.Formats.Asn1.AsnContentException">The subject is malformed.</exception>
-    public string? PeerSubject() => _session!.PeerCertificate() is { } certificate ? SubjectName.Of(certificate) : null;
+    public string? PeerSubject() => _session!.PeerCertificate() is { } certificate ? SubjectName.FromCertificate(certificate) : null;
 
     /// <summary>Records the peer as a user of its CA while the connection is open.</summary>
     /// <param name="uses">The tracker.</param>
     /// <param name="subject">The subject of the peer's certificate, or null if it presented none.</param>
-    public void CountPeer(AuthorityUses uses, string? subject) =>
+    public void TrackPeerCa(CaUsageTracker uses, string? subject) =>
         _use = subject is not null && _session!.PeerAuthority() is { } authority ? (uses, uses.Begin(authority, subject)) : null;
 
     /// <summary>Continues the handshake with the bytes that have arrived.</summary>
-    public void GoOn()
+    public void ContinueHandshake()
     {
-        if (_stage != Stage.Greeting)
+        if (_stage != Stage.Handshaking)
         {
             return;
         }
 
         if (_session is null)
         {
-            _session = new TlsSession(context(), Below, host, _first);
-            Below.Reading = true;
+            _session = new TlsSession(context(), Inner, host, _first);
+            Inner.Reading = true;
         }
 
         switch (_session.Handshake())
@@ -113,7 +113,7 @@ internal sealed class TlsSocket(Loop loop, ITlsGreeter greeter, Func<TlsContext>
                 Open();
                 break;
             case TlsStep.Failed:
-                Fail(_session.Fault);
+                Fail(_session.FailureReason);
                 break;
         }
     }
@@ -132,69 +132,69 @@ internal sealed class TlsSocket(Loop loop, ITlsGreeter greeter, Func<TlsContext>
     {
         if (_stage != Stage.Closed)
         {
-            _session?.Close(saysGoodbye: _stage == Stage.Open);
+            _session?.Close(sendCloseNotify: _stage == Stage.Open);
             _stage = Stage.Closed;
-            Below.Close();
-            _use?.All.End(_use.Value.Own, loop.NowWallMs);
+            Inner.Close();
+            _use?.Tracker.End(_use.Value.Usage, loop.NowWallMs);
         }
     }
 
-    void IWireEvents.OnReadable()
+    void ITransportEvents.OnReadable()
     {
         switch (_stage)
         {
-            case Stage.New when _first?.Receive(Below) == false:
+            case Stage.New when _first?.Receive(Inner) == false:
                 Fail(null);
                 break;
-            case Stage.New when _first is { IsWhole: true }:
-                _stage = Stage.Greeting;
-                Below.Reading = false;
-                greeter.Heard(this);
+            case Stage.New when _first is { IsComplete: true }:
+                _stage = Stage.Handshaking;
+                Inner.Reading = false;
+                handshakeEvents.OnClientHello(this);
                 break;
-            case Stage.Greeting when _session is not null:
-                GoOn();
+            case Stage.Handshaking when _session is not null:
+                ContinueHandshake();
                 break;
             case Stage.Open:
                 _owner!.OnReadable();
-                TellAgain();
+                ScheduleBufferedRead();
                 break;
-            case Stage.Refused:
-                Waste();
+            case Stage.Draining:
+                Drain();
                 break;
         }
     }
 
-    void IWireEvents.OnWritable()
+    void ITransportEvents.OnWritable()
     {
         switch (_stage)
         {
             case Stage.New:
                 // The outgoing connection is established, and the client sends the first message.
-                _stage = Stage.Greeting;
-                GoOn();
+                _stage = Stage.Handshaking;
+                ContinueHandshake();
                 break;
-            case Stage.Greeting:
-                _session?.GoOn();
-                GoOn();
+            case Stage.Handshaking:
+                _session?.ResumeWrite();
+                ContinueHandshake();
                 break;
-            case Stage.Open when _session!.GoOn():
+            case Stage.Open when _session!.ResumeWrite():
                 _owner!.OnWritable();
-                TellAgain();
+                ScheduleBufferedRead();
                 break;
         }
     }
 
-    void IWireEvents.OnBroken()
+    void ITransportEvents.OnBroken()
     {
         switch (_stage)
         {
-            case Stage.New or Stage.Greeting:
+            case Stage.New or Stage.Handshaking:
                 Fail(null);
                 break;
             case Stage.Open:
                 _owner!.OnBroken();
                 break;
-            case Stage.Refused:
+            case Stage.Draining:
                 End();
                 break;
         }
@@ -203,7 +203,7 @@ internal sealed class TlsSocket(Loop loop, ITlsGreeter greeter, Func<TlsContext>
     private void Open()
     {
         _stage = Stage.Open;
-        _owner = greeter.Greeted(this);
+        _owner = handshakeEvents.OnCompleted(this);
         if (_owner is null)
         {
             Close();
@@ -215,17 +215,17 @@ internal sealed class TlsSocket(Loop loop, ITlsGreeter greeter, Func<TlsContext>
             _owner.OnWritable();
         }
 
-        TellAgain();
+        ScheduleBufferedRead();
     }
 
     private void Fail(string? cause)
     {
-        _stage = Stage.Refused;
-        greeter.Failed(this, cause);
-        if (cause is not null && _session is { HasSpoken: false })
+        _stage = Stage.Draining;
+        handshakeEvents.OnFailed(this, cause);
+        if (cause is not null && _session is { HasSent: false })
         {
             // A peer that does not use TLS receives no alert, and would wait for a response, so close the connection.
-            Waste();
+            Drain();
             cause = null;
         }
 
@@ -238,13 +238,13 @@ internal sealed class TlsSocket(Loop loop, ITlsGreeter greeter, Func<TlsContext>
     private void End()
     {
         Close();
-        greeter.Gone(this);
+        handshakeEvents.OnClosed(this);
     }
 
-    private void Waste()
+    private void Drain()
     {
-        Span<byte> waste = stackalloc byte[WasteBytes];
-        if (Below.Receive(waste) is WireResult.Ended or WireResult.Broken)
+        Span<byte> buffer = stackalloc byte[DrainBytes];
+        if (Inner.Receive(buffer) is TransportResult.Ended or TransportResult.Broken)
         {
             End();
         }
@@ -253,25 +253,25 @@ internal sealed class TlsSocket(Loop loop, ITlsGreeter greeter, Func<TlsContext>
     /// <summary>
     /// Schedules another read event for bytes that OpenSSL has buffered, because the underlying socket will not signal them.
     /// </summary>
-    private void TellAgain()
+    private void ScheduleBufferedRead()
     {
-        if (_stage == Stage.Open && !_isToldAgain && Below.Reading && _session!.HasMore)
+        if (_stage == Stage.Open && !_isReadScheduled && Inner.Reading && _session!.HasMore)
         {
-            _isToldAgain = true;
-            loop.Post(_again ??= new ActionTask(TellRest));
+            _isReadScheduled = true;
+            loop.Post(_bufferedReadTask ??= new ActionTask(ReadBuffered));
         }
     }
 
-    private void TellRest()
+    private void ReadBuffered()
     {
-        _isToldAgain = false;
-        if (_stage == Stage.Open && Below.Reading && _session!.HasMore)
+        _isReadScheduled = false;
+        if (_stage == Stage.Open && Inner.Reading && _session!.HasMore)
         {
             // Process only the buffered bytes, so that this connection does not take the rest of the turn from others.
             _session.ReadsSocket = false;
             _owner!.OnReadable();
             _session.ReadsSocket = true;
-            TellAgain();
+            ScheduleBufferedRead();
         }
     }
 }

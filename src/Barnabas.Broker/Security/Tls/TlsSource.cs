@@ -11,27 +11,27 @@ namespace Barnabas.Broker.Security.Tls;
 /// Loads and reloads the keys and certificates for one listener, or for connections to that listener on other nodes. Written by the thread
 /// that checks the files; any thread may read <see cref="Context"/>. Inconsistent files are ignored, because they may be partly written.
 /// </summary>
-/// <param name="what">The name of the listener or connections, for messages.</param>
+/// <param name="description">The name of the listener or connections, for messages.</param>
 /// <param name="host">The advertised host; null for outgoing connections.</param>
-/// <param name="settingsOf">Reads the TLS settings from a configuration.</param>
+/// <param name="getSettings">Reads the TLS settings from a configuration.</param>
 /// <param name="log">Receives reloads, certificate problems and expiry warnings.</param>
-internal sealed class TlsSource(string what, string? host, Func<BrokerConfig, TlsSettings> settingsOf, OperatorLog log)
+internal sealed class TlsSource(string description, string? host, Func<BrokerConfig, TlsSettings> getSettings, OperatorLog log)
 {
-    private static readonly TimeSpan WarnsAhead = TimeSpan.FromDays(30), WarnsEach = TimeSpan.FromDays(1);
+    private static readonly TimeSpan ExpiryWarningPeriod = TimeSpan.FromDays(30), ExpiryWarningInterval = TimeSpan.FromDays(1);
 
     private readonly bool _isServer = host is not null;
     private TlsContext? _context;
-    private CertificateStore? _own;
+    private CertificateStore? _keystore;
     private TlsSettings? _settings;
-    private byte[] _seen = [];
+    private byte[] _contentHash = [];
     private string? _problem;
-    private DateTimeOffset _ends, _warnedAt;
+    private DateTimeOffset _expiresAt, _warnedAt;
 
     /// <summary>The context for new connections.</summary>
     public TlsContext Context => Volatile.Read(ref _context)!;
 
     /// <summary>The certificate that this node presents, or null. Only the thread that checks the files may read it.</summary>
-    public byte[]? OwnCertificate => _own?.Certificates[0].RawData;
+    public byte[]? LocalCertificate => _keystore?.Certificates[0].RawData;
 
     /// <summary>Loads the stores for the first time.</summary>
     /// <exception cref="StartupException">A store is missing, unreadable or inconsistent.</exception>
@@ -39,43 +39,43 @@ internal sealed class TlsSource(string what, string? host, Func<BrokerConfig, Tl
     {
         try
         {
-            Load(settingsOf(config));
+            Load(getSettings(config));
         }
-        catch (CertificateStoreException fault)
+        catch (CertificateStoreException exception)
         {
-            throw new StartupException($"{what}: {fault.Message}", fault);
+            throw new StartupException($"{description}: {exception.Message}", exception);
         }
 
-        WarnOfEnd(now);
+        WarnIfExpiring(now);
     }
 
     /// <summary>Reloads the stores if they have changed and are valid. May block.</summary>
-    public void Look(BrokerConfig config, DateTimeOffset now)
+    public void Reload(BrokerConfig config, DateTimeOffset now)
     {
         try
         {
-            if (Load(settingsOf(config)))
+            if (Load(getSettings(config)))
             {
-                log.Info("tls", $"{what}: loaded new certificates; the node's certificate is valid until {_ends:yyyy-MM-dd}, and existing connections stay open");
+                log.Info("tls", $"{description}: loaded new certificates; the node's certificate is valid until {_expiresAt:yyyy-MM-dd}, and existing connections stay open");
             }
         }
-        catch (CertificateStoreException fault)
+        catch (CertificateStoreException exception)
         {
-            if (fault.Message != _problem)
+            if (exception.Message != _problem)
             {
-                log.Warn("tls", $"{what}: keeping the previous certificates: {fault.Message}");
+                log.Warn("tls", $"{description}: keeping the previous certificates: {exception.Message}");
             }
 
-            _problem = fault.Message;
+            _problem = exception.Message;
         }
 
-        WarnOfEnd(now);
+        WarnIfExpiring(now);
     }
 
     /// <summary>Validates a proposed configuration without applying it. Returns an error message, or null. May block.</summary>
-    public string? ProblemOf(BrokerConfig config)
+    public string? Validate(BrokerConfig config)
     {
-        var settings = settingsOf(config);
+        var settings = getSettings(config);
         if (settings == _settings)
         {
             return null;
@@ -83,64 +83,64 @@ internal sealed class TlsSource(string what, string? host, Func<BrokerConfig, Tl
 
         try
         {
-            Make(_settings, settings, BytesOf(settings.Own), BytesOf(settings.Trusted)).Context.Dispose();
+            CreateContext(_settings, settings, ReadBytes(settings.Keystore), ReadBytes(settings.Truststore)).Context.Dispose();
             return null;
         }
-        catch (CertificateStoreException fault)
+        catch (CertificateStoreException exception)
         {
-            return $"{what}: {fault.Message}";
+            return $"{description}: {exception.Message}";
         }
     }
 
     /// <summary>Loads the stores. Returns false if nothing has changed since the last check.</summary>
     private bool Load(TlsSettings settings)
     {
-        var (own, trusted) = (BytesOf(settings.Own), BytesOf(settings.Trusted));
-        var seen = SHA256.HashData([.. SHA256.HashData(own), .. SHA256.HashData(trusted)]);
-        if (settings == _settings && seen.AsSpan().SequenceEqual(_seen))
+        var (keystore, trusted) = (ReadBytes(settings.Keystore), ReadBytes(settings.Truststore));
+        var contentHash = SHA256.HashData([.. SHA256.HashData(keystore), .. SHA256.HashData(trusted)]);
+        if (settings == _settings && contentHash.AsSpan().SequenceEqual(_contentHash))
         {
             return false;
         }
 
         // Invalid contents are remembered too, so that each state causes only one warning.
         var before = _settings;
-        (_settings, _seen) = (settings, seen);
-        var (context, ownStore) = Make(before, settings, own, trusted);
+        (_settings, _contentHash) = (settings, contentHash);
+        var (context, loadedKeystore) = CreateContext(before, settings, keystore, trusted);
         Volatile.Write(ref _context, context);
-        _ends = ownStore is null ? DateTimeOffset.MaxValue : new DateTimeOffset(ownStore.Certificates[0].NotAfter);
-        (_own, _warnedAt, _problem) = (ownStore, default, null);
-        if (ownStore is not null && CertificateUse.Shortcoming(ownStore.Certificates[0], host) is { } shortcoming)
+        _expiresAt = loadedKeystore is null ? DateTimeOffset.MaxValue : new DateTimeOffset(loadedKeystore.Certificates[0].NotAfter);
+        (_keystore, _warnedAt, _problem) = (loadedKeystore, default, null);
+        if (loadedKeystore is not null && CertificateUse.Validate(loadedKeystore.Certificates[0], host) is { } problem)
         {
-            log.Warn("tls", $"{what}: {shortcoming}");
+            log.Warn("tls", $"{description}: {problem}");
         }
 
         return true;
     }
 
     /// <summary>Validates both stores, and creates a context from them.</summary>
-    private (TlsContext Context, CertificateStore? Own) Make(TlsSettings? before, TlsSettings settings, byte[] ownBytes, byte[] trustedBytes)
+    private (TlsContext Context, CertificateStore? Keystore) CreateContext(TlsSettings? before, TlsSettings settings, byte[] keystoreBytes, byte[] trustedBytes)
     {
-        var (own, trusted) = (Read(settings.Own, ownBytes, wantsKey: true), Read(settings.Trusted, trustedBytes, wantsKey: false));
-        Check(settings, own);
-        CheckNames(before, settings, own);
-        return (_isServer ? TlsContext.ForServer(settings, own!, trusted) : TlsContext.ForClient(settings, own, trusted), own);
+        var (keystore, trusted) = (Read(settings.Keystore, keystoreBytes, requiresKey: true), Read(settings.Truststore, trustedBytes, requiresKey: false));
+        Check(settings, keystore);
+        CheckNames(before, settings, keystore);
+        return (_isServer ? TlsContext.ForServer(settings, keystore!, trusted) : TlsContext.ForClient(settings, keystore, trusted), keystore);
     }
 
-    private void Check(TlsSettings settings, CertificateStore? own)
+    private void Check(TlsSettings settings, CertificateStore? keystore)
     {
-        if (_isServer && own is null)
+        if (_isServer && keystore is null)
         {
             throw new CertificateStoreException("no certificate is configured; set ssl.keystore.location");
         }
 
-        if (_isServer && settings.ClientCertificate != CertificateNeed.None && settings.Trusted is null)
+        if (_isServer && settings.ClientCertificate != ClientAuthMode.None && settings.Truststore is null)
         {
             throw new CertificateStoreException("client certificates are enabled, but no truststore is configured; set ssl.truststore.location");
         }
 
-        if (own is { Key: null })
+        if (keystore is { Key: null })
         {
-            throw new CertificateStoreException($"{settings.Own} has no private key");
+            throw new CertificateStoreException($"{settings.Keystore} has no private key");
         }
     }
 
@@ -148,26 +148,26 @@ internal sealed class TlsSource(string what, string? host, Func<BrokerConfig, Tl
     /// Verifies that a dynamically configured keystore identifies the same node, as Kafka does, so that permission to alter configuration
     /// does not allow impersonation. New contents of the same file are not restricted.
     /// </summary>
-    private void CheckNames(TlsSettings? before, TlsSettings settings, CertificateStore? own)
+    private void CheckNames(TlsSettings? before, TlsSettings settings, CertificateStore? keystore)
     {
-        if (_own is null || own is null || before is null || before.Own == settings.Own)
+        if (_keystore is null || keystore is null || before is null || before.Keystore == settings.Keystore)
         {
             return;
         }
 
-        var (old, next) = (_own.Certificates[0], own.Certificates[0]);
+        var (old, next) = (_keystore.Certificates[0], keystore.Certificates[0]);
         if (!settings.AllowsOtherSubject && !old.Subject.Equals(next.Subject, StringComparison.OrdinalIgnoreCase))
         {
-            throw new CertificateStoreException($"{settings.Own} has the subject {next.Subject} instead of {old.Subject}; set ssl.allow.dn.changes=true to allow this");
+            throw new CertificateStoreException($"{settings.Keystore} has the subject {next.Subject} instead of {old.Subject}; set ssl.allow.dn.changes=true to allow this");
         }
 
-        if (!settings.AllowsOtherNames && !CertificateUse.NamesOf(old).IsSubsetOf(CertificateUse.NamesOf(next)))
+        if (!settings.AllowsOtherNames && !CertificateUse.GetAlternativeNames(old).IsSubsetOf(CertificateUse.GetAlternativeNames(next)))
         {
-            throw new CertificateStoreException($"{settings.Own} lacks host names of the previous certificate; set ssl.allow.san.changes=true to allow this");
+            throw new CertificateStoreException($"{settings.Keystore} lacks host names of the previous certificate; set ssl.allow.san.changes=true to allow this");
         }
     }
 
-    private static byte[] BytesOf(StoreSettings? store)
+    private static byte[] ReadBytes(StoreSettings? store)
     {
         if (store?.Location is not { } location)
         {
@@ -178,31 +178,31 @@ internal sealed class TlsSource(string what, string? host, Func<BrokerConfig, Tl
         {
             return File.ReadAllBytes(location);
         }
-        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            throw new CertificateStoreException($"{location} cannot be read: {fault.Message}", fault);
+            throw new CertificateStoreException($"{location} cannot be read: {exception.Message}", exception);
         }
     }
 
-    private static CertificateStore? Read(StoreSettings? store, byte[] bytes, bool wantsKey)
+    private static CertificateStore? Read(StoreSettings? store, byte[] bytes, bool requiresKey)
     {
         try
         {
-            return store is null ? null : CertificateStore.Read(bytes, store.Password, store.KeyPassword, wantsKey);
+            return store is null ? null : CertificateStore.Read(bytes, store.Password, store.KeyPassword, requiresKey);
         }
-        catch (CertificateStoreException fault)
+        catch (CertificateStoreException exception)
         {
-            throw new CertificateStoreException($"{store} {fault.Message}", fault);
+            throw new CertificateStoreException($"{store} {exception.Message}", exception);
         }
     }
 
-    private void WarnOfEnd(DateTimeOffset now)
+    private void WarnIfExpiring(DateTimeOffset now)
     {
-        if (_ends - now < WarnsAhead && now - _warnedAt >= WarnsEach)
+        if (_expiresAt - now < ExpiryWarningPeriod && now - _warnedAt >= ExpiryWarningInterval)
         {
             _warnedAt = now;
-            log.Warn("tls", _ends < now ? $"{what}: the node's certificate expired on {_ends:yyyy-MM-dd}, and peers reject it; renew it"
-                : $"{what}: the node's certificate expires on {_ends:yyyy-MM-dd}; renew it before then");
+            log.Warn("tls", _expiresAt < now ? $"{description}: the node's certificate expired on {_expiresAt:yyyy-MM-dd}, and peers reject it; renew it"
+                : $"{description}: the node's certificate expires on {_expiresAt:yyyy-MM-dd}; renew it before then");
         }
     }
 }

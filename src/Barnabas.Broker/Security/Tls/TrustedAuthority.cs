@@ -6,16 +6,16 @@ namespace Barnabas.Broker.Security.Tls;
 
 /// <summary>A CA in a truststore. Immutable.</summary>
 /// <param name="Subject">The subject, formatted as in Kafka.</param>
-/// <param name="Until">The expiry date, which distinguishes a CA from a successor with the same subject.</param>
-internal sealed record TrustedAuthority(string Subject, string Until)
+/// <param name="ExpiryDate">The expiry date, which distinguishes a CA from a successor with the same subject.</param>
+internal sealed record TrustedAuthority(string Subject, string ExpiryDate)
 {
     /// <summary>Creates an instance from a CA certificate.</summary>
-    public static TrustedAuthority Of(X509Certificate2 certificate)
+    public static TrustedAuthority FromCertificate(X509Certificate2 certificate)
     {
         var until = certificate.NotAfter.ToUniversalTime().ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);
         try
         {
-            return new TrustedAuthority(SubjectName.TextOf(certificate.SubjectName.RawData), until);
+            return new TrustedAuthority(SubjectName.Format(certificate.SubjectName.RawData), until);
         }
         catch (AsnContentException)
         {

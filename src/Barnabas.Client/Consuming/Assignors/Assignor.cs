@@ -19,5 +19,5 @@ internal abstract class Assignor
     public virtual GroupMember ReadUserData(GroupMember member, ReadOnlyMemory<byte>? userData) => member;
 
     /// <summary>Returns the partitions of each member, indexed like the members.</summary>
-    public abstract List<TopicPartition>[] Assign(GroupPicture group);
+    public abstract List<TopicPartition>[] Assign(AssignorInput group);
 }

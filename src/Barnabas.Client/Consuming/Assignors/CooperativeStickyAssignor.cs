@@ -25,22 +25,22 @@ internal sealed class CooperativeStickyAssignor : StickyAssignor
             ? member with { Generation = BinaryPrimitives.ReadInt32BigEndian(bytes.Span) }
             : member;
 
-    public override List<TopicPartition>[] Assign(GroupPicture group)
+    public override List<TopicPartition>[] Assign(AssignorInput group)
     {
         // Stale claims count too, because the member may still be consuming the partition.
         var owners = new Dictionary<TopicPartition, int>();
         for (var member = 0; member < group.Members.Count; member++)
         {
-            foreach (var at in group.Members[member].Owned)
+            foreach (var partition in group.Members[member].Owned)
             {
-                owners[at] = owners.TryGetValue(at, out var other) && other != member ? -1 : member;
+                owners[partition] = owners.TryGetValue(partition, out var claimant) && claimant != member ? -1 : member;
             }
         }
 
         var assigned = base.Assign(group);
         for (var member = 0; member < assigned.Length; member++)
         {
-            assigned[member].RemoveAll(at => owners.TryGetValue(at, out var owner) && owner != member);
+            assigned[member].RemoveAll(partition => owners.TryGetValue(partition, out var owner) && owner != member);
         }
 
         return assigned;

@@ -8,13 +8,13 @@ internal sealed class RangeAssignor : Assignor
 {
     public override string Name => "range";
 
-    public override List<TopicPartition>[] Assign(GroupPicture group)
+    public override List<TopicPartition>[] Assign(AssignorInput group)
     {
-        var topics = Cut(group);
-        var alike = topics.GroupBy(topic => (topic.Racks.Count, string.Join(',', topic.Members)));
-        foreach (var together in alike.Where(each => each.Any(topic => topic.RacksMatter)))
+        var topics = CreateTopics(group);
+        var coPartitioned = topics.GroupBy(topic => (topic.Racks.Count, string.Join(',', topic.Members)));
+        foreach (var topicGroup in coPartitioned.Where(each => each.Any(topic => topic.RacksMatter)))
         {
-            AssignNear([.. together]);
+            AssignRackLocal([.. topicGroup]);
         }
 
         var assigned = group.Members.Select(_ => new List<TopicPartition>()).ToArray();
@@ -30,19 +30,19 @@ internal sealed class RangeAssignor : Assignor
         return assigned;
     }
 
-    private static List<RangeTopic> Cut(GroupPicture group)
+    private static List<RangeTopic> CreateTopics(AssignorInput group)
     {
         var members = new SortedDictionary<string, List<int>>(StringComparer.Ordinal);
-        foreach (var member in group.Order())
+        foreach (var member in group.GetMemberOrder())
         {
             foreach (var topic in group.Members[member].Topics.Distinct().Where(group.Topics.ContainsKey))
             {
-                if (!members.TryGetValue(topic, out var readers))
+                if (!members.TryGetValue(topic, out var subscribers))
                 {
-                    members[topic] = readers = [];
+                    members[topic] = subscribers = [];
                 }
 
-                readers.Add(member);
+                subscribers.Add(member);
             }
         }
 
@@ -54,15 +54,15 @@ internal sealed class RangeAssignor : Assignor
     /// Assigns rack-local partitions. Topics with the same size and subscribers are assigned together: a member receives a partition number
     /// only if it is local in all of them.
     /// </summary>
-    private static void AssignNear(List<RangeTopic> topics)
+    private static void AssignRackLocal(List<RangeTopic> topics)
     {
-        var (partitions, readers) = (topics[0].Owners.Length, topics[0].Members.Count);
-        for (var i = 0; i < partitions * readers; i++)
+        var (partitions, subscribers) = (topics[0].Owners.Length, topics[0].Members.Count);
+        for (var i = 0; i < partitions * subscribers; i++)
         {
-            var (partition, reader) = topics.Count == 1 ? (i % partitions, i / partitions) : (i / readers, i % readers);
-            if (topics.TrueForAll(topic => topic.IsNear(partition, reader)))
+            var (partition, subscriber) = topics.Count == 1 ? (i % partitions, i / partitions) : (i / subscribers, i % subscribers);
+            if (topics.TrueForAll(topic => topic.IsRackLocalCandidate(partition, subscriber)))
             {
-                topics.ForEach(topic => topic.Give(partition, reader));
+                topics.ForEach(topic => topic.Assign(partition, subscriber));
             }
         }
     }

@@ -4,9 +4,9 @@ namespace Barnabas.Client.Consuming.Assignors;
 internal sealed class RangeTopic
 {
     private readonly IReadOnlyList<string?> _memberRacks;
-    private readonly int[] _given;
-    private readonly int _each;
-    private int _larger;
+    private readonly int[] _assignedCounts;
+    private readonly int _quota;
+    private int _extraSlots;
 
     /// <summary>Creates an empty assignment from the replica racks of each partition, the ordered subscribers and their racks.</summary>
     public RangeTopic(string name, IReadOnlyList<IReadOnlyCollection<string>> racks, List<int> members, IReadOnlyList<string?> memberRacks)
@@ -17,8 +17,8 @@ internal sealed class RangeTopic
         Owners = new int[racks.Count];
         Array.Fill(Owners, -1);
         _memberRacks = memberRacks;
-        _given = new int[members.Count];
-        (_each, _larger) = Math.DivRem(racks.Count, members.Count);
+        _assignedCounts = new int[members.Count];
+        (_quota, _extraSlots) = Math.DivRem(racks.Count, members.Count);
         var all = racks.SelectMany(each => each).ToHashSet();
         RacksMatter = memberRacks.Any(rack => rack is not null && all.Contains(rack)) && !racks.All(all.SetEquals);
     }
@@ -37,15 +37,15 @@ internal sealed class RangeTopic
     public bool RacksMatter { get; }
 
     /// <summary>Whether the partition is unassigned, has a replica in the subscriber's rack, and fits the subscriber's quota.</summary>
-    public bool IsNear(int partition, int reader) =>
-        Owners[partition] < 0 && Left(reader) > 0 && (_memberRacks[reader] is not { } rack || Racks[partition].Contains(rack));
+    public bool IsRackLocalCandidate(int partition, int subscriber) =>
+        Owners[partition] < 0 && GetRemainingQuota(subscriber) > 0 && (_memberRacks[subscriber] is not { } rack || Racks[partition].Contains(rack));
 
-    public void Give(int partition, int reader)
+    public void Assign(int partition, int subscriber)
     {
-        Owners[partition] = Members[reader];
-        if (++_given[reader] > _each)
+        Owners[partition] = Members[subscriber];
+        if (++_assignedCounts[subscriber] > _quota)
         {
-            _larger--;
+            _extraSlots--;
         }
     }
 
@@ -53,9 +53,9 @@ internal sealed class RangeTopic
     public void FillRanges()
     {
         var partition = 0;
-        for (var reader = 0; reader < Members.Count; reader++)
+        for (var subscriber = 0; subscriber < Members.Count; subscriber++)
         {
-            for (var left = Left(reader); left > 0; partition++)
+            for (var remaining = GetRemainingQuota(subscriber); remaining > 0; partition++)
             {
                 if (partition == Owners.Length)
                 {
@@ -64,12 +64,12 @@ internal sealed class RangeTopic
 
                 if (Owners[partition] < 0)
                 {
-                    Give(partition, reader);
-                    left--;
+                    Assign(partition, subscriber);
+                    remaining--;
                 }
             }
         }
     }
 
-    private int Left(int reader) => _each + (_larger > 0 ? 1 : 0) - _given[reader];
+    private int GetRemainingQuota(int subscriber) => _quota + (_extraSlots > 0 ? 1 : 0) - _assignedCounts[subscriber];
 }

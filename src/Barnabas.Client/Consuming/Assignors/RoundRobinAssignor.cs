@@ -5,22 +5,22 @@ internal sealed class RoundRobinAssignor : Assignor
 {
     public override string Name => "roundrobin";
 
-    public override List<TopicPartition>[] Assign(GroupPicture group)
+    public override List<TopicPartition>[] Assign(AssignorInput group)
     {
-        var order = group.Order();
-        var reads = Array.ConvertAll(order, member => group.Members[member].Topics.ToHashSet());
+        var order = group.GetMemberOrder();
+        var subscriptions = Array.ConvertAll(order, member => group.Members[member].Topics.ToHashSet());
         var assigned = Array.ConvertAll(order, _ => new List<TopicPartition>());
         var next = 0;
         foreach (var (topic, partitions) in group.Topics.OrderBy(topic => topic.Key, StringComparer.Ordinal))
         {
-            if (!reads.Any(topics => topics.Contains(topic)))
+            if (!subscriptions.Any(topics => topics.Contains(topic)))
             {
                 continue;
             }
 
             for (var partition = 0; partition < partitions.Count; partition++)
             {
-                for (; !reads[next].Contains(topic); next = (next + 1) % order.Length)
+                for (; !subscriptions[next].Contains(topic); next = (next + 1) % order.Length)
                 {
                 }
 

@@ -14,16 +14,16 @@ internal class StickyAssignor : Assignor
     public override byte[]? WriteUserData(IReadOnlyList<TopicPartition> owned, int generation)
     {
         using var writer = new ByteWriter();
-        var topics = owned.GroupBy(at => at.Topic).OrderBy(topic => topic.Key, StringComparer.Ordinal).ToList();
+        var topics = owned.GroupBy(partition => partition.Topic).OrderBy(topic => topic.Key, StringComparer.Ordinal).ToList();
         writer.WriteInt32(topics.Count);
         foreach (var topic in topics)
         {
             writer.WriteInt16((short)topic.Key.Length);
             writer.WriteUtf8(topic.Key);
             writer.WriteInt32(topic.Count());
-            foreach (var at in topic)
+            foreach (var partition in topic)
             {
-                writer.WriteInt32(at.Partition);
+                writer.WriteInt32(partition.Partition);
             }
         }
 
@@ -59,12 +59,12 @@ internal class StickyAssignor : Assignor
         return member with { Owned = owned, Generation = generation };
     }
 
-    public override List<TopicPartition>[] Assign(GroupPicture group)
+    public override List<TopicPartition>[] Assign(AssignorInput group)
     {
         var balance = new StickyBalance(group);
-        balance.Keep();
-        balance.ShareOut();
-        balance.Level();
-        return balance.Result();
+        balance.KeepPrevious();
+        balance.AssignRemaining();
+        balance.Rebalance();
+        return balance.GetResult();
     }
 }

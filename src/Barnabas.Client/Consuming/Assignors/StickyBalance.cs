@@ -9,51 +9,51 @@ internal sealed class StickyBalance
     // Members are indexed in this order. It breaks ties, so it must not depend on which member is the leader.
     private readonly int[] _order;
     private readonly TopicPartition[] _partitions;
-    private readonly int[] _topicOf, _home, _owner;
-    private readonly List<int>[] _readers;
+    private readonly int[] _topicIndex, _previousOwner, _owner;
+    private readonly List<int>[] _subscribers;
     private readonly int[] _load;
-    private readonly bool _allReadTheSame;
+    private readonly bool _hasUniformSubscriptions;
 
-    public StickyBalance(GroupPicture group)
+    public StickyBalance(AssignorInput group)
     {
-        _order = group.Order();
+        _order = group.GetMemberOrder();
         var members = Array.ConvertAll(_order, member => group.Members[member]);
-        var reads = Array.ConvertAll(members, member => member.Topics.ToHashSet());
-        var names = group.Topics.Keys.Where(topic => reads.Any(topics => topics.Contains(topic))).Order(StringComparer.Ordinal).ToArray();
-        _readers = Array.ConvertAll(names, topic => Enumerable.Range(0, reads.Length).Where(i => reads[i].Contains(topic)).ToList());
-        _allReadTheSame = _readers.All(readers => readers.Count == members.Length);
+        var subscriptions = Array.ConvertAll(members, member => member.Topics.ToHashSet());
+        var names = group.Topics.Keys.Where(topic => subscriptions.Any(topics => topics.Contains(topic))).Order(StringComparer.Ordinal).ToArray();
+        _subscribers = Array.ConvertAll(names, topic => Enumerable.Range(0, subscriptions.Length).Where(i => subscriptions[i].Contains(topic)).ToList());
+        _hasUniformSubscriptions = _subscribers.All(subscribers => subscribers.Count == members.Length);
         _partitions = [.. names.SelectMany(topic => Enumerable.Range(0, group.Topics[topic].Count).Select(p => new TopicPartition(topic, p)))];
-        _topicOf = Array.ConvertAll(_partitions, at => Array.BinarySearch(names, at.Topic, StringComparer.Ordinal));
+        _topicIndex = Array.ConvertAll(_partitions, topicPartition => Array.BinarySearch(names, topicPartition.Topic, StringComparer.Ordinal));
         _load = new int[members.Length];
         _owner = new int[_partitions.Length];
         Array.Fill(_owner, -1);
-        _home = FindHomes(members);
+        _previousOwner = FindPreviousOwners(members);
     }
 
     /// <summary>Keeps previous assignments. With identical subscriptions, a member keeps no more than its quota.</summary>
-    public void Keep()
+    public void KeepPrevious()
     {
-        var (share, larger) = _allReadTheSame ? Math.DivRem(_partitions.Length, _load.Length) : (_partitions.Length, 0);
+        var (quota, extraSlots) = _hasUniformSubscriptions ? Math.DivRem(_partitions.Length, _load.Length) : (_partitions.Length, 0);
         for (var p = 0; p < _partitions.Length; p++)
         {
-            if (_home[p] < 0 || _load[_home[p]] > share || (_load[_home[p]] == share && larger == 0))
+            if (_previousOwner[p] < 0 || _load[_previousOwner[p]] > quota || (_load[_previousOwner[p]] == quota && extraSlots == 0))
             {
                 continue;
             }
 
-            larger -= _load[_home[p]] == share ? 1 : 0;
-            Give(p, _home[p]);
+            extraSlots -= _load[_previousOwner[p]] == quota ? 1 : 0;
+            Assign(p, _previousOwner[p]);
         }
     }
 
     /// <summary>
     /// Assigns the remaining partitions to the least loaded members, starting with the partitions that have the fewest subscribers.
     /// </summary>
-    public void ShareOut()
+    public void AssignRemaining()
     {
-        foreach (var p in Enumerable.Range(0, _partitions.Length).Where(p => _owner[p] < 0).OrderBy(p => _readers[_topicOf[p]].Count).ToList())
+        foreach (var p in Enumerable.Range(0, _partitions.Length).Where(p => _owner[p] < 0).OrderBy(p => _subscribers[_topicIndex[p]].Count).ToList())
         {
-            Give(p, _readers[_topicOf[p]].MinBy(member => _load[member]));
+            Assign(p, _subscribers[_topicIndex[p]].MinBy(member => _load[member]));
         }
     }
 
@@ -61,20 +61,20 @@ internal sealed class StickyBalance
     /// Shifts load between members that differ by at least two partitions, through other members if needed, along the path with the fewest
     /// moves. For a difference of one, it shifts only if that returns more partitions to their previous owners than it takes away.
     /// </summary>
-    public void Level()
+    public void Rebalance()
     {
-        if (_allReadTheSame)
+        if (_hasUniformSubscriptions)
         {
             return;
         }
 
-        var ways = new StickyWays(_topicOf, _home, _owner, _readers, _load.Length);
+        var paths = new StickyPathFinder(_topicIndex, _previousOwner, _owner, _subscribers, _load.Length);
         for (var moved = true; moved;)
         {
             moved = false;
             foreach (var from in Enumerable.Range(0, _load.Length).OrderByDescending(member => _load[member]).ToList())
             {
-                while (MoveFrom(from, ways))
+                while (MoveFrom(from, paths))
                 {
                     moved = true;
                 }
@@ -83,7 +83,7 @@ internal sealed class StickyBalance
     }
 
     /// <summary>Returns the sorted partitions of each member, indexed like the group's members.</summary>
-    public List<TopicPartition>[] Result()
+    public List<TopicPartition>[] GetResult()
     {
         var assigned = Array.ConvertAll(_load, _ => new List<TopicPartition>());
         for (var p = 0; p < _partitions.Length; p++)
@@ -94,15 +94,15 @@ internal sealed class StickyBalance
         return assigned;
     }
 
-    private bool MoveFrom(int from, StickyWays ways)
+    private bool MoveFrom(int from, StickyPathFinder paths)
     {
-        ways.Search(from);
+        paths.Search(from);
         var to = -1;
         for (var member = 0; member < _load.Length; member++)
         {
             var gain = _load[from] - _load[member];
-            if (ways.Reaches(member) && (gain >= 2 || (gain == 1 && ways.Cost(member) < 0))
-                && (to < 0 || (_load[member], ways.Cost(member)).CompareTo((_load[to], ways.Cost(to))) < 0))
+            if (paths.CanReach(member) && (gain >= 2 || (gain == 1 && paths.GetCost(member) < 0))
+                && (to < 0 || (_load[member], paths.GetCost(member)).CompareTo((_load[to], paths.GetCost(to))) < 0))
             {
                 to = member;
             }
@@ -113,16 +113,16 @@ internal sealed class StickyBalance
             return false;
         }
 
-        foreach (var (partition, member) in ways.WayTo(to))
+        foreach (var (partition, member) in paths.TakePathTo(to))
         {
             _load[_owner[partition]]--;
-            Give(partition, member);
+            Assign(partition, member);
         }
 
         return true;
     }
 
-    private void Give(int partition, int member)
+    private void Assign(int partition, int member)
     {
         _owner[partition] = member;
         _load[member]++;
@@ -132,26 +132,26 @@ internal sealed class StickyBalance
     /// Returns the previous owner of each partition if it is still subscribed, or -1. The claim with the highest generation wins, and a tie
     /// voids both claims.
     /// </summary>
-    private int[] FindHomes(GroupMember[] members)
+    private int[] FindPreviousOwners(GroupMember[] members)
     {
-        var home = new int[_partitions.Length];
+        var previousOwner = new int[_partitions.Length];
         var newest = new int[_partitions.Length];
-        Array.Fill(home, -1);
+        Array.Fill(previousOwner, -1);
         Array.Fill(newest, int.MinValue);
         for (var member = 0; member < members.Length; member++)
         {
             var generation = members[member].Generation;
-            foreach (var at in members[member].Owned.Distinct())
+            foreach (var topicPartition in members[member].Owned.Distinct())
             {
-                var p = Array.BinarySearch(_partitions, at);
+                var p = Array.BinarySearch(_partitions, topicPartition);
                 if (p >= 0 && generation >= newest[p])
                 {
-                    home[p] = generation > newest[p] && _readers[_topicOf[p]].Contains(member) ? member : -1;
+                    previousOwner[p] = generation > newest[p] && _subscribers[_topicIndex[p]].Contains(member) ? member : -1;
                     newest[p] = generation;
                 }
             }
         }
 
-        return home;
+        return previousOwner;
     }
 }

@@ -18,11 +18,11 @@ internal enum PositionSource
 }
 
 /// <summary>The fetch state of an assigned partition. Owned by the client's loop.</summary>
-internal sealed class AssignedPartition(TopicPartition at)
+internal sealed class AssignedPartition(TopicPartition partition)
 {
     private List<Uuid>? _deletedTopicIds;
 
-    public TopicPartition At => at;
+    public TopicPartition TopicPartition => partition;
 
     /// <summary>The current run, or null until the position is known.</summary>
     public PartitionRun? Run { get; private set; }
@@ -36,13 +36,13 @@ internal sealed class AssignedPartition(TopicPartition at)
     public bool IsPaused { get; set; }
 
     /// <summary>Whether the partition is being revoked, which stops fetching.</summary>
-    public bool IsLeaving { get; set; }
+    public bool IsRevoking { get; set; }
 
     /// <summary>The end of the backoff after an error, in monotonic microseconds.</summary>
-    public long RestsUntilUs { get; set; }
+    public long BackoffUntilUs { get; set; }
 
     /// <summary>The number of consecutive errors.</summary>
-    public int Faults { get; set; }
+    public int ConsecutiveFailures { get; set; }
 
     /// <summary>The preferred read replica that the leader named, or -1 to fetch from the leader.</summary>
     public int PreferredReplica { get; set; } = -1;
@@ -51,7 +51,7 @@ internal sealed class AssignedPartition(TopicPartition at)
     public long PreferredReplicaExpiresUs { get; set; }
 
     /// <summary>The error that stops this partition until a seek or the next read loop.</summary>
-    public CallFault? Failure { get; set; }
+    public CallFailure? Failure { get; set; }
 
     public PositionSource Source { get; set; }
 
@@ -66,7 +66,7 @@ internal sealed class AssignedPartition(TopicPartition at)
     /// <summary>The log start offset of the last response, or -1.</summary>
     public long LogStart { get; set; } = -1;
 
-    public bool IsWanted => Run is not null && !IsPaused && !IsLeaving && Failure is null;
+    public bool IsFetchable => Run is not null && !IsPaused && !IsRevoking && Failure is null;
 
     /// <summary>Whether a topic ID belongs to a deleted topic of this name.</summary>
     public bool IsDeleted(Uuid topicId) => _deletedTopicIds?.Contains(topicId) == true;
@@ -79,30 +79,30 @@ internal sealed class AssignedPartition(TopicPartition at)
             (_deletedTopicIds ??= []).Add(replaced.TopicId);
         }
 
-        (Replaced, Source, Faults) = (null, PositionSource.Fetch, 0);
+        (Replaced, Source, ConsecutiveFailures) = (null, PositionSource.Fetch, 0);
     }
 
     /// <summary>Starts a new run at a position, and invalidates the previous run.</summary>
-    public PartitionRun Begin(long offset, int epoch, Uuid topicId)
+    public PartitionRun StartRun(long offset, int epoch, Uuid topicId)
     {
         Check.That(offset >= 0);
         if (Run is not null)
         {
-            Run.State = RunState.Void;
+            Run.State = RunState.Invalid;
         }
 
-        Run = new PartitionRun(at, offset, epoch) { State = IsPaused ? RunState.Held : RunState.Wanted, TopicId = topicId };
-        (FetchOffset, FetchEpoch, RestsUntilUs, Faults, Failure) = (offset, epoch, 0, 0, null);
+        Run = new PartitionRun(partition, offset, epoch) { State = IsPaused ? RunState.Paused : RunState.Active, TopicId = topicId };
+        (FetchOffset, FetchEpoch, BackoffUntilUs, ConsecutiveFailures, Failure) = (offset, epoch, 0, 0, null);
         return Run;
     }
 
     /// <summary>Invalidates the current run, so that the position must be looked up again.</summary>
-    public void End()
+    public void EndRun()
     {
         Failure = null;
         if (Run is not null)
         {
-            Run.State = RunState.Void;
+            Run.State = RunState.Invalid;
             Run = null;
         }
     }

@@ -9,7 +9,7 @@ using Barnabas.Protocol.Records;
 namespace Barnabas.Client.Consuming.Fetching;
 
 /// <summary>The result for one partition in a fetch response. Immutable.</summary>
-internal readonly record struct PartitionAnswer(
+internal readonly record struct FetchedPartitionResult(
     Uuid TopicId, int Partition, ErrorCode Error, long HighWatermark, long LastStableOffset, long LogStartOffset, int DivergingEpoch,
     long DivergingEndOffset, int PreferredReplica, AbortedTransaction[] Aborted)
 {
@@ -17,7 +17,7 @@ internal readonly record struct PartitionAnswer(
     public required string? Topic { get; init; }
 
     /// <summary>The position of the first batch in the frame.</summary>
-    public required int RecordsAt { get; init; }
+    public required int RecordsPosition { get; init; }
 
     /// <summary>The size of the complete batches. A truncated last batch is fetched again.</summary>
     public required int Length { get; init; }
@@ -31,52 +31,52 @@ internal readonly record struct PartitionAnswer(
 /// <summary>
 /// One fetch request. The client's loop creates it, and the connection's reader thread parses its response. Owned by one of them at a time.
 /// </summary>
-internal sealed class FetchCall(FetchRequest request, bool hasTopicIds, Action<FetchCall> returned)
-    : ConnectionCall(ApiKey.Fetch, VersionOfNames, hasTopicIds ? HighestKnownVersion : VersionOfNames)
+internal sealed class FetchCall(FetchRequest request, bool hasTopicIds, Action<FetchCall> onCompleted)
+    : ConnectionCall(ApiKey.Fetch, LastVersionWithTopicNames, hasTopicIds ? MaxKnownVersion : LastVersionWithTopicNames)
 {
     /// <summary>Version 12 is the last one with topic names, and the highest one of Kafka 2.8 and 3.0.</summary>
-    private const short VersionOfNames = 12, HighestKnownVersion = 18;
+    private const short LastVersionWithTopicNames = 12, MaxKnownVersion = 18;
 
     public ErrorCode Error { get; private set; }
 
     public int SessionId { get; private set; }
 
-    public List<PartitionAnswer> Partitions { get; } = [];
+    public List<FetchedPartitionResult> Partitions { get; } = [];
 
     /// <summary>The response frame, of which the call holds one reference, or null without a response.</summary>
     public BufferLease? Frame { get; private set; }
 
     public override void Write(ByteWriter output) => request.Write(output, Version);
 
-    public override void Read(in Answer answer)
+    public override void Read(in ResponseFrame response)
     {
-        Frame = answer.Keep(out var start, out var end);
+        Frame = response.Retain(out var start, out var end);
         var frame = Frame.Span[..end];
         var view = FetchResponseView.Parse(frame, start, Version);
         (Error, SessionId) = (view.Error, view.SessionId);
         for (var topics = view.Cursor(); topics.NextTopic();)
         {
-            var name = Version == VersionOfNames ? Encoding.UTF8.GetString(topics.TopicName) : null;
+            var name = Version == LastVersionWithTopicNames ? Encoding.UTF8.GetString(topics.TopicName) : null;
             while (topics.NextPartition())
             {
-                var length = FindWhole(frame.Slice(topics.RecordsAt, topics.RecordsLength), out var last);
+                var length = GetCompleteBatchesLength(frame.Slice(topics.RecordsAt, topics.RecordsLength), out var last);
 
                 // Brokers always return a complete first batch. Anything else is corrupt, or in the format of Kafka before 0.11.
                 var error = length == 0 && topics.RecordsLength > 0 ? ErrorCode.CorruptMessage : topics.Error;
-                Partitions.Add(new PartitionAnswer(
+                Partitions.Add(new FetchedPartitionResult(
                     topics.TopicId, topics.Partition, error, topics.HighWatermark, topics.LastStableOffset, topics.LogStartOffset,
                     topics.DivergingEpoch, topics.DivergingEndOffset, topics.PreferredReadReplica, topics.CopyAborted())
                 {
-                    RecordsAt = topics.RecordsAt, Length = length, EndOffset = length > 0 ? last.NextOffset : -1,
+                    RecordsPosition = topics.RecordsAt, Length = length, EndOffset = length > 0 ? last.NextOffset : -1,
                     EndEpoch = last.PartitionLeaderEpoch, Topic = name,
                 });
             }
         }
     }
 
-    public override void Returned() => returned(this);
+    public override void OnAttemptCompleted() => onCompleted(this);
 
-    private static int FindWhole(ReadOnlySpan<byte> records, out RecordBatchHeader last)
+    private static int GetCompleteBatchesLength(ReadOnlySpan<byte> records, out RecordBatchHeader last)
     {
         var length = 0;
         last = default;

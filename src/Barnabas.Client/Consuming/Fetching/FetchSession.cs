@@ -5,7 +5,7 @@ using Barnabas.Messages;
 namespace Barnabas.Client.Consuming.Fetching;
 
 /// <summary>The state of a partition as it was last sent in a fetch request.</summary>
-internal readonly record struct Asked(
+internal readonly record struct RequestedPartition(
     AssignedPartition Assigned, PartitionRun Run, Uuid TopicId, long Offset, int Epoch, int LeaderEpoch, bool IsLeader);
 
 /// <summary>
@@ -13,24 +13,24 @@ internal readonly record struct Asked(
 /// </summary>
 internal sealed class FetchSession
 {
-    private readonly Dictionary<TopicPartition, Asked> _told = [];
+    private readonly Dictionary<TopicPartition, RequestedPartition> _sent = [];
     private readonly Dictionary<Uuid, string> _names = [];
     private int _id, _epoch;
 
     /// <summary>
     /// Adds the changed and removed partitions to a request. Topics get both name and ID; the request version selects one.
     /// </summary>
-    public void Write(FetchRequest request, Dictionary<TopicPartition, Asked> wanted, int partitionBytesMax)
+    public void Write(FetchRequest request, Dictionary<TopicPartition, RequestedPartition> wanted, int maxPartitionBytes)
     {
         // A session cannot replace a topic with another one of the same name.
-        if (_id == 0 || wanted.Any(each => _told.TryGetValue(each.Key, out var told) && told.TopicId != each.Value.TopicId))
+        if (_id == 0 || wanted.Any(each => _sent.TryGetValue(each.Key, out var sent) && sent.TopicId != each.Value.TopicId))
         {
-            _told.Clear();
+            _sent.Clear();
             (_id, _epoch) = (0, 0);
         }
 
         (request.SessionId, request.SessionEpoch) = (_id, _epoch);
-        var changed = wanted.Where(each => !_told.TryGetValue(each.Key, out var told) || told != each.Value);
+        var changed = wanted.Where(each => !_sent.TryGetValue(each.Key, out var sent) || sent != each.Value);
         foreach (var topic in changed.GroupBy(each => (each.Key.Topic, each.Value.TopicId)))
         {
             request.Topics.Add(new FetchRequest.FetchTopic
@@ -39,12 +39,12 @@ internal sealed class FetchSession
                 Partitions = [.. topic.Select(each => new FetchRequest.FetchPartition
                 {
                     Partition = each.Key.Partition, CurrentLeaderEpoch = each.Value.LeaderEpoch, FetchOffset = each.Value.Offset,
-                    LastFetchedEpoch = each.Value.Epoch, PartitionMaxBytes = partitionBytesMax,
+                    LastFetchedEpoch = each.Value.Epoch, PartitionMaxBytes = maxPartitionBytes,
                 })],
             });
         }
 
-        foreach (var topic in _told.Where(each => !wanted.ContainsKey(each.Key)).GroupBy(each => (each.Key.Topic, each.Value.TopicId)))
+        foreach (var topic in _sent.Where(each => !wanted.ContainsKey(each.Key)).GroupBy(each => (each.Key.Topic, each.Value.TopicId)))
         {
             request.ForgottenTopicsData.Add(new FetchRequest.ForgottenTopic
             {
@@ -52,24 +52,24 @@ internal sealed class FetchSession
             });
         }
 
-        _told.Clear();
+        _sent.Clear();
         _names.Clear();
-        foreach (var (at, asked) in wanted)
+        foreach (var (partition, requested) in wanted)
         {
-            _told.Add(at, asked);
-            _names[asked.TopicId] = at.Topic;
+            _sent.Add(partition, requested);
+            _names[requested.TopicId] = partition.Topic;
         }
     }
 
     /// <summary>The partitions of the last request.</summary>
-    public IEnumerable<Asked> Partitions => _told.Values;
+    public IEnumerable<RequestedPartition> Partitions => _sent.Values;
 
     /// <summary>Finds the requested state of a partition in the response.</summary>
-    public bool TryFind(in PartitionAnswer answer, out Asked asked) =>
-        _told.TryGetValue(new TopicPartition(answer.Topic ?? _names.GetValueOrDefault(answer.TopicId, ""), answer.Partition), out asked);
+    public bool TryFind(in FetchedPartitionResult result, out RequestedPartition requested) =>
+        _sent.TryGetValue(new TopicPartition(result.Topic ?? _names.GetValueOrDefault(result.TopicId, ""), result.Partition), out requested);
 
     /// <summary>Advances the session epoch after a response. <paramref name="id"/> is 0 if the broker created no session.</summary>
-    public void Answered(int id)
+    public void OnResponse(int id)
     {
         _id = id;
         _epoch = id == 0 ? 0 : _epoch == int.MaxValue ? 1 : _epoch + 1;

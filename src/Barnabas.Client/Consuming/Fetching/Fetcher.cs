@@ -7,21 +7,21 @@ using Barnabas.Messages;
 namespace Barnabas.Client.Consuming.Fetching;
 
 /// <summary>Receives the results of a fetcher, on the client's loop.</summary>
-internal interface IFetchTarget
+internal interface IFetchListener
 {
     /// <summary>Receives fetched records.</summary>
-    void Take(FetchedPart part);
+    void OnFetched(CompletedFetch fetched);
 
     /// <summary>Reports that the fetch position is no longer in the log.</summary>
     /// <param name="assigned">The partition, whose run continues unless the callee changes the position.</param>
-    /// <param name="cutAt">The offset at which the leader's log diverges, or -1 for OFFSET_OUT_OF_RANGE.</param>
-    void Missed(AssignedPartition assigned, long cutAt);
+    /// <param name="divergingOffset">The offset at which the leader's log diverges, or -1 for OFFSET_OUT_OF_RANGE.</param>
+    void OnPositionInvalid(AssignedPartition assigned, long divergingOffset);
 
     /// <summary>Reports that the topic ID in the metadata differs from that of the partition's run.</summary>
-    void Recreated(AssignedPartition assigned, Uuid topicId);
+    void OnTopicRecreated(AssignedPartition assigned, Uuid topicId);
 
     /// <summary>Reports an error that a retry cannot fix.</summary>
-    void Failed(AssignedPartition assigned, CallFault fault);
+    void OnFetchFailed(AssignedPartition assigned, CallFailure failure);
 }
 
 /// <summary>
@@ -31,12 +31,12 @@ internal interface IFetchTarget
 internal sealed class Fetcher
 {
     private readonly Dictionary<int, Source> _sources = [];
-    private readonly Dictionary<Source, Dictionary<TopicPartition, Asked>> _wanted = [];
+    private readonly Dictionary<Source, Dictionary<TopicPartition, RequestedPartition>> _wanted = [];
     private readonly ClientCore _core;
     private readonly ConsumerSettings _settings;
     private readonly IReadOnlyDictionary<TopicPartition, AssignedPartition> _assigned;
-    private readonly IFetchTarget _target;
-    private readonly LoopTimer _again;
+    private readonly IFetchListener _listener;
+    private readonly LoopTimer _retryTimer;
     private long _bufferedBytes, _expectedBytes;
     private bool _isClosed, _awaitsMetadata;
 
@@ -44,26 +44,26 @@ internal sealed class Fetcher
     private bool _isBusy, _hasChanged;
 
     public Fetcher(
-        ClientCore core, ConsumerSettings settings, IReadOnlyDictionary<TopicPartition, AssignedPartition> assigned, IFetchTarget target)
+        ClientCore core, ConsumerSettings settings, IReadOnlyDictionary<TopicPartition, AssignedPartition> assigned, IFetchListener listener)
     {
-        (_core, _settings, _assigned, _target) = (core, settings, assigned, target);
-        _again = new LoopTimer(core.Loop, GoOn);
+        (_core, _settings, _assigned, _listener) = (core, settings, assigned, listener);
+        _retryTimer = new LoopTimer(core.Loop, SendFetches);
     }
 
     /// <summary>The size of the fetched data that has not been released, before decompression.</summary>
     public long BufferedBytes => _bufferedBytes;
 
     /// <summary>Releases fetched data that was consumed or discarded.</summary>
-    public void GiveBack(FetchedPart part)
+    public void Release(CompletedFetch fetched)
     {
-        _bufferedBytes -= part.Length;
-        part.Release();
+        _bufferedBytes -= fetched.Length;
+        fetched.Release();
     }
 
     /// <summary>
     /// Sends a fetch to every broker that has fetchable partitions and no request in flight. Call it after any state change.
     /// </summary>
-    public void GoOn()
+    public void SendFetches()
     {
         _hasChanged = true;
         while (_hasChanged && !_isBusy)
@@ -75,13 +75,13 @@ internal sealed class Fetcher
     }
 
     /// <summary>Delays the next fetch of a partition with exponential backoff.</summary>
-    public void Rest(AssignedPartition assigned) => assigned.RestsUntilUs = _core.Loop.DueIn(Math.Max(1, _core.RestMs(++assigned.Faults)));
+    public void BackOff(AssignedPartition assigned) => assigned.BackoffUntilUs = _core.Loop.DueIn(Math.Max(1, _core.GetRetryBackoffMs(++assigned.ConsecutiveFailures)));
 
     /// <summary>Stops fetching. Late responses are dropped.</summary>
     public void Close()
     {
         _isClosed = true;
-        _again.Cancel();
+        _retryTimer.Cancel();
     }
 
     /// <summary>Whether an error is not retried. Like the Java client, the fetcher retries UNKNOWN_SERVER_ERROR.</summary>
@@ -89,12 +89,12 @@ internal sealed class Fetcher
         !error.IsRetriable() && error is not (ErrorCode.UnknownServerError or ErrorCode.OffsetOutOfRange);
 
     /// <summary>Returns false for a partition that was requested before a seek, a pause or a rebalance.</summary>
-    private static bool IsCurrent(in Asked asked) =>
-        ReferenceEquals(asked.Assigned.Run, asked.Run) && asked.Assigned.IsWanted && asked.Offset == asked.Assigned.FetchOffset;
+    private static bool IsCurrent(in RequestedPartition requested) =>
+        ReferenceEquals(requested.Assigned.Run, requested.Run) && requested.Assigned.IsFetchable && requested.Offset == requested.Assigned.FetchOffset;
 
     private void SendRequests()
     {
-        if (_isClosed || _bufferedBytes + _expectedBytes > _settings.BufferedBytesMax / 2)
+        if (_isClosed || _bufferedBytes + _expectedBytes > _settings.MaxBufferedBytes / 2)
         {
             return;
         }
@@ -103,31 +103,31 @@ internal sealed class Fetcher
         var (view, nextUs) = (_core.Metadata.View, long.MaxValue);
         foreach (var assigned in _assigned.Values.ToArray())
         {
-            if (!assigned.IsWanted)
+            if (!assigned.IsFetchable)
             {
                 continue;
             }
 
-            if (assigned.RestsUntilUs > _core.Loop.NowUs || FindTopic(view, assigned) is not { } topic)
+            if (assigned.BackoffUntilUs > _core.Loop.NowUs || FindTopic(view, assigned) is not { } topic)
             {
-                nextUs = Math.Min(nextUs, assigned.RestsUntilUs > _core.Loop.NowUs ? assigned.RestsUntilUs : long.MaxValue);
+                nextUs = Math.Min(nextUs, assigned.BackoffUntilUs > _core.Loop.NowUs ? assigned.BackoffUntilUs : long.MaxValue);
                 continue;
             }
 
-            var partition = topic.Partitions[assigned.At.Partition];
-            var source = SourceOf(ChooseReplica(view, assigned, partition));
-            if (source.RestsUntilUs > _core.Loop.NowUs)
+            var partition = topic.Partitions[assigned.TopicPartition.Partition];
+            var source = GetSource(ChooseReplica(view, assigned, partition));
+            if (source.BackoffUntilUs > _core.Loop.NowUs)
             {
-                nextUs = Math.Min(nextUs, source.RestsUntilUs);
+                nextUs = Math.Min(nextUs, source.BackoffUntilUs);
             }
-            else if (!source.IsAsked)
+            else if (!source.IsInFlight)
             {
                 if (!_wanted.TryGetValue(source, out var partitions))
                 {
                     _wanted[source] = partitions = [];
                 }
 
-                partitions[assigned.At] = new Asked(
+                partitions[assigned.TopicPartition] = new RequestedPartition(
                     assigned, assigned.Run!, topic.Id, assigned.FetchOffset, assigned.FetchEpoch, partition.LeaderEpoch,
                     IsLeader: source.Node == partition.Leader);
             }
@@ -135,23 +135,23 @@ internal sealed class Fetcher
 
         foreach (var (source, partitions) in _wanted)
         {
-            Ask(source, partitions);
+            SendFetch(source, partitions);
         }
 
         if (nextUs != long.MaxValue)
         {
-            _core.Loop.Timers.Set(_again, nextUs);
+            _core.Loop.Timers.Set(_retryTimer, nextUs);
         }
     }
 
     /// <summary>Returns the topic if the partition has a leader and its position belongs to this topic ID; otherwise null.</summary>
     private TopicView? FindTopic(ClusterView view, AssignedPartition assigned)
     {
-        var (at, run) = (assigned.At, assigned.Run!);
+        var (at, run) = (assigned.TopicPartition, assigned.Run!);
         if (!view.Topics.TryGetValue(at.Topic, out var topic) || at.Partition >= topic.Partitions.Length
             || !view.Brokers.ContainsKey(topic.Partitions[at.Partition].Leader) || assigned.IsDeleted(topic.Id))
         {
-            Rest(assigned);
+            BackOff(assigned);
             RequestMetadata(at.Topic);
             return null;
         }
@@ -162,7 +162,7 @@ internal sealed class Fetcher
         }
         else if (topic.Id != run.TopicId && topic.Id != Uuid.Zero)
         {
-            _target.Recreated(assigned, topic.Id);
+            _listener.OnTopicRecreated(assigned, topic.Id);
             return null;
         }
 
@@ -171,18 +171,18 @@ internal sealed class Fetcher
 
     private void RequestMetadata(string topic)
     {
-        _core.Metadata.Use(topic);
+        _core.Metadata.AddTopic(topic);
         if (!_awaitsMetadata)
         {
             _awaitsMetadata = true;
-            _core.Metadata.WhenNext(fault =>
+            _core.Metadata.OnNextRefresh(failure =>
             {
                 _awaitsMetadata = false;
-                foreach (var assigned in _assigned.Values.Where(assigned => assigned.IsWanted).ToArray())
+                foreach (var assigned in _assigned.Values.Where(assigned => assigned.IsFetchable).ToArray())
                 {
-                    if (FinalErrors.FindInMetadata(_core.Metadata.View, fault, assigned.At.Topic) is { } final)
+                    if (NonRetriableErrors.FindInMetadata(_core.Metadata.View, failure, assigned.TopicPartition.Topic) is { } final)
                     {
-                        _target.Failed(assigned, final);
+                        _listener.OnFetchFailed(assigned, final);
                     }
                 }
             });
@@ -208,7 +208,7 @@ internal sealed class Fetcher
         return partition.Leader;
     }
 
-    private Source SourceOf(int node)
+    private Source GetSource(int node)
     {
         if (!_sources.TryGetValue(node, out var source))
         {
@@ -218,30 +218,30 @@ internal sealed class Fetcher
         return source;
     }
 
-    private void Ask(Source source, Dictionary<TopicPartition, Asked> partitions)
+    private void SendFetch(Source source, Dictionary<TopicPartition, RequestedPartition> partitions)
     {
-        var room = (int)Math.Min(_settings.MaxFetchBytes, Math.Max(1, _settings.BufferedBytesMax - _bufferedBytes - _expectedBytes));
+        var maxBytes = (int)Math.Min(_settings.MaxFetchBytes, Math.Max(1, _settings.MaxBufferedBytes - _bufferedBytes - _expectedBytes));
         var request = new FetchRequest
         {
-            MaxWaitMs = _settings.MaxFetchWaitMs, MinBytes = _settings.MinFetchBytes, MaxBytes = room,
+            MaxWaitMs = _settings.MaxFetchWaitMs, MinBytes = _settings.MinFetchBytes, MaxBytes = maxBytes,
             IsolationLevel = (sbyte)(_settings.ReadsCommitted ? 1 : 0), RackId = _settings.Rack ?? "",
         };
         source.Session.Write(request, partitions, _settings.MaxPartitionFetchBytes);
 
         // Reserve the maximum response size now, or concurrent requests would exceed the budget.
-        var expected = Math.Min(room, (long)partitions.Count * _settings.MaxPartitionFetchBytes);
-        (source.IsAsked, _expectedBytes) = (true, _expectedBytes + expected);
-        var endpoint = _core.Endpoints.Find(_core.Metadata.View.Brokers[source.Node], ConnectionUse.Fetch);
+        var expected = Math.Min(maxBytes, (long)partitions.Count * _settings.MaxPartitionFetchBytes);
+        (source.IsInFlight, _expectedBytes) = (true, _expectedBytes + expected);
+        var endpoint = _core.Endpoints.GetOrAdd(_core.Metadata.View.Brokers[source.Node], ConnectionUse.Fetch);
         endpoint.Open().Send(
-            new FetchCall(request, partitions.Values.All(asked => asked.TopicId != Uuid.Zero), call =>
+            new FetchCall(request, partitions.Values.All(requested => requested.TopicId != Uuid.Zero), call =>
             {
-                (source.IsAsked, _expectedBytes) = (false, _expectedBytes - expected);
-                Answered(source, call);
+                (source.IsInFlight, _expectedBytes) = (false, _expectedBytes - expected);
+                OnResponse(source, call);
             }),
             (long)_settings.MaxFetchWaitMs + _core.Settings.RequestTimeoutMs);
     }
 
-    private void Answered(Source source, FetchCall call)
+    private void OnResponse(Source source, FetchCall call)
     {
         if (_isClosed)
         {
@@ -251,56 +251,56 @@ internal sealed class Fetcher
 
         var wasBusy = _isBusy;
         _isBusy = true;
-        if (call.Fault is not null || call.Error != ErrorCode.None)
+        if (call.Failure is not null || call.Error != ErrorCode.None)
         {
             HandleRequestError(source, call);
         }
         else
         {
-            source.Faults = 0;
-            foreach (var answer in call.Partitions)
+            source.ConsecutiveFailures = 0;
+            foreach (var result in call.Partitions)
             {
-                if (source.Session.TryFind(answer, out var asked) && IsCurrent(asked))
+                if (source.Session.TryFind(result, out var requested) && IsCurrent(requested))
                 {
-                    Take(asked, answer, call);
+                    ApplyResult(requested, result, call);
                 }
             }
 
-            source.Session.Answered(call.SessionId);
+            source.Session.OnResponse(call.SessionId);
         }
 
         _isBusy = wasBusy;
         call.Frame?.Release();
-        GoOn();
+        SendFetches();
     }
 
     private void HandleRequestError(Source source, FetchCall call)
     {
         source.Session.Reset();
-        if (call.Fault is { IsPlanned: true })
+        if (call.Failure is { IsExpected: true })
         {
             return;
         }
 
-        var (error, text) = (call.Fault?.Error ?? call.Error, call.Fault?.Text ?? call.Error.ProtocolName());
+        var (error, text) = (call.Failure?.Error ?? call.Error, call.Failure?.Message ?? call.Error.ProtocolName());
         if (IsFinal(error))
         {
-            var fault = new CallFault(error, $"Fetch from {call.Connection.Broker} failed: {text}", call.Fault?.Cause);
-            foreach (var asked in source.Session.Partitions.Where(asked => IsCurrent(asked)).ToArray())
+            var failure = new CallFailure(error, $"Fetch from {call.Connection.Broker} failed: {text}", call.Failure?.Cause);
+            foreach (var requested in source.Session.Partitions.Where(requested => IsCurrent(requested)).ToArray())
             {
-                _target.Failed(asked.Assigned, fault);
+                _listener.OnFetchFailed(requested.Assigned, failure);
             }
         }
-        else if (source.Faults == 0 && error is ErrorCode.FetchSessionIdNotFound or ErrorCode.InvalidFetchSessionEpoch)
+        else if (source.ConsecutiveFailures == 0 && error is ErrorCode.FetchSessionIdNotFound or ErrorCode.InvalidFetchSessionEpoch)
         {
             // Brokers evict sessions routinely, and a new session needs no delay.
-            source.Faults++;
+            source.ConsecutiveFailures++;
             return;
         }
 
         // The broker's partitions may have moved to other leaders.
-        source.RestsUntilUs = _core.Loop.DueIn(_core.RestMs(++source.Faults));
-        WarnIfUnexplained(error, source.Faults, $"broker {source.Node}");
+        source.BackoffUntilUs = _core.Loop.DueIn(_core.GetRetryBackoffMs(++source.ConsecutiveFailures));
+        WarnIfUnexplained(error, source.ConsecutiveFailures, $"broker {source.Node}");
         _core.Metadata.Refresh();
         foreach (var assigned in _assigned.Values.Where(assigned => assigned.PreferredReplica == source.Node))
         {
@@ -308,62 +308,62 @@ internal sealed class Fetcher
         }
     }
 
-    private void Take(in Asked asked, in PartitionAnswer answer, FetchCall call)
+    private void ApplyResult(in RequestedPartition requested, in FetchedPartitionResult result, FetchCall call)
     {
-        var (assigned, run) = (asked.Assigned, asked.Run);
-        if (answer.DivergingEpoch >= 0 || answer.Error != ErrorCode.None)
+        var (assigned, run) = (requested.Assigned, requested.Run);
+        if (result.DivergingEpoch >= 0 || result.Error != ErrorCode.None)
         {
-            HandlePartitionError(assigned, answer, asked.IsLeader);
+            HandlePartitionError(assigned, result, requested.IsLeader);
             return;
         }
 
         assigned.ConfirmFetch();
-        assigned.LogStart = answer.LogStartOffset;
-        assigned.ReadableEnd = _settings.ReadsCommitted ? answer.LastStableOffset : answer.HighWatermark;
-        if (answer.PreferredReplica >= 0 && answer.PreferredReplica != assigned.PreferredReplica)
+        assigned.LogStart = result.LogStartOffset;
+        assigned.ReadableEnd = _settings.ReadsCommitted ? result.LastStableOffset : result.HighWatermark;
+        if (result.PreferredReplica >= 0 && result.PreferredReplica != assigned.PreferredReplica)
         {
-            assigned.PreferredReplica = answer.PreferredReplica;
+            assigned.PreferredReplica = result.PreferredReplica;
             assigned.PreferredReplicaExpiresUs = _core.Loop.DueIn(_core.Settings.MaxMetadataAgeMs);
         }
 
-        if (answer.Length == 0)
+        if (result.Length == 0)
         {
             return;
         }
 
         call.Frame!.Retain();
-        _bufferedBytes += answer.Length;
-        var part = new FetchedPart(run, call.Frame, answer.RecordsAt, answer.Length, answer.Aborted)
+        _bufferedBytes += result.Length;
+        var fetched = new CompletedFetch(run, call.Frame, result.RecordsPosition, result.Length, result.Aborted)
         {
-            Position = assigned.FetchOffset, PositionEpoch = assigned.FetchEpoch, EndOffset = Math.Max(answer.EndOffset, assigned.FetchOffset), EndEpoch = answer.EndEpoch,
+            Position = assigned.FetchOffset, PositionEpoch = assigned.FetchEpoch, EndOffset = Math.Max(result.EndOffset, assigned.FetchOffset), EndEpoch = result.EndEpoch,
         };
-        (assigned.FetchOffset, assigned.FetchEpoch) = (part.EndOffset, answer.EndEpoch);
-        _target.Take(part);
+        (assigned.FetchOffset, assigned.FetchEpoch) = (fetched.EndOffset, result.EndEpoch);
+        _listener.OnFetched(fetched);
     }
 
-    private void HandlePartitionError(AssignedPartition assigned, in PartitionAnswer answer, bool isFromLeader)
+    private void HandlePartitionError(AssignedPartition assigned, in FetchedPartitionResult result, bool isFromLeader)
     {
         // Only the leader's log decides whether a position is invalid: a follower may lag.
         assigned.PreferredReplica = -1;
-        if (isFromLeader && (answer.DivergingEpoch >= 0 || answer.Error == ErrorCode.OffsetOutOfRange))
+        if (isFromLeader && (result.DivergingEpoch >= 0 || result.Error == ErrorCode.OffsetOutOfRange))
         {
-            _target.Missed(assigned, answer.DivergingEpoch >= 0 ? answer.DivergingEndOffset : -1);
+            _listener.OnPositionInvalid(assigned, result.DivergingEpoch >= 0 ? result.DivergingEndOffset : -1);
         }
-        else if (answer.Error == ErrorCode.CorruptMessage || (answer.Error != ErrorCode.None && IsFinal(answer.Error)))
+        else if (result.Error == ErrorCode.CorruptMessage || (result.Error != ErrorCode.None && IsFinal(result.Error)))
         {
-            _target.Failed(assigned, FinalErrors.Create("Fetch", $"{assigned.At} at offset {assigned.FetchOffset}", answer.Error));
+            _listener.OnFetchFailed(assigned, NonRetriableErrors.Create("Fetch", $"{assigned.TopicPartition} at offset {assigned.FetchOffset}", result.Error));
         }
         else
         {
-            Rest(assigned);
-            WarnIfUnexplained(answer.Error, assigned.Faults, assigned.At.ToString());
-            RequestMetadata(assigned.At.Topic);
+            BackOff(assigned);
+            WarnIfUnexplained(result.Error, assigned.ConsecutiveFailures, assigned.TopicPartition.ToString());
+            RequestMetadata(assigned.TopicPartition.Topic);
         }
     }
 
-    private void WarnIfUnexplained(ErrorCode error, int faults, string subject)
+    private void WarnIfUnexplained(ErrorCode error, int failures, string subject)
     {
-        if (error == ErrorCode.UnknownServerError && faults is 1 or 10 or 100)
+        if (error == ErrorCode.UnknownServerError && failures is 1 or 10 or 100)
         {
             _core.Settings.OnWarning($"Fetch from {subject} failed with {error.ProtocolName()} and is retried. Check the broker's log");
         }
@@ -376,10 +376,10 @@ internal sealed class Fetcher
 
         public FetchSession Session { get; } = new();
 
-        public bool IsAsked { get; set; }
+        public bool IsInFlight { get; set; }
 
-        public int Faults { get; set; }
+        public int ConsecutiveFailures { get; set; }
 
-        public long RestsUntilUs { get; set; }
+        public long BackoffUntilUs { get; set; }
     }
 }

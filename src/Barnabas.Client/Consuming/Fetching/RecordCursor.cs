@@ -12,20 +12,20 @@ namespace Barnabas.Client.Consuming.Fetching;
 internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
 {
     private readonly AbortedProducers _aborted = new();
-    private readonly ByteWriter _unpacked = new(0);
-    private FetchedPart? _part;
+    private readonly ByteWriter _decompressed = new(0);
+    private CompletedFetch? _fetched;
     private RecordBatchHeader _batch;
-    private int _nextBatchAt, _recordsAt, _recordsEnd, _nextRecordAt, _recordsLeft;
+    private int _nextBatchPosition, _recordsStart, _recordsEnd, _nextRecordPosition, _recordsLeft;
     private (long ReadTo, int ReadEpoch) _beforeRecord;
 
     /// <summary>A counter that changes with each batch, which invalidates references into the previous batch.</summary>
     public int BatchNumber { get; private set; }
 
     /// <summary>Whether the cursor holds fetched data.</summary>
-    public bool HasPart => _part is not null;
+    public bool HasData => _fetched is not null;
 
     /// <summary>The run of the current record.</summary>
-    public PartitionRun Run => _part!.Run;
+    public PartitionRun Run => _fetched!.Run;
 
     /// <summary>The offset of the current record.</summary>
     public long Offset { get; private set; }
@@ -37,21 +37,21 @@ internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
     public int ReadEpoch { get; private set; } = -1;
 
     /// <summary>The position of the current record in its batch, for <see cref="Reread"/>.</summary>
-    public int RecordAt { get; private set; }
+    public int RecordPosition { get; private set; }
 
     public RecordBatchHeader Batch => _batch;
 
     /// <summary>Returns the timestamp of a record of the current batch in Unix milliseconds, or -1.</summary>
-    public long TimestampOf(in Record record) =>
+    public long GetTimestamp(in Record record) =>
         _batch.TimestampType == TimestampType.LogAppendTime ? _batch.MaxTimestamp : _batch.BaseTimestamp + record.TimestampDelta;
 
     /// <summary>Starts reading new fetched data. The previous data must have been ended.</summary>
-    public void Begin(FetchedPart part)
+    public void Begin(CompletedFetch fetched)
     {
-        Check.That(_part is null);
-        _part = part;
-        (_nextBatchAt, _recordsLeft, ReadTo, ReadEpoch) = (0, 0, part.Position, part.PositionEpoch);
-        _aborted.Begin(part.Aborted);
+        Check.That(_fetched is null);
+        _fetched = fetched;
+        (_nextBatchPosition, _recordsLeft, ReadTo, ReadEpoch) = (0, 0, fetched.Position, fetched.PositionEpoch);
+        _aborted.Begin(fetched.Aborted);
     }
 
     /// <summary>Reads the next record. Returns false at the end of the data, or if the run is no longer active.</summary>
@@ -59,11 +59,11 @@ internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
     public bool TryNext(out Record record)
     {
         record = default;
-        while (_part is { } part && part.Run.State == RunState.Wanted)
+        while (_fetched is { } fetched && fetched.Run.State == RunState.Active)
         {
-            if (_recordsLeft == 0 && !OpenBatch(part))
+            if (_recordsLeft == 0 && !TryStartNextBatch(fetched))
             {
-                (ReadTo, ReadEpoch) = (Math.Max(ReadTo, part.EndOffset), part.EndEpoch);
+                (ReadTo, ReadEpoch) = (Math.Max(ReadTo, fetched.EndOffset), fetched.EndEpoch);
                 return false;
             }
 
@@ -86,95 +86,95 @@ internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
     public void Unread()
     {
         (ReadTo, ReadEpoch) = _beforeRecord;
-        _nextRecordAt = RecordAt;
+        _nextRecordPosition = RecordPosition;
         _recordsLeft++;
     }
 
     /// <summary>Marks all records that were read as processed.</summary>
-    public void Done()
+    public void MarkProcessed()
     {
-        if (_part is { } part && ReadTo > part.Position)
+        if (_fetched is { } fetched && ReadTo > fetched.Position)
         {
-            Pass(part);
-            part.Run.Done(ReadTo, ReadEpoch);
+            Advance(fetched);
+            fetched.Run.MarkProcessed(ReadTo, ReadEpoch);
         }
     }
 
     /// <summary>
-    /// Detaches and returns the fetched data. Unprocessed records are delivered again, unless <paramref name="passesAll"/> indicates that
+    /// Detaches and returns the fetched data. Unprocessed records are delivered again, unless <paramref name="advanceAll"/> indicates that
     /// the caller tracks them.
     /// </summary>
-    public FetchedPart? End(bool passesAll = false)
+    public CompletedFetch? End(bool advanceAll = false)
     {
-        var part = _part;
-        if (passesAll && part is not null)
+        var fetched = _fetched;
+        if (advanceAll && fetched is not null)
         {
-            Pass(part);
+            Advance(fetched);
         }
 
-        (_part, _recordsLeft) = (null, 0);
+        (_fetched, _recordsLeft) = (null, 0);
         BatchNumber++;
-        return part;
+        return fetched;
     }
 
     /// <summary>Decodes a record of the current batch again.</summary>
-    public Record Reread(int batchNumber, int recordAt)
+    public Record Reread(int batchNumber, int recordPosition)
     {
         if (batchNumber != BatchNumber)
         {
             throw new InvalidOperationException("A record's headers and bytes are valid only until the next record is requested. Copy them to keep them longer.");
         }
 
-        new RecordReader(Records[recordAt..], 2).TryRead(out var record);
+        new RecordReader(Records[recordPosition..], 2).TryRead(out var record);
         return record;
     }
 
     /// <inheritdoc/>
-    public void Dispose() => _unpacked.Dispose();
+    public void Dispose() => _decompressed.Dispose();
 
-    private ReadOnlySpan<byte> Records => _recordsAt < 0 ? _unpacked.Written : _part!.Records[_recordsAt.._recordsEnd];
+    private ReadOnlySpan<byte> Records => _recordsStart < 0 ? _decompressed.Written : _fetched!.Records[_recordsStart.._recordsEnd];
 
     private long Read(out Record record)
     {
-        var reader = new RecordReader(Records[_nextRecordAt..], _recordsLeft);
+        var reader = new RecordReader(Records[_nextRecordPosition..], _recordsLeft);
         try
         {
             reader.TryRead(out record);
         }
         catch (MalformedException malformed)
         {
-            throw Unreadable(malformed.Message, malformed);
+            throw CreateRecordException(malformed.Message, malformed);
         }
 
-        RecordAt = _nextRecordAt;
-        _nextRecordAt += reader.Position;
+        RecordPosition = _nextRecordPosition;
+        _nextRecordPosition += reader.Position;
         _recordsLeft--;
         return _batch.BaseOffset + record.OffsetDelta;
     }
 
     /// <summary>Advances to the next batch with records to deliver. Returns false at the end.</summary>
-    private bool OpenBatch(FetchedPart part)
+    private bool TryStartNextBatch(CompletedFetch fetched)
     {
-        while (_nextBatchAt < part.Length)
+        while (_nextBatchPosition < fetched.Length)
         {
-            var batch = part.Records[_nextBatchAt..];
+            var batch = fetched.Records[_nextBatchPosition..];
             Check.That(RecordBatchHeader.TryRead(batch, out _batch));
             batch = batch[..(int)_batch.SizeBytes];
             BatchNumber++;
             var isWanted = _batch.LastOffset >= ReadTo;
             if (isWanted && settings.CheckCrcs && BatchStamp.ComputeCrc(batch) != _batch.Crc)
             {
-                throw Unreadable("its batch has an invalid checksum", null);
+                throw CreateRecordException("its batch has an invalid checksum", null);
             }
 
             if (!IsAborted(batch) && isWanted && !_batch.IsControl)
             {
-                Open(batch);
-                _nextBatchAt += batch.Length;
+                StartBatch(batch);
+                _nextBatchPosition += batch.Length;
                 return true;
             }
 
-            _nextBatchAt += batch.Length;
+            _nextBatchPosition += batch.Length;
         }
 
         return false;
@@ -188,42 +188,42 @@ internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
         }
         catch (MalformedException malformed)
         {
-            throw Unreadable($"its transaction marker is corrupt: {malformed.Message}", malformed);
+            throw CreateRecordException($"its transaction marker is corrupt: {malformed.Message}", malformed);
         }
     }
 
-    private void Open(ReadOnlySpan<byte> batch)
+    private void StartBatch(ReadOnlySpan<byte> batch)
     {
-        (_recordsAt, _recordsEnd) = (_nextBatchAt + RecordBatchHeader.HeaderBytes, _nextBatchAt + batch.Length);
+        (_recordsStart, _recordsEnd) = (_nextBatchPosition + RecordBatchHeader.HeaderBytes, _nextBatchPosition + batch.Length);
         if (_batch.Compression != CompressionType.None)
         {
-            _unpacked.Reset();
-            _recordsAt = -1;
+            _decompressed.Reset();
+            _recordsStart = -1;
             try
             {
                 var error = RecordCompression.Decompress(
-                    _batch.Compression, batch[RecordBatchHeader.HeaderBytes..], _unpacked, settings.UnpackedBytesMax);
+                    _batch.Compression, batch[RecordBatchHeader.HeaderBytes..], _decompressed, settings.MaxDecompressedBytes);
                 if (error != ErrorCode.None)
                 {
-                    throw Unreadable(
-                        error == ErrorCode.MessageTooLarge ? $"its batch exceeds {settings.UnpackedBytesMax} bytes when decompressed" : "its compression codec is unknown", null);
+                    throw CreateRecordException(
+                        error == ErrorCode.MessageTooLarge ? $"its batch exceeds {settings.MaxDecompressedBytes} bytes when decompressed" : "its compression codec is unknown", null);
                 }
             }
             catch (MalformedException malformed)
             {
-                throw Unreadable($"its batch is not valid {_batch.Compression}: {malformed.Message}", malformed);
+                throw CreateRecordException($"its batch is not valid {_batch.Compression}: {malformed.Message}", malformed);
             }
         }
 
-        (_nextRecordAt, _recordsLeft) = (0, _batch.RecordCount);
+        (_nextRecordPosition, _recordsLeft) = (0, _batch.RecordCount);
     }
 
-    private RecordException Unreadable(string why, Exception? cause)
+    private RecordException CreateRecordException(string reason, Exception? cause)
     {
         var offset = Math.Max(ReadTo, _batch.BaseOffset);
         Run.UnreadableTo = _batch.NextOffset;
-        return new RecordException(Run.At, offset, _batch.NextOffset, $"The record cannot be read: {why}.", cause);
+        return new RecordException(Run.TopicPartition, offset, _batch.NextOffset, $"The record cannot be read: {reason}.", cause);
     }
 
-    private void Pass(FetchedPart part) => (part.Position, part.PositionEpoch) = (ReadTo, ReadEpoch);
+    private void Advance(CompletedFetch fetched) => (fetched.Position, fetched.PositionEpoch) = (ReadTo, ReadEpoch);
 }

@@ -6,8 +6,8 @@ using Barnabas.Messages;
 namespace Barnabas.Client.Consuming.Membership;
 
 /// <summary>A member that uses the classic group protocol: JoinGroup, SyncGroup and Heartbeat. Owned by the client's loop.</summary>
-internal sealed class ClassicMembership(MemberSettings settings, IMemberHost host, IPartitionKeeper keeper)
-    : GroupMembership(settings, host, keeper)
+internal sealed class ClassicMembership(MemberSettings settings, IMemberHost host, IAssignmentListener listener)
+    : GroupMembership(settings, host, listener)
 {
     /// <summary>The time beyond the rebalance timeout for which a JoinGroup or SyncGroup response is awaited.</summary>
     private const long JoinGraceMs = 5000;
@@ -18,16 +18,16 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
     private readonly bool _isCooperative = settings.Assignors.All(assignor => assignor.IsCooperative);
 
     // The partition counts of the topics that this member assigned as the leader. A missing topic has the count 0.
-    private readonly Dictionary<string, int> _shared = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, int> _assignedTopics = new(StringComparer.Ordinal);
     private IReadOnlyCollection<string> _topics = [];
-    private List<TopicPartition> _had = [];
-    private Stage _stage = Stage.Out;
-    private bool _isBeating, _isStale;
+    private List<TopicPartition> _lastAssignment = [];
+    private Stage _stage = Stage.Unjoined;
+    private bool _isHeartbeatInFlight, _needsRejoin;
 
     // The number of JoinGroup requests in flight without a member ID. The coordinator allocates an ID for each, and the group then waits
     // for that member.
-    private int _nameless;
-    private Action? _whenNamed;
+    private int _joinsWithoutMemberId;
+    private Action? _onMemberIdReceived;
 
     // Increases with each restart of the join sequence, so that stale responses are ignored.
     private int _attempt;
@@ -35,23 +35,23 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
     private enum Stage
     {
         /// <summary>Not in the group, and not joining.</summary>
-        Out,
+        Unjoined,
 
         /// <summary>Revoking partitions before rejoining.</summary>
-        Releasing,
+        Revoking,
 
         /// <summary>Waiting for a JoinGroup or SyncGroup response.</summary>
         Joining,
 
         /// <summary>A stable member of the group.</summary>
-        Member,
+        Stable,
     }
 
     public override void Subscribe(IReadOnlyCollection<string> topics, string? pattern)
     {
         Check.That(pattern is null);
         _topics = topics;
-        if (_stage == Stage.Out)
+        if (_stage == Stage.Unjoined)
         {
             Join();
         }
@@ -72,100 +72,100 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
         {
             Join();
         }
-        else if (_stage != Stage.Out)
+        else if (_stage != Stage.Unjoined)
         {
-            Beat();
+            SendHeartbeat();
         }
     }
 
-    public override void StepOut()
+    public override void LeaveOnPollTimeout()
     {
         // A static member sends no LeaveGroup, so it keeps its assignment until its session expires.
         Leave(() => { });
         LoseAll();
     }
 
-    public override void Return()
+    public override void ResumeAfterPollTimeout()
     {
-        if (_stage == Stage.Out && !IsOver)
+        if (_stage == Stage.Unjoined && !HasFailed)
         {
             Join();
         }
     }
 
-    public override void Leave(Action left)
+    public override void Leave(Action onLeft)
     {
         var (stage, member) = (_stage, MemberId);
-        _stage = Stage.Out;
+        _stage = Stage.Unjoined;
         _attempt++;
         DueMs = long.MaxValue;
-        if (Settings.InstanceId is not null || stage == Stage.Out || IsOver)
+        if (Settings.InstanceId is not null || stage == Stage.Unjoined || HasFailed)
         {
-            left();
+            onLeft();
             return;
         }
 
         (MemberId, Generation) = ("", -1);
         if (member.Length > 0)
         {
-            Leave(member, left);
+            Leave(member, onLeft);
         }
-        else if (_nameless > 0)
+        else if (_joinsWithoutMemberId > 0)
         {
-            _whenNamed = left;
+            _onMemberIdReceived = onLeft;
         }
         else
         {
-            left();
+            onLeft();
         }
     }
 
-    public override void Refused(ErrorCode error)
+    public override void OnCommitRejected(ErrorCode error)
     {
-        if (_stage is Stage.Member or Stage.Releasing)
+        if (_stage is Stage.Stable or Stage.Revoking)
         {
-            Judge(error);
+            HandleError(error);
         }
     }
 
-    public override bool TopicsChanged(Func<string, int?> partitionCount)
+    public override bool OnTopicsChanged(Func<string, int?> partitionCount)
     {
-        if (_stage == Stage.Member && _shared.Any(topic => (partitionCount(topic.Key) ?? topic.Value) != topic.Value))
+        if (_stage == Stage.Stable && _assignedTopics.Any(topic => (partitionCount(topic.Key) ?? topic.Value) != topic.Value))
         {
             Rejoin();
         }
 
-        return _shared.ContainsValue(0);
+        return _assignedTopics.ContainsValue(0);
     }
 
-    private void Leave(string member, Action left) => Host.Ask<LeaveGroupResponse>(
+    private void Leave(string member, Action onLeft) => Host.Send<LeaveGroupResponse>(
         new LeaveGroupRequest { GroupId = Settings.GroupId, Members = [new() { MemberId = member, Reason = "the consumer is leaving the group" }] },
-        LeaveLimitMs,
-        (_, _) => left());
+        LeaveTimeoutMs,
+        (_, _) => onLeft());
 
     /// <summary>Handles a JoinGroup response that arrives after the member has left, by removing the member ID that it allocated.</summary>
-    private void LeaveLate(string? member)
+    private void LeaveAfterLateJoin(string? member)
     {
-        Action left = () => { };
-        if (_nameless == 0)
+        Action onLeft = () => { };
+        if (_joinsWithoutMemberId == 0)
         {
-            (left, _whenNamed) = (_whenNamed ?? left, null);
+            (onLeft, _onMemberIdReceived) = (_onMemberIdReceived ?? onLeft, null);
         }
 
         if (string.IsNullOrEmpty(member))
         {
-            left();
+            onLeft();
         }
         else
         {
-            Leave(member, left);
+            Leave(member, onLeft);
         }
     }
 
     private void Join()
     {
         _stage = Stage.Joining;
-        _isStale = false;
+        _needsRejoin = false;
         DueMs = long.MaxValue;
         var request = new JoinGroupRequest
         {
@@ -181,14 +181,14 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
             request.Protocols.Add(new()
             {
                 Name = assignor.Name,
-                Metadata = ConsumerProtocol.WriteSubscription(assignor, _topics, Held, _had, Generation, Settings.Rack),
+                Metadata = ConsumerProtocol.WriteSubscription(assignor, _topics, OwnedPartitions, _lastAssignment, Generation, Settings.Rack),
             });
         }
 
-        Ask<JoinGroupResponse>(request, Settings.RebalanceTimeoutMs + JoinGraceMs, Joined);
+        Send<JoinGroupResponse>(request, Settings.RebalanceTimeoutMs + JoinGraceMs, OnJoinResponse);
     }
 
-    private void Joined(JoinGroupResponse response)
+    private void OnJoinResponse(JoinGroupResponse response)
     {
         if (response.ErrorCode != ErrorCode.None)
         {
@@ -199,12 +199,12 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
                 return;
             }
 
-            Judge(response.ErrorCode);
+            HandleError(response.ErrorCode);
             return;
         }
 
         (MemberId, Generation) = (response.MemberId, response.GenerationId);
-        _shared.Clear();
+        _assignedTopics.Clear();
         var assignor = Settings.Assignors.FirstOrDefault(assignor => assignor.Name == response.ProtocolName);
         if (assignor is null)
         {
@@ -212,7 +212,7 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
         }
         else if (response.Leader == response.MemberId && !response.SkipAssignment)
         {
-            Lead(assignor, response);
+            AssignAsLeader(assignor, response);
         }
         else
         {
@@ -220,7 +220,7 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
         }
     }
 
-    private void Lead(Assignor assignor, JoinGroupResponse response)
+    private void AssignAsLeader(Assignor assignor, JoinGroupResponse response)
     {
         GroupMember[] members;
         try
@@ -236,7 +236,7 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
 
         // This includes topics to which only other members subscribe.
         var attempt = _attempt;
-        Host.Describe([.. members.SelectMany(member => member.Topics).Distinct()], topics =>
+        Host.DescribeTopics([.. members.SelectMany(member => member.Topics).Distinct()], topics =>
         {
             if (attempt != _attempt)
             {
@@ -245,10 +245,10 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
 
             foreach (var topic in members.SelectMany(member => member.Topics))
             {
-                _shared[topic] = topics.TryGetValue(topic, out var partitions) ? partitions.Count : 0;
+                _assignedTopics[topic] = topics.TryGetValue(topic, out var partitions) ? partitions.Count : 0;
             }
 
-            var assigned = assignor.Assign(new GroupPicture(members, topics));
+            var assigned = assignor.Assign(new AssignorInput(members, topics));
             Sync(assignor, [.. members.Zip(assigned, (member, partitions) => new SyncGroupRequest.SyncGroupRequestAssignment
             {
                 MemberId = member.Id,
@@ -257,7 +257,7 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
         });
     }
 
-    private void Sync(Assignor assignor, List<SyncGroupRequest.SyncGroupRequestAssignment> assignments) => Ask<SyncGroupResponse>(
+    private void Sync(Assignor assignor, List<SyncGroupRequest.SyncGroupRequestAssignment> assignments) => Send<SyncGroupResponse>(
         new SyncGroupRequest
         {
             GroupId = Settings.GroupId,
@@ -269,13 +269,13 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
             Assignments = assignments,
         },
         Settings.RebalanceTimeoutMs + JoinGraceMs,
-        Synced);
+        OnSyncResponse);
 
-    private void Synced(SyncGroupResponse response)
+    private void OnSyncResponse(SyncGroupResponse response)
     {
         if (response.ErrorCode != ErrorCode.None)
         {
-            Judge(response.ErrorCode);
+            HandleError(response.ErrorCode);
             return;
         }
 
@@ -290,16 +290,16 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
             return;
         }
 
-        _stage = Stage.Member;
-        _had = assigned;
+        _stage = Stage.Stable;
+        _lastAssignment = assigned;
         DueMs = Host.NowMs + Settings.HeartbeatIntervalMs;
-        TopicPartition[] gone = [.. Held.Except(assigned)];
-        Gain([.. assigned.Except(Held)]);
-        if (gone.Length > 0)
+        TopicPartition[] revoked = [.. OwnedPartitions.Except(assigned)];
+        AddPartitions([.. assigned.Except(OwnedPartitions)]);
+        if (revoked.Length > 0)
         {
-            Release(gone);
+            Revoke(revoked);
         }
-        else if (_isStale)
+        else if (_needsRejoin)
         {
             Rejoin();
         }
@@ -308,18 +308,18 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
     /// <summary>Joins a rebalance, after revoking the partitions that the assignor does not let it keep.</summary>
     private void Rejoin()
     {
-        if (_stage == Stage.Member)
+        if (_stage == Stage.Stable)
         {
-            Release(_isCooperative ? [.. Held.Where(at => !_topics.Contains(at.Topic))] : [.. Held]);
+            Revoke(_isCooperative ? [.. OwnedPartitions.Where(partition => !_topics.Contains(partition.Topic))] : [.. OwnedPartitions]);
         }
         else
         {
-            _isStale = true;
+            _needsRejoin = true;
         }
     }
 
     /// <summary>Revokes partitions, then rejoins. Heartbeats continue in the meantime.</summary>
-    private void Release(TopicPartition[] partitions)
+    private void Revoke(TopicPartition[] partitions)
     {
         if (partitions.Length == 0)
         {
@@ -327,29 +327,29 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
             return;
         }
 
-        _stage = Stage.Releasing;
+        _stage = Stage.Revoking;
         var attempt = _attempt;
-        Keeper.Revoke(partitions, () =>
+        Listener.Revoke(partitions, () =>
         {
             if (attempt == _attempt)
             {
-                Held.RemoveAll(partitions.Contains);
+                OwnedPartitions.RemoveAll(partitions.Contains);
                 Join();
             }
         });
     }
 
-    private void Beat()
+    private void SendHeartbeat()
     {
         DueMs = Host.NowMs + Settings.HeartbeatIntervalMs;
-        if (_isBeating)
+        if (_isHeartbeatInFlight)
         {
             return;
         }
 
-        _isBeating = true;
+        _isHeartbeatInFlight = true;
         var (attempt, generation) = (_attempt, Generation);
-        Host.Ask<HeartbeatResponse>(
+        Host.Send<HeartbeatResponse>(
             new HeartbeatRequest
             {
                 GroupId = Settings.GroupId,
@@ -358,31 +358,31 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
                 GroupInstanceId = Settings.InstanceId,
             },
             Settings.SessionTimeoutMs,
-            (response, fault) =>
+            (response, failure) =>
             {
-                _isBeating = false;
-                if (fault is not null && !fault.Error.IsRetriable() && attempt == _attempt && !IsOver)
+                _isHeartbeatInFlight = false;
+                if (failure is not null && !failure.Error.IsRetriable() && attempt == _attempt && !HasFailed)
                 {
-                    Fail(fault);
+                    Fail(failure);
                 }
 
-                if (response is not null && attempt == _attempt && generation == Generation && _stage is Stage.Member or Stage.Releasing)
+                if (response is not null && attempt == _attempt && generation == Generation && _stage is Stage.Stable or Stage.Revoking)
                 {
-                    Judge(response.ErrorCode);
+                    HandleError(response.ErrorCode);
                 }
             });
     }
 
-    private void Judge(ErrorCode error)
+    private void HandleError(ErrorCode error)
     {
         switch (error)
         {
             case ErrorCode.None:
                 break;
-            case ErrorCode.RebalanceInProgress when _stage == Stage.Member:
+            case ErrorCode.RebalanceInProgress when _stage == Stage.Stable:
                 Rejoin();
                 break;
-            case ErrorCode.RebalanceInProgress when _stage == Stage.Releasing:
+            case ErrorCode.RebalanceInProgress when _stage == Stage.Revoking:
                 break;
             case ErrorCode.RebalanceInProgress:
                 Join();
@@ -392,12 +392,12 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
                 MemberId = error == ErrorCode.UnknownMemberId ? "" : MemberId;
                 Generation = -1;
                 _attempt++;
-                _had = [];
+                _lastAssignment = [];
                 LoseAll();
                 Join();
                 break;
             default:
-                FailFor(error, null);
+                FailWithHint(error, null);
                 break;
         }
     }
@@ -405,20 +405,20 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
     /// <summary>
     /// Sends a request of the join sequence. A stale response is dropped, and a retriable failure restarts the join after a backoff.
     /// </summary>
-    private void Ask<TResponse>(IMessage request, long limitMs, Action<TResponse> answered)
+    private void Send<TResponse>(IMessage request, long timeoutMs, Action<TResponse> onResponse)
         where TResponse : class, IMessage<TResponse>
     {
         var attempt = ++_attempt;
-        var isNameless = request is JoinGroupRequest { MemberId: "", GroupInstanceId: null };
-        _nameless += isNameless ? 1 : 0;
-        Host.Ask<TResponse>(request, limitMs, (response, fault) =>
+        var lacksMemberId = request is JoinGroupRequest { MemberId: "", GroupInstanceId: null };
+        _joinsWithoutMemberId += lacksMemberId ? 1 : 0;
+        Host.Send<TResponse>(request, timeoutMs, (response, failure) =>
         {
-            _nameless -= isNameless ? 1 : 0;
-            if (attempt != _attempt || IsOver)
+            _joinsWithoutMemberId -= lacksMemberId ? 1 : 0;
+            if (attempt != _attempt || HasFailed)
             {
-                if (isNameless)
+                if (lacksMemberId)
                 {
-                    LeaveLate((response as JoinGroupResponse)?.MemberId);
+                    LeaveAfterLateJoin((response as JoinGroupResponse)?.MemberId);
                 }
 
                 return;
@@ -426,17 +426,17 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
 
             if (response is not null)
             {
-                answered(response);
+                onResponse(response);
             }
-            else if (fault!.Error.IsRetriable())
+            else if (failure!.Error.IsRetriable())
             {
                 // The coordinator may or may not have received the request. Joining again resolves that.
                 _stage = Stage.Joining;
-                DueMs = Host.NowMs + Settings.RetryMs;
+                DueMs = Host.NowMs + Settings.RetryBackoffMs;
             }
             else
             {
-                Fail(fault);
+                Fail(failure);
             }
         });
     }

@@ -10,23 +10,23 @@ namespace Barnabas.Client.Consuming.Membership;
 /// </summary>
 internal sealed class ConsumerMembership : GroupMembership
 {
-    private const int EpochToJoin = 0, EpochToLeave = -1, EpochToPause = -2;
+    private const int JoinEpoch = 0, LeaveEpoch = -1, StaticLeaveEpoch = -2;
 
     private readonly Dictionary<string, Uuid> _ids = new(StringComparer.Ordinal);
     private IReadOnlyCollection<string> _topics = [];
     private string? _pattern;
     private List<ConsumerGroupHeartbeatResponse.TopicPartitions>? _target;
-    private bool _isIn, _isAsking, _isReconciling;
+    private bool _isJoined, _isHeartbeatInFlight, _isReconciling;
 
     // The fields that the next heartbeat must include.
-    private bool _tellsAll, _tellsTopics, _tellsPartitions;
+    private bool _sendFull, _sendTopics, _sendPartitions;
     private int _intervalMs;
 
     // Increases with each join or leave, so that stale responses and revocations are ignored.
     private int _attempt;
 
-    public ConsumerMembership(MemberSettings settings, IMemberHost host, IPartitionKeeper keeper)
-        : base(settings, host, keeper)
+    public ConsumerMembership(MemberSettings settings, IMemberHost host, IAssignmentListener listener)
+        : base(settings, host, listener)
     {
         MemberId = Guid.NewGuid().ToString();
         _intervalMs = settings.HeartbeatIntervalMs;
@@ -34,14 +34,14 @@ internal sealed class ConsumerMembership : GroupMembership
 
     public override void Subscribe(IReadOnlyCollection<string> topics, string? pattern)
     {
-        (_topics, _pattern, _tellsTopics) = (topics, pattern, true);
-        if (!_isIn)
+        (_topics, _pattern, _sendTopics) = (topics, pattern, true);
+        if (!_isJoined)
         {
             Join();
         }
         else
         {
-            Beat();
+            SendHeartbeat();
         }
     }
 
@@ -49,144 +49,144 @@ internal sealed class ConsumerMembership : GroupMembership
     {
         if (DueMs <= Host.NowMs)
         {
-            Beat();
+            SendHeartbeat();
         }
     }
 
-    public override void StepOut()
+    public override void LeaveOnPollTimeout()
     {
         Leave(() => { });
         LoseAll();
     }
 
-    public override void Return()
+    public override void ResumeAfterPollTimeout()
     {
-        if (!_isIn && !IsOver)
+        if (!_isJoined && !HasFailed)
         {
             Join();
         }
     }
 
-    public override void Leave(Action left)
+    public override void Leave(Action onLeft)
     {
-        var wasIn = _isIn && !IsOver;
-        (_isIn, _isAsking, _isReconciling) = (false, false, false);
+        var wasJoined = _isJoined && !HasFailed;
+        (_isJoined, _isHeartbeatInFlight, _isReconciling) = (false, false, false);
         _attempt++;
         DueMs = long.MaxValue;
-        if (!wasIn)
+        if (!wasJoined)
         {
-            left();
+            onLeft();
             return;
         }
 
-        Host.Ask<ConsumerGroupHeartbeatResponse>(
+        Host.Send<ConsumerGroupHeartbeatResponse>(
             new ConsumerGroupHeartbeatRequest
             {
                 GroupId = Settings.GroupId,
                 MemberId = MemberId,
-                MemberEpoch = Settings.InstanceId is null ? EpochToLeave : EpochToPause,
+                MemberEpoch = Settings.InstanceId is null ? LeaveEpoch : StaticLeaveEpoch,
                 InstanceId = Settings.InstanceId,
             },
-            LeaveLimitMs,
-            (_, _) => left());
+            LeaveTimeoutMs,
+            (_, _) => onLeft());
     }
 
-    public override void Refused(ErrorCode error)
+    public override void OnCommitRejected(ErrorCode error)
     {
-        if (error is ErrorCode.StaleMemberEpoch or ErrorCode.IllegalGeneration && _isIn)
+        if (error is ErrorCode.StaleMemberEpoch or ErrorCode.IllegalGeneration && _isJoined)
         {
-            Beat(); // A new epoch is pending. Transactional commits report this as ILLEGAL_GENERATION.
+            SendHeartbeat(); // A new epoch is pending. Transactional commits report this as ILLEGAL_GENERATION.
         }
-        else if (_isIn)
+        else if (_isJoined)
         {
-            Judge(error, null);
+            HandleError(error, null);
         }
     }
 
     private void Join()
     {
-        _isIn = true;
-        _isAsking = _isReconciling = false;
+        _isJoined = true;
+        _isHeartbeatInFlight = _isReconciling = false;
         _attempt++;
         _target = null;
-        Generation = EpochToJoin;
-        _tellsAll = true;
-        Beat();
+        Generation = JoinEpoch;
+        _sendFull = true;
+        SendHeartbeat();
     }
 
-    private void Beat()
+    private void SendHeartbeat()
     {
-        if (_isAsking)
+        if (_isHeartbeatInFlight)
         {
             return;
         }
 
-        _isAsking = true;
+        _isHeartbeatInFlight = true;
         DueMs = long.MaxValue;
-        var tellsAll = _tellsAll || Generation == EpochToJoin;
+        var sendFull = _sendFull || Generation == JoinEpoch;
         var request = new ConsumerGroupHeartbeatRequest
         {
             GroupId = Settings.GroupId,
             MemberId = MemberId,
             MemberEpoch = Generation,
             InstanceId = Settings.InstanceId,
-            RackId = tellsAll ? Settings.Rack : null,
-            RebalanceTimeoutMs = tellsAll ? Settings.RebalanceTimeoutMs : -1,
-            ServerAssignor = tellsAll ? Settings.ServerAssignor : null,
+            RackId = sendFull ? Settings.Rack : null,
+            RebalanceTimeoutMs = sendFull ? Settings.RebalanceTimeoutMs : -1,
+            ServerAssignor = sendFull ? Settings.ServerAssignor : null,
         };
-        if (tellsAll || _tellsTopics)
+        if (sendFull || _sendTopics)
         {
             // Null would mean "unchanged".
             request.SubscribedTopicNames = [.. _topics];
             request.SubscribedTopicRegex = _pattern ?? "";
         }
 
-        if (tellsAll || _tellsPartitions)
+        if (sendFull || _sendPartitions)
         {
-            request.TopicPartitions = [.. Held.GroupBy(at => at.Topic).Select(topic => new ConsumerGroupHeartbeatRequest.TopicPartitionsData
+            request.TopicPartitions = [.. OwnedPartitions.GroupBy(owned => owned.Topic).Select(topic => new ConsumerGroupHeartbeatRequest.TopicPartitionsData
             {
                 TopicId = _ids[topic.Key],
-                Partitions = [.. topic.Select(at => at.Partition)],
+                Partitions = [.. topic.Select(owned => owned.Partition)],
             })];
         }
 
-        _tellsAll = _tellsTopics = _tellsPartitions = false;
+        _sendFull = _sendTopics = _sendPartitions = false;
         var attempt = _attempt;
-        Host.Ask<ConsumerGroupHeartbeatResponse>(request, Settings.SessionTimeoutMs, (response, fault) =>
+        Host.Send<ConsumerGroupHeartbeatResponse>(request, Settings.SessionTimeoutMs, (response, failure) =>
         {
-            if (attempt == _attempt && !IsOver)
+            if (attempt == _attempt && !HasFailed)
             {
-                _isAsking = false;
-                Answered(response, fault);
+                _isHeartbeatInFlight = false;
+                OnHeartbeatResponse(response, failure);
             }
         });
     }
 
-    private void Answered(ConsumerGroupHeartbeatResponse? response, CallFault? fault)
+    private void OnHeartbeatResponse(ConsumerGroupHeartbeatResponse? response, CallFailure? failure)
     {
         if (response is null)
         {
-            if (fault!.Error == ErrorCode.UnsupportedVersion)
+            if (failure!.Error == ErrorCode.UnsupportedVersion)
             {
-                FailFor(fault.Error, null);
+                FailWithHint(failure.Error, null);
                 return;
             }
 
-            if (!fault.Error.IsRetriable())
+            if (!failure.Error.IsRetriable())
             {
-                Fail(fault);
+                Fail(failure);
                 return;
             }
 
             // The coordinator may have missed the heartbeat, so the next one must be complete.
-            _tellsAll = true;
-            DueMs = Host.NowMs + Settings.RetryMs;
+            _sendFull = true;
+            DueMs = Host.NowMs + Settings.RetryBackoffMs;
             return;
         }
 
         if (response.ErrorCode != ErrorCode.None)
         {
-            Judge(response.ErrorCode, response.ErrorMessage);
+            HandleError(response.ErrorCode, response.ErrorMessage);
             return;
         }
 
@@ -196,9 +196,9 @@ internal sealed class ConsumerMembership : GroupMembership
         DueMs = Host.NowMs + _intervalMs;
         _target = response.Assignment?.TopicPartitions ?? _target;
         Reconcile();
-        if (_tellsTopics || _tellsPartitions)
+        if (_sendTopics || _sendPartitions)
         {
-            Beat();
+            SendHeartbeat();
         }
     }
 
@@ -215,7 +215,7 @@ internal sealed class ConsumerMembership : GroupMembership
         _isReconciling = true;
         _target = null;
         var attempt = _attempt;
-        Host.Name([.. target.Select(topic => topic.TopicId)], names =>
+        Host.ResolveTopicNames([.. target.Select(topic => topic.TopicId)], names =>
         {
             if (attempt != _attempt)
             {
@@ -234,37 +234,37 @@ internal sealed class ConsumerMembership : GroupMembership
 
             // The broker that served the metadata may lag behind the coordinator.
             var lacksNames = names.Count < target.Count;
-            TopicPartition[] gone = [.. Held.Except(assigned)];
-            if (gone.Length == 0)
+            TopicPartition[] revoked = [.. OwnedPartitions.Except(assigned)];
+            if (revoked.Length == 0)
             {
-                Take(assigned, lacksNames);
+                ApplyAssignment(assigned, lacksNames);
                 return;
             }
 
-            Keeper.Revoke(gone, () =>
+            Listener.Revoke(revoked, () =>
             {
                 if (attempt == _attempt)
                 {
-                    Held.RemoveAll(gone.Contains);
-                    Take(assigned, lacksNames);
+                    OwnedPartitions.RemoveAll(revoked.Contains);
+                    ApplyAssignment(assigned, lacksNames);
                 }
             });
         });
     }
 
-    private void Take(List<TopicPartition> assigned, bool lacksSome)
+    private void ApplyAssignment(List<TopicPartition> assigned, bool lacksNames)
     {
-        Gain([.. assigned.Except(Held)]);
+        AddPartitions([.. assigned.Except(OwnedPartitions)]);
         _isReconciling = false;
-        _tellsPartitions = true;
-        Beat();
+        _sendPartitions = true;
+        SendHeartbeat();
 
         // A full heartbeat makes the coordinator repeat the assignment, so unresolved topics are retried with the next one.
-        _tellsAll |= lacksSome;
+        _sendFull |= lacksNames;
         Reconcile();
     }
 
-    private void Judge(ErrorCode error, string? text)
+    private void HandleError(ErrorCode error, string? text)
     {
         switch (error)
         {
@@ -273,11 +273,11 @@ internal sealed class ConsumerMembership : GroupMembership
                 Join();
                 break;
             case var retriable when retriable.IsRetriable():
-                _tellsAll = true;
-                DueMs = Host.NowMs + Settings.RetryMs;
+                _sendFull = true;
+                DueMs = Host.NowMs + Settings.RetryBackoffMs;
                 break;
             default:
-                FailFor(error, text);
+                FailWithHint(error, text);
                 break;
         }
     }

@@ -13,17 +13,17 @@ internal static class ConsumerProtocol
 
     /// <summary>Encodes a member's topics, its owned partitions and its previous assignment.</summary>
     public static byte[] WriteSubscription(
-        Assignor assignor, IEnumerable<string> topics, IEnumerable<TopicPartition> owned, IReadOnlyList<TopicPartition> had, int generation,
+        Assignor assignor, IEnumerable<string> topics, IEnumerable<TopicPartition> owned, IReadOnlyList<TopicPartition> previous, int generation,
         string? rack) => Write(
         new ConsumerProtocolSubscription
         {
             Topics = [.. topics.Order(StringComparer.Ordinal)],
-            UserData = assignor.WriteUserData(had, generation),
-            OwnedPartitions = [.. owned.GroupBy(at => at.Topic).OrderBy(topic => topic.Key, StringComparer.Ordinal).Select(
+            UserData = assignor.WriteUserData(previous, generation),
+            OwnedPartitions = [.. owned.GroupBy(partition => partition.Topic).OrderBy(topic => topic.Key, StringComparer.Ordinal).Select(
                 topic => new ConsumerProtocolSubscription.TopicPartition
                 {
                     Topic = topic.Key,
-                    Partitions = [.. topic.Select(at => at.Partition).Order()],
+                    Partitions = [.. topic.Select(partition => partition.Partition).Order()],
                 })],
             GenerationId = generation,
             RackId = rack,
@@ -44,10 +44,10 @@ internal static class ConsumerProtocol
     public static byte[] WriteAssignment(IEnumerable<TopicPartition> partitions) => Write(
         new ConsumerProtocolAssignment
         {
-            AssignedPartitions = [.. partitions.GroupBy(at => at.Topic).Select(topic => new ConsumerProtocolAssignment.TopicPartition
+            AssignedPartitions = [.. partitions.GroupBy(partition => partition.Topic).Select(topic => new ConsumerProtocolAssignment.TopicPartition
             {
                 Topic = topic.Key,
-                Partitions = [.. topic.Select(at => at.Partition)],
+                Partitions = [.. topic.Select(partition => partition.Partition)],
             })],
         },
         ConsumerProtocolAssignment.HighestVersion);

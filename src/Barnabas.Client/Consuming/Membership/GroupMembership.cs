@@ -7,19 +7,19 @@ namespace Barnabas.Client.Consuming.Membership;
 /// The state machine of a group member. It has no clock or socket: its host delivers responses and ticks, and sends its requests. Owned by
 /// the client's loop.
 /// </summary>
-internal abstract class GroupMembership(MemberSettings settings, IMemberHost host, IPartitionKeeper keeper)
+internal abstract class GroupMembership(MemberSettings settings, IMemberHost host, IAssignmentListener listener)
 {
     /// <summary>The time limit for notifying the coordinator that this member leaves.</summary>
-    protected const int LeaveLimitMs = 5000;
+    protected const int LeaveTimeoutMs = 5000;
 
     /// <summary>The owned partitions, in the order of their assignment.</summary>
-    protected List<TopicPartition> Held { get; } = [];
+    protected List<TopicPartition> OwnedPartitions { get; } = [];
 
     protected MemberSettings Settings => settings;
 
     protected IMemberHost Host => host;
 
-    protected IPartitionKeeper Keeper => keeper;
+    protected IAssignmentListener Listener => listener;
 
     /// <summary>The member ID, which is empty until one is allocated.</summary>
     public string MemberId { get; protected set; } = "";
@@ -27,7 +27,7 @@ internal abstract class GroupMembership(MemberSettings settings, IMemberHost hos
     /// <summary>The generation or member epoch with which commits are validated, or -1.</summary>
     public int Generation { get; protected set; } = -1;
 
-    public IReadOnlyList<TopicPartition> Owned => Held;
+    public IReadOnlyList<TopicPartition> Owned => OwnedPartitions;
 
     /// <summary>When <see cref="Tick"/> is next due, by the host's clock, or <see cref="long.MaxValue"/> for never.</summary>
     public long DueMs
@@ -41,7 +41,7 @@ internal abstract class GroupMembership(MemberSettings settings, IMemberHost hos
     } = long.MaxValue;
 
     /// <summary>Whether the membership has failed permanently.</summary>
-    public bool IsOver { get; private set; }
+    public bool HasFailed { get; private set; }
 
     /// <summary>Sets the subscription. The first call joins the group.</summary>
     /// <param name="topics">The topic names, or the matches of a client-side pattern.</param>
@@ -51,57 +51,57 @@ internal abstract class GroupMembership(MemberSettings settings, IMemberHost hos
     /// <summary>Sends the heartbeat or retry that is due.</summary>
     public abstract void Tick();
 
-    /// <summary>Leaves the group until <see cref="Return"/>, because <c>max.poll.interval.ms</c> was exceeded.</summary>
-    public abstract void StepOut();
+    /// <summary>Leaves the group until <see cref="ResumeAfterPollTimeout"/>, because <c>max.poll.interval.ms</c> was exceeded.</summary>
+    public abstract void LeaveOnPollTimeout();
 
     /// <summary>Rejoins, because the application is reading again.</summary>
-    public abstract void Return();
+    public abstract void ResumeAfterPollTimeout();
 
     /// <summary>
-    /// Leaves the group after all partitions were revoked. Calls <paramref name="left"/> when the coordinator has responded or cannot be
+    /// Leaves the group after all partitions were revoked. Calls <paramref name="onLeft"/> when the coordinator has responded or cannot be
     /// reached.
     /// </summary>
-    public abstract void Leave(Action left);
+    public abstract void Leave(Action onLeft);
 
     /// <summary>Handles a commit that the coordinator rejected because of this member's generation or identity.</summary>
-    public abstract void Refused(ErrorCode error);
+    public abstract void OnCommitRejected(ErrorCode error);
 
     /// <summary>Handles new topic metadata.</summary>
     /// <param name="partitionCount">Returns 0 for a topic that does not exist, and null for an unknown one.</param>
     /// <returns>Whether this member is waiting for a topic to be created.</returns>
-    public virtual bool TopicsChanged(Func<string, int?> partitionCount) => false;
+    public virtual bool OnTopicsChanged(Func<string, int?> partitionCount) => false;
 
-    protected void Gain(IReadOnlyCollection<TopicPartition> partitions)
+    protected void AddPartitions(IReadOnlyCollection<TopicPartition> partitions)
     {
-        Held.AddRange(partitions);
+        OwnedPartitions.AddRange(partitions);
         if (partitions.Count > 0)
         {
-            Keeper.Assign(partitions);
+            Listener.Assign(partitions);
         }
     }
 
     protected void LoseAll()
     {
-        TopicPartition[] lost = [.. Held];
-        Held.Clear();
+        TopicPartition[] lost = [.. OwnedPartitions];
+        OwnedPartitions.Clear();
         if (lost.Length > 0)
         {
-            Keeper.Lose(lost);
+            Listener.Lose(lost);
         }
     }
 
-    protected void Fail(ErrorCode error, string text) => Fail(new CallFault(error, $"group {settings.GroupId}: {text}"));
+    protected void Fail(ErrorCode error, string text) => Fail(new CallFailure(error, $"group {settings.GroupId}: {text}"));
 
-    protected void Fail(CallFault fault)
+    protected void Fail(CallFailure failure)
     {
-        IsOver = true;
+        HasFailed = true;
         DueMs = long.MaxValue;
         LoseAll();
-        Keeper.Fail(fault);
+        Listener.Fail(failure);
     }
 
     /// <summary>Fails the membership permanently, with a message that explains the error.</summary>
-    protected void FailFor(ErrorCode error, string? text) => Fail(error, error switch
+    protected void FailWithHint(ErrorCode error, string? text) => Fail(error, error switch
     {
         ErrorCode.FencedInstanceId or ErrorCode.UnreleasedInstanceId =>
             $"another member uses group.instance.id {settings.InstanceId}: give each instance a unique ID, and stop the old instance first",

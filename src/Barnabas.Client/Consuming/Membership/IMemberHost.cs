@@ -17,16 +17,16 @@ internal interface IMemberHost
     /// Sends a request to the current coordinator. Group errors arrive in the response; a failure means that retries did not help.
     /// </summary>
     /// <param name="request">The request.</param>
-    /// <param name="limitMs">The time limit for all attempts.</param>
+    /// <param name="timeoutMs">The time limit for all attempts.</param>
     /// <param name="done">Called once with the outcome.</param>
-    void Ask<TResponse>(IMessage request, long limitMs, Action<TResponse?, CallFault?> done)
+    void Send<TResponse>(IMessage request, long timeoutMs, Action<TResponse?, CallFailure?> done)
         where TResponse : class, IMessage<TResponse>;
 
     /// <summary>
     /// Looks up the replica racks of topics for the group leader, and starts watching those topics. Missing topics are omitted.
     /// </summary>
-    void Describe(IReadOnlyCollection<string> topics, Action<IReadOnlyDictionary<string, IReadOnlyList<IReadOnlyCollection<string>>>> then);
+    void DescribeTopics(IReadOnlyCollection<string> topics, Action<IReadOnlyDictionary<string, IReadOnlyList<IReadOnlyCollection<string>>>> callback);
 
     /// <summary>Resolves topic IDs to names. Missing topics are omitted.</summary>
-    void Name(IReadOnlyCollection<Uuid> ids, Action<IReadOnlyDictionary<Uuid, string>> then);
+    void ResolveTopicNames(IReadOnlyCollection<Uuid> ids, Action<IReadOnlyDictionary<Uuid, string>> callback);
 }

@@ -28,5 +28,5 @@ internal sealed record MemberSettings
     public string? ServerAssignor { get; init; }
 
     /// <summary>The backoff before a failed request is retried.</summary>
-    public int RetryMs { get; init; } = 100;
+    public int RetryBackoffMs { get; init; } = 100;
 }

@@ -16,8 +16,8 @@ internal sealed class TopicPattern
     private readonly string _pattern;
     private readonly bool _excludesInternal;
     private readonly Action<string[]> _changed;
-    private readonly Action<CallFault> _fail;
-    private readonly LoopTimer _next;
+    private readonly Action<CallFailure> _fail;
+    private readonly LoopTimer _refreshTimer;
     private string[]? _known;
     private bool _isClosed;
 
@@ -29,35 +29,35 @@ internal sealed class TopicPattern
     /// <param name="fail">Receives an error that a retry cannot fix.</param>
     /// <exception cref="ArgumentException">The pattern is invalid.</exception>
     /// <exception cref="NotSupportedException">The pattern uses lookarounds or backreferences.</exception>
-    public TopicPattern(ClientCore core, string pattern, bool excludesInternal, Action<string[]> changed, Action<CallFault> fail)
+    public TopicPattern(ClientCore core, string pattern, bool excludesInternal, Action<string[]> changed, Action<CallFailure> fail)
     {
         (_core, _pattern, _excludesInternal, _fail) = (core, pattern, excludesInternal, fail);
         _regex = new Regex($@"\A(?:{pattern})\z", RegexOptions.CultureInvariant | RegexOptions.NonBacktracking);
         _changed = changed;
-        _next = new LoopTimer(core.Loop, Ask);
+        _refreshTimer = new LoopTimer(core.Loop, Refresh);
     }
 
     /// <summary>Matches now, and then periodically until <see cref="Close"/>.</summary>
-    public void Ask() => new Ask<MetadataResponse>
+    public void Refresh() => new RetryingRequest<MetadataResponse>
     {
-        Target = Target.Any,
-        Request = _ => new MetadataRequest { Topics = null, AllowAutoTopicCreation = false },
-        Judge = response => response.ErrorCode,
-        Done = (response, fault) =>
+        Target = RequestTarget.Any,
+        CreateRequest = _ => new MetadataRequest { Topics = null, AllowAutoTopicCreation = false },
+        GetError = response => response.ErrorCode,
+        OnCompleted = (response, failure) =>
         {
             if (_isClosed)
             {
                 return;
             }
 
-            if (fault is not null && !fault.Error.IsRetriable())
+            if (failure is not null && !failure.Error.IsRetriable())
             {
-                _fail(fault);
+                _fail(failure);
                 return;
             }
 
-            _next.Set(fault is null ? _core.Settings.MaxMetadataAgeMs : _core.Settings.MaxBackoffMs);
-            if (fault is not null)
+            _refreshTimer.Set(failure is null ? _core.Settings.MaxMetadataAgeMs : _core.Settings.MaxBackoffMs);
+            if (failure is not null)
             {
                 return;
             }
@@ -83,6 +83,6 @@ internal sealed class TopicPattern
     public void Close()
     {
         _isClosed = true;
-        _next.Cancel();
+        _refreshTimer.Cancel();
     }
 }

@@ -16,10 +16,10 @@ internal sealed class CommitQueue(Loop loop)
     public bool IsBusy { get; private set; }
 
     /// <summary>Runs a commit after the earlier ones.</summary>
-    /// <param name="limitMs">How long it may wait for them.</param>
+    /// <param name="timeoutMs">How long it may wait for them.</param>
     /// <param name="start">Starts the commit, which calls its argument once with the outcome.</param>
     /// <param name="done">Receives the outcome.</param>
-    public void Add(long limitMs, Action<Action<CallFault?>> start, Action<CallFault?> done)
+    public void Add(long timeoutMs, Action<Action<CallFailure?>> start, Action<CallFailure?> done)
     {
         if (!IsBusy)
         {
@@ -31,9 +31,9 @@ internal sealed class CommitQueue(Loop loop)
         var expiry = new LoopTimer(loop, () =>
         {
             _waiting.Remove(node);
-            done(new CallFault(ErrorCode.RequestTimedOut, $"OffsetCommit was not sent: an earlier commit did not complete within {limitMs} ms"));
+            done(new CallFailure(ErrorCode.RequestTimedOut, $"OffsetCommit was not sent: an earlier commit did not complete within {timeoutMs} ms"));
         });
-        expiry.Set(limitMs);
+        expiry.Set(timeoutMs);
         node.Value = () =>
         {
             expiry.Cancel();
@@ -41,12 +41,12 @@ internal sealed class CommitQueue(Loop loop)
         };
     }
 
-    private void Run(Action<Action<CallFault?>> start, Action<CallFault?> done)
+    private void Run(Action<Action<CallFailure?>> start, Action<CallFailure?> done)
     {
         IsBusy = true;
-        start(fault =>
+        start(failure =>
         {
-            done(fault);
+            done(failure);
 
             // A posted task keeps the stack flat when many commits end immediately.
             if (_waiting.Count == 0)

@@ -17,93 +17,93 @@ internal sealed class OffsetLookup
     public const long Earliest = -2, Latest = -1;
 
     private readonly ClientCore _core;
-    private readonly HashSet<TopicPartition> _left;
+    private readonly HashSet<TopicPartition> _remaining;
     private readonly Func<TopicPartition, long> _getTime;
     private readonly sbyte _isolation;
     private readonly Action<TopicPartition, FoundOffset> _found;
-    private readonly Action<CallFault?> _done;
-    private readonly LoopTimer _again;
-    private readonly long _endUs;
-    private CallFault? _lastFault, _finalFault;
-    private int _asked, _attempts;
+    private readonly Action<CallFailure?> _done;
+    private readonly LoopTimer _retryTimer;
+    private readonly long _deadlineUs;
+    private CallFailure? _lastFailure, _finalFailure;
+    private int _inFlight, _attempts;
 
     private OffsetLookup(
-        ClientCore core, IEnumerable<TopicPartition> partitions, Func<TopicPartition, long> getTime, bool readsCommitted, long limitMs,
-        Action<TopicPartition, FoundOffset> found, Action<CallFault?> done)
+        ClientCore core, IEnumerable<TopicPartition> partitions, Func<TopicPartition, long> getTime, bool readsCommitted, long timeoutMs,
+        Action<TopicPartition, FoundOffset> found, Action<CallFailure?> done)
     {
-        (_core, _left, _getTime, _found, _done) = (core, [.. partitions], getTime, found, done);
+        (_core, _remaining, _getTime, _found, _done) = (core, [.. partitions], getTime, found, done);
         _isolation = (sbyte)(readsCommitted ? 1 : 0);
-        _endUs = core.Loop.DueIn(limitMs);
-        _again = new LoopTimer(core.Loop, Try);
+        _deadlineUs = core.Loop.DueIn(timeoutMs);
+        _retryTimer = new LoopTimer(core.Loop, StartRound);
     }
 
     /// <summary>Starts a lookup. Call it on the loop.</summary>
     /// <param name="core">The client.</param>
     /// <param name="times">For each partition, Unix milliseconds, <see cref="Earliest"/> or <see cref="Latest"/>.</param>
     /// <param name="readsCommitted">Whether the end is the last stable offset.</param>
-    /// <param name="limitMs">The time limit for all attempts.</param>
+    /// <param name="timeoutMs">The time limit for all attempts.</param>
     /// <param name="done">Called once with the offsets found, and with a failure if some are missing.</param>
     public static void Start(
-        ClientCore core, IReadOnlyDictionary<TopicPartition, long> times, bool readsCommitted, long limitMs,
-        Action<Dictionary<TopicPartition, FoundOffset>, CallFault?> done)
+        ClientCore core, IReadOnlyDictionary<TopicPartition, long> times, bool readsCommitted, long timeoutMs,
+        Action<Dictionary<TopicPartition, FoundOffset>, CallFailure?> done)
     {
         var found = new Dictionary<TopicPartition, FoundOffset>();
-        Start(core, times.Keys, at => times[at], readsCommitted, limitMs, (at, offset) => found[at] = offset, fault => done(found, fault));
+        Start(core, times.Keys, topicPartition => times[topicPartition], readsCommitted, timeoutMs, (topicPartition, offset) => found[topicPartition] = offset, failure => done(found, failure));
     }
 
     /// <summary>
     /// Starts a lookup that reports each offset immediately, so that a partition without a leader does not delay the others.
     /// </summary>
     public static void Start(
-        ClientCore core, IEnumerable<TopicPartition> partitions, Func<TopicPartition, long> getTime, bool readsCommitted, long limitMs,
-        Action<TopicPartition, FoundOffset> found, Action<CallFault?> done) =>
-        new OffsetLookup(core, partitions, getTime, readsCommitted, limitMs, found, done).Try();
+        ClientCore core, IEnumerable<TopicPartition> partitions, Func<TopicPartition, long> getTime, bool readsCommitted, long timeoutMs,
+        Action<TopicPartition, FoundOffset> found, Action<CallFailure?> done) =>
+        new OffsetLookup(core, partitions, getTime, readsCommitted, timeoutMs, found, done).StartRound();
 
-    private void Try()
+    private void StartRound()
     {
-        var leftMs = (_endUs - _core.Loop.NowUs) / 1000;
-        if (_left.Count == 0 || leftMs <= 0 || _finalFault is not null)
+        var remainingMs = (_deadlineUs - _core.Loop.NowUs) / 1000;
+        if (_remaining.Count == 0 || remainingMs <= 0 || _finalFailure is not null)
         {
-            _done(_left.Count == 0 ? null : _finalFault ?? _lastFault
-                ?? new CallFault(ErrorCode.RequestTimedOut, $"timed out waiting for a leader of {string.Join(", ", _left.Take(5))}"));
+            _done(_remaining.Count == 0 ? null : _finalFailure ?? _lastFailure
+                ?? new CallFailure(ErrorCode.RequestTimedOut, $"timed out waiting for a leader of {string.Join(", ", _remaining.Take(5))}"));
             return;
         }
 
         _attempts++;
-        _asked = 1;
+        _inFlight = 1;
         var view = _core.Metadata.View;
-        foreach (var leader in _left.GroupBy(each => LeaderOf(view, each)).ToList())
+        foreach (var leader in _remaining.GroupBy(each => FindLeader(view, each)).ToList())
         {
             if (leader.Key < 0)
             {
-                RequestMetadata([.. leader.Select(at => at.Topic).Distinct()]);
+                RequestMetadata([.. leader.Select(topicPartition => topicPartition.Topic).Distinct()]);
                 continue;
             }
 
-            _asked++;
-            Ask(view, leader.Key, [.. leader.Select(at => KeyValuePair.Create(at, _getTime(at)))], leftMs);
+            _inFlight++;
+            SendListOffsets(view, leader.Key, [.. leader.Select(topicPartition => KeyValuePair.Create(topicPartition, _getTime(topicPartition)))], remainingMs);
         }
 
-        Answered();
+        OnResponse();
     }
 
     private void RequestMetadata(string[] topics)
     {
-        Array.ForEach(topics, topic => _core.Metadata.Use(topic));
-        _core.Metadata.WhenNext(fault =>
+        Array.ForEach(topics, topic => _core.Metadata.AddTopic(topic));
+        _core.Metadata.OnNextRefresh(failure =>
         {
             foreach (var topic in topics)
             {
-                _finalFault ??= FinalErrors.FindInMetadata(_core.Metadata.View, fault, topic);
+                _finalFailure ??= NonRetriableErrors.FindInMetadata(_core.Metadata.View, failure, topic);
             }
         });
         _core.Metadata.Refresh();
     }
 
-    private void Ask(ClusterView view, int node, KeyValuePair<TopicPartition, long>[] partitions, long limitMs) => new Ask<ListOffsetsResponse>
+    private void SendListOffsets(ClusterView view, int node, KeyValuePair<TopicPartition, long>[] partitions, long timeoutMs) => new RetryingRequest<ListOffsetsResponse>
     {
-        Target = new Target.Node(node),
-        Request = _ => new ListOffsetsRequest
+        Target = new RequestTarget.Node(node),
+        CreateRequest = _ => new ListOffsetsRequest
         {
             ReplicaId = -1, IsolationLevel = _isolation,
             Topics = [.. partitions.GroupBy(each => each.Key.Topic).Select(topic => new ListOffsetsRequest.ListOffsetsTopic
@@ -116,63 +116,63 @@ internal sealed class OffsetLookup
                 })],
             })],
         },
-        Done = (response, fault) =>
+        OnCompleted = (response, failure) =>
         {
-            if (fault is not null)
+            if (failure is not null)
             {
-                NoteFault(fault);
+                RecordFailure(failure);
             }
 
             foreach (var topic in response?.Topics ?? [])
             {
                 foreach (var partition in topic.Partitions)
                 {
-                    Take(new TopicPartition(topic.Name, partition.PartitionIndex), partition);
+                    ApplyResult(new TopicPartition(topic.Name, partition.PartitionIndex), partition);
                 }
             }
 
-            Answered();
+            OnResponse();
         },
-    }.Start(_core, Math.Min(limitMs, _core.Settings.RequestTimeoutMs));
+    }.Start(_core, Math.Min(timeoutMs, _core.Settings.RequestTimeoutMs));
 
-    private void Take(TopicPartition at, ListOffsetsResponse.ListOffsetsPartitionResponse partition)
+    private void ApplyResult(TopicPartition topicPartition, ListOffsetsResponse.ListOffsetsPartitionResponse partition)
     {
         if (partition.ErrorCode != ErrorCode.None)
         {
-            NoteFault(FinalErrors.Create("ListOffsets", at.ToString(), partition.ErrorCode));
+            RecordFailure(NonRetriableErrors.Create("ListOffsets", topicPartition.ToString(), partition.ErrorCode));
             _core.Metadata.Refresh();
         }
-        else if (_left.Remove(at))
+        else if (_remaining.Remove(topicPartition))
         {
-            _found(at, new FoundOffset(partition.Offset, partition.LeaderEpoch, partition.Timestamp));
+            _found(topicPartition, new FoundOffset(partition.Offset, partition.LeaderEpoch, partition.Timestamp));
         }
     }
 
-    private void NoteFault(CallFault fault)
+    private void RecordFailure(CallFailure failure)
     {
-        _lastFault = fault;
-        _finalFault ??= fault.Error.IsRetriable() ? null : fault;
+        _lastFailure = failure;
+        _finalFailure ??= failure.Error.IsRetriable() ? null : failure;
     }
 
     /// <summary>After the last response of a round, finishes or schedules another round.</summary>
-    private void Answered()
+    private void OnResponse()
     {
-        if (--_asked > 0)
+        if (--_inFlight > 0)
         {
             return;
         }
 
-        if (_left.Count == 0 || _finalFault is not null)
+        if (_remaining.Count == 0 || _finalFailure is not null)
         {
-            Try();
+            StartRound();
         }
         else
         {
-            _again.Set(_core.RestMs(_attempts));
+            _retryTimer.Set(_core.GetRetryBackoffMs(_attempts));
         }
     }
 
-    private static int LeaderOf(ClusterView view, TopicPartition at) =>
-        view.Topics.TryGetValue(at.Topic, out var topic) && at.Partition < topic.Partitions.Length
-            && view.Brokers.ContainsKey(topic.Partitions[at.Partition].Leader) ? topic.Partitions[at.Partition].Leader : -1;
+    private static int FindLeader(ClusterView view, TopicPartition topicPartition) =>
+        view.Topics.TryGetValue(topicPartition.Topic, out var topic) && topicPartition.Partition < topic.Partitions.Length
+            && view.Brokers.ContainsKey(topic.Partitions[topicPartition.Partition].Leader) ? topic.Partitions[topicPartition.Partition].Leader : -1;
 }

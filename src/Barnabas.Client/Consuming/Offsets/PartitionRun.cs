@@ -6,33 +6,33 @@ namespace Barnabas.Client.Consuming.Offsets;
 internal enum RunState
 {
     /// <summary>Records are delivered.</summary>
-    Wanted,
+    Active,
 
     /// <summary>The partition is paused. Delivered records can still be completed.</summary>
-    Held,
+    Paused,
 
     /// <summary>The partition is being revoked. Records in progress can be completed, but no other record starts.</summary>
-    Leaving,
+    Revoking,
 
     /// <summary>The run is invalid, and its progress is ignored.</summary>
-    Void,
+    Invalid,
 }
 
 /// <summary>
 /// An uninterrupted read of a partition from one start offset. A seek or a new assignment starts another run, which invalidates the fetched
 /// data and progress of this one. The state is owned by the client's loop and the progress by the read loop; any thread may read both.
 /// </summary>
-/// <param name="at">The partition.</param>
+/// <param name="partition">The partition.</param>
 /// <param name="start">The start offset.</param>
 /// <param name="epoch">The leader epoch of the record before <paramref name="start"/>, or -1 if it is unknown.</param>
-internal sealed class PartitionRun(TopicPartition at, long start, int epoch)
+internal sealed class PartitionRun(TopicPartition partition, long start, int epoch)
 {
-    private long _doneTo = start, _deliveredTo = start;
-    private int _doneEpoch = epoch;
+    private long _processedTo = start, _deliveredTo = start;
+    private int _processedEpoch = epoch;
     private volatile RunState _state;
-    private int _atWork;
+    private int _activeWork;
 
-    public TopicPartition At => at;
+    public TopicPartition TopicPartition => partition;
 
     public long Start { get; } = start;
 
@@ -40,11 +40,11 @@ internal sealed class PartitionRun(TopicPartition at, long start, int epoch)
     public RunState State
     {
         get => _state;
-        set => _state = _state == RunState.Void ? RunState.Void : value;
+        set => _state = _state == RunState.Invalid ? RunState.Invalid : value;
     }
 
     /// <summary>Whether the run has been invalidated.</summary>
-    public bool IsVoid => _state == RunState.Void;
+    public bool IsInvalid => _state == RunState.Invalid;
 
     /// <summary>Whether the partition was lost, so that another member may be processing the same records. Owned by the loop.</summary>
     public bool IsLost { get; set; }
@@ -75,14 +75,14 @@ internal sealed class PartitionRun(TopicPartition at, long start, int epoch)
     public bool HasUncommittedRecords => HasInheritedRecords || DeliveredTo > SettledTo;
 
     /// <summary>Whether a handler or an open batch holds a record of this run.</summary>
-    public bool IsAtWork => Interlocked.CompareExchange(ref _atWork, 0, 0) > 0;
+    public bool HasActiveWork => Interlocked.CompareExchange(ref _activeWork, 0, 0) > 0;
 
     /// <summary>Registers work on a record. Returns false if the run is revoked or invalid. Safe on any thread.</summary>
     public bool TryBeginWork()
     {
         // Increment before reading the state. A revocation sets the state before it reads the count, so one side sees the other.
-        Interlocked.Increment(ref _atWork);
-        if (_state < RunState.Leaving)
+        Interlocked.Increment(ref _activeWork);
+        if (_state < RunState.Revoking)
         {
             return true;
         }
@@ -92,21 +92,21 @@ internal sealed class PartitionRun(TopicPartition at, long start, int epoch)
     }
 
     /// <summary>Ends the work on a record. Returns whether a revocation may be waiting for that. Safe on any thread.</summary>
-    public bool EndWork() => Interlocked.Decrement(ref _atWork) == 0 && _state == RunState.Leaving;
+    public bool EndWork() => Interlocked.Decrement(ref _activeWork) == 0 && _state == RunState.Revoking;
 
     /// <summary>The offset before which all records are processed.</summary>
-    public long DoneTo => Volatile.Read(ref _doneTo);
+    public long ProcessedTo => Volatile.Read(ref _processedTo);
 
     /// <summary>
-    /// The leader epoch of the record before <see cref="DoneTo"/>, or a later one. Read it after that offset, because it is written first:
+    /// The leader epoch of the record before <see cref="ProcessedTo"/>, or a later one. Read it after that offset, because it is written first:
     /// an epoch that is too old would look like log truncation.
     /// </summary>
-    public int DoneEpoch => Volatile.Read(ref _doneEpoch);
+    public int ProcessedEpoch => Volatile.Read(ref _processedEpoch);
 
-    /// <summary>Advances <see cref="DoneTo"/>. Only one thread may call it at a time.</summary>
-    public void Done(long nextOffset, int leaderEpoch)
+    /// <summary>Advances <see cref="ProcessedTo"/>. Only one thread may call it at a time.</summary>
+    public void MarkProcessed(long nextOffset, int leaderEpoch)
     {
-        Volatile.Write(ref _doneEpoch, leaderEpoch);
-        Volatile.Write(ref _doneTo, nextOffset);
+        Volatile.Write(ref _processedEpoch, leaderEpoch);
+        Volatile.Write(ref _processedTo, nextOffset);
     }
 }

@@ -9,18 +9,18 @@ internal readonly record struct Position(long Offset, int LeaderEpoch, bool IsCo
 /// <summary>
 /// Finds the start position of a partition: the committed offset, or the result of <c>auto.offset.reset</c>. Owned by the client's loop.
 /// </summary>
-internal sealed class PositionFinder(ClientCore core, ConsumerSettings settings, Commits commits)
+internal sealed class PositionFinder(ClientCore core, ConsumerSettings settings, CommitManager commits)
 {
     private readonly Dictionary<string, (Uuid Id, int Partitions)> _firstSeen = new(StringComparer.Ordinal);
 
     /// <summary>Creates the failure for an invalid position under <c>auto.offset.reset=none</c>.</summary>
-    public static CallFault CreateNoPolicyFault(TopicPartition at, string reason) => new(
-        ErrorCode.OffsetOutOfRange, $"Cannot read {at}: {reason}, and auto.offset.reset=none. Seek to an offset, or set auto.offset.reset");
+    public static CallFailure CreateNoPolicyFailure(TopicPartition partition, string reason) => new(
+        ErrorCode.OffsetOutOfRange, $"Cannot read {partition}: {reason}, and auto.offset.reset=none. Seek to an offset, or set auto.offset.reset");
 
     /// <summary>
     /// Records the initial partition counts. A partition that is added later is read from its beginning, because all its records are new.
     /// </summary>
-    public void Look(ClusterView view)
+    public void OnMetadata(ClusterView view)
     {
         foreach (var topic in view.Topics.Values.Where(topic => topic.Partitions.Length > 0))
         {
@@ -29,7 +29,7 @@ internal sealed class PositionFinder(ClientCore core, ConsumerSettings settings,
     }
 
     /// <summary>Reports the position of each partition as soon as it is known. A failure at the end means that some are missing.</summary>
-    public void Find(IReadOnlyCollection<TopicPartition> partitions, Action<TopicPartition, Position> found, Action<CallFault?> done)
+    public void Find(IReadOnlyCollection<TopicPartition> partitions, Action<TopicPartition, Position> found, Action<CallFailure?> done)
     {
         if (partitions.Count == 0 || commits.Committer is null)
         {
@@ -37,39 +37,39 @@ internal sealed class PositionFinder(ClientCore core, ConsumerSettings settings,
             return;
         }
 
-        commits.Committer.Fetch(partitions, settings.CallTimeoutMs, (committed, fault) =>
+        commits.Committer.Fetch(partitions, settings.CallTimeoutMs, (committed, failure) =>
         {
-            if (fault is not null)
+            if (failure is not null)
             {
-                done(fault);
+                done(failure);
                 return;
             }
 
-            foreach (var (at, offset) in committed)
+            foreach (var (partition, offset) in committed)
             {
-                found(at, new Position(offset.Offset, offset.LeaderEpoch, IsCommitted: true));
+                found(partition, new Position(offset.Offset, offset.LeaderEpoch, IsCommitted: true));
             }
 
-            FindInitial([.. partitions.Where(at => !committed.ContainsKey(at))], found, done);
+            FindInitial([.. partitions.Where(partition => !committed.ContainsKey(partition))], found, done);
         });
     }
 
     /// <summary>
     /// Finds where to continue after the leader rejected an offset. The result is the same offset if the leader has it by now.
     /// </summary>
-    /// <param name="at">The partition.</param>
+    /// <param name="partition">The partition.</param>
     /// <param name="offset">The rejected offset.</param>
-    /// <param name="cutAt">The offset at which the leader's log diverges, or -1 if the leader did not report one.</param>
+    /// <param name="divergingOffset">The offset at which the leader's log diverges, or -1 if the leader did not report one.</param>
     /// <param name="done">Receives the offset or a failure.</param>
-    public void FindAgain(TopicPartition at, long offset, long cutAt, Action<long, CallFault?> done)
+    public void Revalidate(TopicPartition partition, long offset, long divergingOffset, Action<long, CallFailure?> done)
     {
-        if (cutAt >= offset)
+        if (divergingOffset >= offset)
         {
             done(offset, null);
         }
-        else if (cutAt < 0)
+        else if (divergingOffset < 0)
         {
-            Lookup(at, OffsetLookup.Earliest, done, first => Lookup(at, OffsetLookup.Latest, done, end =>
+            Lookup(partition, OffsetLookup.Earliest, done, first => Lookup(partition, OffsetLookup.Latest, done, end =>
             {
                 if (offset >= first && offset <= end)
                 {
@@ -77,113 +77,113 @@ internal sealed class PositionFinder(ClientCore core, ConsumerSettings settings,
                 }
                 else
                 {
-                    ResetOutOfRange(at, $"offset {offset} is out of range (the log has offsets {first} to {end})", done);
+                    ResetOutOfRange(partition, $"offset {offset} is out of range (the log has offsets {first} to {end})", done);
                 }
             }));
         }
         else if (settings.Reset == OffsetReset.None)
         {
-            done(-1, CreateNoPolicyFault(at, $"the log was truncated to offset {cutAt}, before the position {offset}"));
+            done(-1, CreateNoPolicyFailure(partition, $"the log was truncated to offset {divergingOffset}, before the position {offset}"));
         }
         else
         {
-            core.Settings.OnWarning($"{at}: the log was truncated before the position {offset}. Reading continues at offset {cutAt}");
-            done(cutAt, null);
+            core.Settings.OnWarning($"{partition}: the log was truncated before the position {offset}. Reading continues at offset {divergingOffset}");
+            done(divergingOffset, null);
         }
     }
 
     private void FindInitial(
-        IReadOnlyCollection<TopicPartition> partitions, Action<TopicPartition, Position> found, Action<CallFault?> done)
+        IReadOnlyCollection<TopicPartition> partitions, Action<TopicPartition, Position> found, Action<CallFailure?> done)
     {
         if (partitions.Count > 0 && settings.Reset == OffsetReset.None)
         {
-            done(CreateNoPolicyFault(partitions.First(), "it has no committed offset"));
+            done(CreateNoPolicyFailure(partitions.First(), "it has no committed offset"));
             return;
         }
 
         var warns = settings.IsResetDefault && settings.Member is not null;
         Reset(
             partitions,
-            at => IsNew(at) ? OffsetLookup.Earliest : GetPolicyTime(),
-            (at, offset) =>
+            partition => IsNew(partition) ? OffsetLookup.Earliest : GetPolicyTime(),
+            (partition, offset) =>
             {
-                if (warns && offset > 0 && !IsNew(at))
+                if (warns && offset > 0 && !IsNew(partition))
                 {
                     warns = false;
-                    core.Settings.OnWarning($"Group {settings.Member!.GroupId} has no committed offset for {at} and starts at the end, "
+                    core.Settings.OnWarning($"Group {settings.Member!.GroupId} has no committed offset for {partition} and starts at the end, "
                         + $"offset {offset}. To read existing records, set auto.offset.reset=earliest");
                 }
 
-                found(at, new Position(offset, -1, IsCommitted: false));
+                found(partition, new Position(offset, -1, IsCommitted: false));
             },
             done);
     }
 
-    private void ResetOutOfRange(TopicPartition at, string reason, Action<long, CallFault?> done)
+    private void ResetOutOfRange(TopicPartition partition, string reason, Action<long, CallFailure?> done)
     {
         if (settings.Reset == OffsetReset.None)
         {
-            done(-1, CreateNoPolicyFault(at, reason));
+            done(-1, CreateNoPolicyFailure(partition, reason));
             return;
         }
 
         var target = -1L;
-        Reset([at], _ => GetPolicyTime(), (_, offset) => target = offset, fault =>
+        Reset([partition], _ => GetPolicyTime(), (_, offset) => target = offset, failure =>
         {
-            if (fault is null)
+            if (failure is null)
             {
-                core.Settings.OnWarning($"{at}: {reason}. Reading continues at offset {target}, as auto.offset.reset specifies");
+                core.Settings.OnWarning($"{partition}: {reason}. Reading continues at offset {target}, as auto.offset.reset specifies");
             }
 
-            done(target, fault);
+            done(target, failure);
         });
     }
 
     /// <summary>Looks up offsets by time. A partition without a record at or after its time gets its end offset.</summary>
     private void Reset(
         IReadOnlyCollection<TopicPartition> partitions, Func<TopicPartition, long> getTime, Action<TopicPartition, long> found,
-        Action<CallFault?> done)
+        Action<CallFailure?> done)
     {
-        var (running, firstFault) = (0, (CallFault?)null);
-        Start(partitions, getTime, (at, offset) =>
+        var (running, firstFailure) = (0, (CallFailure?)null);
+        Start(partitions, getTime, (partition, offset) =>
         {
             if (offset.Offset >= 0)
             {
-                found(at, offset.Offset);
+                found(partition, offset.Offset);
                 return;
             }
 
-            Start([at], _ => OffsetLookup.Latest, (_, end) =>
+            Start([partition], _ => OffsetLookup.Latest, (_, end) =>
             {
                 if (end.Offset >= 0)
                 {
-                    found(at, end.Offset);
+                    found(partition, end.Offset);
                 }
                 else
                 {
-                    firstFault ??= FinalErrors.Create("ListOffsets", at.ToString(), ErrorCode.OffsetNotAvailable);
+                    firstFailure ??= NonRetriableErrors.Create("ListOffsets", partition.ToString(), ErrorCode.OffsetNotAvailable);
                 }
             });
         });
 
-        void Start(IEnumerable<TopicPartition> some, Func<TopicPartition, long> time, Action<TopicPartition, FoundOffset> each)
+        void Start(IEnumerable<TopicPartition> subset, Func<TopicPartition, long> time, Action<TopicPartition, FoundOffset> onFound)
         {
             running++;
-            OffsetLookup.Start(core, some, time, settings.ReadsCommitted, settings.CallTimeoutMs, each, fault =>
+            OffsetLookup.Start(core, subset, time, settings.ReadsCommitted, settings.CallTimeoutMs, onFound, failure =>
             {
-                firstFault ??= fault;
+                firstFailure ??= failure;
                 if (--running == 0)
                 {
-                    done(firstFault);
+                    done(firstFailure);
                 }
             });
         }
     }
 
     /// <summary>Whether the partition was added, or its topic recreated, while this consumer was running.</summary>
-    private bool IsNew(TopicPartition at) => _firstSeen.TryGetValue(at.Topic, out var first)
-        && (at.Partition >= first.Partitions
-            || (first.Id != Uuid.Zero && core.Metadata.View.Topics.GetValueOrDefault(at.Topic)?.Id != first.Id));
+    private bool IsNew(TopicPartition partition) => _firstSeen.TryGetValue(partition.Topic, out var first)
+        && (partition.Partition >= first.Partitions
+            || (first.Id != Uuid.Zero && core.Metadata.View.Topics.GetValueOrDefault(partition.Topic)?.Id != first.Id));
 
     private long GetPolicyTime() => settings.Reset switch
     {
@@ -192,16 +192,16 @@ internal sealed class PositionFinder(ClientCore core, ConsumerSettings settings,
         _ => Math.Max(0, core.Loop.NowWallMs - settings.ResetDurationMs),
     };
 
-    private void Lookup(TopicPartition at, long time, Action<long, CallFault?> failed, Action<long> found) => OffsetLookup.Start(
-        core, new Dictionary<TopicPartition, long> { [at] = time }, readsCommitted: false, settings.CallTimeoutMs, (offsets, fault) =>
+    private void Lookup(TopicPartition partition, long time, Action<long, CallFailure?> failed, Action<long> found) => OffsetLookup.Start(
+        core, new Dictionary<TopicPartition, long> { [partition] = time }, readsCommitted: false, settings.CallTimeoutMs, (offsets, failure) =>
         {
-            if (fault is null)
+            if (failure is null)
             {
-                found(offsets[at].Offset);
+                found(offsets[partition].Offset);
             }
             else
             {
-                failed(-1, fault);
+                failed(-1, failure);
             }
         });
 }

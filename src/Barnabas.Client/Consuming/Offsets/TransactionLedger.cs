@@ -17,19 +17,19 @@ internal sealed class TransactionLedger
     public bool AwaitsReread { get; set; }
 
     /// <summary>The offsets of a transaction whose outcome is unknown.</summary>
-    public List<DoneOffset>? InDoubt { get; set; }
+    public List<ProcessedOffset>? InDoubt { get; set; }
 
     /// <summary>A partition that was revoked or lost with uncommitted records, or null.</summary>
-    public TopicPartition? Unassigned => _unassigned.Find(run => run.HasUncommittedRecords)?.At;
+    public TopicPartition? Unassigned => _unassigned.Find(run => run.HasUncommittedRecords)?.TopicPartition;
 
     /// <summary>Records a run whose partition was revoked or lost.</summary>
     /// <param name="run">The run.</param>
-    /// <param name="inHand">The run of the read loop, which may deliver one more record concurrently.</param>
-    public void Add(PartitionRun run, PartitionRun? inHand)
+    /// <param name="currentRun">The run of the read loop, which may deliver one more record concurrently.</param>
+    public void Add(PartitionRun run, PartitionRun? currentRun)
     {
         // One uncommitted run for each partition is enough to fail a commit, and bounds the list.
-        _unassigned.RemoveAll(other => !other.HasUncommittedRecords && !ReferenceEquals(other, inHand));
-        if (!_unassigned.Exists(other => other.At == run.At && other.HasUncommittedRecords && !IsInDoubt(other)))
+        _unassigned.RemoveAll(other => !other.HasUncommittedRecords && !ReferenceEquals(other, currentRun));
+        if (!_unassigned.Exists(other => other.TopicPartition == run.TopicPartition && other.HasUncommittedRecords && !IsInDoubt(other)))
         {
             _unassigned.Add(run);
         }

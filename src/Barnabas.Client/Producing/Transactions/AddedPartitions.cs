@@ -7,18 +7,18 @@ namespace Barnabas.Client.Producing.Transactions;
 /// <summary>
 /// Adds partitions to a transaction with AddPartitionsToTxn, for clusters below transaction version 2. Owned by the client's loop.
 /// </summary>
-internal sealed class AddedPartitions(Sender sender, TransactionManager manager)
+internal sealed class AddedPartitions(BatchSender sender, TransactionManager manager)
 {
     private const short LastVersionForClients = 3;
-    private readonly HashSet<PartitionQueue> _added = [], _wanted = [];
-    private readonly List<Action> _whenTold = [];
-    private bool _isAsking;
+    private readonly HashSet<PartitionQueue> _added = [], _pending = [];
+    private readonly List<Action> _onIdle = [];
+    private bool _isInFlight;
 
     /// <summary>Resets the state for a new transaction.</summary>
     public void Clear()
     {
         _added.Clear();
-        _wanted.Clear();
+        _pending.Clear();
     }
 
     /// <summary>Whether the partition has been added. If not, it is added, and its queue is scheduled afterwards.</summary>
@@ -29,10 +29,10 @@ internal sealed class AddedPartitions(Sender sender, TransactionManager manager)
             return true;
         }
 
-        _wanted.Add(queue);
-        if (!_isAsking)
+        _pending.Add(queue);
+        if (!_isInFlight)
         {
-            Tell();
+            SendRequest();
         }
 
         return false;
@@ -41,78 +41,78 @@ internal sealed class AddedPartitions(Sender sender, TransactionManager manager)
     /// <summary>
     /// Calls back when no request is in flight. One that reached the coordinator after EndTxn would begin another transaction.
     /// </summary>
-    public void WhenTold(Action then)
+    public void WhenIdle(Action callback)
     {
-        _wanted.Clear();
-        if (_isAsking)
+        _pending.Clear();
+        if (_isInFlight)
         {
-            _whenTold.Add(then);
+            _onIdle.Add(callback);
         }
         else
         {
-            then();
+            callback();
         }
     }
 
-    private void Tell()
+    private void SendRequest()
     {
-        PartitionQueue[] told = [.. _wanted];
-        _wanted.Clear();
-        _isAsking = true;
+        PartitionQueue[] partitions = [.. _pending];
+        _pending.Clear();
+        _isInFlight = true;
         manager.HasBegun = true;
         var (producerId, epoch) = (sender.Identity.ProducerId, sender.Identity.Epoch);
-        new Ask<AddPartitionsToTxnResponse>
+        new RetryingRequest<AddPartitionsToTxnResponse>
         {
             Target = manager.Coordinator,
-            HighestVersion = LastVersionForClients,
-            Request = _ => new AddPartitionsToTxnRequest
+            MaxVersion = LastVersionForClients,
+            CreateRequest = _ => new AddPartitionsToTxnRequest
             {
                 V3AndBelowTransactionalId = manager.Id, V3AndBelowProducerId = producerId, V3AndBelowProducerEpoch = epoch,
                 V3AndBelowTopics =
                 [
-                    .. told.GroupBy(queue => queue.Topic).Select(topic => new AddPartitionsToTxnRequest.AddPartitionsToTxnTopic
+                    .. partitions.GroupBy(queue => queue.Topic).Select(topic => new AddPartitionsToTxnRequest.AddPartitionsToTxnTopic
                     {
                         Name = topic.Key, Partitions = [.. topic.Select(queue => queue.Index)],
                     }),
                 ],
             },
-            Judge = Worst,
-            Done = (_, fault) => Told(told, fault),
+            GetError = GetMostSevereError,
+            OnCompleted = (_, failure) => OnResponse(partitions, failure),
         }.Start(sender.Core, sender.Settings.MaxBlockMs);
     }
 
-    private static ErrorCode Worst(AddPartitionsToTxnResponse response) =>
+    private static ErrorCode GetMostSevereError(AddPartitionsToTxnResponse response) =>
         (response.ResultsByTopicV3AndBelow ?? []).SelectMany(topic => topic.ResultsByPartition ?? [])
             .Select(partition => partition.PartitionErrorCode)
             .OrderBy(error => error is ErrorCode.None or ErrorCode.OperationNotAttempted ? 2 : error.IsRetriable() ? 1 : 0)
             .FirstOrDefault();
 
-    private void Told(PartitionQueue[] told, CallFault? fault)
+    private void OnResponse(PartitionQueue[] partitions, CallFailure? failure)
     {
-        _isAsking = false;
-        if (fault is null)
+        _isInFlight = false;
+        if (failure is null)
         {
-            _added.UnionWith(told);
-            Array.ForEach(told, sender.Consider);
+            _added.UnionWith(partitions);
+            Array.ForEach(partitions, sender.Schedule);
         }
         else
         {
-            sender.Refuse(told, manager.Explain(fault));
+            sender.FailQueued(partitions, manager.Explain(failure));
         }
 
-        if (_isAsking)
+        if (_isInFlight)
         {
             return;
         }
 
-        if (_wanted.Count > 0)
+        if (_pending.Count > 0)
         {
-            Tell();
+            SendRequest();
             return;
         }
 
-        Action[] whenTold = [.. _whenTold];
-        _whenTold.Clear();
-        Array.ForEach(whenTold, then => then());
+        Action[] callbacks = [.. _onIdle];
+        _onIdle.Clear();
+        Array.ForEach(callbacks, callback => callback());
     }
 }

@@ -12,11 +12,11 @@ namespace Barnabas.Client.Producing.Transactions;
 /// </summary>
 internal sealed class TransactionInput
 {
-    private const int RestMs = 20;
+    private const int RetryDelayMs = 20;
 
     private readonly ConsumerCore _consumer;
-    private List<DoneOffset>? _offsets;
-    private CallFault? _fault;
+    private List<ProcessedOffset>? _offsets;
+    private CallFailure? _failure;
     private bool _isSent;
 
     /// <exception cref="InvalidOperationException">The consumer has no group, commits automatically, or runs handlers.</exception>
@@ -49,29 +49,29 @@ internal sealed class TransactionInput
         }
 
         _consumer.FinishRecord();
-        _fault ??= await ResolveEarlierCommitAsync().ConfigureAwait(false);
+        _failure ??= await ResolveEarlierCommitAsync().ConfigureAwait(false);
         var group = await _consumer.CallAsync(CollectOffsets).ConfigureAwait(false);
-        if (_fault is not null)
+        if (_failure is not null)
         {
-            throw new BarnabasException(_fault with { Text = $"{_fault.Text}. Abort the transaction and continue reading" });
+            throw new BarnabasException(_failure with { Message = $"{_failure.Message}. Abort the transaction and continue reading" });
         }
 
-        var done = _offsets!;
-        if (done.Count > 0)
+        var offsets = _offsets!;
+        if (offsets.Count > 0)
         {
             await manager.SendOffsetsAsync(
-                transaction, group, [.. done.Select(each => new KeyValuePair<TopicPartition, long>(each.Run.At, each.Offset))],
-                (refused, error) => FindNextAsync(done, refused, error)).ConfigureAwait(false);
+                transaction, group, [.. offsets.Select(each => new KeyValuePair<TopicPartition, long>(each.Run.TopicPartition, each.Offset))],
+                (rejected, error) => WaitForNextGenerationAsync(offsets, rejected, error)).ConfigureAwait(false);
 
             // A member that was fenced can rejoin under the same ID, so that the coordinator still accepts these offsets. If it has the
             // partition again, it may have fetched the old offset before they were pending, and would read the records again.
-            var reassigned = await _consumer.CallAsync(() => done
-                .Where(each => each.Run.IsVoid && _consumer.Assigned.ContainsKey(each.Run.At))
-                .Select(each => (TopicPartition?)each.Run.At).FirstOrDefault()).ConfigureAwait(false);
-            if (reassigned is { } at)
+            var reassigned = await _consumer.CallAsync(() => offsets
+                .Where(each => each.Run.IsInvalid && _consumer.Assigned.ContainsKey(each.Run.TopicPartition))
+                .Select(each => (TopicPartition?)each.Run.TopicPartition).FirstOrDefault()).ConfigureAwait(false);
+            if (reassigned is { } partition)
             {
-                _fault = Commits.CreateUnassignedFault(at);
-                throw new BarnabasException(_fault with { Text = $"{_fault.Text}. Abort the transaction and continue reading" });
+                _failure = CommitManager.CreateUnassignedFailure(partition);
+                throw new BarnabasException(_failure with { Message = $"{_failure.Message}. Abort the transaction and continue reading" });
             }
         }
 
@@ -81,21 +81,21 @@ internal sealed class TransactionInput
     /// <summary>Records that the transaction and its offsets are committed.</summary>
     public void Confirm() => _consumer.Loop.PostOrRun(new ActionTask(() =>
     {
-        _offsets?.ForEach(done => _consumer.Commits.Ledger.Confirm(done));
+        _offsets?.ForEach(offsets => _consumer.Commits.Ledger.Confirm(offsets));
         (_consumer.Transactions.InDoubt, _consumer.Transactions.IsOpen) = (null, false);
     }));
 
     /// <summary>Rewinds the consumer to its last commit.</summary>
-    public async Task GoBackAsync()
+    public async Task RewindAsync()
     {
-        var fault = await ResolveEarlierCommitAsync().ConfigureAwait(false);
+        var failure = await ResolveEarlierCommitAsync().ConfigureAwait(false);
         await _consumer.CallAsync(() =>
         {
-            if (fault is not null && _consumer.Transactions.InDoubt is not null)
+            if (failure is not null && _consumer.Transactions.InDoubt is not null)
             {
                 // Neither continuing nor rewinding is safe.
                 _consumer.Fail(
-                    fault with { Text = $"The outcome of an earlier transaction is unknown. Create a new consumer. {fault.Text}" });
+                    failure with { Message = $"The outcome of an earlier transaction is unknown. Create a new consumer. {failure.Message}" });
             }
 
             (_consumer.Transactions.InDoubt, _consumer.Transactions.IsOpen) = (null, false);
@@ -108,27 +108,27 @@ internal sealed class TransactionInput
     private ConsumerGroup CollectOffsets()
     {
         var (ledger, commits) = (_consumer.Transactions, _consumer.Commits);
-        _fault ??= ledger.Unassigned is { } at ? Commits.CreateUnassignedFault(at)
-            : ledger.AwaitsReread ? new CallFault(
+        _failure ??= ledger.Unassigned is { } partition ? CommitManager.CreateUnassignedFailure(partition)
+            : ledger.AwaitsReread ? new CallFailure(
                 ErrorCode.TransactionAbortable, "Cannot commit: the previous transaction was aborted, and its input was not read again")
             : null;
-        if (_fault is null)
+        if (_failure is null)
         {
             // Skip partitions from which nothing was read, since they may move to another member in the meantime.
-            ledger.InDoubt = _offsets = commits.Ledger.Open()
+            ledger.InDoubt = _offsets = commits.Ledger.GetUncommitted()
                 .FindAll(each => (each.Offset != each.Run.Start || each.Run.HasInheritedRecords) && !commits.IsOfDeletedTopic(each.Run));
         }
 
-        return Reader();
+        return GetGroupMetadata();
     }
 
     /// <summary>
     /// Finds the outcome of an earlier transaction whose commit was left in doubt, typically by a producer that has since been replaced.
     /// Returns a failure unless that transaction committed. The coordinator responds only after the transaction has ended.
     /// </summary>
-    private async Task<CallFault?> ResolveEarlierCommitAsync()
+    private async Task<CallFailure?> ResolveEarlierCommitAsync()
     {
-        var resolved = new TaskCompletionSource<CallFault?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var resolved = new TaskCompletionSource<CallFailure?>(TaskCreationOptions.RunContinuationsAsynchronously);
         _consumer.Loop.PostOrRun(new ActionTask(() =>
         {
             if (_consumer.Transactions.InDoubt is not { Count: > 0 } sent || ReferenceEquals(sent, _offsets))
@@ -137,24 +137,24 @@ internal sealed class TransactionInput
                 return;
             }
 
-            _consumer.Commits.Committer!.Fetch([.. sent.Select(each => each.Run.At)], _consumer.Settings.CallTimeoutMs, (found, fault) =>
+            _consumer.Commits.Committer!.Fetch([.. sent.Select(each => each.Run.TopicPartition)], _consumer.Settings.CallTimeoutMs, (found, failure) =>
             {
-                if (fault is null)
+                if (failure is null)
                 {
                     _consumer.Transactions.InDoubt = null;
-                    var committed = sent.FindAll(each => found.TryGetValue(each.Run.At, out var stored) && stored.Offset == each.Offset);
+                    var committed = sent.FindAll(each => found.TryGetValue(each.Run.TopicPartition, out var stored) && stored.Offset == each.Offset);
                     committed.ForEach(each => _consumer.Commits.Ledger.Confirm(each));
-                    fault = committed.Count == sent.Count ? null : new CallFault(
+                    failure = committed.Count == sent.Count ? null : new CallFailure(
                         ErrorCode.TransactionAbortable, "Cannot commit: an earlier transaction of this consumer did not commit");
                 }
 
-                resolved.SetResult(fault);
+                resolved.SetResult(failure);
             });
         }));
         return await resolved.Task.ConfigureAwait(false);
     }
 
-    private ConsumerGroup Reader()
+    private ConsumerGroup GetGroupMetadata()
     {
         var settings = _consumer.Settings.Member!;
         var member = _consumer.Group?.Member;
@@ -165,33 +165,33 @@ internal sealed class TransactionInput
     /// After the offsets were rejected, waits for a new generation in which this member still owns their partitions. Returns null if there
     /// is none.
     /// </summary>
-    private async Task<ConsumerGroup?> FindNextAsync(List<DoneOffset> done, ConsumerGroup refused, ErrorCode error)
+    private async Task<ConsumerGroup?> WaitForNextGenerationAsync(List<ProcessedOffset> offsets, ConsumerGroup rejected, ErrorCode error)
     {
         if (error is not (ErrorCode.IllegalGeneration or ErrorCode.StaleMemberEpoch or ErrorCode.RebalanceInProgress))
         {
             return null;
         }
 
-        for (var endMs = Environment.TickCount64 + _consumer.Settings.CallTimeoutMs; Environment.TickCount64 < endMs;)
+        for (var deadlineMs = Environment.TickCount64 + _consumer.Settings.CallTimeoutMs; Environment.TickCount64 < deadlineMs;)
         {
-            var now = await _consumer.CallAsync(() =>
+            var current = await _consumer.CallAsync(() =>
             {
-                if (_consumer.Group?.Member is { } member && member.Generation == refused.Generation)
+                if (_consumer.Group?.Member is { } member && member.Generation == rejected.Generation)
                 {
-                    member.Refused(error);
+                    member.OnCommitRejected(error);
                 }
 
-                return done.Exists(each => each.Run.IsVoid) ? null : Reader();
+                return offsets.Exists(each => each.Run.IsInvalid) ? null : GetGroupMetadata();
             }).ConfigureAwait(false);
-            if (now is null || now.Generation != refused.Generation)
+            if (current is null || current.Generation != rejected.Generation)
             {
-                return now;
+                return current;
             }
 
-            await Task.Delay(RestMs).ConfigureAwait(false);
+            await Task.Delay(RetryDelayMs).ConfigureAwait(false);
             if (error == ErrorCode.RebalanceInProgress)
             {
-                return now;
+                return current;
             }
         }
 

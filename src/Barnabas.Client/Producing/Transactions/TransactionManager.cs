@@ -11,34 +11,34 @@ internal sealed class TransactionManager
 {
     private const short LastVersionWithoutNewEpoch = 4;
 
-    private readonly Sender _sender;
+    private readonly BatchSender _sender;
     private readonly Action<Action> _flush;
-    private readonly Action<CallFault, bool> _drop;
+    private readonly Action<CallFailure, bool> _drop;
     private readonly AddedPartitions _added;
     private Transaction? _current;
-    private CallFault? _fault;
+    private CallFailure? _failure;
     private TaskCompletionSource? _ending;
-    private volatile Task<CallFault?> _offsets = Task.FromResult<CallFault?>(null);
-    private volatile TransactionState _state;
+    private volatile Task<CallFailure?> _offsets = Task.FromResult<CallFailure?>(null);
+    private volatile ProducerTransactionState _state;
     private bool _mayBeCommitted;
 
     /// <summary>Creates an idle manager.</summary>
     /// <param name="sender">Sends the records.</param>
     /// <param name="flush">Calls back when all sent records have completed.</param>
     /// <param name="drop">Fails the unsent records and, if its flag is set, those in flight.</param>
-    public TransactionManager(Sender sender, Action<Action> flush, Action<CallFault, bool> drop)
+    public TransactionManager(BatchSender sender, Action<Action> flush, Action<CallFailure, bool> drop)
     {
         _sender = sender;
         _flush = flush;
         _drop = drop;
         Id = sender.Settings.TransactionalId!;
-        Coordinator = new Target.Coordinator(CoordinatorKind.Transaction, Id);
+        Coordinator = new RequestTarget.Coordinator(CoordinatorKind.Transaction, Id);
         _added = new AddedPartitions(sender, this);
     }
 
     public string Id { get; }
 
-    public Target.Coordinator Coordinator { get; }
+    public RequestTarget.Coordinator Coordinator { get; }
 
     /// <summary>
     /// Whether the cluster uses <c>transaction.version</c> 2, in which brokers add partitions implicitly and every EndTxn bumps the epoch.
@@ -51,108 +51,108 @@ internal sealed class TransactionManager
     /// <summary>Throws unless records and offsets may be sent. Safe on any thread.</summary>
     /// <exception cref="InvalidOperationException">No transaction is open.</exception>
     /// <exception cref="BarnabasException">The transaction has failed.</exception>
-    public void CheckOpen()
+    public void ThrowIfNotOpen()
     {
-        if (_state == TransactionState.Failed)
+        if (_state == ProducerTransactionState.Failed)
         {
-            throw new BarnabasException(OnlyAbort());
+            throw new BarnabasException(CreateMustAbortFailure());
         }
 
-        if (_state != TransactionState.Open)
+        if (_state != ProducerTransactionState.Open)
         {
             throw new InvalidOperationException($"The producer {Id} has no open transaction: call BeginTransactionAsync first.");
         }
     }
 
     /// <summary>Whether records may be sent to this partition. If not, the partition is first added to the transaction.</summary>
-    public bool Takes(PartitionQueue queue) => IsImplicit || _added.Contains(queue);
+    public bool CanSendTo(PartitionQueue queue) => IsImplicit || _added.Contains(queue);
 
     /// <summary>Marks the transaction as failed, because one of its records or offsets failed.</summary>
-    public void Fail(CallFault fault)
+    public void Fail(CallFailure failure)
     {
-        if (_state is TransactionState.Open or TransactionState.Committing)
+        if (_state is ProducerTransactionState.Open or ProducerTransactionState.Committing)
         {
-            _fault ??= fault;
-            _state = _state == TransactionState.Open ? TransactionState.Failed : _state;
+            _failure ??= failure;
+            _state = _state == ProducerTransactionState.Open ? ProducerTransactionState.Failed : _state;
         }
     }
 
     /// <summary>Begins a transaction once the producer has an ID. Safe on any thread.</summary>
     public async Task<Transaction> BeginAsync(TransactionInput? input)
     {
-        var begun = new TaskCompletionSource<Transaction>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var completion = new TaskCompletionSource<Transaction>(TaskCreationOptions.RunContinuationsAsynchronously);
         _sender.Core.Run(() =>
         {
-            if (_state != TransactionState.None)
+            if (_state != ProducerTransactionState.None)
             {
-                begun.SetException(new InvalidOperationException(_state == TransactionState.InDoubt
+                completion.SetException(new InvalidOperationException(_state == ProducerTransactionState.InDoubt
                     ? $"The last commit of {Id} is in doubt: commit it again, or dispose of the producer."
                     : $"The producer {Id} has an open transaction: commit or abort it first."));
                 return;
             }
 
-            _sender.Identity.WhenKnown(fault =>
+            _sender.Identity.WhenKnown(failure =>
             {
-                if (_state != TransactionState.None)
+                if (_state != ProducerTransactionState.None)
                 {
-                    begun.SetException(
+                    completion.SetException(
                         new InvalidOperationException($"The producer {Id} has an open transaction: commit or abort it first."));
                 }
-                else if (fault is null)
+                else if (failure is null)
                 {
                     Open(input);
-                    begun.SetResult(_current!);
+                    completion.SetResult(_current!);
                 }
                 else
                 {
-                    begun.SetException(new BarnabasException(Explain(fault)));
+                    completion.SetException(new BarnabasException(Explain(failure)));
                 }
             });
         });
-        return await begun.Task.ConfigureAwait(false);
+        return await completion.Task.ConfigureAwait(false);
     }
 
     /// <summary>Whether a commit of this transaction was started and may have succeeded. Safe on any thread.</summary>
-    public bool IsInDoubt(Transaction transaction) => ReferenceEquals(transaction, _current) && _state == TransactionState.InDoubt;
+    public bool IsInDoubt(Transaction transaction) => ReferenceEquals(transaction, _current) && _state == ProducerTransactionState.InDoubt;
 
     /// <summary>Adds offsets to the transaction. Safe on any thread.</summary>
     /// <param name="transaction">The current transaction.</param>
     /// <param name="group">The consumer's group metadata.</param>
     /// <param name="offsets">The offsets.</param>
-    /// <param name="refused">After a rejection, returns newer group metadata for a retry, or null to fail.</param>
+    /// <param name="onRejected">After a rejection, returns newer group metadata for a retry, or null to fail.</param>
     public async Task SendOffsetsAsync(
         Transaction transaction, ConsumerGroup group, KeyValuePair<TopicPartition, long>[] offsets,
-        Func<ConsumerGroup, ErrorCode, Task<ConsumerGroup?>>? refused = null)
+        Func<ConsumerGroup, ErrorCode, Task<ConsumerGroup?>>? onRejected = null)
     {
         await _sender.Core.CallAsync(() =>
         {
-            CheckCurrent(transaction);
-            CheckOpen();
+            ThrowIfNotCurrent(transaction);
+            ThrowIfNotOpen();
             return HasBegun = true;
         }).ConfigureAwait(false);
         var sending = SendAsync();
         _offsets = sending;
-        if (await sending.ConfigureAwait(false) is { } fault)
+        if (await sending.ConfigureAwait(false) is { } failure)
         {
-            _sender.Core.Run(() => Fail(fault));
-            throw new BarnabasException(fault);
+            _sender.Core.Run(() => Fail(failure));
+            throw new BarnabasException(failure);
         }
 
-        async Task<CallFault?> SendAsync()
+        async Task<CallFailure?> SendAsync()
         {
             while (true)
             {
-                if (await OffsetSender.SendAsync(_sender, this, group, offsets).ConfigureAwait(false) is not { } fault)
+                if (await TransactionOffsetSender.SendAsync(_sender, this, group, offsets).ConfigureAwait(false) is not { } failure)
                 {
                     return null;
                 }
 
-                if (refused is null || await refused(group, fault.Error).ConfigureAwait(false) is not { } now)
+                if (onRejected is null || await onRejected(group, failure.Error).ConfigureAwait(false) is not { } updated)
                 {
-                    return fault;
+                    return failure;
                 }
 
-                group = now;
+                group = updated;
             }
         }
     }
@@ -160,24 +160,24 @@ internal sealed class TransactionManager
     /// <summary>Commits, or joins a commit whose caller stopped waiting. Safe on any thread.</summary>
     public async Task CommitAsync(Transaction transaction) => await (await _sender.Core.CallAsync(() =>
     {
-        CheckCurrent(transaction);
-        if (_state != TransactionState.Committing)
+        ThrowIfNotCurrent(transaction);
+        if (_state != ProducerTransactionState.Committing)
         {
-            var isRepeated = _state == TransactionState.InDoubt;
-            if (!isRepeated)
+            var isRetry = _state == ProducerTransactionState.InDoubt;
+            if (!isRetry)
             {
-                CheckOpen();
+                ThrowIfNotOpen();
             }
 
-            _state = TransactionState.Committing;
+            _state = ProducerTransactionState.Committing;
             _ending = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            if (isRepeated)
+            if (isRetry)
             {
-                Tell(isCommit: true);
+                SendEndTxn(isCommit: true);
             }
             else
             {
-                FlushAndThen(() => EndUnless(_fault, TransactionState.Failed, () => Tell(isCommit: true)));
+                FlushAndThen(() => FailOrContinue(_failure, ProducerTransactionState.Failed, () => SendEndTxn(isCommit: true)));
             }
         }
 
@@ -185,7 +185,7 @@ internal sealed class TransactionManager
     }).ConfigureAwait(false)).ConfigureAwait(false);
 
     /// <summary>Aborts, or joins an abort in progress, after any pending offset request. Safe on any thread.</summary>
-    public Task AbortAsync(Transaction transaction) => BehindOffsetsAsync(() => Abort(transaction));
+    public Task AbortAsync(Transaction transaction) => RunAfterOffsetsAsync(() => Abort(transaction));
 
     /// <summary>Aborts an open transaction without throwing. Returns false if there was nothing to abort. Safe on any thread.</summary>
     public async ValueTask<bool> DisposeAsync(Transaction transaction)
@@ -198,13 +198,13 @@ internal sealed class TransactionManager
         try
         {
             // Check again on the loop, because an abort in progress may have completed since.
-            await BehindOffsetsAsync(() => IsAbortable(transaction) ? Abort(transaction) : Task.CompletedTask)
+            await RunAfterOffsetsAsync(() => IsAbortable(transaction) ? Abort(transaction) : Task.CompletedTask)
                 .WaitAsync(TimeSpan.FromMilliseconds(_sender.Settings.DisposeTimeoutMs)).ConfigureAwait(false);
         }
         catch (Exception error) when (error is BarnabasException or TimeoutException)
         {
             _sender.Core.Settings.OnWarning($"{Id}: aborting a transaction failed, so the producer requests a new epoch: {error.Message}");
-            await _sender.Core.CallAsync(() => TryGiveUp(transaction)).ConfigureAwait(false);
+            await _sender.Core.CallAsync(() => TryAbandon(transaction)).ConfigureAwait(false);
         }
 
         return true;
@@ -214,23 +214,23 @@ internal sealed class TransactionManager
     public ValueTask DisposeAsync() => _current is { } current ? current.DisposeAsync() : ValueTask.CompletedTask;
 
     /// <summary>Adds the likely cause to an error that means fencing or a timeout.</summary>
-    public CallFault Explain(CallFault fault) => fault with
+    public CallFailure Explain(CallFailure failure) => failure with
     {
-        Text = fault.Error switch
+        Message = failure.Error switch
         {
             ErrorCode.ProducerFenced or ErrorCode.InvalidProducerEpoch =>
                 $"another producer with the transactional.id {Id} has fenced this one (each running instance needs a unique ID), "
-                + $"or the transaction exceeded transaction.timeout.ms ({fault.Text})",
+                + $"or the transaction exceeded transaction.timeout.ms ({failure.Message})",
             ErrorCode.InvalidTxnState =>
-                $"{fault.Text}: the coordinator aborts a transaction after transaction.timeout.ms ({_sender.Settings.TransactionTimeoutMs})",
-            _ => fault.Text,
+                $"{failure.Message}: the coordinator aborts a transaction after transaction.timeout.ms ({_sender.Settings.TransactionTimeoutMs})",
+            _ => failure.Message,
         },
     };
 
     private bool IsAbortable(Transaction transaction) =>
-        ReferenceEquals(transaction, _current) && _state is TransactionState.Open or TransactionState.Failed or TransactionState.Aborting;
+        ReferenceEquals(transaction, _current) && _state is ProducerTransactionState.Open or ProducerTransactionState.Failed or ProducerTransactionState.Aborting;
 
-    private async Task BehindOffsetsAsync(Func<Task> onLoop)
+    private async Task RunAfterOffsetsAsync(Func<Task> onLoop)
     {
         await _offsets.ConfigureAwait(false);
         await (await _sender.Core.CallAsync(onLoop).ConfigureAwait(false)).ConfigureAwait(false);
@@ -238,18 +238,18 @@ internal sealed class TransactionManager
 
     private Task Abort(Transaction transaction)
     {
-        CheckCurrent(transaction);
-        if (_state is TransactionState.Committing or TransactionState.InDoubt)
+        ThrowIfNotCurrent(transaction);
+        if (_state is ProducerTransactionState.Committing or ProducerTransactionState.InDoubt)
         {
             throw new InvalidOperationException($"The transaction of {Id} may be committed already: it can only be committed again.");
         }
 
-        if (_state != TransactionState.Aborting)
+        if (_state != ProducerTransactionState.Aborting)
         {
-            _state = TransactionState.Aborting;
+            _state = ProducerTransactionState.Aborting;
             _ending = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            _drop(Aborted(), false);
-            FlushAndThen(() => Tell(isCommit: false));
+            _drop(CreateAbortedFailure(), false);
+            FlushAndThen(() => SendEndTxn(isCommit: false));
         }
 
         return _ending!.Task;
@@ -257,15 +257,15 @@ internal sealed class TransactionManager
 
     private void Open(TransactionInput? input)
     {
-        IsImplicit = _sender.Core.Coordinators.Served(Coordinator) is { } served ? served.TransactionVersion >= 2 : IsImplicit;
-        (_fault, HasBegun, _mayBeCommitted) = (null, false, false);
+        IsImplicit = _sender.Core.Coordinators.GetApiVersions(Coordinator) is { } versions ? versions.TransactionVersion >= 2 : IsImplicit;
+        (_failure, HasBegun, _mayBeCommitted) = (null, false, false);
         _added.Clear();
         _current = new Transaction(this, input);
-        _state = TransactionState.Open;
+        _state = ProducerTransactionState.Open;
     }
 
     /// <summary>Sends EndTxn, unless the coordinator does not know of the transaction.</summary>
-    private void Tell(bool isCommit)
+    private void SendEndTxn(bool isCommit)
     {
         if (!HasBegun)
         {
@@ -275,27 +275,27 @@ internal sealed class TransactionManager
 
         var (producerId, epoch) = (_sender.Identity.ProducerId, _sender.Identity.Epoch);
         var ending = _ending;
-        new Ask<EndTxnResponse>
+        new RetryingRequest<EndTxnResponse>
         {
             Target = Coordinator,
-            HighestVersion = IsImplicit ? short.MaxValue : LastVersionWithoutNewEpoch,
-            Request = _ => new EndTxnRequest { TransactionalId = Id, ProducerId = producerId, ProducerEpoch = epoch, Committed = isCommit },
-            Judge = response => response.ErrorCode,
+            MaxVersion = IsImplicit ? short.MaxValue : LastVersionWithoutNewEpoch,
+            CreateRequest = _ => new EndTxnRequest { TransactionalId = Id, ProducerId = producerId, ProducerEpoch = epoch, Committed = isCommit },
+            GetError = response => response.ErrorCode,
             OnAttempt = error => _mayBeCommitted |= isCommit && LeavesOutcomeOpen(error),
-            Done = (response, fault) =>
+            OnCompleted = (response, failure) =>
             {
                 // Ignore the response if the transaction was abandoned in the meantime.
                 if (ReferenceEquals(ending, _ending))
                 {
-                    Told(isCommit, response, fault);
+                    OnEndTxnResponse(isCommit, response, failure);
                 }
             },
-        }.Start(_sender.Core, _sender.Settings.EndMsMax);
+        }.Start(_sender.Core, _sender.Settings.EndTxnTimeoutMs);
     }
 
-    private void Told(bool isCommit, EndTxnResponse? response, CallFault? fault)
+    private void OnEndTxnResponse(bool isCommit, EndTxnResponse? response, CallFailure? failure)
     {
-        if (fault is null)
+        if (failure is null)
         {
             if (IsImplicit)
             {
@@ -303,24 +303,24 @@ internal sealed class TransactionManager
             }
             else if (!isCommit)
             {
-                _sender.Identity.Forget(); // Dropped batches left sequence gaps, so a new epoch is needed.
+                _sender.Identity.Reset(); // Dropped batches left sequence gaps, so a new epoch is needed.
             }
 
             End();
         }
-        else if (isCommit && (fault.Error.IsRetriable() || fault.Error == ErrorCode.UnknownServerError))
+        else if (isCommit && (failure.Error.IsRetriable() || failure.Error == ErrorCode.UnknownServerError))
         {
             _mayBeCommitted = true; // An attempt may still be in flight.
-            EndUnless(fault with { Text = $"the commit of {Id} is in doubt, and may only be repeated: {fault.Text}" },
-                TransactionState.InDoubt, End);
+            FailOrContinue(failure with { Message = $"the commit of {Id} is in doubt, and may only be repeated: {failure.Message}" },
+                ProducerTransactionState.InDoubt, End);
         }
         else if (isCommit && _mayBeCommitted)
         {
             var text = $"the commit of {Id} is in doubt: an earlier attempt may have succeeded, and the coordinator rejects the retry. "
-                + $"Dispose of the producer and its consumer, and resume from the committed offsets: {Explain(fault).Text}";
-            EndUnless(fault with { Text = text }, TransactionState.InDoubt, End);
+                + $"Dispose of the producer and its consumer, and resume from the committed offsets: {Explain(failure).Message}";
+            FailOrContinue(failure with { Message = text }, ProducerTransactionState.InDoubt, End);
         }
-        else if (!isCommit && fault.Error is ErrorCode.InvalidTxnState or ErrorCode.ProducerFenced or ErrorCode.InvalidProducerEpoch
+        else if (!isCommit && failure.Error is ErrorCode.InvalidTxnState or ErrorCode.ProducerFenced or ErrorCode.InvalidProducerEpoch
             or ErrorCode.InvalidProducerIdMapping)
         {
             // The coordinator no longer has the transaction under this epoch. The next transaction reveals whether this producer is fenced.
@@ -329,7 +329,7 @@ internal sealed class TransactionManager
         }
         else
         {
-            EndUnless(_fault = Explain(fault), TransactionState.Failed, End);
+            FailOrContinue(_failure = Explain(failure), ProducerTransactionState.Failed, End);
         }
     }
 
@@ -337,31 +337,31 @@ internal sealed class TransactionManager
     private static bool LeavesOutcomeOpen(ErrorCode error) => error == ErrorCode.UnknownServerError
         || (error.IsRetriable() && error is not (ErrorCode.CoordinatorLoadInProgress or ErrorCode.ConcurrentTransactions));
 
-    private CallFault Aborted() => new(ErrorCode.TransactionAbortable, $"the transaction of {Id} was aborted");
+    private CallFailure CreateAbortedFailure() => new(ErrorCode.TransactionAbortable, $"the transaction of {Id} was aborted");
 
-    private void FlushAndThen(Action then)
+    private void FlushAndThen(Action next)
     {
         var ending = _ending;
-        _flush(() => _added.WhenTold(() =>
+        _flush(() => _added.WhenIdle(() =>
         {
             if (ReferenceEquals(ending, _ending))
             {
-                then();
+                next();
             }
         }));
     }
 
     /// <summary>Abandons the transaction. Requesting a new epoch makes the coordinator abort it.</summary>
-    private bool TryGiveUp(Transaction transaction)
+    private bool TryAbandon(Transaction transaction)
     {
         if (!ReferenceEquals(transaction, _current))
         {
             return false;
         }
 
-        _drop(Aborted(), true);
+        _drop(CreateAbortedFailure(), true);
         RequestNewEpoch();
-        (_current, _ending, _state) = (null, null, TransactionState.None);
+        (_current, _ending, _state) = (null, null, ProducerTransactionState.None);
         return true;
     }
 
@@ -371,31 +371,31 @@ internal sealed class TransactionManager
     /// </summary>
     private void RequestNewEpoch()
     {
-        _sender.Identity.Forget();
+        _sender.Identity.Reset();
         _sender.Identity.WhenKnown(_ => { });
     }
 
     private void End()
     {
-        (_current, _state) = (null, TransactionState.None);
+        (_current, _state) = (null, ProducerTransactionState.None);
         _ending!.SetResult();
     }
 
-    private void EndUnless(CallFault? fault, TransactionState state, Action then)
+    private void FailOrContinue(CallFailure? failure, ProducerTransactionState state, Action next)
     {
-        if (fault is null)
+        if (failure is null)
         {
-            then();
+            next();
             return;
         }
 
         _state = state;
-        _ending!.SetException(new BarnabasException(state == TransactionState.Failed ? OnlyAbort() : fault));
+        _ending!.SetException(new BarnabasException(state == ProducerTransactionState.Failed ? CreateMustAbortFailure() : failure));
     }
 
-    private CallFault OnlyAbort() => _fault! with { Text = $"the transaction of {Id} can only be aborted: {_fault!.Text}" };
+    private CallFailure CreateMustAbortFailure() => _failure! with { Message = $"the transaction of {Id} can only be aborted: {_failure!.Message}" };
 
-    private void CheckCurrent(Transaction transaction)
+    private void ThrowIfNotCurrent(Transaction transaction)
     {
         if (!ReferenceEquals(transaction, _current))
         {

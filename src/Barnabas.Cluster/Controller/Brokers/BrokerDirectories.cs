@@ -10,7 +10,7 @@ public static class BrokerDirectories
 {
     /// <summary>Records the directory assignments. Each partition succeeds or fails independently.</summary>
     public static AssignReplicasToDirsResponse Assign(
-        ControllerMachine machine, AssignReplicasToDirsRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine machine, AssignReplicasToDirsRequest request, Decision<MetadataRecord> decision)
     {
         var response = new AssignReplicasToDirsResponse();
         if (machine.Image.Brokers.Find(request.BrokerId) is not { } broker || broker.Epoch != request.BrokerEpoch)
@@ -40,7 +40,7 @@ public static class BrokerDirectories
     }
 
     private static ErrorCode Assign(
-        ControllerMachine machine, BrokerImage broker, Uuid directory, Uuid topicId, int index, Decision<MetadataRecord> decision)
+        ControllerStateMachine machine, BrokerImage broker, Uuid directory, Uuid topicId, int index, Decision<MetadataRecord> decision)
     {
         var image = machine.Image;
         if (image.Topics.Find(topicId) is not { } topic)
@@ -53,18 +53,18 @@ public static class BrokerDirectories
             return ErrorCode.UnknownTopicOrPartition;
         }
 
-        var place = partition.Replicas.IndexOf(broker.Id);
-        if (place < 0)
+        var replicaIndex = partition.Replicas.IndexOf(broker.Id);
+        if (replicaIndex < 0)
         {
             return ErrorCode.NotLeaderOrFollower;
         }
 
-        if (partition.Directories[place] == directory)
+        if (partition.Directories[replicaIndex] == directory)
         {
             return ErrorCode.None;
         }
 
-        var moved = partition with { Directories = partition.Directories.SetItem(place, directory) };
+        var moved = partition with { Directories = partition.Directories.SetItem(replicaIndex, directory) };
         decision.Add(new MetadataRecord(
             PartitionChangeRecord.RecordType,
             image.Features.MetadataVersion.PartitionRecordVersion,

@@ -18,7 +18,7 @@ public static class BrokerHeartbeats
     /// unfenced only after it has replayed its registration.
     /// </summary>
     public static BrokerHeartbeatResponse Decide(
-        ControllerMachine machine, BrokerHeartbeatRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine machine, BrokerHeartbeatRequest request, Decision<MetadataRecord> decision)
     {
         var image = machine.Image;
         if (image.Brokers.Find(request.BrokerId) is not { } broker || broker.Epoch != request.BrokerEpoch)
@@ -26,9 +26,9 @@ public static class BrokerHeartbeats
             return new BrokerHeartbeatResponse { ErrorCode = ErrorCode.StaleBrokerEpoch };
         }
 
-        machine.Hear(broker, request.CurrentMetadataOffset);
+        machine.OnHeartbeat(broker, request.CurrentMetadataOffset);
         var isCaughtUp = request.CurrentMetadataOffset >= broker.Epoch;
-        var after = Next(machine, broker, request, isCaughtUp) with
+        var after = GetNextState(machine, broker, request, isCaughtUp) with
         {
             Directories = image.Features.MetadataVersion.HasDirectories
                 ? broker.Directories.RemoveAll(request.OfflineLogDirs.Contains) : broker.Directories,
@@ -41,7 +41,7 @@ public static class BrokerHeartbeats
 
         if (after.IsInControlledShutdown && !broker.IsInControlledShutdown)
         {
-            machine.Sessions.Leave(broker.Id, decision.NextOffset + decision.Count - 1);
+            machine.Sessions.SetShutdownOffset(broker.Id, decision.NextOffset + decision.Count - 1);
         }
 
         AddDirectories(image, broker, after.Directories, request.CordonedLogDirs, decision);
@@ -56,14 +56,14 @@ public static class BrokerHeartbeats
     }
 
     /// <summary>Fences all brokers whose session has expired in one decision, so that none of them is elected in between.</summary>
-    public static object FenceSilent(ControllerMachine machine, Decision<MetadataRecord> decision) =>
-        Fence(machine, machine.Sessions.SilentSince(machine.SessionsSinceUs), decision);
+    public static object FenceExpired(ControllerStateMachine machine, Decision<MetadataRecord> decision) =>
+        Fence(machine, machine.Sessions.GetExpired(machine.SessionCutoffUs), decision);
 
     /// <summary>Fences a broker whose process has died, unless it has since registered with a new epoch.</summary>
-    public static object FenceDead(ControllerMachine machine, int brokerId, long epoch, Decision<MetadataRecord> decision) =>
+    public static object FenceDead(ControllerStateMachine machine, int brokerId, long epoch, Decision<MetadataRecord> decision) =>
         machine.Image.Brokers.Find(brokerId)?.Epoch == epoch ? Fence(machine, [brokerId], decision) : decision;
 
-    private static Decision<MetadataRecord> Fence(ControllerMachine machine, List<int> brokers, Decision<MetadataRecord> decision)
+    private static Decision<MetadataRecord> Fence(ControllerStateMachine machine, List<int> brokers, Decision<MetadataRecord> decision)
     {
         var after = machine.Image;
         var isChanged = false;
@@ -90,7 +90,7 @@ public static class BrokerHeartbeats
         return decision;
     }
 
-    private static BrokerImage Next(ControllerMachine machine, BrokerImage broker, BrokerHeartbeatRequest request, bool isCaughtUp)
+    private static BrokerImage GetNextState(ControllerStateMachine machine, BrokerImage broker, BrokerHeartbeatRequest request, bool isCaughtUp)
     {
         if (broker.IsFenced)
         {
@@ -100,7 +100,7 @@ public static class BrokerHeartbeats
         if (broker.IsInControlledShutdown)
         {
             // Controlled shutdown cannot be cancelled. It ends when all active brokers have seen the leadership changes.
-            return broker with { IsFenced = machine.IsKnownToAll(machine.Sessions.LeftAt(broker.Id, machine.Image.EndOffset - 1)) };
+            return broker with { IsFenced = machine.IsReplayedByAllBrokers(machine.Sessions.GetShutdownOffset(broker.Id, machine.Image.EndOffset - 1)) };
         }
 
         return request.WantShutDown && !request.WantFence && HasSuccessors(machine.Image, broker.Id)
@@ -115,16 +115,16 @@ public static class BrokerHeartbeats
 
     private static void AddState(BrokerImage before, BrokerImage after, Decision<MetadataRecord> decision)
     {
-        var isLeaving = after.IsInControlledShutdown && !before.IsInControlledShutdown;
-        if (isLeaving || after.IsFenced != before.IsFenced)
+        var startsShutdown = after.IsInControlledShutdown && !before.IsInControlledShutdown;
+        if (startsShutdown || after.IsFenced != before.IsFenced)
         {
             decision.Add(new MetadataRecord(
-                BrokerRegistrationChangeRecord.RecordType, (short)(isLeaving ? 1 : 0), new BrokerRegistrationChangeRecord
+                BrokerRegistrationChangeRecord.RecordType, (short)(startsShutdown ? 1 : 0), new BrokerRegistrationChangeRecord
                 {
                     BrokerId = after.Id,
                     BrokerEpoch = after.Epoch,
                     Fenced = (sbyte)(after.IsFenced == before.IsFenced ? 0 : after.IsFenced ? 1 : -1),
-                    InControlledShutdown = (sbyte)(isLeaving ? 1 : 0),
+                    InControlledShutdown = (sbyte)(startsShutdown ? 1 : 0),
                 }));
         }
     }

@@ -13,13 +13,13 @@ public static class BrokerRegistrations
     /// unflushed records may be lost. A repeated registration of the same incarnation keeps its epoch and state.
     /// </summary>
     public static BrokerRegistrationResponse Register(
-        ControllerMachine machine, BrokerRegistrationRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine machine, BrokerRegistrationRequest request, Decision<MetadataRecord> decision)
     {
         var image = machine.Image;
-        var refusal = Check(machine, request);
-        if (refusal != ErrorCode.None)
+        var error = Check(machine, request);
+        if (error != ErrorCode.None)
         {
-            return new BrokerRegistrationResponse { ErrorCode = refusal, BrokerEpoch = -1 };
+            return new BrokerRegistrationResponse { ErrorCode = error, BrokerEpoch = -1 };
         }
 
         var before = image.Brokers.Find(request.BrokerId);
@@ -33,14 +33,14 @@ public static class BrokerRegistrations
         // A broker reports its previous epoch only after a clean shutdown.
         var isClean = isKnown || before?.Epoch == request.PreviousBrokerEpoch;
         var after = image with { Brokers = image.Brokers.Set(broker.Id, broker) };
-        new LeaderElection(after, machine.Settings).Run(decision, isClean ? LeaderElection.Nobody : broker.Id);
+        new LeaderElection(after, machine.Settings).Run(decision, isClean ? LeaderElection.NoBroker : broker.Id);
         decision.Add(broker.ToRecord(image.Features.MetadataVersion));
         return new BrokerRegistrationResponse { BrokerEpoch = broker.Epoch };
     }
 
     /// <summary>Removes the registration of a decommissioned broker.</summary>
     public static UnregisterBrokerResponse Unregister(
-        ControllerMachine machine, UnregisterBrokerRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine machine, UnregisterBrokerRequest request, Decision<MetadataRecord> decision)
     {
         if (machine.Image.Brokers.Find(request.BrokerId) is not { } broker)
         {
@@ -60,14 +60,14 @@ public static class BrokerRegistrations
         return new UnregisterBrokerResponse();
     }
 
-    private static ErrorCode Check(ControllerMachine machine, BrokerRegistrationRequest request)
+    private static ErrorCode Check(ControllerStateMachine machine, BrokerRegistrationRequest request)
     {
         if (request.ClusterId != machine.Settings.ClusterId)
         {
             return ErrorCode.InconsistentClusterId;
         }
 
-        if (IsTaken(machine, request))
+        if (IsIdInUse(machine, request))
         {
             return ErrorCode.DuplicateBrokerRegistration;
         }
@@ -78,20 +78,20 @@ public static class BrokerRegistrations
         }
 
         // Kafka accepts a negative ID and an empty listener list. No real broker sends them, and they would mislead clients and brokers.
-        return request.BrokerId < 0 || request.Listeners.Count == 0 || !AreDirectoriesGood(machine.Image, request)
+        return request.BrokerId < 0 || request.Listeners.Count == 0 || !AreDirectoriesValid(machine.Image, request)
             ? ErrorCode.InvalidRegistration : CheckFeatures(machine, request);
     }
 
     // Whether another live process has this broker ID. The broker in the controller's process is always alive and replaces any predecessor.
-    private static bool IsTaken(ControllerMachine machine, BrokerRegistrationRequest request) =>
+    private static bool IsIdInUse(ControllerStateMachine machine, BrokerRegistrationRequest request) =>
         machine.Image.Brokers.Find(request.BrokerId) is { } other && other.IncarnationId != request.IncarnationId
-        && !machine.IsHere(request.BrokerId, request.IncarnationId)
-        && (machine.IsHere(other.Id, other.IncarnationId) || machine.Sessions.IsHeardAfter(machine.SessionsSinceUs, other.Id));
+        && !machine.IsLocalBroker(request.BrokerId, request.IncarnationId)
+        && (machine.IsLocalBroker(other.Id, other.IncarnationId) || machine.Sessions.HasHeartbeatAfter(machine.SessionCutoffUs, other.Id));
 
     // A broker must support every finalized feature level. The local broker was validated at startup and may omit unsupported features.
-    private static ErrorCode CheckFeatures(ControllerMachine machine, BrokerRegistrationRequest request)
+    private static ErrorCode CheckFeatures(ControllerStateMachine machine, BrokerRegistrationRequest request)
     {
-        if (machine.IsHere(request.BrokerId, request.IncarnationId))
+        if (machine.IsLocalBroker(request.BrokerId, request.IncarnationId))
         {
             return ErrorCode.None;
         }
@@ -112,7 +112,7 @@ public static class BrokerRegistrations
     }
 
     // Uses loops instead of LINQ: this runs during startup, where each generic method costs JIT time.
-    private static bool AreDirectoriesGood(MetadataImage image, BrokerRegistrationRequest request)
+    private static bool AreDirectoriesValid(MetadataImage image, BrokerRegistrationRequest request)
     {
         var directories = request.LogDirs;
         for (var i = 0; i < directories.Count; i++)

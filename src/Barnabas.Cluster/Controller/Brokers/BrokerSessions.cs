@@ -6,44 +6,44 @@ namespace Barnabas.Cluster.Controller.Brokers;
 /// </summary>
 public sealed class BrokerSessions
 {
-    private readonly Dictionary<int, (long HeardUs, long MetadataOffset)> _heard = [];
-    private readonly Dictionary<int, long> _leftAt = [];
+    private readonly Dictionary<int, (long HeartbeatUs, long MetadataOffset)> _heartbeats = [];
+    private readonly Dictionary<int, long> _shutdownOffsets = [];
 
     /// <summary>The time of the oldest last heartbeat, or null if there are no sessions.</summary>
-    public long? OldestUs => _heard.Count == 0 ? null : _heard.Values.Min(last => last.HeardUs);
+    public long? OldestHeartbeatUs => _heartbeats.Count == 0 ? null : _heartbeats.Values.Min(last => last.HeartbeatUs);
 
     /// <summary>Whether the broker has sent a heartbeat after <paramref name="timeUs"/>.</summary>
-    public bool IsHeardAfter(long timeUs, int brokerId) => _heard.TryGetValue(brokerId, out var last) && last.HeardUs > timeUs;
+    public bool HasHeartbeatAfter(long timeUs, int brokerId) => _heartbeats.TryGetValue(brokerId, out var last) && last.HeartbeatUs > timeUs;
 
     /// <summary>Returns the brokers whose last heartbeat was at or before <paramref name="timeUs"/>.</summary>
-    public List<int> SilentSince(long timeUs) =>
-        [.. _heard.Where(session => session.Value.HeardUs <= timeUs).Select(session => session.Key).Order()];
+    public List<int> GetExpired(long timeUs) =>
+        [.. _heartbeats.Where(session => session.Value.HeartbeatUs <= timeUs).Select(session => session.Key).Order()];
 
     /// <summary>Whether the broker has reported that it replayed the metadata up to <paramref name="offset"/>.</summary>
-    public bool Knows(int brokerId, long offset) => _heard.TryGetValue(brokerId, out var last) && last.MetadataOffset >= offset;
+    public bool HasReplayed(int brokerId, long offset) => _heartbeats.TryGetValue(brokerId, out var last) && last.MetadataOffset >= offset;
 
-    public void Hear(int brokerId, long nowUs, long metadataOffset) => _heard[brokerId] = (nowUs, metadataOffset);
+    public void OnHeartbeat(int brokerId, long nowUs, long metadataOffset) => _heartbeats[brokerId] = (nowUs, metadataOffset);
 
     /// <summary>Records the metadata offset from which a broker in controlled shutdown leads no partitions.</summary>
-    public void Leave(int brokerId, long offset) => _leftAt[brokerId] = offset;
+    public void SetShutdownOffset(int brokerId, long offset) => _shutdownOffsets[brokerId] = offset;
 
     /// <summary>
     /// Returns the broker's controlled shutdown offset. A controller elected during the shutdown has none, and stores
-    /// <paramref name="otherwise"/>.
+    /// <paramref name="fallback"/>.
     /// </summary>
-    public long LeftAt(int brokerId, long otherwise) => _leftAt.TryAdd(brokerId, otherwise) ? otherwise : _leftAt[brokerId];
+    public long GetShutdownOffset(int brokerId, long fallback) => _shutdownOffsets.TryAdd(brokerId, fallback) ? fallback : _shutdownOffsets[brokerId];
 
     /// <summary>Ends the broker's session.</summary>
     public void End(int brokerId)
     {
-        _heard.Remove(brokerId);
-        _leftAt.Remove(brokerId);
+        _heartbeats.Remove(brokerId);
+        _shutdownOffsets.Remove(brokerId);
     }
 
     /// <summary>Ends all sessions when this controller loses leadership.</summary>
     public void Clear()
     {
-        _heard.Clear();
-        _leftAt.Clear();
+        _heartbeats.Clear();
+        _shutdownOffsets.Clear();
     }
 }

@@ -7,23 +7,23 @@ namespace Barnabas.Cluster.Controller.Partitions;
 public static class LeaderBalance
 {
     /// <summary>The maximum number of records per decision, so that other requests are not delayed.</summary>
-    public const int RecordsMax = 1000;
+    public const int MaxRecords = 1000;
 
     /// <summary>Performs as many elections as fit in one decision.</summary>
-    public static object Decide(ControllerMachine machine, Decision<MetadataRecord> decision)
+    public static object Decide(ControllerStateMachine machine, Decision<MetadataRecord> decision)
     {
         var election = new LeaderElection(machine.Image, machine.Settings);
         foreach (var topic in machine.Image.Topics.All)
         {
-            for (var i = 0; i < topic.Partitions.Length && decision.Count < RecordsMax; i++)
+            for (var i = 0; i < topic.Partitions.Length && decision.Count < MaxRecords; i++)
             {
                 if (topic.Partitions[i].Leader == PartitionImage.NoLeader)
                 {
                     election.Run(topic, i, topic.Partitions[i], decision);
                 }
-                else if (topic.Partitions[i].Leader != topic.Partitions[i].Replicas[0] && machine.Settings.BalancesLeaders)
+                else if (topic.Partitions[i].Leader != topic.Partitions[i].Replicas[0] && machine.Settings.AutoLeaderRebalanceEnabled)
                 {
-                    election.Prefer(topic, i, decision);
+                    election.ElectPreferred(topic, i, decision);
                 }
             }
         }

@@ -15,18 +15,18 @@ namespace Barnabas.Cluster.Controller.Partitions;
 /// <param name="settings">The controller settings.</param>
 internal sealed class LeaderElection(MetadataImage image, ControllerSettings settings)
 {
-    public const int Nobody = -1;
+    public const int NoBroker = -1;
 
     private const string UncleanKey = "unclean.leader.election.enable";
 
     /// <summary>Whether eligible leader replicas (ELR) are enabled.</summary>
-    public static bool KeepsEligible(MetadataImage image) =>
-        image.Features.MetadataVersion.HasElr && image.Features.LevelOf(SupportedFeatures.EligibleLeaderReplicas) > 0;
+    public static bool IsElrEnabled(MetadataImage image) =>
+        image.Features.MetadataVersion.HasElr && image.Features.GetLevel(SupportedFeatures.EligibleLeaderReplicas) > 0;
 
     /// <summary>Updates every partition after a broker change.</summary>
     /// <param name="decision">Receives the records.</param>
     /// <param name="uncleanId">A broker that shut down uncleanly and may have lost unflushed records.</param>
-    public void Run(Decision<MetadataRecord> decision, int uncleanId = Nobody)
+    public void Run(Decision<MetadataRecord> decision, int uncleanId = NoBroker)
     {
         foreach (var topic in image.Topics.All)
         {
@@ -38,16 +38,16 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
     }
 
     /// <summary>Updates one partition, whose state may itself have changed.</summary>
-    public void Run(TopicImage topic, int index, PartitionImage partition, Decision<MetadataRecord> decision, int uncleanId = Nobody)
+    public void Run(TopicImage topic, int index, PartitionImage partition, Decision<MetadataRecord> decision, int uncleanId = NoBroker)
     {
-        if (Of(topic.Name, partition, partition, uncleanId, mayLose: null) is { } change)
+        if (ComputeChange(topic.Name, partition, partition, uncleanId, allowUnclean: null) is { } change)
         {
             Add(topic, index, change, decision);
         }
     }
 
     /// <summary>Elects the preferred leader. Returns false if it is unavailable or not in the ISR.</summary>
-    public bool Prefer(TopicImage topic, int index, Decision<MetadataRecord> decision)
+    public bool ElectPreferred(TopicImage topic, int index, Decision<MetadataRecord> decision)
     {
         var partition = topic.Partitions[index];
         if (!partition.Isr.Contains(partition.Replicas[0]) || !CanLead(partition, partition.Replicas[0]))
@@ -60,10 +60,10 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
     }
 
     /// <summary>Performs an unclean election, which may lose acknowledged records. Returns false if no replica is available.</summary>
-    public bool Force(TopicImage topic, int index, Decision<MetadataRecord> decision)
+    public bool ElectUnclean(TopicImage topic, int index, Decision<MetadataRecord> decision)
     {
         var partition = topic.Partitions[index];
-        if (Of(topic.Name, partition, partition, Nobody, mayLose: true) is { Leader: >= 0 } change)
+        if (ComputeChange(topic.Name, partition, partition, NoBroker, allowUnclean: true) is { Leader: >= 0 } change)
         {
             Add(topic, index, change, decision);
             return true;
@@ -77,7 +77,7 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
                 if (partition.Directories[i] == marker && image.IsActive(partition.Replicas[i]))
                 {
                     var usable = partition with { Directories = partition.Directories.SetItem(i, DirectoryIds.Unassigned) };
-                    var election = Of(topic.Name, partition, usable, Nobody, mayLose: true)!;
+                    var election = ComputeChange(topic.Name, partition, usable, NoBroker, allowUnclean: true)!;
                     election.Directories = [.. usable.Directories];
                     Add(topic, index, election, decision);
                     return true;
@@ -89,15 +89,15 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
     }
 
     /// <summary>Changes the replica set. Returns false if the new ISR has no current ISR member and unclean election is disabled.</summary>
-    public bool Assign(TopicImage topic, int index, PartitionImage wanted, Decision<MetadataRecord> decision)
+    public bool Assign(TopicImage topic, int index, PartitionImage desired, Decision<MetadataRecord> decision)
     {
         var before = topic.Partitions[index];
-        if (!wanted.Isr.IsEmpty && !wanted.Isr.Any(before.Isr.Contains) && !MayLose(topic.Name))
+        if (!desired.Isr.IsEmpty && !desired.Isr.Any(before.Isr.Contains) && !AllowsUncleanElection(topic.Name))
         {
             return false;
         }
 
-        if (Of(topic.Name, before, Reassignment.Finish(image, wanted), Nobody, mayLose: null) is { } change)
+        if (ComputeChange(topic.Name, before, Reassignment.CompleteIfReady(image, desired), NoBroker, allowUnclean: null) is { } change)
         {
             Add(topic, index, change, decision);
         }
@@ -109,26 +109,26 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
     /// Applies the ISR and recovery state that a leader proposed, and returns the resulting partition. The change can complete a
     /// reassignment that removes this leader.
     /// </summary>
-    public PartitionImage TakeIsr(
+    public PartitionImage ApplyIsr(
         TopicImage topic, int index, ImmutableArray<int> isr, bool isRecovering, Decision<MetadataRecord> decision)
     {
         var partition = topic.Partitions[index];
-        var wanted = Reassignment.Finish(image, partition with { Isr = isr, IsRecovering = isRecovering });
-        if (Of(topic.Name, partition, wanted, Nobody, mayLose: false) is not { } change)
+        var desired = Reassignment.CompleteIfReady(image, partition with { Isr = isr, IsRecovering = isRecovering });
+        if (ComputeChange(topic.Name, partition, desired, NoBroker, allowUnclean: false) is not { } change)
         {
             return partition;
         }
 
         Add(topic, index, change, decision);
-        return partition.After(change);
+        return partition.Apply(change);
     }
 
     /// <summary>Whether the broker is active and its replica is online.</summary>
     public bool CanLead(PartitionImage partition, int id) =>
-        image.IsActive(id) && image.Brokers.Find(id)!.HasOnline(partition.DirectoryOf(id));
+        image.IsActive(id) && image.Brokers.Find(id)!.IsDirectoryOnline(partition.GetDirectory(id));
 
     /// <summary>Returns the record that changes the partition to the desired state, or null if nothing changes.</summary>
-    private PartitionChangeRecord? Of(string topic, PartitionImage before, PartitionImage partition, int uncleanId, bool? mayLose)
+    private PartitionChangeRecord? ComputeChange(string topic, PartitionImage before, PartitionImage partition, int uncleanId, bool? allowUnclean)
     {
         var isr = partition.Isr.RemoveAll(id => !CanLead(partition, id));
         if (ReferenceEquals(before, partition) && isr.Length == partition.Isr.Length && isr.Contains(partition.Leader)
@@ -138,28 +138,28 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
         }
 
         var isClean = true;
-        var leader = isr.Contains(partition.Leader) ? partition.Leader : FirstOf(partition, isr);
+        var leader = isr.Contains(partition.Leader) ? partition.Leader : FindFirstAvailable(partition, isr);
         if (leader == PartitionImage.NoLeader)
         {
-            leader = FirstOf(partition, partition.EligibleLeaderReplicas);
+            leader = FindFirstAvailable(partition, partition.EligibleLeaderReplicas);
             if (leader == PartitionImage.NoLeader)
             {
                 // No available replica is known to have all committed records. The last leader has the most.
-                leader = partition.Isr.IsEmpty && partition.EligibleLeaderReplicas.IsEmpty ? FirstOf(partition, partition.LastKnownElr) : leader;
-                leader = leader == PartitionImage.NoLeader && (mayLose ?? MayLose(topic)) ? FirstOf(partition, partition.Replicas) : leader;
+                leader = partition.Isr.IsEmpty && partition.EligibleLeaderReplicas.IsEmpty ? FindFirstAvailable(partition, partition.LastKnownElr) : leader;
+                leader = leader == PartitionImage.NoLeader && (allowUnclean ?? AllowsUncleanElection(topic)) ? FindFirstAvailable(partition, partition.Replicas) : leader;
                 isClean = leader == PartitionImage.NoLeader;
             }
 
-            isr = leader != PartitionImage.NoLeader ? [leader] : KeepsEligible(image) ? [] : partition.Isr;
+            isr = leader != PartitionImage.NoLeader ? [leader] : IsElrEnabled(image) ? [] : partition.Isr;
         }
 
         // An elected leader is always in the ISR, and its broker is active with the replica online.
         Check.That(leader == PartitionImage.NoLeader || (isr.Contains(leader) && CanLead(partition, leader)));
-        return Change(before, partition with
+        return CreateChangeRecord(before, partition with
         {
             Leader = leader,
             Isr = isr,
-            EligibleLeaderReplicas = Eligible(topic, before, partition, isr).Remove(uncleanId),
+            EligibleLeaderReplicas = ComputeElr(topic, before, partition, isr).Remove(uncleanId),
             LastKnownElr = leader != PartitionImage.NoLeader ? []
                 : isr.IsEmpty && partition.Leader != PartitionImage.NoLeader ? [partition.Leader]
                 : partition.LastKnownElr,
@@ -174,23 +174,23 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
     }
 
     // Nothing is committed below min.insync.replicas, so a replica that leaves the ISR then has all committed records.
-    private ImmutableArray<int> Eligible(string topic, PartitionImage before, PartitionImage partition, ImmutableArray<int> isr) =>
-        !KeepsEligible(image) ? partition.EligibleLeaderReplicas.RemoveAll(isr.Contains)
-        : isr.Length >= MinInsync(topic) ? []
+    private ImmutableArray<int> ComputeElr(string topic, PartitionImage before, PartitionImage partition, ImmutableArray<int> isr) =>
+        !IsElrEnabled(image) ? partition.EligibleLeaderReplicas.RemoveAll(isr.Contains)
+        : isr.Length >= GetMinIsr(topic) ? []
         : [.. partition.EligibleLeaderReplicas.Union(before.Isr).Union(partition.Isr).Except(isr).Intersect(partition.Replicas).Order()];
 
-    private PartitionChangeRecord? Change(PartitionImage before, PartitionImage after)
+    private PartitionChangeRecord? CreateChangeRecord(PartitionImage before, PartitionImage after)
     {
         var shrinks = before.Isr.Any(id => !after.Isr.Contains(id));
         var isMoved = !after.Replicas.AsSpan().SequenceEqual(before.Replicas.AsSpan());
         var change = new PartitionChangeRecord
         {
-            Replicas = Changed(before.Replicas, after.Replicas),
-            AddingReplicas = Changed(before.AddingReplicas, after.AddingReplicas),
-            RemovingReplicas = Changed(before.RemovingReplicas, after.RemovingReplicas),
-            Isr = Changed(before.Isr, after.Isr),
-            EligibleLeaderReplicas = Changed(before.EligibleLeaderReplicas, after.EligibleLeaderReplicas),
-            LastKnownElr = Changed(before.LastKnownElr, after.LastKnownElr),
+            Replicas = GetIfChanged(before.Replicas, after.Replicas),
+            AddingReplicas = GetIfChanged(before.AddingReplicas, after.AddingReplicas),
+            RemovingReplicas = GetIfChanged(before.RemovingReplicas, after.RemovingReplicas),
+            Isr = GetIfChanged(before.Isr, after.Isr),
+            EligibleLeaderReplicas = GetIfChanged(before.EligibleLeaderReplicas, after.EligibleLeaderReplicas),
+            LastKnownElr = GetIfChanged(before.LastKnownElr, after.LastKnownElr),
         };
         if (isMoved && image.Features.MetadataVersion.HasDirectories)
         {
@@ -214,11 +214,11 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
             && change.LeaderRecoveryState < 0 ? null : change;
     }
 
-    private static List<int>? Changed(ImmutableArray<int> before, ImmutableArray<int> after) =>
+    private static List<int>? GetIfChanged(ImmutableArray<int> before, ImmutableArray<int> after) =>
         after.AsSpan().SequenceEqual(before.AsSpan()) ? null : [.. after];
 
     // Searches in replica order, starting with the preferred leader.
-    private int FirstOf(PartitionImage partition, ImmutableArray<int> candidates)
+    private int FindFirstAvailable(PartitionImage partition, ImmutableArray<int> candidates)
     {
         foreach (var id in partition.Replicas)
         {
@@ -232,12 +232,12 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
     }
 
     // A cluster-wide value always exists while ELR is enabled.
-    private int MinInsync(string topic) =>
-        Setting(topic, ClusterMinInsync.Key) is { } value ? int.Parse(value, CultureInfo.InvariantCulture) : 1;
+    private int GetMinIsr(string topic) =>
+        GetConfig(topic, ClusterMinIsr.Key) is { } value ? int.Parse(value, CultureInfo.InvariantCulture) : 1;
 
-    private bool MayLose(string topic) => Setting(topic, UncleanKey) is { } value
-        ? value.AsSpan().Trim().Equals("true", StringComparison.OrdinalIgnoreCase) : settings.ElectsUnclean;
+    private bool AllowsUncleanElection(string topic) => GetConfig(topic, UncleanKey) is { } value
+        ? value.AsSpan().Trim().Equals("true", StringComparison.OrdinalIgnoreCase) : settings.UncleanLeaderElectionEnabled;
 
-    private string? Setting(string topic, string key) =>
+    private string? GetConfig(string topic, string key) =>
         image.Configs.Find(new ConfigResource(ConfigKind.Topic, topic), key) ?? image.Configs.Find(ConfigResource.ClusterDefault, key);
 }

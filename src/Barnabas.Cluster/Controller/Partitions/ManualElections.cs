@@ -14,18 +14,18 @@ public static class ManualElections
     private const sbyte Preferred = 0, Unclean = 1;
 
     /// <summary>Performs a preferred or unclean election for the named partitions, or for all partitions.</summary>
-    public static ElectLeadersResponse Decide(ControllerMachine machine, ElectLeadersRequest request, Decision<MetadataRecord> decision)
+    public static ElectLeadersResponse Decide(ControllerStateMachine machine, ElectLeadersRequest request, Decision<MetadataRecord> decision)
     {
         if (request.ElectionType is not (Preferred or Unclean))
         {
-            return Refused(request, ErrorCode.InvalidRequest, $"Unknown election type {request.ElectionType}");
+            return CreateErrorResponse(request, ErrorCode.InvalidRequest, $"Unknown election type {request.ElectionType}");
         }
 
         var (topics, election) = (machine.Image.Topics, new LeaderElection(machine.Image, machine.Settings));
         return new ElectLeadersResponse
         {
-            ReplicaElectionResults = request.TopicPartitions is { } asked
-                ? asked.ConvertAll(topic => new TopicResult
+            ReplicaElectionResults = request.TopicPartitions is { } requested
+                ? requested.ConvertAll(topic => new TopicResult
                 {
                     Topic = topic.Topic,
                     PartitionResult = topic.Partitions.ConvertAll(partition => Elect(topics.Find(topic.Topic), topic.Topic, partition)),
@@ -42,15 +42,15 @@ public static class ManualElections
 
         PartitionResult Elect(TopicImage? topic, string name, int partition)
         {
-            var refusal = topic is null ? new Refusal(ErrorCode.UnknownTopicOrPartition, $"No such topic as {name}")
-                : topic.Find(partition) is null ? new Refusal(ErrorCode.UnknownTopicOrPartition, $"No such partition as {name}-{partition}")
+            var error = topic is null ? new ApiError(ErrorCode.UnknownTopicOrPartition, $"No such topic as {name}")
+                : topic.Find(partition) is null ? new ApiError(ErrorCode.UnknownTopicOrPartition, $"No such partition as {name}-{partition}")
                 : ManualElections.Elect(election, topic, partition, request.ElectionType, decision);
-            return new PartitionResult { PartitionId = partition, ErrorCode = refusal.Error, ErrorMessage = refusal.Message };
+            return new PartitionResult { PartitionId = partition, ErrorCode = error.Error, ErrorMessage = error.Message };
         }
     }
 
     /// <summary>Creates the response for a request that fails as a whole.</summary>
-    public static ElectLeadersResponse Refused(ElectLeadersRequest request, ErrorCode error, string? message) => new()
+    public static ElectLeadersResponse CreateErrorResponse(ElectLeadersRequest request, ErrorCode error, string? message) => new()
     {
         ErrorCode = error,
         ReplicaElectionResults = request.TopicPartitions?.ConvertAll(topic => new TopicResult
@@ -61,15 +61,15 @@ public static class ManualElections
         }) ?? [],
     };
 
-    private static Refusal Elect(LeaderElection election, TopicImage topic, int index, sbyte type, Decision<MetadataRecord> decision)
+    private static ApiError Elect(LeaderElection election, TopicImage topic, int index, sbyte type, Decision<MetadataRecord> decision)
     {
         var partition = topic.Partitions[index];
         var hasLeader = type == Preferred ? partition.Leader == partition.Replicas[0] : partition.Leader != PartitionImage.NoLeader;
-        return hasLeader ? new Refusal(ErrorCode.ElectionNotNeeded, "Leader election not needed for topic partition.")
+        return hasLeader ? new ApiError(ErrorCode.ElectionNotNeeded, "Leader election not needed for topic partition.")
             : type == Preferred
-                ? election.Prefer(topic, index, decision) ? Refusal.None
-                    : new Refusal(ErrorCode.PreferredLeaderNotAvailable, "The preferred leader was not available.")
-            : election.Force(topic, index, decision) ? Refusal.None
-                : new Refusal(ErrorCode.EligibleLeadersNotAvailable, "Eligible topic partition leaders are not available.");
+                ? election.ElectPreferred(topic, index, decision) ? ApiError.None
+                    : new ApiError(ErrorCode.PreferredLeaderNotAvailable, "The preferred leader was not available.")
+            : election.ElectUnclean(topic, index, decision) ? ApiError.None
+                : new ApiError(ErrorCode.EligibleLeadersNotAvailable, "Eligible topic partition leaders are not available.");
     }
 }

@@ -12,7 +12,7 @@ public static class PartitionReassignments
 {
     /// <summary>Starts reassignments. A null replica list cancels the partition's reassignment.</summary>
     public static AlterPartitionReassignmentsResponse Decide(
-        ControllerMachine machine, AlterPartitionReassignmentsRequest request, Decision<MetadataRecord> decision) => new()
+        ControllerStateMachine machine, AlterPartitionReassignmentsRequest request, Decision<MetadataRecord> decision) => new()
         {
             AllowReplicationFactorChange = request.AllowReplicationFactorChange,
 
@@ -23,35 +23,35 @@ public static class PartitionReassignments
                 Name = topic.Name,
                 Partitions = topic.Partitions.ConvertAll(partition =>
                 {
-                    var refusal = Alter(machine, topic.Name, partition, request.AllowReplicationFactorChange, decision);
+                    var error = Alter(machine, topic.Name, partition, request.AllowReplicationFactorChange, decision);
                     return new AlterPartitionReassignmentsResponse.ReassignablePartitionResponse
                     {
-                        PartitionIndex = partition.PartitionIndex, ErrorCode = refusal.Error, ErrorMessage = refusal.Message,
+                        PartitionIndex = partition.PartitionIndex, ErrorCode = error.Error, ErrorMessage = error.Message,
                     };
                 }),
             }),
         };
 
     /// <summary>Lists the ongoing reassignments of the named partitions, or of all partitions.</summary>
-    public static ListPartitionReassignmentsResponse List(ControllerMachine machine, ListPartitionReassignmentsRequest request)
+    public static ListPartitionReassignmentsResponse List(ControllerStateMachine machine, ListPartitionReassignmentsRequest request)
     {
         var topics = machine.Image.Topics;
-        var asked = request.Topics?.Select(topic => (Topic: topics.Find(topic.Name), Indexes: topic.PartitionIndexes.AsEnumerable()))
+        var requested = request.Topics?.Select(topic => (Topic: topics.Find(topic.Name), Indexes: topic.PartitionIndexes.AsEnumerable()))
             ?? topics.All.Select(topic => (Topic: (TopicImage?)topic, Indexes: Enumerable.Range(0, topic.Partitions.Length)));
         return new ListPartitionReassignmentsResponse
         {
             ErrorMessage = null,
-            Topics = [.. from topic in asked
-                         let partitions = topic.Indexes.Where(index => topic.Topic?.Find(index) is { } found && Reassignment.IsUnderWay(found)).ToList()
+            Topics = [.. from topic in requested
+                         let partitions = topic.Indexes.Where(index => topic.Topic?.Find(index) is { } found && Reassignment.IsInProgress(found)).ToList()
                          where partitions.Count > 0
                          select new ListPartitionReassignmentsResponse.OngoingTopicReassignment
                          {
-                             Name = topic.Topic!.Name, Partitions = partitions.ConvertAll(index => Ongoing(index, topic.Topic.Partitions[index])),
+                             Name = topic.Topic!.Name, Partitions = partitions.ConvertAll(index => DescribeOngoing(index, topic.Topic.Partitions[index])),
                          }],
         };
     }
 
-    private static ListPartitionReassignmentsResponse.OngoingPartitionReassignment Ongoing(int index, PartitionImage partition) => new()
+    private static ListPartitionReassignmentsResponse.OngoingPartitionReassignment DescribeOngoing(int index, PartitionImage partition) => new()
     {
         PartitionIndex = index,
         Replicas = [.. partition.Replicas],
@@ -59,41 +59,41 @@ public static class PartitionReassignments
         RemovingReplicas = [.. partition.RemovingReplicas],
     };
 
-    private static Refusal Alter(
-        ControllerMachine machine, string name, AlterPartitionReassignmentsRequest.ReassignablePartition asked, bool mayChangeFactor,
+    private static ApiError Alter(
+        ControllerStateMachine machine, string name, AlterPartitionReassignmentsRequest.ReassignablePartition requested, bool mayChangeFactor,
         Decision<MetadataRecord> decision)
     {
         var (image, election) = (machine.Image, new LeaderElection(machine.Image, machine.Settings));
         if (image.Topics.Find(name) is not { } topic)
         {
-            return new Refusal(ErrorCode.UnknownTopicOrPartition, $"Unable to find a topic named {name}.");
+            return new ApiError(ErrorCode.UnknownTopicOrPartition, $"Unable to find a topic named {name}.");
         }
 
-        if (topic.Find(asked.PartitionIndex) is not { } partition)
+        if (topic.Find(requested.PartitionIndex) is not { } partition)
         {
-            return new Refusal(ErrorCode.UnknownTopicOrPartition, $"Unable to find partition {name}:{asked.PartitionIndex}.");
+            return new ApiError(ErrorCode.UnknownTopicOrPartition, $"Unable to find partition {name}:{requested.PartitionIndex}.");
         }
 
-        if (asked.Replicas is not { } replicas)
+        if (requested.Replicas is not { } replicas)
         {
-            return !Reassignment.IsUnderWay(partition) ? new Refusal(ErrorCode.NoReassignmentInProgress, null)
-                : election.Assign(topic, asked.PartitionIndex, Reassignment.Revert(image, partition), decision) ? Refusal.None
-                : new Refusal(ErrorCode.InvalidReplicaAssignment,
-                    $"Unable to revert partition assignment for {name}:{asked.PartitionIndex} because it would require an unclean leader election.");
+            return !Reassignment.IsInProgress(partition) ? new ApiError(ErrorCode.NoReassignmentInProgress, null)
+                : election.Assign(topic, requested.PartitionIndex, Reassignment.Revert(image, partition), decision) ? ApiError.None
+                : new ApiError(ErrorCode.InvalidReplicaAssignment,
+                    $"Unable to revert partition assignment for {name}:{requested.PartitionIndex} because it would require an unclean leader election.");
         }
 
-        var refusal = ReplicaPlacement.Check(image, replicas, null);
+        var error = ReplicaPlacement.Validate(image, replicas, null);
         var factor = partition.Replicas.Length - partition.RemovingReplicas.Length;
-        if (refusal.IsNone && !mayChangeFactor && replicas.Count != factor)
+        if (error.IsNone && !mayChangeFactor && replicas.Count != factor)
         {
-            refusal = new Refusal(ErrorCode.InvalidReplicationFactor, $"The replication factor is changed from {factor} to {replicas.Count}");
+            error = new ApiError(ErrorCode.InvalidReplicationFactor, $"The replication factor is changed from {factor} to {replicas.Count}");
         }
 
-        if (refusal.IsNone)
+        if (error.IsNone)
         {
-            election.Assign(topic, asked.PartitionIndex, Reassignment.Begin(image, partition, replicas), decision);
+            election.Assign(topic, requested.PartitionIndex, Reassignment.Begin(image, partition, replicas), decision);
         }
 
-        return refusal;
+        return error;
     }
 }

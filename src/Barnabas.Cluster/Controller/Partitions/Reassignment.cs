@@ -11,15 +11,15 @@ namespace Barnabas.Cluster.Controller.Partitions;
 internal static class Reassignment
 {
     /// <summary>Whether a reassignment has started and not yet completed.</summary>
-    public static bool IsUnderWay(PartitionImage partition) => !partition.AddingReplicas.IsEmpty || !partition.RemovingReplicas.IsEmpty;
+    public static bool IsInProgress(PartitionImage partition) => !partition.AddingReplicas.IsEmpty || !partition.RemovingReplicas.IsEmpty;
 
     /// <summary>Returns the replicas from before the ongoing reassignment, or the current replicas if there is none.</summary>
-    public static ImmutableArray<int> Original(PartitionImage partition) => partition.Replicas.RemoveAll(partition.AddingReplicas.Contains);
+    public static ImmutableArray<int> GetOriginalReplicas(PartitionImage partition) => partition.Replicas.RemoveAll(partition.AddingReplicas.Contains);
 
     /// <summary>Returns the partition with a reassignment to <paramref name="target"/>, which replaces any ongoing reassignment.</summary>
     public static PartitionImage Begin(MetadataImage image, PartitionImage partition, List<int> target)
     {
-        var original = Original(partition);
+        var original = GetOriginalReplicas(partition);
         var removing = partition.Replicas.RemoveAll(target.Contains).Sort();
         return WithReplicas(image, partition, [.. target, .. removing]) with
         {
@@ -30,7 +30,7 @@ internal static class Reassignment
     /// <summary>Returns the partition with its original replicas. If none of them is in the ISR, the first becomes the ISR.</summary>
     public static PartitionImage Revert(MetadataImage image, PartitionImage partition)
     {
-        var original = Original(partition);
+        var original = GetOriginalReplicas(partition);
         var isr = partition.Isr.RemoveAll(id => !original.Contains(id));
         return WithReplicas(image, partition, original) with { Isr = isr.IsEmpty ? [original[0]] : isr, AddingReplicas = [], RemovingReplicas = [] };
     }
@@ -39,12 +39,12 @@ internal static class Reassignment
     /// Completes the reassignment if possible. All added replicas must be in the ISR; if the replication factor decreases, all remaining
     /// replicas must be.
     /// </summary>
-    public static PartitionImage Finish(MetadataImage image, PartitionImage partition)
+    public static PartitionImage CompleteIfReady(MetadataImage image, PartitionImage partition)
     {
         var (adding, removing) = (partition.AddingReplicas, partition.RemovingReplicas);
         var replicas = partition.Replicas.RemoveAll(removing.Contains);
         var needed = removing.Length > adding.Length ? replicas : adding;
-        return !IsUnderWay(partition) || !needed.All(partition.Isr.Contains) ? partition : WithReplicas(image, partition, replicas) with
+        return !IsInProgress(partition) || !needed.All(partition.Isr.Contains) ? partition : WithReplicas(image, partition, replicas) with
         {
             Isr = partition.Isr.RemoveAll(removing.Contains), AddingReplicas = [], RemovingReplicas = [],
         };
@@ -54,6 +54,6 @@ internal static class Reassignment
     {
         Replicas = replicas,
         Directories = [.. replicas.Select(id =>
-            partition.Replicas.Contains(id) ? partition.DirectoryOf(id) : ReplicaPlacement.DirectoryFor(image.Brokers.Find(id)!))],
+            partition.Replicas.Contains(id) ? partition.GetDirectory(id) : ReplicaPlacement.GetInitialDirectory(image.Brokers.Find(id)!))],
     };
 }

@@ -15,7 +15,7 @@ public static class InternalTopicReplicas
     public const int MaxConcurrentReassignments = 5;
 
     /// <summary>Starts the next reassignments, if there are enough brokers.</summary>
-    public static object Decide(ControllerMachine machine, Decision<MetadataRecord> decision)
+    public static object Decide(ControllerStateMachine machine, Decision<MetadataRecord> decision)
     {
         foreach (var settings in machine.Settings.InternalTopics)
         {
@@ -28,23 +28,23 @@ public static class InternalTopicReplicas
         return decision;
     }
 
-    private static void AddReplicas(ControllerMachine machine, TopicImage topic, InternalTopic settings, Decision<MetadataRecord> decision)
+    private static void AddReplicas(ControllerStateMachine machine, TopicImage topic, InternalTopic settings, Decision<MetadataRecord> decision)
     {
         var image = machine.Image;
-        var brokers = image.Brokers.Values.Where(broker => broker.IsActive && !broker.TakesNoReplicas).ToList();
+        var brokers = image.Brokers.Values.Where(broker => broker.IsActive && !broker.IsFullyCordoned).ToList();
         var factor = settings.GetReplicationFactor(brokers.Count);
         var (election, spread) = (new LeaderElection(image, machine.Settings), new ReplicaSpread(brokers, brokers, 0));
-        var allowed = brokers.Count < factor ? 0 : MaxConcurrentReassignments - topic.Partitions.Count(Reassignment.IsUnderWay);
+        var allowed = brokers.Count < factor ? 0 : MaxConcurrentReassignments - topic.Partitions.Count(Reassignment.IsInProgress);
         var started = 0;
         for (var i = 0; i < topic.Partitions.Length && started < allowed; i++)
         {
             var partition = topic.Partitions[i];
             var count = partition.Replicas.Length;
-            if (count < factor && (count == 1 || settings.ConfiguredReplicationFactor is null) && !Reassignment.IsUnderWay(partition)
+            if (count < factor && (count == 1 || settings.ConfiguredReplicationFactor is null) && !Reassignment.IsInProgress(partition)
                 && brokers.FindIndex(broker => broker.Id == partition.Leader) is >= 0 and var leader)
             {
                 // The rotation spreads the preferred leaders over the brokers.
-                List<int> replicas = [.. partition.Replicas.Union(spread.Around(leader, factor)).Take(factor)];
+                List<int> replicas = [.. partition.Replicas.Union(spread.PlaceWithLeader(leader, factor)).Take(factor)];
                 var first = i % factor;
                 election.Assign(topic, i, Reassignment.Begin(image, partition, [.. replicas[first..], .. replicas[..first]]), decision);
                 started++;
@@ -58,12 +58,12 @@ public static class InternalTopicReplicas
         }
     }
 
-    private static void RaiseMinIsr(ControllerMachine machine, TopicImage topic, int minIsr, Decision<MetadataRecord> decision)
+    private static void RaiseMinIsr(ControllerStateMachine machine, TopicImage topic, int minIsr, Decision<MetadataRecord> decision)
     {
         var resource = new ConfigResource(ConfigKind.Topic, topic.Name);
-        if (machine.Image.Configs.Find(resource, ClusterMinInsync.Key) == "1")
+        if (machine.Image.Configs.Find(resource, ClusterMinIsr.Key) == "1")
         {
-            var change = new ConfigChange(ClusterMinInsync.Key, ConfigChangeKind.Set, minIsr.ToString(CultureInfo.InvariantCulture));
+            var change = new ConfigChange(ClusterMinIsr.Key, ConfigChangeKind.Set, minIsr.ToString(CultureInfo.InvariantCulture));
             ConfigChanges.Add(machine, resource, [change], decision);
         }
     }

@@ -9,7 +9,7 @@ public static class PartitionCreation
 {
     /// <summary>Adds partitions to the requested topics.</summary>
     public static CreatePartitionsResponse Decide(
-        ControllerMachine machine, CreatePartitionsRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine machine, CreatePartitionsRequest request, Decision<MetadataRecord> decision)
     {
         var response = new CreatePartitionsResponse();
         var names = new HashSet<string>(StringComparer.Ordinal);
@@ -24,65 +24,65 @@ public static class PartitionCreation
             }
 
             var before = decision.Count;
-            var refusal = isDuplicate
-                ? new Refusal(ErrorCode.InvalidRequest, "Duplicate topic name.")
+            var error = isDuplicate
+                ? new ApiError(ErrorCode.InvalidRequest, "Duplicate topic name.")
                 : Extend(machine, topic, decision, ref added);
-            if (!refusal.IsNone || request.ValidateOnly)
+            if (!error.IsNone || request.ValidateOnly)
             {
-                decision.TakeBack(before);
+                decision.Truncate(before);
             }
 
             response.Results.Add(new CreatePartitionsResponse.CreatePartitionsTopicResult
             {
-                Name = topic.Name, ErrorCode = refusal.Error, ErrorMessage = refusal.Message,
+                Name = topic.Name, ErrorCode = error.Error, ErrorMessage = error.Message,
             });
         }
 
         return response;
     }
 
-    private static Refusal Extend(
-        ControllerMachine machine,
-        CreatePartitionsRequest.CreatePartitionsTopic asked,
+    private static ApiError Extend(
+        ControllerStateMachine machine,
+        CreatePartitionsRequest.CreatePartitionsTopic requested,
         Decision<MetadataRecord> decision,
         ref int added)
     {
         var image = machine.Image;
-        if (image.Topics.Find(asked.Name) is not { } topic)
+        if (image.Topics.Find(requested.Name) is not { } topic)
         {
-            return new Refusal(ErrorCode.UnknownTopicOrPartition, null);
+            return new ApiError(ErrorCode.UnknownTopicOrPartition, null);
         }
 
-        var (count, additional) = (topic.Partitions.Length, asked.Count - topic.Partitions.Length);
+        var (count, additional) = (topic.Partitions.Length, requested.Count - topic.Partitions.Length);
         if (additional == 0)
         {
-            return new Refusal(ErrorCode.InvalidPartitions, $"Topic already has {count} partition(s).");
+            return new ApiError(ErrorCode.InvalidPartitions, $"Topic already has {count} partition(s).");
         }
 
         if (additional < 0)
         {
-            return new Refusal(ErrorCode.InvalidPartitions,
-                $"The topic {asked.Name} currently has {count} partition(s); {asked.Count} would not be an increase.");
+            return new ApiError(ErrorCode.InvalidPartitions,
+                $"The topic {requested.Name} currently has {count} partition(s); {requested.Count} would not be an increase.");
         }
 
         // Kafka has no limit here and can run out of memory. Apply the per-request limit of CreateTopics.
-        if ((added += additional) > TopicCreation.PartitionsPerRequestMax)
+        if ((added += additional) > TopicCreation.MaxPartitionsPerRequest)
         {
-            return new Refusal(ErrorCode.PolicyViolation, "Excessively large number of partitions per request.");
+            return new ApiError(ErrorCode.PolicyViolation, "Excessively large number of partitions per request.");
         }
 
-        if (machine.Settings.JudgeRoom(added) is { IsNone: false } noRoom)
+        if (machine.Settings.ValidateCapacity(added) is { IsNone: false } capacityError)
         {
             added -= additional;
-            return noRoom;
+            return capacityError;
         }
 
         var placed = new List<List<int>>();
-        var refusal = asked.Assignments is { } given
-            ? PlaceByHand(image, topic, given, additional, placed)
+        var error = requested.Assignments is { } assignments
+            ? PlaceManually(image, topic, assignments, additional, placed)
             : ReplicaPlacement.Place(image, machine.Settings.Random, additional, topic.Partitions[0].Replicas.Length, placed);
-        refusal = refusal.IsNone ? machine.PartitionQuota.Take(additional) : refusal;
-        for (var i = 0; refusal.IsNone && i < placed.Count; i++)
+        error = error.IsNone ? machine.PartitionQuota.Acquire(additional) : error;
+        for (var i = 0; error.IsNone && i < placed.Count; i++)
         {
             if (ReplicaPlacement.NewPartition(image, topic.Id, count + i, placed[i]) is { } record)
             {
@@ -90,36 +90,36 @@ public static class PartitionCreation
                 continue;
             }
 
-            refusal = ReplicaPlacement.NoneMayLead(count + i);
+            error = ReplicaPlacement.NoActiveReplica(count + i);
         }
 
-        return refusal;
+        return error;
     }
 
-    private static Refusal PlaceByHand(
+    private static ApiError PlaceManually(
         MetadataImage image,
         TopicImage topic,
-        List<CreatePartitionsRequest.CreatePartitionsAssignment> given,
+        List<CreatePartitionsRequest.CreatePartitionsAssignment> assignments,
         int additional,
         List<List<int>> placed)
     {
-        if (given.Count != additional)
+        if (assignments.Count != additional)
         {
-            return new Refusal(ErrorCode.InvalidReplicaAssignment,
-                $"Attempted to add {additional} additional partition(s), but only {given.Count} assignment(s) were specified.");
+            return new ApiError(ErrorCode.InvalidReplicaAssignment,
+                $"Attempted to add {additional} additional partition(s), but only {assignments.Count} assignment(s) were specified.");
         }
 
-        foreach (var assignment in given)
+        foreach (var assignment in assignments)
         {
-            var refusal = ReplicaPlacement.Check(image, assignment.BrokerIds, topic.Partitions[0].Replicas.Length);
-            if (!refusal.IsNone)
+            var error = ReplicaPlacement.Validate(image, assignment.BrokerIds, topic.Partitions[0].Replicas.Length);
+            if (!error.IsNone)
             {
-                return refusal;
+                return error;
             }
 
             placed.Add(assignment.BrokerIds);
         }
 
-        return Refusal.None;
+        return ApiError.None;
     }
 }

@@ -7,28 +7,28 @@ namespace Barnabas.Cluster.Controller.Topics;
 /// <summary>Chooses and validates the replicas of new partitions. Stateless.</summary>
 internal static class ReplicaPlacement
 {
-    private const string NoneIsOpen = "All brokers are currently fenced, or have all their log directories cordoned.";
+    private const string NoUsableBrokers = "All brokers are currently fenced, or have all their log directories cordoned.";
 
     /// <summary>Spreads partitions over brokers and racks.</summary>
-    public static Refusal Place(MetadataImage image, Randomness random, int partitions, int replicationFactor, List<List<int>> placed)
+    public static ApiError Place(MetadataImage image, Randomness random, int partitions, int replicationFactor, List<List<int>> placed)
     {
         var brokers = image.Brokers.Values.ToList();
         if (replicationFactor > brokers.Count)
         {
-            return TooFew(replicationFactor, brokers.Count);
+            return TooFewBrokers(replicationFactor, brokers.Count);
         }
 
-        brokers.RemoveAll(broker => broker.TakesNoReplicas);
+        brokers.RemoveAll(broker => broker.IsFullyCordoned);
         var active = brokers.FindAll(broker => broker.IsActive);
         if (active.Count == 0)
         {
-            return new Refusal(ErrorCode.InvalidReplicationFactor,
-                $"Unable to replicate the partition {replicationFactor} time(s): {NoneIsOpen}");
+            return new ApiError(ErrorCode.InvalidReplicationFactor,
+                $"Unable to replicate the partition {replicationFactor} time(s): {NoUsableBrokers}");
         }
 
         if (replicationFactor > brokers.Count)
         {
-            return TooFew(replicationFactor, brokers.Count);
+            return TooFewBrokers(replicationFactor, brokers.Count);
         }
 
         var spread = new ReplicaSpread(brokers, active, random.Next(active.Count));
@@ -37,16 +37,16 @@ internal static class ReplicaPlacement
             placed.Add(spread.Next(replicationFactor));
         }
 
-        return Refusal.None;
+        return ApiError.None;
     }
 
-    private static Refusal TooFew(int replicationFactor, int brokers) => new(ErrorCode.InvalidReplicationFactor,
+    private static ApiError TooFewBrokers(int replicationFactor, int brokers) => new(ErrorCode.InvalidReplicationFactor,
         $"Unable to replicate the partition {replicationFactor} time(s): The target replication factor of {replicationFactor} "
         + $"cannot be reached because only {brokers} broker(s) are registered or some brokers have all their log "
         + "directories cordoned.");
 
     /// <summary>Validates the manual replica assignment of one partition.</summary>
-    public static Refusal Check(MetadataImage image, List<int> replicas, int? replicationFactor)
+    public static ApiError Validate(MetadataImage image, List<int> replicas, int? replicationFactor)
     {
         if (replicas.Count == 0)
         {
@@ -70,7 +70,7 @@ internal static class ReplicaPlacement
         return replicationFactor is { } factor && factor != replicas.Count
             ? Invalid($"The manual partition assignment includes a partition with {replicas.Count} replica(s), but this is not "
                 + $"consistent with previous partitions, which have {factor} replica(s).")
-            : Refusal.None;
+            : ApiError.None;
     }
 
     /// <summary>Creates the record of a new partition, led by its first active replica. Returns null if no replica is active.</summary>
@@ -90,23 +90,23 @@ internal static class ReplicaPlacement
         };
         if (version.HasDirectories)
         {
-            record.Directories = replicas.ConvertAll(id => DirectoryFor(image.Brokers.Find(id)!));
+            record.Directories = replicas.ConvertAll(id => GetInitialDirectory(image.Brokers.Find(id)!));
         }
 
         return new MetadataRecord(PartitionRecord.RecordType, version.PartitionRecordVersion, record);
     }
 
     /// <summary>The error for a manual assignment in which no broker is active.</summary>
-    public static Refusal NoneMayLead(int partition) => Invalid(
+    public static ApiError NoActiveReplica(int partition) => Invalid(
         $"All brokers specified in the manual partition assignment for partition {partition} are fenced or in controlled shutdown.");
 
     /// <summary>Returns the directory of a new replica. A broker with several directories chooses one and reports it later.</summary>
-    public static Uuid DirectoryFor(BrokerImage broker) => broker.Directories.Length switch
+    public static Uuid GetInitialDirectory(BrokerImage broker) => broker.Directories.Length switch
     {
         0 => DirectoryIds.Migrating,
         1 => broker.Directories[0],
         _ => DirectoryIds.Unassigned,
     };
 
-    private static Refusal Invalid(string message) => new(ErrorCode.InvalidReplicaAssignment, message);
+    private static ApiError Invalid(string message) => new(ErrorCode.InvalidReplicaAssignment, message);
 }

@@ -11,52 +11,52 @@ namespace Barnabas.Cluster.Controller.Topics;
 /// <param name="first">The index of the first partition's leader.</param>
 internal sealed class ReplicaSpread(List<BrokerImage> brokers, List<BrokerImage> leaders, int first)
 {
-    private readonly Dictionary<(int Leader, int Follower), int> _pairs = [];
+    private readonly Dictionary<(int Leader, int ChooseFollower), int> _pairs = [];
     private int _partitions;
 
     /// <summary>Returns the replicas of the next partition, leader first. Leaders are chosen round-robin.</summary>
     public List<int> Next(int replicationFactor) =>
-        Around(brokers.IndexOf(leaders[(first + _partitions++) % leaders.Count]), replicationFactor);
+        PlaceWithLeader(brokers.IndexOf(leaders[(first + _partitions++) % leaders.Count]), replicationFactor);
 
     /// <summary>Returns the replicas for a partition led by the broker at index <paramref name="leader"/>.</summary>
-    public List<int> Around(int leader, int replicationFactor)
+    public List<int> PlaceWithLeader(int leader, int replicationFactor)
     {
         var chosen = new List<int>(replicationFactor) { leader };
         while (chosen.Count < replicationFactor)
         {
-            var follower = Follower(chosen);
+            var follower = ChooseFollower(chosen);
             chosen.Add(follower);
-            _pairs[(leader, follower)] = Pairs(leader, follower) + 1;
+            _pairs[(leader, follower)] = GetPairCount(leader, follower) + 1;
         }
 
         return chosen.ConvertAll(index => brokers[index].Id);
     }
 
-    private int Pairs(int leader, int follower) => _pairs.GetValueOrDefault((leader, follower));
+    private int GetPairCount(int leader, int follower) => _pairs.GetValueOrDefault((leader, follower));
 
     // As in Kafka, rack diversity outweighs availability, because a fenced broker will return. Ties go to the broker that follows this
     // leader least often, so that all brokers share the load when the leader fails.
-    private int Follower(List<int> chosen)
+    private int ChooseFollower(List<int> chosen)
     {
-        var (best, cost) = (-1, (InRack: 0, IsAway: false, Pairs: 0));
+        var (best, cost) = (-1, (InRack: 0, IsInactive: false, GetPairCount: 0));
         for (var i = 0; i < brokers.Count; i++)
         {
-            var place = (chosen[0] + 1 + i) % brokers.Count;
-            if (chosen.Contains(place))
+            var index = (chosen[0] + 1 + i) % brokers.Count;
+            if (chosen.Contains(index))
             {
                 continue;
             }
 
-            var (broker, inRack) = (brokers[place], 0);
+            var (broker, inRack) = (brokers[index], 0);
             foreach (var other in chosen)
             {
                 inRack += brokers[other].Rack == broker.Rack ? 1 : 0;
             }
 
-            var own = (inRack, !broker.IsActive, Pairs(chosen[0], place));
-            if (best < 0 || own.CompareTo(cost) < 0)
+            var candidateCost = (inRack, !broker.IsActive, GetPairCount(chosen[0], index));
+            if (best < 0 || candidateCost.CompareTo(cost) < 0)
             {
-                (best, cost) = (place, own);
+                (best, cost) = (index, candidateCost);
             }
         }
 

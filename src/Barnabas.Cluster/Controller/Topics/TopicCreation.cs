@@ -8,15 +8,15 @@ namespace Barnabas.Cluster.Controller.Topics;
 public static class TopicCreation
 {
     /// <summary>The maximum number of partitions that one request may create.</summary>
-    public const int PartitionsPerRequestMax = 10_000;
+    public const int MaxPartitionsPerRequest = 10_000;
 
     /// <summary>Validates and creates the requested topics.</summary>
-    public static CreateTopicsResponse Decide(ControllerMachine machine, CreateTopicsRequest request, Decision<MetadataRecord> decision)
+    public static CreateTopicsResponse Decide(ControllerStateMachine machine, CreateTopicsRequest request, Decision<MetadataRecord> decision)
     {
         var response = new CreateTopicsResponse();
         var image = machine.Image;
-        var isExcessive = CountPartitions(machine.Settings, request) > PartitionsPerRequestMax;
-        var made = 0;
+        var isExcessive = CountPartitions(machine.Settings, request) > MaxPartitionsPerRequest;
+        var created = 0;
         var seen = new HashSet<string>(StringComparer.Ordinal);
         var duplicates = new HashSet<string>(request.Topics.Where(topic => !seen.Add(topic.Name)).Select(topic => topic.Name));
         foreach (var topic in request.Topics)
@@ -29,16 +29,16 @@ public static class TopicCreation
 
             var before = decision.Count;
             var result = new CreateTopicsResponse.CreatableTopicResult { Name = topic.Name, Configs = [] };
-            var refusal = isDuplicate ? new Refusal(ErrorCode.InvalidRequest, "Duplicate topic name.")
-                : isExcessive ? new Refusal(ErrorCode.PolicyViolation, "Excessively large number of partitions per request.")
-                : Create(machine, image, topic, decision, result, ref made);
-            if (!refusal.IsNone || request.ValidateOnly)
+            var error = isDuplicate ? new ApiError(ErrorCode.InvalidRequest, "Duplicate topic name.")
+                : isExcessive ? new ApiError(ErrorCode.PolicyViolation, "Excessively large number of partitions per request.")
+                : Create(machine, image, topic, decision, result, ref created);
+            if (!error.IsNone || request.ValidateOnly)
             {
-                decision.TakeBack(before);
+                decision.Truncate(before);
             }
 
-            result.ErrorCode = refusal.Error;
-            result.ErrorMessage = refusal.Message;
+            result.ErrorCode = error.Error;
+            result.ErrorMessage = error.Message;
             response.Topics.Add(result);
         }
 
@@ -47,35 +47,35 @@ public static class TopicCreation
 
     private static long CountPartitions(ControllerSettings settings, CreateTopicsRequest request) => request.Topics.Sum(topic =>
         topic.Assignments.Count > 0 ? topic.Assignments.Count
-            : topic.NumPartitions < 0 ? settings.PartitionsDefault : (long)topic.NumPartitions);
+            : topic.NumPartitions < 0 ? settings.DefaultPartitions : (long)topic.NumPartitions);
 
-    private static Refusal Create(
-        ControllerMachine machine,
+    private static ApiError Create(
+        ControllerStateMachine machine,
         MetadataImage image,
         CreateTopicsRequest.CreatableTopic topic,
         Decision<MetadataRecord> decision,
         CreateTopicsResponse.CreatableTopicResult result,
-        ref int made)
+        ref int created)
     {
-        var refusal = CheckName(image, topic.Name);
-        if (!refusal.IsNone)
+        var error = CheckName(image, topic.Name);
+        if (!error.IsNone)
         {
-            return refusal;
+            return error;
         }
 
         var id = NewId(machine, image);
         decision.Add(new MetadataRecord(TopicRecord.RecordType, 0, new TopicRecord { Name = topic.Name, TopicId = id }));
-        refusal = AddConfigs(machine, topic, decision);
-        if (!refusal.IsNone)
+        error = AddConfigs(machine, topic, decision);
+        if (!error.IsNone)
         {
-            return refusal;
+            return error;
         }
 
         var placed = new List<List<int>>();
-        refusal = Place(machine, image, topic, placed);
-        refusal = refusal.IsNone ? machine.Settings.JudgeRoom(made + placed.Count) : refusal;
-        refusal = refusal.IsNone ? machine.PartitionQuota.Take(placed.Count) : refusal;
-        for (var partition = 0; refusal.IsNone && partition < placed.Count; partition++)
+        error = Place(machine, image, topic, placed);
+        error = error.IsNone ? machine.Settings.ValidateCapacity(created + placed.Count) : error;
+        error = error.IsNone ? machine.PartitionQuota.Acquire(placed.Count) : error;
+        for (var partition = 0; error.IsNone && partition < placed.Count; partition++)
         {
             if (ReplicaPlacement.NewPartition(image, id, partition, placed[partition]) is { } record)
             {
@@ -83,43 +83,43 @@ public static class TopicCreation
                 continue;
             }
 
-            refusal = ReplicaPlacement.NoneMayLead(partition);
+            error = ReplicaPlacement.NoActiveReplica(partition);
         }
 
-        if (refusal.IsNone)
+        if (error.IsNone)
         {
             result.TopicId = id;
             result.NumPartitions = placed.Count;
             result.ReplicationFactor = (short)placed[0].Count;
-            made += placed.Count;
+            created += placed.Count;
         }
 
-        return refusal;
+        return error;
     }
 
-    private static Refusal CheckName(MetadataImage image, string name)
+    private static ApiError CheckName(MetadataImage image, string name)
     {
         if (name == TopicNames.ClusterMetadata)
         {
-            return new Refusal(ErrorCode.InvalidRequest, $"Creation of internal topic {name} is prohibited.");
+            return new ApiError(ErrorCode.InvalidRequest, $"Creation of internal topic {name} is prohibited.");
         }
 
-        if (TopicNames.Problem(name) is { } problem)
+        if (TopicNames.Validate(name) is { } problem)
         {
-            return new Refusal(ErrorCode.InvalidTopicException, problem);
+            return new ApiError(ErrorCode.InvalidTopicException, problem);
         }
 
         if (image.Topics.Find(name) is not null)
         {
-            return new Refusal(ErrorCode.TopicAlreadyExists, $"Topic '{name}' already exists.");
+            return new ApiError(ErrorCode.TopicAlreadyExists, $"Topic '{name}' already exists.");
         }
 
-        return TopicNames.CollidesWith(name, image.Topics) is { } other
-            ? new Refusal(ErrorCode.InvalidTopicException, $"Topic '{name}' collides with existing topic: {other}")
-            : Refusal.None;
+        return TopicNames.FindCollision(name, image.Topics) is { } other
+            ? new ApiError(ErrorCode.InvalidTopicException, $"Topic '{name}' collides with existing topic: {other}")
+            : ApiError.None;
     }
 
-    private static Uuid NewId(ControllerMachine machine, MetadataImage image)
+    private static Uuid NewId(ControllerStateMachine machine, MetadataImage image)
     {
         while (true)
         {
@@ -131,12 +131,12 @@ public static class TopicCreation
         }
     }
 
-    private static Refusal AddConfigs(
-        ControllerMachine machine, CreateTopicsRequest.CreatableTopic topic, Decision<MetadataRecord> decision)
+    private static ApiError AddConfigs(
+        ControllerStateMachine machine, CreateTopicsRequest.CreatableTopic topic, Decision<MetadataRecord> decision)
     {
         if (topic.Configs.Count == 0)
         {
-            return Refusal.None;
+            return ApiError.None;
         }
 
         // If a key is repeated, the last value wins, as in Kafka.
@@ -145,7 +145,7 @@ public static class TopicCreation
         {
             if (config.Value is null)
             {
-                return new Refusal(ErrorCode.InvalidConfig, $"Null value not supported for topic configs: {config.Name}");
+                return new ApiError(ErrorCode.InvalidConfig, $"Null value not supported for topic configs: {config.Name}");
             }
 
             changes[config.Name] = new ConfigChange(config.Name, ConfigChangeKind.Set, config.Value);
@@ -155,42 +155,42 @@ public static class TopicCreation
         return ConfigChanges.Add(machine, resource, [.. changes.Values], decision);
     }
 
-    private static Refusal Place(
-        ControllerMachine machine, MetadataImage image, CreateTopicsRequest.CreatableTopic topic, List<List<int>> placed)
+    private static ApiError Place(
+        ControllerStateMachine machine, MetadataImage image, CreateTopicsRequest.CreatableTopic topic, List<List<int>> placed)
     {
         if (topic.Assignments.Count > 0)
         {
-            return PlaceByHand(image, topic, placed);
+            return PlaceManually(image, topic, placed);
         }
 
         if (topic.ReplicationFactor is < -1 or 0)
         {
-            return new Refusal(
+            return new ApiError(
                 ErrorCode.InvalidReplicationFactor, "Replication factor must be larger than 0, or -1 to use the default value.");
         }
 
         if (topic.NumPartitions is < -1 or 0)
         {
-            return new Refusal(ErrorCode.InvalidPartitions, "Number of partitions was set to an invalid non-positive value.");
+            return new ApiError(ErrorCode.InvalidPartitions, "Number of partitions was set to an invalid non-positive value.");
         }
 
         var settings = machine.Settings;
-        var partitions = topic.NumPartitions == -1 ? settings.PartitionsDefault : topic.NumPartitions;
-        var factor = topic.ReplicationFactor == -1 ? settings.ReplicationFactorDefault : topic.ReplicationFactor;
+        var partitions = topic.NumPartitions == -1 ? settings.DefaultPartitions : topic.NumPartitions;
+        var factor = topic.ReplicationFactor == -1 ? settings.DefaultReplicationFactor : topic.ReplicationFactor;
         return ReplicaPlacement.Place(image, settings.Random, partitions, factor, placed);
     }
 
-    private static Refusal PlaceByHand(MetadataImage image, CreateTopicsRequest.CreatableTopic topic, List<List<int>> placed)
+    private static ApiError PlaceManually(MetadataImage image, CreateTopicsRequest.CreatableTopic topic, List<List<int>> placed)
     {
         if (topic.ReplicationFactor != -1)
         {
-            return new Refusal(
+            return new ApiError(
                 ErrorCode.InvalidRequest, "A manual partition assignment was specified, but replication factor was not set to -1.");
         }
 
         if (topic.NumPartitions != -1)
         {
-            return new Refusal(
+            return new ApiError(
                 ErrorCode.InvalidRequest, "A manual partition assignment was specified, but numPartitions was not set to -1.");
         }
 
@@ -200,14 +200,14 @@ public static class TopicCreation
         {
             if (byPartition.ContainsKey(assignment.PartitionIndex))
             {
-                return new Refusal(ErrorCode.InvalidReplicaAssignment,
+                return new ApiError(ErrorCode.InvalidReplicaAssignment,
                     $"Found multiple manual partition assignments for partition {assignment.PartitionIndex}");
             }
 
-            var refusal = ReplicaPlacement.Check(image, assignment.BrokerIds, factor);
-            if (!refusal.IsNone)
+            var error = ReplicaPlacement.Validate(image, assignment.BrokerIds, factor);
+            if (!error.IsNone)
             {
-                return refusal;
+                return error;
             }
 
             factor = assignment.BrokerIds.Count;
@@ -218,12 +218,12 @@ public static class TopicCreation
         {
             if (partition != placed.Count)
             {
-                return new Refusal(ErrorCode.InvalidReplicaAssignment, "partitions should be a consecutive 0-based integer sequence");
+                return new ApiError(ErrorCode.InvalidReplicaAssignment, "partitions should be a consecutive 0-based integer sequence");
             }
 
             placed.Add(replicas);
         }
 
-        return Refusal.None;
+        return ApiError.None;
     }
 }

@@ -9,16 +9,16 @@ public static class TopicDeletion
 {
     /// <summary>Deletes the requested topics. <paramref name="version"/> is the request's API version.</summary>
     public static DeleteTopicsResponse Decide(
-        ControllerMachine machine, DeleteTopicsRequest request, short version, Decision<MetadataRecord> decision)
+        ControllerStateMachine machine, DeleteTopicsRequest request, short version, Decision<MetadataRecord> decision)
     {
         var response = new DeleteTopicsResponse();
-        var asked = version >= 6
+        var requested = version >= 6
             ? request.Topics.ConvertAll(topic => (topic.Name, Id: topic.TopicId))
             : request.TopicNames.ConvertAll(name => ((string?)name, Id: Uuid.Zero));
-        var names = Counted(asked.Where(topic => topic.Item1 is not null).Select(topic => topic.Item1!));
-        var ids = Counted(asked.Where(topic => topic.Item1 is null).Select(topic => topic.Id));
+        var names = CountOccurrences(requested.Where(topic => topic.Item1 is not null).Select(topic => topic.Item1!));
+        var ids = CountOccurrences(requested.Where(topic => topic.Item1 is null).Select(topic => topic.Id));
         var deleted = new HashSet<Uuid>();
-        foreach (var (name, id) in asked)
+        foreach (var (name, id) in requested)
         {
             var isDuplicate = name is not null ? names[name] != 1 : id != Uuid.Zero && ids[id] != 1;
             if (isDuplicate && (name is not null ? names[name] < 0 : ids[id] < 0))
@@ -29,14 +29,14 @@ public static class TopicDeletion
             var result = new DeleteTopicsResponse.DeletableTopicResult { Name = name, TopicId = id };
             if (isDuplicate)
             {
-                Mark(names, ids, name, id);
-                var what = name is not null ? "name" : "id";
-                (result.ErrorCode, result.ErrorMessage) = (ErrorCode.InvalidRequest, $"Duplicate topic {what}.");
+                MarkReported(names, ids, name, id);
+                var field = name is not null ? "name" : "id";
+                (result.ErrorCode, result.ErrorMessage) = (ErrorCode.InvalidRequest, $"Duplicate topic {field}.");
             }
             else
             {
-                var refusal = Delete(machine, name, id, version, decision, deleted, result);
-                (result.ErrorCode, result.ErrorMessage) = (refusal.Error, refusal.Message);
+                var error = Delete(machine, name, id, version, decision, deleted, result);
+                (result.ErrorCode, result.ErrorMessage) = (error.Error, error.Message);
             }
 
             response.Responses.Add(result);
@@ -45,8 +45,8 @@ public static class TopicDeletion
         return response;
     }
 
-    private static Refusal Delete(
-        ControllerMachine machine,
+    private static ApiError Delete(
+        ControllerStateMachine machine,
         string? name,
         Uuid id,
         short version,
@@ -57,18 +57,18 @@ public static class TopicDeletion
         if (!machine.Settings.CanDeleteTopics)
         {
             return version < 3
-                ? new Refusal(ErrorCode.InvalidRequest, "This version does not support topic deletion being disabled.")
-                : new Refusal(ErrorCode.TopicDeletionDisabled, "Topic deletion is disabled.");
+                ? new ApiError(ErrorCode.InvalidRequest, "This version does not support topic deletion being disabled.")
+                : new ApiError(ErrorCode.TopicDeletionDisabled, "Topic deletion is disabled.");
         }
 
         if (name is not null && id != Uuid.Zero)
         {
-            return new Refusal(ErrorCode.InvalidRequest, "You may not specify both topic name and topic id.");
+            return new ApiError(ErrorCode.InvalidRequest, "You may not specify both topic name and topic id.");
         }
 
         if (name is null && id == Uuid.Zero)
         {
-            return new Refusal(ErrorCode.InvalidRequest, "Neither topic name nor id were specified.");
+            return new ApiError(ErrorCode.InvalidRequest, "Neither topic name nor id were specified.");
         }
 
         var topics = machine.Image.Topics;
@@ -76,13 +76,13 @@ public static class TopicDeletion
         if (topic is null)
         {
             return name is not null
-                ? new Refusal(ErrorCode.UnknownTopicOrPartition, "This server does not host this topic-partition.")
-                : new Refusal(ErrorCode.UnknownTopicId, "This server does not host this topic ID.");
+                ? new ApiError(ErrorCode.UnknownTopicOrPartition, "This server does not host this topic-partition.")
+                : new ApiError(ErrorCode.UnknownTopicId, "This server does not host this topic ID.");
         }
 
-        if (machine.PartitionQuota.Take(topic.Partitions.Length) is { IsNone: false } refusal)
+        if (machine.PartitionQuota.Acquire(topic.Partitions.Length) is { IsNone: false } error)
         {
-            return refusal;
+            return error;
         }
 
         (result.Name, result.TopicId) = (topic.Name, topic.Id);
@@ -91,10 +91,10 @@ public static class TopicDeletion
             decision.Add(new MetadataRecord(RemoveTopicRecord.RecordType, 0, new RemoveTopicRecord { TopicId = topic.Id }));
         }
 
-        return Refusal.None;
+        return ApiError.None;
     }
 
-    private static Dictionary<T, int> Counted<T>(IEnumerable<T> items)
+    private static Dictionary<T, int> CountOccurrences<T>(IEnumerable<T> items)
         where T : notnull
     {
         var counts = new Dictionary<T, int>();
@@ -107,7 +107,7 @@ public static class TopicDeletion
     }
 
     // A duplicate topic gets a single result.
-    private static void Mark(Dictionary<string, int> names, Dictionary<Uuid, int> ids, string? name, Uuid id)
+    private static void MarkReported(Dictionary<string, int> names, Dictionary<Uuid, int> ids, string? name, Uuid id)
     {
         if (name is not null)
         {

@@ -25,16 +25,16 @@ public sealed class DeleteGroupOperation(string groupId, Action<DeletedGroup> re
         };
         if (error != ErrorCode.None)
         {
-            Response = Refusal(error);
+            Response = CreateErrorResponse(error);
             return;
         }
 
         _coordinator = machine;
-        foreach (var (topic, partitions) in machine.Offsets.Of(groupId)?.Topics ?? [])
+        foreach (var (topic, partitions) in machine.Offsets.Find(groupId)?.Topics ?? [])
         {
             foreach (var partition in partitions.Keys)
             {
-                if (decision.Count >= machine.Config.RecordsPerDecisionMax)
+                if (decision.Count >= machine.Config.MaxRecordsPerDecision)
                 {
                     return;
                 }
@@ -43,20 +43,20 @@ public sealed class DeleteGroupOperation(string groupId, Action<DeletedGroup> re
             }
         }
 
-        foreach (var (topic, partition) in machine.Offsets.Pending.Of(groupId))
+        foreach (var (topic, partition) in machine.Offsets.Pending.GetPartitions(groupId))
         {
             decision.Add(new OffsetRecord(groupId, topic, partition, null));
         }
 
         machine.Find(groupId)!.AddTombstones(decision);
-        Response = Refusal(ErrorCode.None);
+        Response = CreateErrorResponse(ErrorCode.None);
     }
 
     /// <inheritdoc/>
-    protected override DeletedGroup Refusal(ErrorCode error) => new() { GroupId = groupId, ErrorCode = error };
+    protected override DeletedGroup CreateErrorResponse(ErrorCode error) => new() { GroupId = groupId, ErrorCode = error };
 
     /// <inheritdoc/>
-    protected override DeletedGroup? LateAnswer()
+    protected override DeletedGroup? CreateResponseAfterCommit()
     {
         _coordinator!.SubmitLater(new DeleteGroupOperation(groupId, _reply));
         return null;

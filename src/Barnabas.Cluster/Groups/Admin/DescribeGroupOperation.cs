@@ -25,19 +25,19 @@ public sealed class DescribeGroupOperation(string groupId, GroupCaller caller, A
         };
 
     /// <inheritdoc/>
-    protected override DescribedGroup Refusal(ErrorCode error) => new() { GroupId = groupId, ErrorCode = error };
+    protected override DescribedGroup CreateErrorResponse(ErrorCode error) => new() { GroupId = groupId, ErrorCode = error };
 
     private DescribedGroup NotFound(string message)
     {
-        var refusal = caller.Version >= FirstVersionWithNotFound
-            ? new GroupRefusal(ErrorCode.GroupIdNotFound, message).Sayable
-            : new GroupRefusal(ErrorCode.None, null);
+        var error = caller.Version >= FirstVersionWithNotFound
+            ? new GroupError(ErrorCode.GroupIdNotFound, message).Encodable
+            : new GroupError(ErrorCode.None, null);
         return new DescribedGroup
         {
             GroupId = groupId,
-            GroupState = refusal.Error == ErrorCode.UnknownServerError ? "" : "Dead",
-            ErrorCode = refusal.Error,
-            ErrorMessage = refusal.Message,
+            GroupState = error.Error == ErrorCode.UnknownServerError ? "" : "Dead",
+            ErrorCode = error.Error,
+            ErrorMessage = error.Message,
         };
     }
 
@@ -60,7 +60,7 @@ public sealed class DescribeGroupOperation(string groupId, GroupCaller caller, A
                 GroupInstanceId = member.InstanceId,
                 ClientId = member.ClientId,
                 ClientHost = member.ClientHost,
-                MemberMetadata = isStable ? member.MetadataOf(group.ProtocolName) : [],
+                MemberMetadata = isStable ? member.GetMetadata(group.ProtocolName) : [],
                 MemberAssignment = member.Assignment,
             });
         }

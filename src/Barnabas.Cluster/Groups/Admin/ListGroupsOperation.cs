@@ -17,7 +17,7 @@ public sealed class ListGroupsOperation(ListGroupsRequest request, Action<ListGr
         var response = new ListGroupsResponse();
         foreach (var group in machine.Groups.OrderBy(group => group.Id, StringComparer.Ordinal))
         {
-            if (IsWanted(group.StateName, request.StatesFilter) && IsWanted(group.Type, request.TypesFilter))
+            if (MatchesFilter(group.StateName, request.StatesFilter) && MatchesFilter(group.Type, request.TypesFilter))
             {
                 response.Groups.Add(new ListGroupsResponse.ListedGroup
                 {
@@ -33,8 +33,8 @@ public sealed class ListGroupsOperation(ListGroupsRequest request, Action<ListGr
     }
 
     /// <inheritdoc/>
-    protected override ListGroupsResponse Refusal(ErrorCode error) => new() { ErrorCode = error };
+    protected override ListGroupsResponse CreateErrorResponse(ErrorCode error) => new() { ErrorCode = error };
 
-    private static bool IsWanted(string name, List<string> wanted) =>
-        wanted.Count == 0 || wanted.Contains(name, StringComparer.OrdinalIgnoreCase);
+    private static bool MatchesFilter(string name, List<string> filter) =>
+        filter.Count == 0 || filter.Contains(name, StringComparer.OrdinalIgnoreCase);
 }

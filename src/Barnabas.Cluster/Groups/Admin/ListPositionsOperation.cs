@@ -25,7 +25,7 @@ public sealed class ListPositionsOperation(Action<IReadOnlyList<GroupPositions>>
         foreach (var group in machine.Groups)
         {
             var positions = new List<GroupPosition>();
-            foreach (var (topic, partitions) in machine.Offsets.Of(group.Id)?.Topics ?? [])
+            foreach (var (topic, partitions) in machine.Offsets.Find(group.Id)?.Topics ?? [])
             {
                 foreach (var (partition, stored) in partitions)
                 {
@@ -40,5 +40,5 @@ public sealed class ListPositionsOperation(Action<IReadOnlyList<GroupPositions>>
     }
 
     /// <inheritdoc/>
-    protected override IReadOnlyList<GroupPositions> Refusal(ErrorCode error) => [];
+    protected override IReadOnlyList<GroupPositions> CreateErrorResponse(ErrorCode error) => [];
 }

@@ -32,8 +32,8 @@ public abstract class ConsumerAssignor
     /// <summary>Returns the assignor with this name, or null.</summary>
     public static ConsumerAssignor? Find(string name) => name switch
     {
-        RangeAssignor.TheName => RangeAssignor.Instance,
-        UniformAssignor.TheName => UniformAssignor.Instance,
+        RangeAssignor.AssignorName => RangeAssignor.Instance,
+        UniformAssignor.AssignorName => UniformAssignor.Instance,
         _ => null,
     };
 }

@@ -22,7 +22,7 @@ internal sealed class Balance
         var byId = new Dictionary<Uuid, Topic>();
         foreach (var member in _members)
         {
-            foreach (var id in member.Given.Topics)
+            foreach (var id in member.Input.Topics)
             {
                 if (!byId.TryGetValue(id, out var topic))
                 {
@@ -37,17 +37,17 @@ internal sealed class Balance
     }
 
     /// <summary>Lets members keep their partitions of topics that they still subscribe to.</summary>
-    public void Keep()
+    public void KeepExisting()
     {
         foreach (var member in _members)
         {
             foreach (var topic in member.Topics)
             {
-                var first = member.Given.Current.BinarySearch(new TopicIdPartition(topic.Id, 0));
-                var had = member.Given.Current;
-                for (var i = first < 0 ? ~first : first; i < had.Length && had[i].TopicId == topic.Id; i++)
+                var first = member.Input.Current.BinarySearch(new TopicIdPartition(topic.Id, 0));
+                var previous = member.Input.Current;
+                for (var i = first < 0 ? ~first : first; i < previous.Length && previous[i].TopicId == topic.Id; i++)
                 {
-                    var partition = had[i].Partition;
+                    var partition = previous[i].Partition;
                     if (partition >= 0 && partition < topic.Owners.Length && topic.Owners[partition] is null)
                     {
                         topic.Owners[partition] = topic.Before[partition] = member;
@@ -59,18 +59,18 @@ internal sealed class Balance
     }
 
     /// <summary>Gives each unassigned partition to the least loaded member, preferring a rack that has a replica.</summary>
-    public void ShareOut()
+    public void AssignUnowned()
     {
         // Start with the topics that have the fewest subscribers, so that the other topics can compensate.
         foreach (var topic in _topics.OrderBy(topic => topic.Members.Count).ThenBy(topic => topic.Id))
         {
-            var least = topic.Members.GroupBy(member => member.Given.RackId)
+            var least = topic.Members.GroupBy(member => member.Input.RackId)
                 .Select(rack => new PriorityQueue<Member, (int Load, int Index)>(rack.Select(m => (m, (m.Load, m.Index))))).ToList();
             for (var partition = 0; partition < topic.Owners.Length; partition++)
             {
                 if (topic.Owners[partition] is null)
                 {
-                    Give(topic, partition, least);
+                    AssignToLeastLoaded(topic, partition, least);
                 }
             }
         }
@@ -79,12 +79,12 @@ internal sealed class Balance
     /// <summary>Moves partitions while that improves the balance.</summary>
     public void Level()
     {
-        new BalanceDraws(_members, _topics).Level();
+        new BalanceTransfers(_members, _topics).Level();
         new BalancePaths(_members, _topics).Level();
     }
 
     /// <summary>Exchanges partitions without changing the balance, first to minimize movement and then to maximize rack locality.</summary>
-    public void Cheapen() => new BalanceCycles(_members, _topics, Matches).Improve();
+    public void MinimizeCost() => new BalanceCycles(_members, _topics, IsRackLocal).Improve();
 
     /// <summary>Returns each member's sorted partitions.</summary>
     public ImmutableArray<TopicIdPartition>[] Result() => Array.ConvertAll(_members, member =>
@@ -109,17 +109,17 @@ internal sealed class Balance
     /// <summary>Moves a specific partition.</summary>
     internal static void Move(Member from, Topic topic, int partition, Member to)
     {
-        from.Take(topic, partition);
+        from.Remove(topic, partition);
         topic.Owners[partition] = to;
         to.Add(topic, partition, isNew: topic.Before[partition] != to);
     }
 
-    private void Give(Topic topic, int partition, List<PriorityQueue<Member, (int Load, int Index)>> racks)
+    private void AssignToLeastLoaded(Topic topic, int partition, List<PriorityQueue<Member, (int Load, int Index)>> racks)
     {
         var least = racks.MinBy(rack =>
         {
             var first = rack.Peek();
-            return (first.Load, Matches(first, topic, partition) ? 0 : 1, first.Index);
+            return (first.Load, IsRackLocal(first, topic, partition) ? 0 : 1, first.Index);
         })!;
         var member = least.Dequeue();
         topic.Owners[partition] = member;
@@ -127,8 +127,8 @@ internal sealed class Balance
         least.Enqueue(member, (member.Load, member.Index));
     }
 
-    private bool Matches(Member member, Topic topic, int partition) =>
-        member.Given.RackId is { } rack && _input.HasReplicaIn(new TopicIdPartition(topic.Id, partition), rack);
+    private bool IsRackLocal(Member member, Topic topic, int partition) =>
+        member.Input.RackId is { } rack && _input.HasReplicaIn(new TopicIdPartition(topic.Id, partition), rack);
 
     /// <summary>A topic and the current owners of its partitions.</summary>
     internal sealed class Topic(int index, Uuid id, int partitions)
@@ -154,11 +154,11 @@ internal sealed class Balance
     }
 
     /// <summary>A member and its current partitions.</summary>
-    internal sealed class Member(int index, AssignedMember given)
+    internal sealed class Member(int index, AssignedMember input)
     {
         public int Index { get; } = index;
 
-        public AssignedMember Given { get; } = given;
+        public AssignedMember Input { get; } = input;
 
         public List<Topic> Topics { get; } = [];
 
@@ -179,7 +179,7 @@ internal sealed class Balance
             Load++;
         }
 
-        public void Take(Topic topic, int partition)
+        public void Remove(Topic topic, int partition)
         {
             var held = Held[topic];
             if (!held.New.Remove(partition))

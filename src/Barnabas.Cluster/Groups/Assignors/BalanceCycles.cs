@@ -13,18 +13,18 @@ internal sealed class BalanceCycles
     /// The maximum number of edge relaxations, which takes a fraction of a second. A rack-aware group of a thousand members can reach it,
     /// and then keeps the best assignment found so far.
     /// </summary>
-    private const int LooksMax = 5_000_000;
+    private const int MaxRelaxations = 5_000_000;
 
     /// <summary>The cost of moving a partition. A partition without a replica in its consumer's rack costs 1.</summary>
-    private const long NewCost = 1L << 32;
+    private const long MoveCost = 1L << 32;
 
-    private const int Nobody = -1;
+    private const int NoNode = -1;
 
     private readonly Balance.Member[] _members;
     private readonly List<Balance.Topic> _topics;
     private readonly Func<Balance.Member, Balance.Topic, int, bool> _matches;
-    private readonly int[] _rackOf;
-    private readonly Balance.Member[] _readerOf;
+    private readonly int[] _memberRacks;
+    private readonly Balance.Member[] _rackMembers;
     private readonly Balance.Member[][] _receivers;
     private readonly List<Offer>[] _offers;
     private readonly bool[] _isStale;
@@ -32,31 +32,31 @@ internal sealed class BalanceCycles
     // Graph nodes: the members, then one per topic and rack for its subscribers, then one per load level.
     private readonly int _firstLoad;
     private readonly long[] _cost;
-    private readonly int[] _cameFrom;
+    private readonly int[] _predecessors;
     private readonly Offer?[] _through;
-    private int _looks;
+    private int _relaxations;
 
     public BalanceCycles(
         Balance.Member[] members, List<Balance.Topic> topics, Func<Balance.Member, Balance.Topic, int, bool> matches)
     {
         (_members, _topics, _matches) = (members, topics, matches);
-        var racks = members.Select(member => member.Given.RackId).Distinct().ToList();
-        _rackOf = Array.ConvertAll(members, member => racks.IndexOf(member.Given.RackId));
-        _readerOf = [.. racks.Select(rack => Array.Find(members, member => member.Given.RackId == rack)!)];
+        var racks = members.Select(member => member.Input.RackId).Distinct().ToList();
+        _memberRacks = Array.ConvertAll(members, member => racks.IndexOf(member.Input.RackId));
+        _rackMembers = [.. racks.Select(rack => Array.Find(members, member => member.Input.RackId == rack)!)];
         _receivers = [.. topics.SelectMany(topic => racks.Select(
-            (_, rack) => topic.Members.Where(member => _rackOf[member.Index] == rack).ToArray()))];
+            (_, rack) => topic.Members.Where(member => _memberRacks[member.Index] == rack).ToArray()))];
         _offers = [.. members.Select(_ => new List<Offer>())];
         _isStale = new bool[members.Length];
         Array.Fill(_isStale, true);
         _firstLoad = members.Length + _receivers.Length;
         var nodes = _firstLoad + members.Select(member => member.Load).DefaultIfEmpty().Max() + 1;
-        (_cost, _cameFrom, _through) = (new long[nodes], new int[nodes], new Offer?[nodes]);
+        (_cost, _predecessors, _through) = (new long[nodes], new int[nodes], new Offer?[nodes]);
     }
 
     /// <summary>Cancels cycles until none remains or the work limit is reached.</summary>
     public void Improve()
     {
-        while (_looks < LooksMax && FindCycles() is { Count: > 0 } cycles)
+        while (_relaxations < MaxRelaxations && FindCycles() is { Count: > 0 } cycles)
         {
             foreach (var (offer, to) in cycles)
             {
@@ -74,13 +74,13 @@ internal sealed class BalanceCycles
             if (_isStale[i])
             {
                 _isStale[i] = false;
-                Renew(_members[i]);
+                RefreshOffers(_members[i]);
             }
         }
 
         Array.Clear(_cost);
-        Array.Fill(_cameFrom, Nobody);
-        while (_looks < LooksMax && Spread())
+        Array.Fill(_predecessors, NoNode);
+        while (_relaxations < MaxRelaxations && RelaxAll())
         {
             if (Trace() is { Count: > 0 } cycles)
             {
@@ -94,18 +94,18 @@ internal sealed class BalanceCycles
     /// <summary>
     /// Recomputes a member's edges: its cheapest partition of each topic to each rack, and each partition back to its previous owner.
     /// </summary>
-    private void Renew(Balance.Member member)
+    private void RefreshOffers(Balance.Member member)
     {
         var offers = _offers[member.Index];
         offers.Clear();
         foreach (var (topic, held) in member.Held)
         {
-            for (var rack = 0; rack < _readerOf.Length; rack++)
+            for (var rack = 0; rack < _rackMembers.Length; rack++)
             {
-                if (_receivers[(topic.Index * _readerOf.Length) + rack].Length > 0)
+                if (_receivers[(topic.Index * _rackMembers.Length) + rack].Length > 0)
                 {
-                    var to = _members.Length + (topic.Index * _readerOf.Length) + rack;
-                    if (Cheapest(member, topic, held, to, _readerOf[rack]) is { } offer)
+                    var to = _members.Length + (topic.Index * _rackMembers.Length) + rack;
+                    if (FindCheapest(member, topic, held, to, _rackMembers[rack]) is { } offer)
                     {
                         offers.Add(offer);
                     }
@@ -116,74 +116,74 @@ internal sealed class BalanceCycles
             {
                 if (topic.Before[partition] is { } before)
                 {
-                    offers.Add(new Offer(member, topic, partition, before.Index, Cost(member, before, topic, partition) - NewCost));
+                    offers.Add(new Offer(member, topic, partition, before.Index, Cost(member, before, topic, partition) - MoveCost));
                 }
             }
         }
     }
 
-    private Offer? Cheapest(Balance.Member from, Balance.Topic topic, Balance.HeldPartitions held, int to, Balance.Member reader)
+    private Offer? FindCheapest(Balance.Member from, Balance.Topic topic, Balance.HeldPartitions held, int to, Balance.Member reader)
     {
         Offer? cheapest = null;
-        void Look(List<int> partitions, long cost)
+        void Relax(List<int> partitions, long cost)
         {
             foreach (var partition in partitions)
             {
-                var whole = cost + Cost(from, reader, topic, partition);
-                if (cheapest is null || whole < cheapest.Cost)
+                var total = cost + Cost(from, reader, topic, partition);
+                if (cheapest is null || total < cheapest.Cost)
                 {
-                    cheapest = new Offer(from, topic, partition, to, whole);
+                    cheapest = new Offer(from, topic, partition, to, total);
                 }
             }
         }
 
-        Look(held.New, 0);
-        Look(held.Kept, NewCost);
+        Relax(held.New, 0);
+        Relax(held.Kept, MoveCost);
         return cheapest;
     }
 
     private long Cost(Balance.Member from, Balance.Member to, Balance.Topic topic, int partition) =>
         (_matches(from, topic, partition) ? 1 : 0) - (_matches(to, topic, partition) ? 1 : 0);
 
-    private bool Spread()
+    private bool RelaxAll()
     {
         var isCheaper = false;
         for (var i = 0; i < _members.Length; i++)
         {
             foreach (var offer in _offers[i])
             {
-                isCheaper |= Look(i, offer.To, offer.Cost, offer);
+                isCheaper |= Relax(i, offer.To, offer.Cost, offer);
             }
 
-            isCheaper |= Look(i, _firstLoad + _members[i].Load, 0, null);
+            isCheaper |= Relax(i, _firstLoad + _members[i].Load, 0, null);
         }
 
         for (var i = 0; i < _receivers.Length; i++)
         {
             foreach (var to in _receivers[i])
             {
-                isCheaper |= Look(_members.Length + i, to.Index, 0, null);
+                isCheaper |= Relax(_members.Length + i, to.Index, 0, null);
             }
         }
 
         // A member with one more partition than the last member can start the cycle, because the two just swap loads.
         foreach (var member in _members)
         {
-            isCheaper |= member.Load > 0 && Look(_firstLoad + member.Load - 1, member.Index, 0, null);
+            isCheaper |= member.Load > 0 && Relax(_firstLoad + member.Load - 1, member.Index, 0, null);
         }
 
         return isCheaper;
     }
 
-    private bool Look(int from, int to, long cost, Offer? offer)
+    private bool Relax(int from, int to, long cost, Offer? offer)
     {
-        _looks++;
+        _relaxations++;
         if (_cost[from] + cost >= _cost[to])
         {
             return false;
         }
 
-        (_cost[to], _cameFrom[to], _through[to]) = (_cost[from] + cost, from, offer);
+        (_cost[to], _predecessors[to], _through[to]) = (_cost[from] + cost, from, offer);
         return true;
     }
 
@@ -191,19 +191,19 @@ internal sealed class BalanceCycles
     private List<(Offer Offer, Balance.Member To)> Trace()
     {
         var moves = new List<(Offer, Balance.Member)>();
-        var seenBy = new int[_cameFrom.Length];
+        var seenBy = new int[_predecessors.Length];
         for (var start = 0; start < _members.Length; start++)
         {
-            var at = start;
-            while (at != Nobody && seenBy[at] == 0)
+            var node = start;
+            while (node != NoNode && seenBy[node] == 0)
             {
-                seenBy[at] = start + 1;
-                at = _cameFrom[at];
+                seenBy[node] = start + 1;
+                node = _predecessors[node];
             }
 
-            if (at != Nobody && seenBy[at] == start + 1)
+            if (node != NoNode && seenBy[node] == start + 1)
             {
-                Collect(at, moves);
+                Collect(node, moves);
             }
         }
 
@@ -212,19 +212,19 @@ internal sealed class BalanceCycles
 
     private void Collect(int first, List<(Offer Offer, Balance.Member To)> moves)
     {
-        var at = first;
+        var node = first;
         do
         {
-            var from = _cameFrom[at];
-            if (at < _members.Length && from < _firstLoad)
+            var from = _predecessors[node];
+            if (node < _members.Length && from < _firstLoad)
             {
                 // The move goes through a topic and rack node, or directly from the offering member.
-                moves.Add((from < _members.Length ? _through[at]! : _through[from]!, _members[at]));
+                moves.Add((from < _members.Length ? _through[node]! : _through[from]!, _members[node]));
             }
 
-            at = from;
+            node = from;
         }
-        while (at != first);
+        while (node != first);
     }
 
     /// <summary>A partition that a member can pass on. Immutable.</summary>

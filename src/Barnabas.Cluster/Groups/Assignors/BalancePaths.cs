@@ -10,7 +10,7 @@ internal sealed class BalancePaths(Balance.Member[] members, List<Balance.Topic>
 {
     private readonly LinkedList<int> _next = [];
     private readonly int[] _cost = new int[members.Length];
-    private readonly (Balance.Member From, Balance.Topic Topic)[] _cameFrom = new (Balance.Member, Balance.Topic)[members.Length];
+    private readonly (Balance.Member From, Balance.Topic Topic)[] _predecessors = new (Balance.Member, Balance.Topic)[members.Length];
     private readonly int[] _topicCost = new int[topics.Count];
     private readonly bool[] _isClosed = new bool[members.Length];
 
@@ -18,17 +18,17 @@ internal sealed class BalancePaths(Balance.Member[] members, List<Balance.Topic>
     public void Level()
     {
         var most = new PriorityQueue<Balance.Member, int>(members.Select(member => (member, -member.Load)));
-        while (most.TryDequeue(out var start, out var was))
+        while (most.TryDequeue(out var start, out var priority))
         {
             // A member whose load has changed has a newer entry in the queue.
-            if (_isClosed[start.Index] || was != -start.Load)
+            if (_isClosed[start.Index] || priority != -start.Load)
             {
                 continue;
             }
 
             if (Find(start) is { } end)
             {
-                Walk(start, end);
+                MoveAlongPath(start, end);
                 most.Enqueue(start, -start.Load);
                 most.Enqueue(end, -end.Load);
             }
@@ -56,13 +56,13 @@ internal sealed class BalancePaths(Balance.Member[] members, List<Balance.Topic>
                 return member;
             }
 
-            Spread(member);
+            Expand(member);
         }
 
         return null;
     }
 
-    private void Spread(Balance.Member member)
+    private void Expand(Balance.Member member)
     {
         foreach (var topic in member.Topics)
         {
@@ -84,7 +84,7 @@ internal sealed class BalancePaths(Balance.Member[] members, List<Balance.Topic>
                 if (cost < _cost[other.Index] && !_isClosed[other.Index])
                 {
                     _cost[other.Index] = cost;
-                    _cameFrom[other.Index] = (member, topic);
+                    _predecessors[other.Index] = (member, topic);
                     if (step == 0)
                     {
                         _next.AddFirst(other.Index);
@@ -98,11 +98,11 @@ internal sealed class BalancePaths(Balance.Member[] members, List<Balance.Topic>
         }
     }
 
-    private void Walk(Balance.Member start, Balance.Member end)
+    private void MoveAlongPath(Balance.Member start, Balance.Member end)
     {
         for (var at = end; at != start;)
         {
-            var (from, topic) = _cameFrom[at.Index];
+            var (from, topic) = _predecessors[at.Index];
             Balance.Move(from, topic, at);
             at = from;
         }

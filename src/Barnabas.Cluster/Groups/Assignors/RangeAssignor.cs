@@ -9,7 +9,7 @@ namespace Barnabas.Cluster.Groups.Assignors;
 /// </summary>
 public sealed class RangeAssignor : ConsumerAssignor
 {
-    public const string TheName = "range";
+    public const string AssignorName = "range";
 
     public static readonly RangeAssignor Instance = new();
 
@@ -18,7 +18,7 @@ public sealed class RangeAssignor : ConsumerAssignor
     }
 
     /// <inheritdoc/>
-    public override string Name => TheName;
+    public override string Name => AssignorName;
 
     /// <inheritdoc/>
     public override ImmutableArray<TopicIdPartition>[] Assign(AssignmentInput input)
@@ -45,11 +45,11 @@ public sealed class RangeAssignor : ConsumerAssignor
 
         foreach (var (topic, members) in topics)
         {
-            var (each, more) = Math.DivRem(input.PartitionCount(topic), members.Count);
+            var (perMember, remainder) = Math.DivRem(input.PartitionCount(topic), members.Count);
             var next = 0;
             for (var i = 0; i < members.Count; i++)
             {
-                for (var end = next + each + (i < more ? 1 : 0); next < end; next++)
+                for (var end = next + perMember + (i < remainder ? 1 : 0); next < end; next++)
                 {
                     builders[members[i]].Add(new TopicIdPartition(topic, next));
                 }
@@ -69,7 +69,7 @@ public sealed class RangeAssignor : ConsumerAssignor
             (null, null) => string.CompareOrdinal(x.Id, y.Id),
             (null, _) => 1,
             (_, null) => -1,
-            var (one, other) => string.CompareOrdinal(one, other),
+            var (first, second) => string.CompareOrdinal(first, second),
         };
     }
 }

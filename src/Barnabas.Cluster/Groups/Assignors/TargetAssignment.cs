@@ -10,11 +10,11 @@ internal static class TargetAssignment
     public static ImmutableArray<TopicIdPartition>[] Compute(
         ConsumerAssignor assignor, IReadOnlyList<AssignedMember> members, MetadataImage image) =>
         assignor.Assign(new AssignmentInput(
-            members, id => image.Topics.Find(id)?.Partitions.Length ?? 0, (at, rack) => HasReplicaIn(image, at, rack)));
+            members, id => image.Topics.Find(id)?.Partitions.Length ?? 0, (partition, rack) => HasReplicaIn(image, partition, rack)));
 
-    private static bool HasReplicaIn(MetadataImage image, TopicIdPartition at, string rack)
+    private static bool HasReplicaIn(MetadataImage image, TopicIdPartition partition, string rack)
     {
-        foreach (var replica in image.Topics.Find(at.TopicId)?.Find(at.Partition)?.Replicas ?? [])
+        foreach (var replica in image.Topics.Find(partition.TopicId)?.Find(partition.Partition)?.Replicas ?? [])
         {
             if (image.Brokers.Find(replica)?.Rack == rack)
             {

@@ -7,7 +7,7 @@ namespace Barnabas.Cluster.Groups.Assignors;
 /// </summary>
 public sealed class UniformAssignor : ConsumerAssignor
 {
-    public const string TheName = "uniform";
+    public const string AssignorName = "uniform";
 
     public static readonly UniformAssignor Instance = new();
 
@@ -16,16 +16,16 @@ public sealed class UniformAssignor : ConsumerAssignor
     }
 
     /// <inheritdoc/>
-    public override string Name => TheName;
+    public override string Name => AssignorName;
 
     /// <inheritdoc/>
     public override ImmutableArray<TopicIdPartition>[] Assign(AssignmentInput input)
     {
         var balance = new Balance(input);
-        balance.Keep();
-        balance.ShareOut();
+        balance.KeepExisting();
+        balance.AssignUnowned();
         balance.Level();
-        balance.Cheapen();
+        balance.MinimizeCost();
         return balance.Result();
     }
 }

@@ -6,14 +6,14 @@ namespace Barnabas.Cluster.Groups.Classic;
 internal static class Assignments
 {
     /// <summary>Applies the leader's committed assignment and responds to the waiting SyncGroup requests.</summary>
-    public static void HandOut(ClassicGroup group, GroupCoordinator coordinator, IReadOnlyDictionary<string, byte[]> assignments)
+    public static void Distribute(ClassicGroup group, GroupCoordinator coordinator, IReadOnlyDictionary<string, byte[]> assignments)
     {
         foreach (var member in group.Members)
         {
             member.Assignment = assignments.GetValueOrDefault(member.Id) ?? [];
         }
 
-        Tell(group, coordinator, ErrorCode.None);
+        RespondToSyncs(group, coordinator, ErrorCode.None);
     }
 
     /// <summary>Clears the assignment and fails the waiting SyncGroup requests.</summary>
@@ -24,10 +24,10 @@ internal static class Assignments
             member.Assignment = [];
         }
 
-        Tell(group, coordinator, error);
+        RespondToSyncs(group, coordinator, error);
     }
 
-    private static void Tell(ClassicGroup group, GroupCoordinator coordinator, ErrorCode error)
+    private static void RespondToSyncs(ClassicGroup group, GroupCoordinator coordinator, ErrorCode error)
     {
         foreach (var member in group.Members)
         {
@@ -35,7 +35,7 @@ internal static class Assignments
             {
                 member.AwaitingSync = null;
                 MemberSessions.Renew(coordinator, group, member);
-                waiting.Answer(error == ErrorCode.None ? waiting.Assigned(group, member) : waiting.Refused(error));
+                waiting.Respond(error == ErrorCode.None ? waiting.CreateAssignedResponse(group, member) : waiting.CreateRejection(error));
             }
         }
     }

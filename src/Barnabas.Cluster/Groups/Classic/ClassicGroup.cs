@@ -62,7 +62,7 @@ internal sealed class ClassicGroup(string id) : Group(id)
     public bool NewMemberAdded { get; set; }
 
     /// <summary>The remaining time by which the initial delay may be extended.</summary>
-    public int InitialDelayLeftMs { get; set; }
+    public int RemainingInitialDelayMs { get; set; }
 
     /// <summary>Ends the join phase.</summary>
     public LoopTimer? JoinTimer { get; set; }
@@ -131,7 +131,7 @@ internal sealed class ClassicGroup(string id) : Group(id)
             && coordinator.PreviousRecord is ConsumerEpochRecord { IsTombstone: true } previous && previous.GroupId == record.GroupId;
         if (coordinator.Converted is ClassicGroup converted && converted.Id == record.GroupId)
         {
-            restored.LearnProtocols(converted);
+            restored.CopyProtocols(converted);
         }
 
         coordinator.Converted = null;
@@ -149,7 +149,7 @@ internal sealed class ClassicGroup(string id) : Group(id)
             MemberSessions.Start(coordinator, this, member, member.SessionTimeoutMs);
         }
 
-        if (MemberCount > coordinator.Config.GroupSizeMax || IsConverted)
+        if (MemberCount > coordinator.Config.MaxGroupSize || IsConverted)
         {
             // Either group.max.size was lowered and the rebalance rejects the excess members, or the previous coordinator downgraded the
             // group but did not reassign the partitions of its last consumer-protocol member.
@@ -184,7 +184,7 @@ internal sealed class ClassicGroup(string id) : Group(id)
     /// <summary>Whether a member with these protocols may join.</summary>
     public bool Accepts(string protocolType, List<JoinGroupRequest.JoinGroupRequestProtocol> protocols) => IsEmpty
         ? protocolType.Length > 0 && protocols.Count > 0
-        : protocolType == ProtocolType && _votes.HaveOneOf(protocols, _members.Count);
+        : protocolType == ProtocolType && _votes.AllSupportAny(protocols, _members.Count);
 
     /// <summary>Validates a request's member ID and instance ID. Returns None, UnknownMemberId or FencedInstanceId.</summary>
     public ErrorCode Validate(string memberId, string? instanceId)
@@ -268,7 +268,7 @@ internal sealed class ClassicGroup(string id) : Group(id)
     }
 
     /// <summary>Copies the members' protocols and timeouts from an earlier instance of the group.</summary>
-    public void LearnProtocols(ClassicGroup before)
+    public void CopyProtocols(ClassicGroup before)
     {
         foreach (var member in Members)
         {
@@ -313,7 +313,7 @@ internal sealed class ClassicGroup(string id) : Group(id)
         IsConverted = false;
         PendingSync.Clear();
         ProtocolName = IsEmpty ? null : SelectProtocol();
-        SubscribedTopics = Subscription.Of(this);
+        SubscribedTopics = Subscription.GetTopics(this);
         MoveTo(IsEmpty ? ClassicState.Empty : ClassicState.CompletingRebalance, nowMs);
     }
 
@@ -330,11 +330,11 @@ internal sealed class ClassicGroup(string id) : Group(id)
         }
     }
 
-    private ClassicMember? FirstMember(Func<ClassicMember, bool> wanted)
+    private ClassicMember? FirstMember(Func<ClassicMember, bool> predicate)
     {
         foreach (var member in _members.Values)
         {
-            if (wanted(member))
+            if (predicate(member))
             {
                 return member;
             }

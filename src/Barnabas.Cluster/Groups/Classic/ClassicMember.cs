@@ -60,7 +60,7 @@ internal sealed class ClassicMember(string id, string? instanceId, string client
     }
 
     /// <summary>Returns the member's metadata for a protocol, or an empty array if it does not support the protocol.</summary>
-    public byte[] MetadataOf(string? protocol)
+    public byte[] GetMetadata(string? protocol)
     {
         foreach (var offered in Protocols)
         {

@@ -3,7 +3,7 @@ using Barnabas.Cluster.StateMachines;
 namespace Barnabas.Cluster.Groups.Classic;
 
 /// <summary>Removes a member whose session has timed out.</summary>
-internal sealed class ExpireMemberChore(ClassicGroup group, ClassicMember member) : GroupChore
+internal sealed class ExpireMemberChore(ClassicGroup group, ClassicMember member) : InternalGroupOperation
 {
     /// <inheritdoc/>
     public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs)
@@ -13,34 +13,34 @@ internal sealed class ExpireMemberChore(ClassicGroup group, ClassicMember member
         var waits = !member.IsNew && (member.AwaitingJoin is not null || member.AwaitingSync is not null);
         if (group.Find(member.Id) == member && !waits)
         {
-            Membership.Remove(group, member, new GroupTurn(machine, decision, nowMs));
+            Membership.Remove(group, member, new GroupContext(machine, decision, nowMs));
         }
     }
 }
 
 /// <summary>Removes a pending member that was given an ID but did not rejoin with it.</summary>
-internal sealed class ExpirePendingMemberChore(ClassicGroup group, string memberId) : GroupChore
+internal sealed class ExpirePendingMemberChore(ClassicGroup group, string memberId) : InternalGroupOperation
 {
     /// <inheritdoc/>
     public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs)
     {
         if (MemberSessions.StopExpecting(group, memberId))
         {
-            Rebalance.CompleteIfAllJoined(group, new GroupTurn(machine, decision, nowMs));
+            Rebalance.CompleteIfAllJoined(group, new GroupContext(machine, decision, nowMs));
         }
     }
 }
 
 /// <summary>Ends the join phase when its timeout elapses.</summary>
-internal sealed class JoinTimeIsUpChore(ClassicGroup group) : GroupChore
+internal sealed class JoinTimeIsUpChore(ClassicGroup group) : InternalGroupOperation
 {
     /// <inheritdoc/>
     public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs) =>
-        Rebalance.JoinTimeIsUp(group, new GroupTurn(machine, decision, nowMs));
+        Rebalance.OnJoinTimeout(group, new GroupContext(machine, decision, nowMs));
 }
 
 /// <summary>Removes the members that did not send SyncGroup in time.</summary>
-internal sealed class ExpireSyncChore(ClassicGroup group, int generation) : GroupChore
+internal sealed class ExpireSyncChore(ClassicGroup group, int generation) : InternalGroupOperation
 {
     /// <inheritdoc/>
     public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs)
@@ -53,22 +53,22 @@ internal sealed class ExpireSyncChore(ClassicGroup group, int generation) : Grou
 
         foreach (var memberId in group.PendingSync.ToList())
         {
-            Membership.TakeOut(group, group.Find(memberId)!);
+            Membership.RemoveWithoutRebalance(group, group.Find(memberId)!);
         }
 
-        Rebalance.Prepare(group, new GroupTurn(machine, decision, nowMs));
+        Rebalance.Prepare(group, new GroupContext(machine, decision, nowMs));
     }
 }
 
 /// <summary>Starts a rebalance, because the generation has no assignment or too many members.</summary>
-internal sealed class JoinAgainChore(ClassicGroup group, int generation) : GroupChore
+internal sealed class JoinAgainChore(ClassicGroup group, int generation) : InternalGroupOperation
 {
     /// <inheritdoc/>
     public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs)
     {
         if (group.Generation == generation && group.State is ClassicState.CompletingRebalance or ClassicState.Stable)
         {
-            Rebalance.Prepare(group, new GroupTurn(machine, decision, nowMs));
+            Rebalance.Prepare(group, new GroupContext(machine, decision, nowMs));
         }
     }
 }

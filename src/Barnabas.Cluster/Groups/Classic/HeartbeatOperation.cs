@@ -18,22 +18,22 @@ public sealed class HeartbeatOperation(HeartbeatRequest request, Action<Heartbea
     /// <inheritdoc/>
     public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs)
     {
-        decision.Saw(-1);
-        Response = new HeartbeatResponse { ErrorCode = Hear(machine) };
+        decision.DependsOn(-1);
+        Response = new HeartbeatResponse { ErrorCode = HandleHeartbeat(machine) };
     }
 
     /// <inheritdoc/>
-    protected override HeartbeatResponse Refusal(ErrorCode error) => new()
+    protected override HeartbeatResponse CreateErrorResponse(ErrorCode error) => new()
     {
         // A coordinator that is still loading has not expired the member, so there is no reason to rejoin.
         ErrorCode = error == ErrorCode.CoordinatorLoadInProgress ? ErrorCode.None : error,
     };
 
-    private ErrorCode Hear(GroupCoordinator coordinator)
+    private ErrorCode HandleHeartbeat(GroupCoordinator coordinator)
     {
         if (coordinator.Find(request.GroupId) is ConsumerGroup consumer)
         {
-            return ClassicMembers.Hear(consumer, request, coordinator);
+            return ClassicMembers.Heartbeat(consumer, request, coordinator);
         }
 
         if (coordinator.FindClassic(request.GroupId) is not { } group)

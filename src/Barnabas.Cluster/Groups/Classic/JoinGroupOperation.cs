@@ -20,10 +20,10 @@ public sealed class JoinGroupOperation(JoinGroupRequest request, GroupCaller cal
     private const short FirstVersionWithSkippedAssignment = 9;
 
     // A new member has no ID to send heartbeats with, and a closed connection goes unnoticed while its request is parked.
-    private const int FirstJoinMsMax = 300_000;
+    private const int MaxFirstJoinMs = 300_000;
 
     private readonly Action<JoinGroupResponse> _reply = reply;
-    private GroupCoordinator? _newGroupOf;
+    private GroupCoordinator? _creatingCoordinator;
     private StaticRejoin? _rejoin;
 
     private int NewIdBytes => Encoding.UTF8.GetByteCount(request.GroupInstanceId ?? caller.ClientId) + GroupCoordinator.MemberIdSuffixBytes;
@@ -38,7 +38,7 @@ public sealed class JoinGroupOperation(JoinGroupRequest request, GroupCaller cal
             return ErrorCode.InvalidGroupId;
         }
 
-        if (request.SessionTimeoutMs < config.SessionTimeoutMinMs || request.SessionTimeoutMs > config.SessionTimeoutMaxMs)
+        if (request.SessionTimeoutMs < config.MinSessionTimeoutMs || request.SessionTimeoutMs > config.MaxSessionTimeoutMs)
         {
             return ErrorCode.InvalidSessionTimeout;
         }
@@ -50,20 +50,20 @@ public sealed class JoinGroupOperation(JoinGroupRequest request, GroupCaller cal
     /// <inheritdoc/>
     public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs)
     {
-        decision.Saw(-1);
-        var turn = new GroupTurn(machine, decision, nowMs);
+        decision.DependsOn(-1);
+        var turn = new GroupContext(machine, decision, nowMs);
         var group = machine.Find(request.GroupId);
         if (Validate(machine.Config, group) is var error and not ErrorCode.None)
         {
-            Response = Refused(error, request.MemberId);
+            Response = CreateRejection(error, request.MemberId);
         }
         else if (group is ConsumerGroup { IsEmpty: false } consumer)
         {
-            decision.Saw(decision.NextOffset - 1);
+            decision.DependsOn(decision.NextOffset - 1);
             Response = ClassicMembers.Join(consumer, request, caller, turn);
             if (Response.ErrorCode != ErrorCode.None)
             {
-                decision.TakeBack(0);
+                decision.Truncate(0);
                 Response.ProtocolName = caller.Version >= FirstVersionWithNullProtocol ? null : "";
             }
         }
@@ -75,8 +75,8 @@ public sealed class JoinGroupOperation(JoinGroupRequest request, GroupCaller cal
                 group.AddTombstones(decision);
             }
 
-            decision.Add(RecordedGroup.New(request.GroupId, nowMs));
-            _newGroupOf = machine;
+            decision.Add(RecordedGroup.CreateEmptyRecord(request.GroupId, nowMs));
+            _creatingCoordinator = machine;
         }
         else
         {
@@ -84,7 +84,7 @@ public sealed class JoinGroupOperation(JoinGroupRequest request, GroupCaller cal
         }
     }
 
-    internal JoinGroupResponse Refused(ErrorCode error, string memberId) => new()
+    internal JoinGroupResponse CreateRejection(ErrorCode error, string memberId) => new()
     {
         ErrorCode = error,
         MemberId = memberId,
@@ -92,16 +92,16 @@ public sealed class JoinGroupOperation(JoinGroupRequest request, GroupCaller cal
     };
 
     /// <summary>Creates the response after all members have joined. The leader receives the member list.</summary>
-    internal JoinGroupResponse Joined(ClassicGroup group, ClassicMember member) =>
-        InGeneration(group, member, group.LeaderId == member.Id, group.LeaderId!);
+    internal JoinGroupResponse CreateJoinedResponse(ClassicGroup group, ClassicMember member) =>
+        CreateResponse(group, member, group.LeaderId == member.Id, group.LeaderId!);
 
     /// <inheritdoc/>
-    protected override JoinGroupResponse Refusal(ErrorCode error) => Refused(error, request.MemberId);
+    protected override JoinGroupResponse CreateErrorResponse(ErrorCode error) => CreateRejection(error, request.MemberId);
 
     /// <inheritdoc/>
-    protected override JoinGroupResponse? LateAnswer()
+    protected override JoinGroupResponse? CreateResponseAfterCommit()
     {
-        if (_newGroupOf is { } coordinator)
+        if (_creatingCoordinator is { } coordinator)
         {
             coordinator.Submit(new JoinGroupOperation(request, caller, _reply));
             return null;
@@ -109,27 +109,27 @@ public sealed class JoinGroupOperation(JoinGroupRequest request, GroupCaller cal
 
         // Only a static member that rejoins a stable group waits for a record.
         var (group, member) = (_rejoin!.Group, _rejoin.Member);
-        if (!_rejoin.Stands)
+        if (!_rejoin.IsCurrent)
         {
-            return Refused(ErrorCode.FencedInstanceId, _rejoin.NewId);
+            return CreateRejection(ErrorCode.FencedInstanceId, _rejoin.NewId);
         }
 
         if (caller.Version < FirstVersionWithSkippedAssignment)
         {
             // Older clients would compute a new assignment if they knew that they lead, so return the old leader ID.
-            return InGeneration(group, member, withMembers: false, _rejoin.LeaderIdBefore);
+            return CreateResponse(group, member, withMembers: false, _rejoin.LeaderIdBefore);
         }
 
         var leads = group.LeaderId == member.Id;
-        var response = InGeneration(group, member, leads, group.LeaderId!);
+        var response = CreateResponse(group, member, leads, group.LeaderId!);
         response.SkipAssignment = leads;
         return response;
     }
 
     /// <inheritdoc/>
-    protected override void NotWritten(ErrorCode error) => _rejoin?.Undo();
+    protected override void OnWriteFailed(ErrorCode error) => _rejoin?.Undo();
 
-    private ErrorCode Validate(GroupConfig config, Group? group) => Precheck(config) is var mistake and not ErrorCode.None ? mistake
+    private ErrorCode Validate(GroupConfig config, Group? group) => Precheck(config) is var precheckError and not ErrorCode.None ? precheckError
         : group switch
         {
             null or ConsumerGroup { IsEmpty: true } => request.MemberId.Length == 0 ? ErrorCode.None : ErrorCode.UnknownMemberId,
@@ -137,15 +137,15 @@ public sealed class JoinGroupOperation(JoinGroupRequest request, GroupCaller cal
             _ => ErrorCode.InconsistentGroupProtocol,
         };
 
-    private void Join(ClassicGroup group, in GroupTurn turn)
+    private void Join(ClassicGroup group, in GroupContext turn)
     {
-        if (!Membership.HasRoom(group, request.MemberId, turn.Coordinator.Config.GroupSizeMax))
+        if (!Membership.HasCapacity(group, request.MemberId, turn.Coordinator.Config.MaxGroupSize))
         {
-            TurnAway(group, turn);
+            RejectForSize(group, turn);
         }
         else if (!group.Accepts(request.ProtocolType, request.Protocols))
         {
-            Response = Refused(ErrorCode.InconsistentGroupProtocol, request.MemberId);
+            Response = CreateRejection(ErrorCode.InconsistentGroupProtocol, request.MemberId);
         }
         else if (request.MemberId.Length == 0)
         {
@@ -157,55 +157,55 @@ public sealed class JoinGroupOperation(JoinGroupRequest request, GroupCaller cal
         }
     }
 
-    private void TurnAway(ClassicGroup group, in GroupTurn turn)
+    private void RejectForSize(ClassicGroup group, in GroupContext turn)
     {
         MemberSessions.StopExpecting(group, request.MemberId);
         if (group.Find(request.MemberId) is { } member)
         {
-            Membership.TakeOut(group, member);
+            Membership.RemoveWithoutRebalance(group, member);
         }
 
         Rebalance.CompleteIfAllJoined(group, turn);
-        Response = Refused(ErrorCode.GroupMaxSizeReached, "");
+        Response = CreateRejection(ErrorCode.GroupMaxSizeReached, "");
     }
 
-    private void JoinAsNew(ClassicGroup group, in GroupTurn turn)
+    private void JoinAsNew(ClassicGroup group, in GroupContext turn)
     {
         var newId = turn.Coordinator.NewMemberId(request.GroupInstanceId ?? caller.ClientId);
         if (request.GroupInstanceId is { } instanceId)
         {
             if (group.FindStatic(instanceId) is { } oldId)
             {
-                JoinAsReturned(group, group.Find(oldId)!, newId, turn);
+                RejoinStatic(group, group.Find(oldId)!, newId, turn);
             }
             else
             {
-                Enter(group, newId, turn);
+                AddMember(group, newId, turn);
             }
         }
         else if (caller.Version >= FirstVersionWithKnownMemberId)
         {
             // Require the client to rejoin with its ID. Otherwise, a client that times out before the response would leave a ghost member.
             MemberSessions.Expect(turn.Coordinator, group, newId, request.SessionTimeoutMs);
-            Response = Refused(ErrorCode.MemberIdRequired, newId);
+            Response = CreateRejection(ErrorCode.MemberIdRequired, newId);
         }
         else
         {
-            Enter(group, newId, turn);
+            AddMember(group, newId, turn);
         }
     }
 
-    private void JoinAsKnown(ClassicGroup group, in GroupTurn turn)
+    private void JoinAsKnown(ClassicGroup group, in GroupContext turn)
     {
         if (request.GroupInstanceId is null && MemberSessions.StopExpecting(group, request.MemberId))
         {
-            Enter(group, request.MemberId, turn);
+            AddMember(group, request.MemberId, turn);
             return;
         }
 
         if (group.Validate(request.MemberId, request.GroupInstanceId) is var error and not ErrorCode.None)
         {
-            Response = Refused(error, request.MemberId);
+            Response = CreateRejection(error, request.MemberId);
             return;
         }
 
@@ -216,21 +216,21 @@ public sealed class JoinGroupOperation(JoinGroupRequest request, GroupCaller cal
         {
             case ClassicState.CompletingRebalance when isUnchanged:
                 // The previous response was lost. Send it again.
-                Response = Joined(group, member);
+                Response = CreateJoinedResponse(group, member);
                 break;
             case ClassicState.Stable when isUnchanged && !leads && !group.IsConverted:
-                Response = InGeneration(group, member, withMembers: false, group.LeaderId!);
+                Response = CreateResponse(group, member, withMembers: false, group.LeaderId!);
                 break;
             default:
                 group.Update(member, request.Protocols, RebalanceTimeoutMs, request.SessionTimeoutMs);
-                Wait(group, member, turn);
+                Park(group, member, turn);
                 Rebalance.PrepareOrComplete(group, turn);
                 break;
         }
     }
 
     // A known static member has restarted.
-    private void JoinAsReturned(ClassicGroup group, ClassicMember member, string newId, in GroupTurn turn)
+    private void RejoinStatic(ClassicGroup group, ClassicMember member, string newId, in GroupContext turn)
     {
         _rejoin = new StaticRejoin(turn.Coordinator, group, member, newId);
         Membership.Replace(group, member, newId);
@@ -239,16 +239,16 @@ public sealed class JoinGroupOperation(JoinGroupRequest request, GroupCaller cal
         if (group is { State: ClassicState.Stable, IsConverted: false } && group.SelectProtocol() == group.ProtocolName)
         {
             // The assignment is unchanged. Only the new member ID must be recorded for the next coordinator.
-            turn.Decision.Add(RecordedGroup.Of(group, other => other.Assignment));
+            turn.Decision.Add(RecordedGroup.CreateRecord(group, other => other.Assignment));
             return;
         }
 
         _rejoin = null;
-        Wait(group, member, turn);
+        Park(group, member, turn);
         Rebalance.PrepareOrComplete(group, turn);
     }
 
-    private void Enter(ClassicGroup group, string memberId, in GroupTurn turn)
+    private void AddMember(ClassicGroup group, string memberId, in GroupContext turn)
     {
         var member = new ClassicMember(memberId, request.GroupInstanceId, caller.ClientId, caller.ClientHost)
         {
@@ -263,22 +263,22 @@ public sealed class JoinGroupOperation(JoinGroupRequest request, GroupCaller cal
         }
 
         group.Add(member, request.ProtocolType);
-        Wait(group, member, turn);
-        MemberSessions.Start(turn.Coordinator, group, member, FirstJoinMsMax);
+        Park(group, member, turn);
+        MemberSessions.Start(turn.Coordinator, group, member, MaxFirstJoinMs);
         Rebalance.PrepareOrComplete(group, turn);
     }
 
-    private void Wait(ClassicGroup group, ClassicMember member, in GroupTurn turn)
+    private void Park(ClassicGroup group, ClassicMember member, in GroupContext turn)
     {
         turn.Decision.Defer();
         var before = member.AwaitingJoin;
         group.SetAwaitingJoin(member, this);
 
         // The client has stopped waiting for the previous request.
-        before?.Answer(before.Refused(ErrorCode.RebalanceInProgress, member.Id));
+        before?.Respond(before.CreateRejection(ErrorCode.RebalanceInProgress, member.Id));
     }
 
-    private static JoinGroupResponse InGeneration(ClassicGroup group, ClassicMember member, bool withMembers, string leaderId)
+    private static JoinGroupResponse CreateResponse(ClassicGroup group, ClassicMember member, bool withMembers, string leaderId)
     {
         var response = new JoinGroupResponse
         {
@@ -296,7 +296,7 @@ public sealed class JoinGroupOperation(JoinGroupRequest request, GroupCaller cal
                 {
                     MemberId = other.Id,
                     GroupInstanceId = other.InstanceId,
-                    Metadata = other.MetadataOf(group.ProtocolName),
+                    Metadata = other.GetMetadata(group.ProtocolName),
                 });
             }
         }

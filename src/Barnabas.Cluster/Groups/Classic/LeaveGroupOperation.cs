@@ -26,7 +26,7 @@ public sealed class LeaveGroupOperation(LeaveGroupRequest request, GroupCaller c
     {
         if (machine.Find(request.GroupId) is ConsumerGroup consumer)
         {
-            Response = LeaveConsumers(consumer, new GroupTurn(machine, decision, nowMs));
+            Response = LeaveConsumers(consumer, new GroupContext(machine, decision, nowMs));
             return;
         }
 
@@ -34,7 +34,7 @@ public sealed class LeaveGroupOperation(LeaveGroupRequest request, GroupCaller c
         if (caller.Version < FirstVersionWithMembers)
         {
             var left = group is not null && Leave(group, request.MemberId, instanceId: null) == ErrorCode.None;
-            Response = Refusal(left ? ErrorCode.None : ErrorCode.UnknownMemberId);
+            Response = CreateErrorResponse(left ? ErrorCode.None : ErrorCode.UnknownMemberId);
         }
         else
         {
@@ -43,14 +43,14 @@ public sealed class LeaveGroupOperation(LeaveGroupRequest request, GroupCaller c
 
         if (group is not null)
         {
-            RebalanceIfAnyLeft(group, new GroupTurn(machine, decision, nowMs));
+            RebalanceIfAnyLeft(group, new GroupContext(machine, decision, nowMs));
         }
     }
 
     /// <inheritdoc/>
-    protected override LeaveGroupResponse Refusal(ErrorCode error) => new() { ErrorCode = error };
+    protected override LeaveGroupResponse CreateErrorResponse(ErrorCode error) => new() { ErrorCode = error };
 
-    private LeaveGroupResponse LeaveConsumers(ConsumerGroup group, in GroupTurn turn)
+    private LeaveGroupResponse LeaveConsumers(ConsumerGroup group, in GroupContext turn)
     {
         var response = new LeaveGroupResponse();
         var leaving = new List<ConsumerMember>();
@@ -73,10 +73,10 @@ public sealed class LeaveGroupOperation(LeaveGroupRequest request, GroupCaller c
 
         if (leaving.Count > 0)
         {
-            Departure.Remove(group, leaving, turn);
+            MemberRemoval.Remove(group, leaving, turn);
         }
 
-        return caller.Version < FirstVersionWithMembers ? Refusal(response.Members[0].ErrorCode) : response;
+        return caller.Version < FirstVersionWithMembers ? CreateErrorResponse(response.Members[0].ErrorCode) : response;
     }
 
     private LeaveGroupResponse LeaveAll(ClassicGroup? group)
@@ -118,16 +118,16 @@ public sealed class LeaveGroupOperation(LeaveGroupRequest request, GroupCaller c
             return error;
         }
 
-        Membership.TakeOut(group, group.Find(memberId)!);
+        Membership.RemoveWithoutRebalance(group, group.Find(memberId)!);
         _anyLeft = true;
         return ErrorCode.None;
     }
 
-    private void RebalanceIfAnyLeft(ClassicGroup group, in GroupTurn turn)
+    private void RebalanceIfAnyLeft(ClassicGroup group, in GroupContext turn)
     {
         if (_anyLeft)
         {
-            Membership.RebalanceWithout(group, turn);
+            Membership.RebalanceAfterLeave(group, turn);
         }
     }
 }

@@ -5,34 +5,34 @@ namespace Barnabas.Cluster.Groups.Classic;
 internal static class Membership
 {
     /// <summary>Whether the group's size limit admits the member. Members that are already counted are always admitted.</summary>
-    public static bool HasRoom(ClassicGroup group, string memberId, int membersMax) => group.State switch
+    public static bool HasCapacity(ClassicGroup group, string memberId, int maxMembers) => group.State switch
     {
         ClassicState.Empty => true,
-        ClassicState.PreparingRebalance => group.Find(memberId)?.AwaitingJoin is not null || group.AwaitingJoinCount < membersMax,
-        _ => group.Find(memberId) is not null || group.Members.Count < membersMax,
+        ClassicState.PreparingRebalance => group.Find(memberId)?.AwaitingJoin is not null || group.AwaitingJoinCount < maxMembers,
+        _ => group.Find(memberId) is not null || group.Members.Count < maxMembers,
     };
 
     /// <summary>Removes a member, fails its parked requests, and rebalances the group.</summary>
-    public static void Remove(ClassicGroup group, ClassicMember member, in GroupTurn turn)
+    public static void Remove(ClassicGroup group, ClassicMember member, in GroupContext turn)
     {
-        TakeOut(group, member);
-        RebalanceWithout(group, turn);
+        RemoveWithoutRebalance(group, member);
+        RebalanceAfterLeave(group, turn);
     }
 
     /// <summary>Removes a member without a rebalance, for callers that remove several.</summary>
-    public static void TakeOut(ClassicGroup group, ClassicMember member)
+    public static void RemoveWithoutRebalance(ClassicGroup group, ClassicMember member)
     {
         if (member.AwaitingJoin is { } join)
         {
             // If the client is still alive, it rejoins as a new member.
             group.SetAwaitingJoin(member, null);
-            join.Answer(join.Refused(ErrorCode.UnknownMemberId, ""));
+            join.Respond(join.CreateRejection(ErrorCode.UnknownMemberId, ""));
         }
 
         if (member.AwaitingSync is { } sync)
         {
             member.AwaitingSync = null;
-            sync.Answer(sync.Refused(ErrorCode.UnknownMemberId));
+            sync.Respond(sync.CreateRejection(ErrorCode.UnknownMemberId));
         }
 
         group.Remove(member);
@@ -47,19 +47,19 @@ internal static class Membership
             if (member.AwaitingJoin is { } join)
             {
                 group.SetAwaitingJoin(member, null);
-                join.Answer(join.Refused(ErrorCode.RebalanceInProgress, member.Id));
+                join.Respond(join.CreateRejection(ErrorCode.RebalanceInProgress, member.Id));
             }
 
             if (member.AwaitingSync is { } sync)
             {
                 member.AwaitingSync = null;
-                sync.Answer(sync.Refused(ErrorCode.RebalanceInProgress));
+                sync.Respond(sync.CreateRejection(ErrorCode.RebalanceInProgress));
             }
         }
     }
 
     /// <summary>Rebalances the group after members have left.</summary>
-    public static void RebalanceWithout(ClassicGroup group, in GroupTurn turn)
+    public static void RebalanceAfterLeave(ClassicGroup group, in GroupContext turn)
     {
         if (group.State != ClassicState.Empty)
         {
@@ -73,13 +73,13 @@ internal static class Membership
         if (member.AwaitingJoin is { } join)
         {
             group.SetAwaitingJoin(member, null);
-            join.Answer(join.Refused(ErrorCode.FencedInstanceId, member.Id));
+            join.Respond(join.CreateRejection(ErrorCode.FencedInstanceId, member.Id));
         }
 
         if (member.AwaitingSync is { } sync)
         {
             member.AwaitingSync = null;
-            sync.Answer(sync.Refused(ErrorCode.FencedInstanceId));
+            sync.Respond(sync.CreateRejection(ErrorCode.FencedInstanceId));
         }
 
         group.Rename(member, newId);

@@ -12,7 +12,7 @@ internal sealed class ProtocolVotes
     public void Remove(ClassicMember member) => Count(member, -1);
 
     /// <summary>Whether all members support at least one of the protocols.</summary>
-    public bool HaveOneOf(List<JoinGroupRequest.JoinGroupRequestProtocol> protocols, int members)
+    public bool AllSupportAny(List<JoinGroupRequest.JoinGroupRequestProtocol> protocols, int members)
     {
         foreach (var protocol in protocols)
         {

@@ -11,7 +11,7 @@ namespace Barnabas.Cluster.Groups.Classic;
 internal static class Rebalance
 {
     /// <summary>Starts a rebalance, or completes the current join phase if all members have joined.</summary>
-    public static void PrepareOrComplete(ClassicGroup group, in GroupTurn turn)
+    public static void PrepareOrComplete(ClassicGroup group, in GroupContext turn)
     {
         if (group.State == ClassicState.PreparingRebalance)
         {
@@ -24,7 +24,7 @@ internal static class Rebalance
     }
 
     /// <summary>Starts a rebalance. Parked SyncGroup requests fail, and other members find out with their next heartbeat.</summary>
-    public static void Prepare(ClassicGroup group, in GroupTurn turn)
+    public static void Prepare(ClassicGroup group, in GroupContext turn)
     {
         Check.That(group.State != ClassicState.PreparingRebalance);
         if (group.State == ClassicState.CompletingRebalance)
@@ -35,12 +35,12 @@ internal static class Rebalance
         group.SyncTimer?.Cancel();
         var isInitial = group.State == ClassicState.Empty;
         group.MoveTo(ClassicState.PreparingRebalance, turn.NowMs);
-        group.JoinTimer ??= JoinTimerOf(group, turn.Coordinator);
+        group.JoinTimer ??= CreateJoinTimer(group, turn.Coordinator);
         if (isInitial)
         {
             // The group was empty. Wait for more members to join.
             var delayMs = turn.Coordinator.Config.InitialRebalanceDelayMs;
-            group.InitialDelayLeftMs = Math.Max(group.RebalanceTimeoutMs - delayMs, 0);
+            group.RemainingInitialDelayMs = Math.Max(group.RebalanceTimeoutMs - delayMs, 0);
             group.JoinTimer.Set(delayMs);
         }
         else if (group.HasAllJoined)
@@ -54,7 +54,7 @@ internal static class Rebalance
     }
 
     /// <summary>Completes the join phase if all members have joined. The initial delay always runs to its end.</summary>
-    public static void CompleteIfAllJoined(ClassicGroup group, in GroupTurn turn)
+    public static void CompleteIfAllJoined(ClassicGroup group, in GroupContext turn)
     {
         if (group.State == ClassicState.PreparingRebalance && group.PreviousState != ClassicState.Empty && group.HasAllJoined)
         {
@@ -63,20 +63,20 @@ internal static class Rebalance
     }
 
     /// <summary>Handles the end of the join timeout.</summary>
-    public static void JoinTimeIsUp(ClassicGroup group, in GroupTurn turn)
+    public static void OnJoinTimeout(ClassicGroup group, in GroupContext turn)
     {
         if (group.State != ClassicState.PreparingRebalance)
         {
             return;
         }
 
-        if (group.PreviousState == ClassicState.Empty && group.NewMemberAdded && group.InitialDelayLeftMs > 0)
+        if (group.PreviousState == ClassicState.Empty && group.NewMemberAdded && group.RemainingInitialDelayMs > 0)
         {
             // Members joined during the delay. Extend it, up to the rebalance timeout.
             group.NewMemberAdded = false;
             var configuredMs = turn.Coordinator.Config.InitialRebalanceDelayMs;
-            var delayMs = Math.Min(configuredMs, group.InitialDelayLeftMs);
-            group.InitialDelayLeftMs = Math.Max(group.InitialDelayLeftMs - configuredMs, 0);
+            var delayMs = Math.Min(configuredMs, group.RemainingInitialDelayMs);
+            group.RemainingInitialDelayMs = Math.Max(group.RemainingInitialDelayMs - configuredMs, 0);
             group.JoinTimer!.Set(delayMs);
             return;
         }
@@ -84,7 +84,7 @@ internal static class Rebalance
         Complete(group, turn);
     }
 
-    private static void Complete(ClassicGroup group, in GroupTurn turn)
+    private static void Complete(ClassicGroup group, in GroupContext turn)
     {
         group.JoinTimer?.Cancel();
         RemoveAbsent(group);
@@ -99,13 +99,13 @@ internal static class Rebalance
         group.BeginGeneration(turn.NowMs);
         if (group.IsEmpty)
         {
-            turn.Decision.Add(RecordedGroup.Of(group, _ => []));
+            turn.Decision.Add(RecordedGroup.CreateRecord(group, _ => []));
             return;
         }
 
         foreach (var member in group.Members)
         {
-            Welcome(group, member, turn.Coordinator);
+            CompleteJoin(group, member, turn.Coordinator);
         }
 
         var generation = group.Generation;
@@ -123,7 +123,7 @@ internal static class Rebalance
         }
     }
 
-    private static void Welcome(ClassicGroup group, ClassicMember member, GroupCoordinator coordinator)
+    private static void CompleteJoin(ClassicGroup group, ClassicMember member, GroupCoordinator coordinator)
     {
         group.PendingSync.Add(member.Id);
         MemberSessions.Renew(coordinator, group, member);
@@ -131,10 +131,10 @@ internal static class Rebalance
         {
             group.SetAwaitingJoin(member, null);
             member.IsNew = false;
-            operation.Answer(operation.Joined(group, member));
+            operation.Respond(operation.CreateJoinedResponse(group, member));
         }
     }
 
-    private static LoopTimer JoinTimerOf(ClassicGroup group, GroupCoordinator coordinator) =>
+    private static LoopTimer CreateJoinTimer(ClassicGroup group, GroupCoordinator coordinator) =>
         new(coordinator.Loop, () => coordinator.Submit(new JoinTimeIsUpChore(group)));
 }

@@ -7,11 +7,11 @@ namespace Barnabas.Cluster.Groups.Classic;
 internal static class RecordedGroup
 {
     /// <summary>Creates the record of a new, empty group.</summary>
-    public static GroupMetadataRecord New(string groupId, long nowMs) =>
+    public static GroupMetadataRecord CreateEmptyRecord(string groupId, long nowMs) =>
         new(groupId, new GroupMetadataValue { CurrentStateTimestamp = nowMs });
 
     /// <summary>Creates the record of the group's current state, with the given member assignments.</summary>
-    public static GroupMetadataRecord Of(ClassicGroup group, Func<ClassicMember, byte[]> assignmentOf)
+    public static GroupMetadataRecord CreateRecord(ClassicGroup group, Func<ClassicMember, byte[]> getAssignment)
     {
         var value = new GroupMetadataValue
         {
@@ -31,8 +31,8 @@ internal static class RecordedGroup
                 ClientHost = member.ClientHost,
                 RebalanceTimeout = member.RebalanceTimeoutMs,
                 SessionTimeout = member.SessionTimeoutMs,
-                Subscription = member.MetadataOf(group.ProtocolName),
-                Assignment = assignmentOf(member),
+                Subscription = member.GetMetadata(group.ProtocolName),
+                Assignment = getAssignment(member),
             });
         }
 
@@ -62,7 +62,7 @@ internal static class RecordedGroup
         group.ProtocolName = value.Protocol;
         group.Generation = value.Generation;
         group.LeaderId = value.Leader;
-        group.SubscribedTopics = Subscription.Of(group);
+        group.SubscribedTopics = Subscription.GetTopics(group);
         return group;
     }
 }

@@ -19,7 +19,7 @@ internal sealed class StaticRejoin(GroupCoordinator coordinator, ClassicGroup gr
     public string NewId { get; } = newId;
 
     /// <summary>False if the member has since left or rejoined again.</summary>
-    public bool Stands => Group.Find(NewId) == Member;
+    public bool IsCurrent => Group.Find(NewId) == Member;
 
     /// <summary>The leader ID before the rejoin, which may be the member's old ID.</summary>
     public string LeaderIdBefore { get; } = group.LeaderId!;

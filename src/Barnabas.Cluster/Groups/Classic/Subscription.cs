@@ -10,7 +10,7 @@ internal static class Subscription
     /// <summary>
     /// Returns the topics of all members: empty for an empty group, or null if any member's metadata is not a subscription.
     /// </summary>
-    public static SortedSet<string>? Of(ClassicGroup group)
+    public static SortedSet<string>? GetTopics(ClassicGroup group)
     {
         if (group.ProtocolType is null)
         {
@@ -30,7 +30,7 @@ internal static class Subscription
 
         foreach (var member in group.Members)
         {
-            if (!TryRead(member.MetadataOf(group.ProtocolName), topics))
+            if (!TryRead(member.GetMetadata(group.ProtocolName), topics))
             {
                 return null;
             }

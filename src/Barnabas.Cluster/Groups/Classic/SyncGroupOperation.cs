@@ -34,7 +34,7 @@ public sealed class SyncGroupOperation(SyncGroupRequest request, GroupCaller cal
     /// <inheritdoc/>
     public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs)
     {
-        decision.Saw(-1);
+        decision.DependsOn(-1);
         _coordinator = machine;
         if (machine.Find(request.GroupId) is ConsumerGroup consumer)
         {
@@ -45,7 +45,7 @@ public sealed class SyncGroupOperation(SyncGroupRequest request, GroupCaller cal
         _group = machine.FindClassic(request.GroupId);
         if (Validate(_group, machine.Config) is var error and not ErrorCode.None)
         {
-            Response = Refused(error);
+            Response = CreateRejection(error);
             return;
         }
 
@@ -57,7 +57,7 @@ public sealed class SyncGroupOperation(SyncGroupRequest request, GroupCaller cal
 
         if (_group.State == ClassicState.Stable)
         {
-            Response = Assigned(_group, member);
+            Response = CreateAssignedResponse(_group, member);
             return;
         }
 
@@ -65,12 +65,12 @@ public sealed class SyncGroupOperation(SyncGroupRequest request, GroupCaller cal
         member.AwaitingSync = this;
 
         // The client has stopped waiting for the previous request.
-        before?.Answer(before.Refused(ErrorCode.RebalanceInProgress));
+        before?.Respond(before.CreateRejection(ErrorCode.RebalanceInProgress));
         if (_group.LeaderId == member.Id)
         {
             // The leader gets its response with the other members, after the commit.
-            _assignments = AssignmentsAsked();
-            decision.Add(RecordedGroup.Of(_group, other => _assignments.GetValueOrDefault(other.Id) ?? []));
+            _assignments = GetRequestedAssignments();
+            decision.Add(RecordedGroup.CreateRecord(_group, other => _assignments.GetValueOrDefault(other.Id) ?? []));
         }
         else
         {
@@ -78,9 +78,9 @@ public sealed class SyncGroupOperation(SyncGroupRequest request, GroupCaller cal
         }
     }
 
-    internal SyncGroupResponse Refused(ErrorCode error) => new() { ErrorCode = error };
+    internal SyncGroupResponse CreateRejection(ErrorCode error) => new() { ErrorCode = error };
 
-    internal SyncGroupResponse Assigned(ClassicGroup group, ClassicMember member) => new()
+    internal SyncGroupResponse CreateAssignedResponse(ClassicGroup group, ClassicMember member) => new()
     {
         ProtocolType = group.ProtocolType,
         ProtocolName = group.ProtocolName,
@@ -88,10 +88,10 @@ public sealed class SyncGroupOperation(SyncGroupRequest request, GroupCaller cal
     };
 
     /// <inheritdoc/>
-    protected override SyncGroupResponse Refusal(ErrorCode error) => Refused(error);
+    protected override SyncGroupResponse CreateErrorResponse(ErrorCode error) => CreateRejection(error);
 
     /// <inheritdoc/>
-    protected override SyncGroupResponse? LateAnswer()
+    protected override SyncGroupResponse? CreateResponseAfterCommit()
     {
         // Anything that ends the generation before the commit also completes this operation, so it cannot get here.
         var group = _group!;
@@ -100,12 +100,12 @@ public sealed class SyncGroupOperation(SyncGroupRequest request, GroupCaller cal
         leader.AwaitingSync = null;
         MemberSessions.Renew(_coordinator!, group, leader);
         group.MoveTo(ClassicState.Stable, _coordinator!.Loop.NowWallMs);
-        Assignments.HandOut(group, _coordinator, _assignments!);
-        return Assigned(group, leader);
+        Assignments.Distribute(group, _coordinator, _assignments!);
+        return CreateAssignedResponse(group, leader);
     }
 
     /// <inheritdoc/>
-    protected override void NotWritten(ErrorCode error)
+    protected override void OnWriteFailed(ErrorCode error)
     {
         if (_group?.Find(request.MemberId) is not { } member || member.AwaitingSync != this)
         {
@@ -115,7 +115,7 @@ public sealed class SyncGroupOperation(SyncGroupRequest request, GroupCaller cal
         member.AwaitingSync = null;
         if (_assignments is not null && _coordinator!.IsActive)
         {
-            Assignments.Withdraw(_group, _coordinator, CoordinatorErrors.Of(error));
+            Assignments.Withdraw(_group, _coordinator, CoordinatorErrors.FromLogError(error));
             _coordinator.Submit(new JoinAgainChore(_group, request.GenerationId));
         }
     }
@@ -152,12 +152,12 @@ public sealed class SyncGroupOperation(SyncGroupRequest request, GroupCaller cal
         return group.State == ClassicState.PreparingRebalance ? ErrorCode.RebalanceInProgress : ErrorCode.None;
     }
 
-    private Dictionary<string, byte[]> AssignmentsAsked()
+    private Dictionary<string, byte[]> GetRequestedAssignments()
     {
         var assignments = new Dictionary<string, byte[]>(request.Assignments.Count);
-        foreach (var asked in request.Assignments)
+        foreach (var requested in request.Assignments)
         {
-            assignments[asked.MemberId] = asked.Assignment;
+            assignments[requested.MemberId] = requested.Assignment;
         }
 
         return assignments;

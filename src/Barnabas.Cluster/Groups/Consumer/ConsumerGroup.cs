@@ -73,7 +73,7 @@ internal sealed class ConsumerGroup(string id) : Group(id)
 
             foreach (var member in _members.Values)
             {
-                if (!member.IsSettled(TargetEpoch))
+                if (!member.IsReconciled(TargetEpoch))
                 {
                     return "Reconciling";
                 }
@@ -119,7 +119,7 @@ internal sealed class ConsumerGroup(string id) : Group(id)
         group.Replay(record);
         if (record is ConsumerMemberRecord { IsTombstone: true } removed)
         {
-            coordinator.Sessions.Forget(removed.GroupId, removed.MemberId);
+            coordinator.Sessions.Remove(removed.GroupId, removed.MemberId);
         }
     }
 
@@ -139,7 +139,7 @@ internal sealed class ConsumerGroup(string id) : Group(id)
     /// <summary>Gives every member a full session timeout, and a full rebalance timeout for any pending revocation.</summary>
     public override void OnLoaded(GroupCoordinator coordinator)
     {
-        var timeoutMs = ConsumerSettings.Of(coordinator, Id).SessionTimeoutMs;
+        var timeoutMs = ConsumerSettings.From(coordinator, Id).SessionTimeoutMs;
         foreach (var member in Members)
         {
             coordinator.Sessions.Renew(Id, member.Id, member.Classic?.SessionTimeoutMs ?? timeoutMs);
@@ -176,10 +176,10 @@ internal sealed class ConsumerGroup(string id) : Group(id)
         _staticMembers.TryGetValue(instanceId, out var memberId) ? Find(memberId) : null;
 
     /// <summary>Returns the member's target assignment, or null if it has none yet.</summary>
-    public ImmutableArray<TopicIdPartition>? TargetOf(string memberId) => _targets.TryGetValue(memberId, out var target) ? target : null;
+    public ImmutableArray<TopicIdPartition>? GetTarget(string memberId) => _targets.TryGetValue(memberId, out var target) ? target : null;
 
     /// <summary>Whether no member owns the partition or has it pending revocation.</summary>
-    public bool IsFree(TopicIdPartition at) => !_held.Contains(at);
+    public bool IsFree(TopicIdPartition partition) => !_held.Contains(partition);
 
     /// <summary>Returns the assignor that most members request, or null if none requests one. Ties go to the first name.</summary>
     public string? PreferredAssignor(ConsumerMember? before = null, ConsumerMember? after = null)
@@ -187,9 +187,9 @@ internal sealed class ConsumerGroup(string id) : Group(id)
         string? best = null;
         var most = 0;
         var names = new SortedSet<string>(_assignorVotes.Keys, StringComparer.Ordinal);
-        if (after?.ServerAssignor is { } wanted)
+        if (after?.ServerAssignor is { } requested)
         {
-            names.Add(wanted);
+            names.Add(requested);
         }
 
         foreach (var name in names)
@@ -231,7 +231,7 @@ internal sealed class ConsumerGroup(string id) : Group(id)
                 Remove(member.MemberId);
                 break;
             case ConsumerTargetRecord { Value: { } value } target:
-                _targets[target.MemberId] = PartitionLists.Of(value.TopicPartitions);
+                _targets[target.MemberId] = PartitionLists.From(value.TopicPartitions);
                 break;
             case ConsumerTargetRecord target:
                 _targets.Remove(target.MemberId);
@@ -243,7 +243,7 @@ internal sealed class ConsumerGroup(string id) : Group(id)
                 Put(MemberRecords.WithoutAssignment(member));
                 break;
             case ConsumerPatternRecord { Value: { } value } pattern:
-                _patterns[pattern.Pattern] = ResolvedPattern.Of(value);
+                _patterns[pattern.Pattern] = ResolvedPattern.From(value);
                 break;
             case ConsumerPatternRecord pattern:
                 _patterns.Remove(pattern.Pattern);
@@ -283,40 +283,40 @@ internal sealed class ConsumerGroup(string id) : Group(id)
     }
 
     // Maintains the aggregate counts as members are added and removed.
-    private void Count(ConsumerMember member, int by)
+    private void Count(ConsumerMember member, int delta)
     {
         foreach (var topic in member.Topics)
         {
-            Count(_topicMembers, topic, by);
+            Count(_topicMembers, topic, delta);
         }
 
         if (member.Pattern.Length > 0)
         {
-            Count(_patternMembers, member.Pattern, by);
+            Count(_patternMembers, member.Pattern, delta);
         }
 
         if (member.ServerAssignor is { } assignor)
         {
-            Count(_assignorVotes, assignor, by);
+            Count(_assignorVotes, assignor, delta);
         }
 
-        ClassicMemberCount += member.Classic is null ? 0 : by;
+        ClassicMemberCount += member.Classic is null ? 0 : delta;
         foreach (var held in member.Assigned.Concat(member.Revoking))
         {
-            if (by > 0)
+            if (delta > 0)
             {
-                _held.Add(held.At);
+                _held.Add(held.Partition);
             }
             else
             {
-                _held.Remove(held.At);
+                _held.Remove(held.Partition);
             }
         }
     }
 
-    private static void Count(IDictionary<string, int> counts, string key, int by)
+    private static void Count(IDictionary<string, int> counts, string key, int delta)
     {
-        var count = (counts.TryGetValue(key, out var there) ? there : 0) + by;
+        var count = (counts.TryGetValue(key, out var existing) ? existing : 0) + delta;
         if (count == 0)
         {
             counts.Remove(key);

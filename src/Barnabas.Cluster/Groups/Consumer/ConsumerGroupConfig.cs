@@ -4,7 +4,7 @@ namespace Barnabas.Cluster.Groups.Consumer;
 public sealed record ConsumerGroupConfig
 {
     /// <summary>The minimum interval between resolving a group's regular expressions after topic changes.</summary>
-    public const long PatternRefreshMinMs = 10_000;
+    public const long MinPatternRefreshMs = 10_000;
 
     /// <summary>
     /// <c>group.consumer.migration.policy</c>: whether a live classic group is upgraded when a consumer-protocol member joins.
@@ -20,7 +20,7 @@ public sealed record ConsumerGroupConfig
     public IReadOnlyList<string> Assignors { get; init; } = ["uniform", "range"];
 
     /// <summary><c>group.consumer.max.size</c></summary>
-    public int GroupSizeMax { get; init; } = int.MaxValue;
+    public int MaxGroupSize { get; init; } = int.MaxValue;
 
     /// <summary><c>group.consumer.heartbeat.interval.ms</c></summary>
     public int HeartbeatIntervalMs { get; init; } = 5_000;

@@ -15,91 +15,91 @@ public sealed class ConsumerHeartbeatOperation(
     ConsumerGroupHeartbeatRequest request, GroupCaller caller, Action<ConsumerGroupHeartbeatResponse> reply)
     : GroupRequest<ConsumerGroupHeartbeatResponse>(reply)
 {
-    private GroupRefusal? _refusal;
+    private GroupError? _error;
 
     /// <inheritdoc/>
     public override ErrorCode Precheck(GroupConfig config)
     {
-        _refusal = HeartbeatChecks.Of(request, caller.Version, config.Consumer);
-        return _refusal?.Error ?? ErrorCode.None;
+        _error = HeartbeatChecks.Validate(request, caller.Version, config.Consumer);
+        return _error?.Error ?? ErrorCode.None;
     }
 
     /// <inheritdoc/>
     public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs)
     {
-        var turn = new GroupTurn(machine, decision, nowMs);
-        Response = request.MemberEpoch < 0 ? Leave(turn) : Beat(turn);
+        var turn = new GroupContext(machine, decision, nowMs);
+        Response = request.MemberEpoch < 0 ? Leave(turn) : HandleHeartbeat(turn);
     }
 
     /// <inheritdoc/>
-    protected override ConsumerGroupHeartbeatResponse Refusal(ErrorCode error) =>
-        Refused(_refusal?.Error == error ? _refusal : new GroupRefusal(error, null));
+    protected override ConsumerGroupHeartbeatResponse CreateErrorResponse(ErrorCode error) =>
+        CreateRejection(_error?.Error == error ? _error : new GroupError(error, null));
 
-    private static ConsumerGroupHeartbeatResponse Refused(GroupRefusal refusal)
+    private static ConsumerGroupHeartbeatResponse CreateRejection(GroupError error)
     {
-        var sayable = refusal.Sayable;
-        return new ConsumerGroupHeartbeatResponse { ErrorCode = sayable.Error, ErrorMessage = sayable.Message };
+        var encodable = error.Encodable;
+        return new ConsumerGroupHeartbeatResponse { ErrorCode = encodable.Error, ErrorMessage = encodable.Message };
     }
 
-    private ConsumerGroupHeartbeatResponse Beat(in GroupTurn turn)
+    private ConsumerGroupHeartbeatResponse HandleHeartbeat(in GroupContext turn)
     {
-        if (FindOrMake(turn) is not { } group)
+        if (FindOrCreate(turn) is not { } group)
         {
-            return Refused(NotFound(turn.Coordinator, "Consumer group"));
+            return CreateRejection(NotFound(turn.Coordinator, "Consumer group"));
         }
 
         var memberId = request.MemberId.Length == 0 ? turn.Coordinator.NewUuid().ToString() : request.MemberId;
-        var sizeMax = turn.Coordinator.Config.Consumer.GroupSizeMax;
-        if (group.MemberCount >= sizeMax && group.Find(memberId) is null)
+        var maxSize = turn.Coordinator.Config.Consumer.MaxGroupSize;
+        if (group.MemberCount >= maxSize && group.Find(memberId) is null)
         {
-            return Refused(new GroupRefusal(
-                ErrorCode.GroupMaxSizeReached, $"The consumer group has reached its maximum capacity of {sizeMax} members."));
+            return CreateRejection(new GroupError(
+                ErrorCode.GroupMaxSizeReached, $"The consumer group has reached its maximum capacity of {maxSize} members."));
         }
 
-        var found = MemberLookup.Of(group, request, memberId, turn);
-        if (found.Refusal is { } refusal)
+        var found = MemberLookup.Find(group, request, memberId, turn);
+        if (found.Error is { } error)
         {
-            turn.Decision.TakeBack(0);
-            return Refused(refusal);
+            turn.Decision.Truncate(0);
+            return CreateRejection(error);
         }
 
-        var beat = new MemberBeat(group, found, request, caller);
-        if (beat.Decide(turn) is { } mistake)
+        var heartbeat = new MemberHeartbeat(group, found, request, caller);
+        if (heartbeat.Decide(turn) is { } heartbeatError)
         {
-            turn.Decision.TakeBack(0);
-            return Refused(mistake);
+            turn.Decision.Truncate(0);
+            return CreateRejection(heartbeatError);
         }
 
-        return beat.Answer(turn.Coordinator);
+        return heartbeat.CreateResponse(turn.Coordinator);
     }
 
-    private ConsumerGroupHeartbeatResponse Leave(in GroupTurn turn)
+    private ConsumerGroupHeartbeatResponse Leave(in GroupContext turn)
     {
         if (turn.Coordinator.Find(request.GroupId) is not ConsumerGroup group)
         {
-            return Refused(NotFound(turn.Coordinator, "Group"));
+            return CreateRejection(NotFound(turn.Coordinator, "Group"));
         }
 
-        var found = MemberLookup.OfLeaving(group, request);
+        var found = MemberLookup.FindLeaving(group, request);
         if (found.Member is not { } member)
         {
-            return Refused(found.Refusal!);
+            return CreateRejection(found.Error!);
         }
 
-        if (request.MemberEpoch == ConsumerMember.LeftForNow)
+        if (request.MemberEpoch == ConsumerMember.StaticLeaveEpoch)
         {
-            Departure.RemoveForNow(group, member, turn);
+            MemberRemoval.LeaveTemporarily(group, member, turn);
         }
         else
         {
-            Departure.Remove(group, [member], turn);
+            MemberRemoval.Remove(group, [member], turn);
         }
 
         return new ConsumerGroupHeartbeatResponse { MemberId = member.Id, MemberEpoch = request.MemberEpoch };
     }
 
     // A joining member creates the group, replacing an empty classic group.
-    private ConsumerGroup? FindOrMake(in GroupTurn turn)
+    private ConsumerGroup? FindOrCreate(in GroupContext turn)
     {
         switch (turn.Coordinator.Find(request.GroupId))
         {
@@ -121,9 +121,9 @@ public sealed class ConsumerHeartbeatOperation(
         }
     }
 
-    private GroupRefusal NotFound(GroupCoordinator coordinator, string what) => new(
+    private GroupError NotFound(GroupCoordinator coordinator, string kind) => new(
         ErrorCode.GroupIdNotFound,
         coordinator.Find(request.GroupId) is null
-            ? $"{what} {request.GroupId} not found."
+            ? $"{kind} {request.GroupId} not found."
             : $"Group {request.GroupId} is not a consumer group.");
 }

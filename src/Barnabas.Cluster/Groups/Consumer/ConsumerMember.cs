@@ -26,10 +26,10 @@ internal enum MemberProgress : sbyte
 internal sealed record ConsumerMember(string Id)
 {
     /// <summary>The epoch of a static member that has left temporarily.</summary>
-    public const int LeftForNow = -2;
+    public const int StaticLeaveEpoch = -2;
 
     /// <summary>The epoch with which a member leaves.</summary>
-    public const int Leaving = -1;
+    public const int LeaveEpoch = -1;
 
     public string? InstanceId { get; init; }
 
@@ -53,7 +53,7 @@ internal sealed record ConsumerMember(string Id)
     /// <summary>The join metadata of a classic-protocol member, or null.</summary>
     public ConsumerGroupMemberMetadataValue.ClassicMemberMetadataData? Classic { get; init; }
 
-    /// <summary>The member epoch: 0 before the first assignment, and <see cref="LeftForNow"/> during a temporary leave.</summary>
+    /// <summary>The member epoch: 0 before the first assignment, and <see cref="StaticLeaveEpoch"/> during a temporary leave.</summary>
     public int Epoch { get; init; }
 
     public int PreviousEpoch { get; init; }
@@ -67,10 +67,10 @@ internal sealed record ConsumerMember(string Id)
     public ImmutableArray<HeldPartition> Revoking { get; init; } = [];
 
     /// <summary>Whether the member has its full target assignment for the epoch.</summary>
-    public bool IsSettled(int targetEpoch) => Progress == MemberProgress.Stable && Epoch == targetEpoch;
+    public bool IsReconciled(int targetEpoch) => Progress == MemberProgress.Stable && Epoch == targetEpoch;
 
     /// <summary>Whether both members have the same member metadata record.</summary>
-    public bool DescribesItselfAs(ConsumerMember other) =>
+    public bool HasSameMetadataAs(ConsumerMember other) =>
         InstanceId == other.InstanceId && RackId == other.RackId && ClientId == other.ClientId && ClientHost == other.ClientHost
         && Topics.SequenceEqual(other.Topics) && Pattern == other.Pattern && RebalanceTimeoutMs == other.RebalanceTimeoutMs
         && ServerAssignor == other.ServerAssignor && HasSameClassicAs(other);
@@ -87,13 +87,13 @@ internal sealed record ConsumerMember(string Id)
 
     private bool HasSameClassicAs(ConsumerMember other)
     {
-        if (Classic is not { } one || other.Classic is not { } two)
+        if (Classic is not { } first || other.Classic is not { } second)
         {
             return ReferenceEquals(Classic, other.Classic);
         }
 
-        return one.SessionTimeoutMs == two.SessionTimeoutMs && one.SupportedProtocols.Count == two.SupportedProtocols.Count
-            && one.SupportedProtocols.Zip(two.SupportedProtocols).All(
-                each => each.First.Name == each.Second.Name && each.First.Metadata.AsSpan().SequenceEqual(each.Second.Metadata));
+        return first.SessionTimeoutMs == second.SessionTimeoutMs && first.SupportedProtocols.Count == second.SupportedProtocols.Count
+            && first.SupportedProtocols.Zip(second.SupportedProtocols).All(
+                pair => pair.First.Name == pair.Second.Name && pair.First.Metadata.AsSpan().SequenceEqual(pair.Second.Metadata));
     }
 }

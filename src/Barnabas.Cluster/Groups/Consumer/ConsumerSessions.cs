@@ -14,7 +14,7 @@ internal sealed class ConsumerSessions(GroupCoordinator coordinator)
     /// <summary>Restarts the member's session timeout.</summary>
     public void Renew(string groupId, string memberId, int timeoutMs)
     {
-        var timers = Of(groupId, memberId);
+        var timers = GetTimers(groupId, memberId);
         timers.Session ??= new LoopTimer(coordinator.Loop, () => coordinator.Submit(new ExpireConsumerChore(groupId, memberId)));
         timers.Session.Set(timeoutMs);
     }
@@ -22,7 +22,7 @@ internal sealed class ConsumerSessions(GroupCoordinator coordinator)
     /// <summary>Starts the timeout for revoking partitions in this member epoch.</summary>
     public void ExpectRevocation(string groupId, string memberId, int memberEpoch, int timeoutMs)
     {
-        var timers = Of(groupId, memberId);
+        var timers = GetTimers(groupId, memberId);
         timers.Revocation?.Cancel();
         timers.Revocation = new LoopTimer(coordinator.Loop, () => coordinator.Submit(new ExpireRevocationChore(groupId, memberId, memberEpoch)));
         timers.Revocation.Set(timeoutMs);
@@ -31,7 +31,7 @@ internal sealed class ConsumerSessions(GroupCoordinator coordinator)
     /// <summary>Starts a classic-protocol member's rejoin timeout, unless it is already running.</summary>
     public void ExpectJoin(string groupId, string memberId, int memberEpoch, int timeoutMs)
     {
-        var timers = Of(groupId, memberId);
+        var timers = GetTimers(groupId, memberId);
         if (timers.Join is null)
         {
             timers.Join = new LoopTimer(coordinator.Loop, () => coordinator.Submit(new ExpireRejoinChore(groupId, memberId, memberEpoch)));
@@ -59,7 +59,7 @@ internal sealed class ConsumerSessions(GroupCoordinator coordinator)
     }
 
     /// <summary>Cancels all timers of a removed member.</summary>
-    public void Forget(string groupId, string memberId)
+    public void Remove(string groupId, string memberId)
     {
         if (_timers.Remove((groupId, memberId), out var timers))
         {
@@ -82,7 +82,7 @@ internal sealed class ConsumerSessions(GroupCoordinator coordinator)
         _timers.Clear();
     }
 
-    private Timers Of(string groupId, string memberId)
+    private Timers GetTimers(string groupId, string memberId)
     {
         if (!_timers.TryGetValue((groupId, memberId), out var timers))
         {

@@ -13,24 +13,24 @@ internal readonly record struct ConsumerSettings(int HeartbeatIntervalMs, int Se
     private const string AssignmentIntervalKey = "group.consumer.assignment.interval.ms";
 
     /// <summary>Reads the group's settings from the current metadata.</summary>
-    public static ConsumerSettings Of(GroupCoordinator coordinator, string groupId)
+    public static ConsumerSettings From(GroupCoordinator coordinator, string groupId)
     {
         var config = coordinator.Config.Consumer;
         var configs = coordinator.Image.Configs;
-        var own = configs.Of(new ConfigResource(ConfigKind.Group, groupId));
+        var overrides = configs.GetValues(new ConfigResource(ConfigKind.Group, groupId));
         var cluster = configs.Find(ConfigResource.ClusterDefault, AssignmentIntervalKey);
         return new ConsumerSettings(
-            Within(own.Find("consumer.heartbeat.interval.ms"), config.HeartbeatIntervalMs, config.HeartbeatIntervalBoundsMs),
-            Within(own.Find("consumer.session.timeout.ms"), config.SessionTimeoutMs, config.SessionTimeoutBoundsMs),
-            Within(
-                own.Find("consumer.assignment.interval.ms"), Number(cluster) ?? config.AssignmentIntervalMs,
+            Clamp(overrides.Find("consumer.heartbeat.interval.ms"), config.HeartbeatIntervalMs, config.HeartbeatIntervalBoundsMs),
+            Clamp(overrides.Find("consumer.session.timeout.ms"), config.SessionTimeoutMs, config.SessionTimeoutBoundsMs),
+            Clamp(
+                overrides.Find("consumer.assignment.interval.ms"), ParseInt(cluster) ?? config.AssignmentIntervalMs,
                 config.AssignmentIntervalBoundsMs));
     }
 
     // An override that was set under different broker bounds is clamped to the current bounds.
-    private static int Within(string? own, int otherwise, (int Min, int Max) bounds) =>
-        Number(own) is { } number ? Math.Min(Math.Max(number, bounds.Min), bounds.Max) : otherwise;
+    private static int Clamp(string? overrides, int fallback, (int Min, int Max) bounds) =>
+        ParseInt(overrides) is { } number ? Math.Min(Math.Max(number, bounds.Min), bounds.Max) : fallback;
 
-    private static int? Number(string? text) =>
+    private static int? ParseInt(string? text) =>
         int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) ? number : null;
 }

@@ -12,23 +12,23 @@ internal static class ConsumerTargetAssignment
     /// <param name="group">The group as replayed.</param>
     /// <param name="epoch">The group epoch of the new assignment.</param>
     /// <param name="members">The members after this decision, ordered by ID.</param>
-    /// <param name="targetOf">Returns a member's previous target.</param>
+    /// <param name="getTarget">Returns a member's previous target.</param>
     /// <param name="topics">The subscribed topics.</param>
     /// <param name="assignor">The assignor.</param>
     /// <param name="memberId">The member whose target is returned.</param>
     /// <param name="turn">Receives the records.</param>
-    public static ImmutableArray<TopicIdPartition> Make(
-        ConsumerGroup group, int epoch, IReadOnlyList<ConsumerMember> members, Func<string, ImmutableArray<TopicIdPartition>?> targetOf,
-        GroupTopics topics, ConsumerAssignor assignor, string memberId, in GroupTurn turn)
+    public static ImmutableArray<TopicIdPartition> Compute(
+        ConsumerGroup group, int epoch, IReadOnlyList<ConsumerMember> members, Func<string, ImmutableArray<TopicIdPartition>?> getTarget,
+        GroupTopics topics, ConsumerAssignor assignor, string memberId, in GroupContext turn)
     {
-        var assigned = TargetAssignment.Compute(assignor, Describe(members, targetOf, topics), turn.Coordinator.Image);
-        var own = ImmutableArray<TopicIdPartition>.Empty;
+        var assigned = TargetAssignment.Compute(assignor, Describe(members, getTarget, topics), turn.Coordinator.Image);
+        var memberTarget = ImmutableArray<TopicIdPartition>.Empty;
         for (var i = 0; i < members.Count; i++)
         {
-            own = members[i].Id == memberId ? assigned[i] : own;
-            if (targetOf(members[i].Id) is not { } before || !before.SequenceEqual(assigned[i]))
+            memberTarget = members[i].Id == memberId ? assigned[i] : memberTarget;
+            if (getTarget(members[i].Id) is not { } before || !before.SequenceEqual(assigned[i]))
             {
-                turn.Decision.Add(MemberRecords.Target(group.Id, members[i].Id, assigned[i]));
+                turn.Decision.Add(MemberRecords.CreateTargetRecord(group.Id, members[i].Id, assigned[i]));
             }
         }
 
@@ -36,11 +36,11 @@ internal static class ConsumerTargetAssignment
         {
             AssignmentEpoch = epoch, AssignmentTimestamp = turn.NowMs,
         }));
-        return own;
+        return memberTarget;
     }
 
     private static List<AssignedMember> Describe(
-        IReadOnlyList<ConsumerMember> members, Func<string, ImmutableArray<TopicIdPartition>?> targetOf, GroupTopics topics)
+        IReadOnlyList<ConsumerMember> members, Func<string, ImmutableArray<TopicIdPartition>?> getTarget, GroupTopics topics)
     {
         var described = new List<AssignedMember>(members.Count);
         ConsumerMember? last = null;
@@ -48,8 +48,8 @@ internal static class ConsumerTargetAssignment
         {
             var ids = last is not null && last.Topics.SequenceEqual(member.Topics) && last.Pattern == member.Pattern
                 ? described[^1].Topics
-                : topics.IdsOf(member);
-            described.Add(new AssignedMember(member.Id, member.InstanceId, member.RackId, ids, targetOf(member.Id) ?? []));
+                : topics.GetTopicIds(member);
+            described.Add(new AssignedMember(member.Id, member.InstanceId, member.RackId, ids, getTarget(member.Id) ?? []));
             last = member;
         }
 

@@ -5,7 +5,7 @@ using Barnabas.Cluster.StateMachines;
 namespace Barnabas.Cluster.Groups.Consumer;
 
 /// <summary>Removes a consumer group member whose session has timed out. Owned by the coordinator's loop.</summary>
-internal sealed class ExpireConsumerChore(string groupId, string memberId) : GroupChore
+internal sealed class ExpireConsumerChore(string groupId, string memberId) : InternalGroupOperation
 {
     // Retry soon, because other members wait for this member's partitions.
     private const int AgainMs = 1_000;
@@ -18,16 +18,16 @@ internal sealed class ExpireConsumerChore(string groupId, string memberId) : Gro
         _coordinator = machine;
         if (machine.Find(groupId) is ConsumerGroup group && group.Find(memberId) is { } member)
         {
-            Departure.Remove(group, [member], new GroupTurn(machine, decision, nowMs));
+            MemberRemoval.Remove(group, [member], new GroupContext(machine, decision, nowMs));
         }
         else
         {
-            machine.Sessions.Forget(groupId, memberId);
+            machine.Sessions.Remove(groupId, memberId);
         }
     }
 
     /// <inheritdoc/>
-    protected override void Completed(ErrorCode error)
+    protected override void OnCompleted(ErrorCode error)
     {
         // The write failed, so the member is still in the group.
         if (error != ErrorCode.None && _coordinator is { IsActive: true } coordinator)
@@ -38,7 +38,7 @@ internal sealed class ExpireConsumerChore(string groupId, string memberId) : Gro
 }
 
 /// <summary>Removes a member that did not revoke its partitions within its rebalance timeout. Owned by the coordinator's loop.</summary>
-internal sealed class ExpireRevocationChore(string groupId, string memberId, int memberEpoch) : GroupChore
+internal sealed class ExpireRevocationChore(string groupId, string memberId, int memberEpoch) : InternalGroupOperation
 {
     private const int AgainMs = 1_000;
 
@@ -51,12 +51,12 @@ internal sealed class ExpireRevocationChore(string groupId, string memberId, int
         if (machine.Find(groupId) is ConsumerGroup group && group.Find(memberId) is { } member && member.Epoch == memberEpoch
             && member.Progress == MemberProgress.Unrevoked)
         {
-            Departure.Remove(group, [member], new GroupTurn(machine, decision, nowMs));
+            MemberRemoval.Remove(group, [member], new GroupContext(machine, decision, nowMs));
         }
     }
 
     /// <inheritdoc/>
-    protected override void Completed(ErrorCode error)
+    protected override void OnCompleted(ErrorCode error)
     {
         if (error != ErrorCode.None && _coordinator is { IsActive: true } coordinator)
         {

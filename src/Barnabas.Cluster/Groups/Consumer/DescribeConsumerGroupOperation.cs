@@ -31,12 +31,12 @@ public sealed class DescribeConsumerGroupOperation(string groupId, Action<Descri
     }
 
     /// <inheritdoc/>
-    protected override DescribedGroup Refusal(ErrorCode error) => new() { GroupId = groupId, ErrorCode = error };
+    protected override DescribedGroup CreateErrorResponse(ErrorCode error) => new() { GroupId = groupId, ErrorCode = error };
 
     private DescribedGroup NotFound(string message)
     {
-        var refusal = new GroupRefusal(ErrorCode.GroupIdNotFound, message).Sayable;
-        return new DescribedGroup { GroupId = groupId, ErrorCode = refusal.Error, ErrorMessage = refusal.Message };
+        var error = new GroupError(ErrorCode.GroupIdNotFound, message).Encodable;
+        return new DescribedGroup { GroupId = groupId, ErrorCode = error.Error, ErrorMessage = error.Message };
     }
 
     private static DescribedGroup Describe(ConsumerGroup group, GroupCoordinator coordinator)
@@ -61,8 +61,8 @@ public sealed class DescribeConsumerGroupOperation(string groupId, Action<Descri
                 ClientHost = member.ClientHost,
                 SubscribedTopicNames = [.. member.Topics],
                 SubscribedTopicRegex = member.Pattern,
-                Assignment = Named([.. member.Assigned.Concat(member.Revoking).Select(held => held.At).Order()], coordinator.Image),
-                TargetAssignment = Named(group.TargetOf(member.Id) ?? [], coordinator.Image),
+                Assignment = ToAssignment([.. member.Assigned.Concat(member.Revoking).Select(held => held.Partition).Order()], coordinator.Image),
+                TargetAssignment = ToAssignment(group.GetTarget(member.Id) ?? [], coordinator.Image),
                 MemberType = member.Classic is null ? ConsumerMemberType : ClassicMember,
             });
         }
@@ -71,9 +71,9 @@ public sealed class DescribeConsumerGroupOperation(string groupId, Action<Descri
     }
 
     // Deleted topics have no name and are omitted.
-    private static Assignment Named(ImmutableArray<TopicIdPartition> partitions, MetadataImage image)
+    private static Assignment ToAssignment(ImmutableArray<TopicIdPartition> partitions, MetadataImage image)
     {
-        var topics = PartitionLists.ByTopic(partitions, at => at, (id, list) => new ConsumerGroupDescribeResponse.TopicPartitions
+        var topics = PartitionLists.ByTopic(partitions, partition => partition, (id, list) => new ConsumerGroupDescribeResponse.TopicPartitions
         {
             TopicId = id, TopicName = image.Topics.Find(id)?.Name ?? "", Partitions = list,
         });

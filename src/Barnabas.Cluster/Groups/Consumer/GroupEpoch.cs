@@ -7,7 +7,7 @@ namespace Barnabas.Cluster.Groups.Consumer;
 internal static class GroupEpoch
 {
     /// <summary>Adds the record of the next group epoch, with the hash of the resulting topics, and returns that epoch.</summary>
-    public static int Raise(ConsumerGroup group, GroupTopics topics, in GroupTurn turn)
+    public static int Bump(ConsumerGroup group, GroupTopics topics, in GroupContext turn)
     {
         if (group.HasTopicsRecord)
         {

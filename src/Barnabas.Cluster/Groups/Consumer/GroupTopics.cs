@@ -18,11 +18,11 @@ internal sealed class GroupTopics
     }
 
     /// <summary>Resolves the existing topics that the members subscribe to.</summary>
-    public static GroupTopics Of(ConsumerGroup group, IEnumerable<ConsumerMember> members, MetadataImage image) =>
-        Of(group.Patterns, members, image);
+    public static GroupTopics Resolve(ConsumerGroup group, IEnumerable<ConsumerMember> members, MetadataImage image) =>
+        Resolve(group.Patterns, members, image);
 
     /// <summary>Resolves the members' topics with regular expression results that the group has not stored yet.</summary>
-    public static GroupTopics Of(
+    public static GroupTopics Resolve(
         IReadOnlyDictionary<string, ResolvedPattern> patterns, IEnumerable<ConsumerMember> members, MetadataImage image)
     {
         var topics = new GroupTopics(patterns, image);
@@ -43,13 +43,13 @@ internal sealed class GroupTopics
     }
 
     /// <summary>Returns a hash that changes when a topic is created, deleted, expanded or moved to other racks.</summary>
-    public long Hash(MetadataImage image) => TopicHash.OfGroup(_topics.Values, image);
+    public long Hash(MetadataImage image) => TopicHash.HashGroup(_topics.Values, image);
 
     /// <summary>Returns the sorted IDs of the existing topics that the member subscribes to.</summary>
-    public ImmutableArray<Uuid> IdsOf(ConsumerMember member)
+    public ImmutableArray<Uuid> GetTopicIds(ConsumerMember member)
     {
         var ids = new SortedSet<Uuid>();
-        foreach (var name in NamesOf(member))
+        foreach (var name in GetTopicNames(member))
         {
             if (_image.Topics.Find(name) is { } topic)
             {
@@ -62,7 +62,7 @@ internal sealed class GroupTopics
 
     private void Add(ConsumerMember member)
     {
-        foreach (var name in NamesOf(member))
+        foreach (var name in GetTopicNames(member))
         {
             if (!_topics.ContainsKey(name) && _image.Topics.Find(name) is { } topic)
             {
@@ -71,7 +71,7 @@ internal sealed class GroupTopics
         }
     }
 
-    private IEnumerable<string> NamesOf(ConsumerMember member) =>
+    private IEnumerable<string> GetTopicNames(ConsumerMember member) =>
         member.Pattern.Length > 0 && _patterns.TryGetValue(member.Pattern, out var resolved)
             ? member.Topics.Concat(resolved.Topics)
             : member.Topics;

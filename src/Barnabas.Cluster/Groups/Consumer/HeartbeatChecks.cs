@@ -6,14 +6,14 @@ namespace Barnabas.Cluster.Groups.Consumer;
 /// <summary>Validates a ConsumerGroupHeartbeat request without the coordinator's state. Stateless.</summary>
 internal static class HeartbeatChecks
 {
-    private const short FirstVersionWithClientsOwnId = 1;
+    private const short FirstVersionWithClientGeneratedId = 1;
 
     /// <summary>Returns the first error, in Kafka's order, or null.</summary>
-    public static GroupRefusal? Of(ConsumerGroupHeartbeatRequest request, short version, ConsumerGroupConfig config)
+    public static GroupError? Validate(ConsumerGroupHeartbeatRequest request, short version, ConsumerGroupConfig config)
     {
-        if ((version >= FirstVersionWithClientsOwnId || request.MemberEpoch != 0) && request.MemberId.Length == 0)
+        if ((version >= FirstVersionWithClientGeneratedId || request.MemberEpoch != 0) && request.MemberId.Length == 0)
         {
-            return request.GroupId.Length == 0 ? NoGroup() : GroupRefusal.Invalid("MemberId can't be empty.");
+            return request.GroupId.Length == 0 ? NoGroup() : GroupError.Invalid("MemberId can't be empty.");
         }
 
         if (request.GroupId.Length == 0)
@@ -23,19 +23,19 @@ internal static class HeartbeatChecks
 
         if (request.InstanceId is { Length: 0 })
         {
-            return GroupRefusal.Invalid("InstanceId can't be empty.");
+            return GroupError.Invalid("InstanceId can't be empty.");
         }
 
         if (request.RackId is { Length: 0 })
         {
-            return GroupRefusal.Invalid("RackId can't be empty.");
+            return GroupError.Invalid("RackId can't be empty.");
         }
 
         var epoch = request.MemberEpoch switch
         {
-            0 => OfJoin(request),
-            ConsumerMember.LeftForNow when request.InstanceId is null => GroupRefusal.Invalid("InstanceId can't be null."),
-            < ConsumerMember.LeftForNow => GroupRefusal.Invalid("MemberEpoch is invalid."),
+            0 => ValidateJoin(request),
+            ConsumerMember.StaticLeaveEpoch when request.InstanceId is null => GroupError.Invalid("InstanceId can't be null."),
+            < ConsumerMember.StaticLeaveEpoch => GroupError.Invalid("MemberEpoch is invalid."),
             _ => null,
         };
         if (epoch is not null)
@@ -44,29 +44,29 @@ internal static class HeartbeatChecks
         }
 
         return request.ServerAssignor is { } assignor && !config.Assignors.Contains(assignor)
-            ? new GroupRefusal(
+            ? new GroupError(
                 ErrorCode.UnsupportedAssignor,
                 $"ServerAssignor {assignor} is not supported. Supported assignors: {string.Join(", ", config.Assignors)}.")
             : null;
     }
 
-    private static GroupRefusal NoGroup() => GroupRefusal.Invalid("GroupId can't be empty.");
+    private static GroupError NoGroup() => GroupError.Invalid("GroupId can't be empty.");
 
-    private static GroupRefusal? OfJoin(ConsumerGroupHeartbeatRequest request)
+    private static GroupError? ValidateJoin(ConsumerGroupHeartbeatRequest request)
     {
         if (request.RebalanceTimeoutMs == -1)
         {
-            return GroupRefusal.Invalid("RebalanceTimeoutMs must be provided in first request.");
+            return GroupError.Invalid("RebalanceTimeoutMs must be provided in first request.");
         }
 
         if (request.TopicPartitions is not { Count: 0 })
         {
-            return GroupRefusal.Invalid("TopicPartitions must be empty when (re-)joining.");
+            return GroupError.Invalid("TopicPartitions must be empty when (re-)joining.");
         }
 
         // An empty regular expression counts as present.
         return request.SubscribedTopicNames is null && request.SubscribedTopicRegex is null
-            ? GroupRefusal.Invalid("Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.")
+            ? GroupError.Invalid("Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.")
             : null;
     }
 }

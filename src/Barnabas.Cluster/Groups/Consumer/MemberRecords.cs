@@ -8,7 +8,7 @@ namespace Barnabas.Cluster.Groups.Consumer;
 internal static class MemberRecords
 {
     /// <summary>Creates the member metadata record.</summary>
-    public static ConsumerMemberRecord Description(string groupId, ConsumerMember member) =>
+    public static ConsumerMemberRecord CreateMetadataRecord(string groupId, ConsumerMember member) =>
         new(groupId, member.Id, new ConsumerGroupMemberMetadataValue
         {
             InstanceId = member.InstanceId,
@@ -23,7 +23,7 @@ internal static class MemberRecords
         });
 
     /// <summary>Creates the current assignment record.</summary>
-    public static ConsumerCurrentRecord Assignment(string groupId, ConsumerMember member) =>
+    public static ConsumerCurrentRecord CreateAssignmentRecord(string groupId, ConsumerMember member) =>
         new(groupId, member.Id, new ConsumerGroupCurrentMemberAssignmentValue
         {
             MemberEpoch = member.Epoch,
@@ -34,7 +34,7 @@ internal static class MemberRecords
         });
 
     /// <summary>Creates the target assignment record.</summary>
-    public static ConsumerTargetRecord Target(string groupId, string memberId, ImmutableArray<TopicIdPartition> partitions) =>
+    public static ConsumerTargetRecord CreateTargetRecord(string groupId, string memberId, ImmutableArray<TopicIdPartition> partitions) =>
         new(groupId, memberId, new ConsumerGroupTargetAssignmentMemberValue { TopicPartitions = PartitionLists.ToTarget(partitions) });
 
     /// <summary>Returns the member with the metadata of a record.</summary>
@@ -44,7 +44,7 @@ internal static class MemberRecords
         RackId = value.RackId,
         ClientId = value.ClientId,
         ClientHost = value.ClientHost,
-        Topics = Names(value.SubscribedTopicNames),
+        Topics = SortNames(value.SubscribedTopicNames),
         Pattern = value.SubscribedTopicRegex ?? "",
         RebalanceTimeoutMs = value.RebalanceTimeoutMs,
         ServerAssignor = value.ServerAssignor,
@@ -57,21 +57,21 @@ internal static class MemberRecords
         Epoch = value.MemberEpoch,
         PreviousEpoch = value.PreviousMemberEpoch,
         Progress = value.State is >= 0 and <= 2 ? (MemberProgress)value.State : MemberProgress.Unknown,
-        Assigned = PartitionLists.Of(value.AssignedPartitions, value.MemberEpoch),
-        Revoking = PartitionLists.Of(value.PartitionsPendingRevocation, value.MemberEpoch),
+        Assigned = PartitionLists.From(value.AssignedPartitions, value.MemberEpoch),
+        Revoking = PartitionLists.From(value.PartitionsPendingRevocation, value.MemberEpoch),
     };
 
     /// <summary>Returns the member without an assignment.</summary>
     public static ConsumerMember WithoutAssignment(ConsumerMember member) => member with
     {
-        Epoch = ConsumerMember.Leaving,
-        PreviousEpoch = ConsumerMember.Leaving,
+        Epoch = ConsumerMember.LeaveEpoch,
+        PreviousEpoch = ConsumerMember.LeaveEpoch,
         Progress = MemberProgress.Stable,
         Assigned = [],
         Revoking = [],
     };
 
     /// <summary>Returns the distinct names in ordinal order.</summary>
-    public static ImmutableArray<string> Names(List<string> names) =>
+    public static ImmutableArray<string> SortNames(List<string> names) =>
         [.. names.Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)];
 }

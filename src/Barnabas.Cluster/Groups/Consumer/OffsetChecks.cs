@@ -9,9 +9,9 @@ internal static class OffsetChecks
 
     /// <summary>
     /// Validates that a commit comes from a member, or from an admin client (negative epoch) while the group is empty. A member with an
-    /// older epoch may still commit partitions that it has owned since then; see <see cref="OfPartition"/>.
+    /// older epoch may still commit partitions that it has owned since then; see <see cref="ValidatePartition"/>.
     /// </summary>
-    public static ErrorCode OfCommit(ConsumerGroup group, string memberId, int memberEpoch, short version)
+    public static ErrorCode ValidateCommit(ConsumerGroup group, string memberId, int memberEpoch, short version)
     {
         if (memberEpoch < 0 && group.IsEmpty)
         {
@@ -37,20 +37,20 @@ internal static class OffsetChecks
     }
 
     /// <summary>Validates that the member has owned the partition since that epoch. Returns None or StaleMemberEpoch.</summary>
-    public static ErrorCode OfPartition(ConsumerGroup group, string memberId, int memberEpoch, TopicIdPartition at)
+    public static ErrorCode ValidatePartition(ConsumerGroup group, string memberId, int memberEpoch, TopicIdPartition partition)
     {
         if (group.Find(memberId) is not { Classic: null } member || memberEpoch == member.Epoch)
         {
             return ErrorCode.None;
         }
 
-        return (member.Assigned.Find(at) ?? member.Revoking.Find(at)) is { } held && held.Epoch <= memberEpoch
+        return (member.Assigned.Find(partition) ?? member.Revoking.Find(partition)) is { } held && held.Epoch <= memberEpoch
             ? ErrorCode.None
             : ErrorCode.StaleMemberEpoch;
     }
 
     /// <summary>Validates that a fetch comes from a member with the current epoch, or names no member.</summary>
-    public static ErrorCode OfFetch(ConsumerGroup group, string? memberId, int memberEpoch)
+    public static ErrorCode ValidateFetch(ConsumerGroup group, string? memberId, int memberEpoch)
     {
         if (memberId is null && memberEpoch < 0)
         {

@@ -12,7 +12,7 @@ using TargetTopic = ConsumerGroupTargetAssignmentMemberValue.TopicPartition;
 internal static class PartitionLists
 {
     /// <summary>Converts the partitions that a member reports as owned.</summary>
-    public static ImmutableArray<TopicIdPartition> Of(List<HeartbeatTopic> topics)
+    public static ImmutableArray<TopicIdPartition> From(List<HeartbeatTopic> topics)
     {
         var list = ImmutableArray.CreateBuilder<TopicIdPartition>();
         foreach (var topic in topics)
@@ -28,7 +28,7 @@ internal static class PartitionLists
     }
 
     /// <summary>Converts a target assignment record.</summary>
-    public static ImmutableArray<TopicIdPartition> Of(List<TargetTopic> topics)
+    public static ImmutableArray<TopicIdPartition> From(List<TargetTopic> topics)
     {
         var list = ImmutableArray.CreateBuilder<TopicIdPartition>();
         foreach (var topic in topics)
@@ -46,7 +46,7 @@ internal static class PartitionLists
     /// <summary>
     /// Converts a current assignment record. Partitions without an assignment epoch, from older brokers, get the member epoch.
     /// </summary>
-    public static ImmutableArray<HeldPartition> Of(List<HeldTopic> topics, int memberEpoch)
+    public static ImmutableArray<HeldPartition> From(List<HeldTopic> topics, int memberEpoch)
     {
         var list = ImmutableArray.CreateBuilder<HeldPartition>();
         foreach (var topic in topics)
@@ -58,18 +58,18 @@ internal static class PartitionLists
             }
         }
 
-        list.Sort((a, b) => a.At.CompareTo(b.At));
+        list.Sort((a, b) => a.Partition.CompareTo(b.Partition));
         return list.ToImmutable();
     }
 
     /// <summary>Converts a target assignment to its record form.</summary>
     public static List<TargetTopic> ToTarget(ImmutableArray<TopicIdPartition> partitions) =>
-        ByTopic(partitions, at => at, (id, list) => new TargetTopic { TopicId = id, Partitions = list });
+        ByTopic(partitions, partition => partition, (id, list) => new TargetTopic { TopicId = id, Partitions = list });
 
     /// <summary>Converts a member's partitions to their record form.</summary>
     public static List<HeldTopic> ToHeld(ImmutableArray<HeldPartition> partitions)
     {
-        var topics = ByTopic(partitions, held => held.At, (id, list) => new HeldTopic { TopicId = id, Partitions = list });
+        var topics = ByTopic(partitions, held => held.Partition, (id, list) => new HeldTopic { TopicId = id, Partitions = list });
         var next = 0;
         foreach (var topic in topics)
         {
@@ -81,14 +81,14 @@ internal static class PartitionLists
 
     /// <summary>Groups sorted partitions by topic.</summary>
     public static List<TTopic> ByTopic<TPartition, TTopic>(
-        ImmutableArray<TPartition> partitions, Func<TPartition, TopicIdPartition> at, Func<Uuid, List<int>, TTopic> topic)
+        ImmutableArray<TPartition> partitions, Func<TPartition, TopicIdPartition> getPartition, Func<Uuid, List<int>, TTopic> topic)
     {
         var topics = new List<TTopic>();
         List<int>? numbers = null;
         var last = Uuid.Zero;
         foreach (var partition in partitions)
         {
-            var (id, number) = at(partition);
+            var (id, number) = getPartition(partition);
             if (numbers is null || id != last)
             {
                 numbers = [];
@@ -103,16 +103,16 @@ internal static class PartitionLists
     }
 
     /// <summary>Whether the sorted array contains the partition.</summary>
-    public static bool Has(this ImmutableArray<TopicIdPartition> partitions, TopicIdPartition at) => partitions.BinarySearch(at) >= 0;
+    public static bool ContainsPartition(this ImmutableArray<TopicIdPartition> partitions, TopicIdPartition partition) => partitions.BinarySearch(partition) >= 0;
 
     /// <summary>Returns the partition with its assignment epoch, or null.</summary>
-    public static HeldPartition? Find(this ImmutableArray<HeldPartition> partitions, TopicIdPartition at)
+    public static HeldPartition? Find(this ImmutableArray<HeldPartition> partitions, TopicIdPartition partition)
     {
         var (low, high) = (0, partitions.Length - 1);
         while (low <= high)
         {
             var middle = (low + high) / 2;
-            var order = partitions[middle].At.CompareTo(at);
+            var order = partitions[middle].Partition.CompareTo(partition);
             if (order == 0)
             {
                 return partitions[middle];
@@ -125,16 +125,16 @@ internal static class PartitionLists
     }
 
     /// <summary>Whether both arrays have the same partitions, ignoring epochs.</summary>
-    public static bool SamePartitions(ImmutableArray<HeldPartition> one, ImmutableArray<HeldPartition> other)
+    public static bool SamePartitions(ImmutableArray<HeldPartition> first, ImmutableArray<HeldPartition> other)
     {
-        if (one.Length != other.Length)
+        if (first.Length != other.Length)
         {
             return false;
         }
 
-        for (var i = 0; i < one.Length; i++)
+        for (var i = 0; i < first.Length; i++)
         {
-            if (one[i].At != other[i].At)
+            if (first[i].Partition != other[i].Partition)
             {
                 return false;
             }
@@ -144,11 +144,11 @@ internal static class PartitionLists
     }
 
     /// <summary>Whether the first array is a subset of the second.</summary>
-    public static bool IsWithin(ImmutableArray<TopicIdPartition> some, ImmutableArray<HeldPartition> all)
+    public static bool IsSubset(ImmutableArray<TopicIdPartition> subset, ImmutableArray<HeldPartition> all)
     {
-        foreach (var at in some)
+        foreach (var partition in subset)
         {
-            if (all.Find(at) is null)
+            if (all.Find(partition) is null)
             {
                 return false;
             }

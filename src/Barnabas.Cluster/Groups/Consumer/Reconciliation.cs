@@ -15,50 +15,50 @@ internal readonly record struct Reconciliation(
 {
     /// <summary>Returns the member after this heartbeat, or the same instance if nothing changes.</summary>
     /// <param name="member">The member.</param>
-    /// <param name="reads">Returns whether the member still subscribes to a partition's topic.</param>
-    public ConsumerMember Next(ConsumerMember member, Func<TopicIdPartition, bool> reads) => member.Progress switch
+    /// <param name="isSubscribed">Returns whether the member still subscribes to a partition's topic.</param>
+    public ConsumerMember Next(ConsumerMember member, Func<TopicIdPartition, bool> isSubscribed) => member.Progress switch
     {
-        MemberProgress.Stable when member.Epoch == TargetEpoch => HasLeft(member, reads) ? Towards(member) : member,
-        MemberProgress.Unrevoked when !HasGivenUp(member.Revoking) => HasLeft(member, reads) ? RevokeMore(member, reads) : member,
-        _ => Towards(member),
+        MemberProgress.Stable when member.Epoch == TargetEpoch => HasUnsubscribedPartitions(member, isSubscribed) ? AdvanceToTarget(member) : member,
+        MemberProgress.Unrevoked when !HasRevoked(member.Revoking) => HasUnsubscribedPartitions(member, isSubscribed) ? RevokeMore(member, isSubscribed) : member,
+        _ => AdvanceToTarget(member),
     };
 
     // The subscription has changed, and the target assignment does not reflect it yet.
-    private static bool HasLeft(ConsumerMember member, Func<TopicIdPartition, bool> reads) =>
-        member.Assigned.Any(held => !reads(held.At));
+    private static bool HasUnsubscribedPartitions(ConsumerMember member, Func<TopicIdPartition, bool> isSubscribed) =>
+        member.Assigned.Any(held => !isSubscribed(held.Partition));
 
-    private static ConsumerMember RevokeMore(ConsumerMember member, Func<TopicIdPartition, bool> reads) => member.MoveTo(
+    private static ConsumerMember RevokeMore(ConsumerMember member, Func<TopicIdPartition, bool> isSubscribed) => member.MoveTo(
         member.Epoch,
         MemberProgress.Unrevoked,
-        [.. member.Assigned.Where(held => reads(held.At))],
-        [.. member.Revoking.Concat(member.Assigned.Where(held => !reads(held.At))).OrderBy(held => held.At)]);
+        [.. member.Assigned.Where(held => isSubscribed(held.Partition))],
+        [.. member.Revoking.Concat(member.Assigned.Where(held => !isSubscribed(held.Partition))).OrderBy(held => held.Partition)]);
 
-    private ConsumerMember Towards(ConsumerMember member)
+    private ConsumerMember AdvanceToTarget(ConsumerMember member)
     {
         var kept = ImmutableArray.CreateBuilder<HeldPartition>();
         var revoking = ImmutableArray.CreateBuilder<HeldPartition>();
         foreach (var held in member.Assigned)
         {
-            (Target.Has(held.At) ? kept : revoking).Add(held);
+            (Target.ContainsPartition(held.Partition) ? kept : revoking).Add(held);
         }
 
-        if (revoking.Count > 0 && !HasGivenUp(revoking))
+        if (revoking.Count > 0 && !HasRevoked(revoking))
         {
             return member.MoveTo(member.Epoch, MemberProgress.Unrevoked, kept.ToImmutable(), revoking.ToImmutable());
         }
 
         var isWaiting = false;
         var keptCount = kept.Count;
-        foreach (var at in Target)
+        foreach (var partition in Target)
         {
-            if (member.Assigned.Find(at) is not null)
+            if (member.Assigned.Find(partition) is not null)
             {
                 continue;
             }
 
-            if (IsFree(at))
+            if (IsFree(partition))
             {
-                kept.Add(new HeldPartition(at, TargetEpoch));
+                kept.Add(new HeldPartition(partition, TargetEpoch));
             }
             else
             {
@@ -68,14 +68,14 @@ internal readonly record struct Reconciliation(
 
         if (kept.Count > keptCount)
         {
-            kept.Sort((a, b) => a.At.CompareTo(b.At));
+            kept.Sort((a, b) => a.Partition.CompareTo(b.Partition));
         }
 
         return member.MoveTo(TargetEpoch, isWaiting ? MemberProgress.Unreleased : MemberProgress.Stable, kept.ToImmutable(), []);
     }
 
     // Partitions count as revoked only when the member reports an owned set without them.
-    private bool HasGivenUp(IReadOnlyList<HeldPartition> revoking)
+    private bool HasRevoked(IReadOnlyList<HeldPartition> revoking)
     {
         if (Owned is not { } owned)
         {
@@ -84,7 +84,7 @@ internal readonly record struct Reconciliation(
 
         foreach (var held in revoking)
         {
-            if (owned.Has(held.At))
+            if (owned.ContainsPartition(held.Partition))
             {
                 return false;
             }

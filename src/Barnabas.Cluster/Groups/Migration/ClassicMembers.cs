@@ -15,34 +15,34 @@ internal static class ClassicMembers
     /// Handles JoinGroup as a full heartbeat. The response has the member epoch as its generation and no leader; the assignment comes with
     /// SyncGroup.
     /// </summary>
-    public static JoinGroupResponse Join(ConsumerGroup group, JoinGroupRequest request, GroupCaller caller, in GroupTurn turn)
+    public static JoinGroupResponse Join(ConsumerGroup group, JoinGroupRequest request, GroupCaller caller, in GroupContext turn)
     {
         var config = turn.Coordinator.Config.Consumer;
-        if (request.ProtocolType != ClassicSpeech.ProtocolType || request.Protocols.Count == 0 || !HasCommonProtocol(group, request))
+        if (request.ProtocolType != ClassicProtocolCodec.ProtocolType || request.Protocols.Count == 0 || !HasCommonProtocol(group, request))
         {
-            return Refused(ErrorCode.InconsistentGroupProtocol, request.MemberId);
+            return CreateRejection(ErrorCode.InconsistentGroupProtocol, request.MemberId);
         }
 
-        if (ClassicSpeech.ReadSubscription(request.Protocols[0].Metadata) is not { } subscription)
+        if (ClassicProtocolCodec.ReadSubscription(request.Protocols[0].Metadata) is not { } subscription)
         {
-            return Refused(ErrorCode.UnknownServerError, "");
+            return CreateRejection(ErrorCode.UnknownServerError, "");
         }
 
         var memberId = request.MemberId.Length == 0 ? turn.Coordinator.NewUuid().ToString() : request.MemberId;
-        if (group.MemberCount >= config.GroupSizeMax && group.Find(memberId) is null)
+        if (group.MemberCount >= config.MaxGroupSize && group.Find(memberId) is null)
         {
-            return Refused(ErrorCode.GroupMaxSizeReached, request.MemberId);
+            return CreateRejection(ErrorCode.GroupMaxSizeReached, request.MemberId);
         }
 
         if (request.MemberId.Length == 0 && request.GroupInstanceId is null && caller.Version >= FirstVersionWithKnownMemberId)
         {
-            return Refused(ErrorCode.MemberIdRequired, memberId);
+            return CreateRejection(ErrorCode.MemberIdRequired, memberId);
         }
 
         var found = Find(group, request, memberId, turn);
-        if (found.Refusal is { } refusal)
+        if (found.Error is { } error)
         {
-            return Refused(refusal.Error, request.MemberId);
+            return CreateRejection(error.Error, request.MemberId);
         }
 
         var heartbeat = new ConsumerGroupHeartbeatRequest
@@ -53,25 +53,25 @@ internal static class ClassicMembers
             RackId = subscription.RackId,
             RebalanceTimeoutMs = caller.Version < 1 ? request.SessionTimeoutMs : request.RebalanceTimeoutMs,
             SubscribedTopicNames = subscription.Topics,
-            TopicPartitions = ClassicSpeech.Owned(subscription, turn.Coordinator.Image),
+            TopicPartitions = ClassicProtocolCodec.GetOwnedPartitions(subscription, turn.Coordinator.Image),
         };
-        var beat = new MemberBeat(group, found, heartbeat, caller, new ClassicMetadata
+        var memberHeartbeat = new MemberHeartbeat(group, found, heartbeat, caller, new ClassicMetadata
         {
             SessionTimeoutMs = request.SessionTimeoutMs,
             SupportedProtocols = request.Protocols.ConvertAll(
-                each => new ConsumerGroupMemberMetadataValue.ClassicProtocol { Name = each.Name, Metadata = each.Metadata }),
+                protocol => new ConsumerGroupMemberMetadataValue.ClassicProtocol { Name = protocol.Name, Metadata = protocol.Metadata }),
         });
         turn.Coordinator.Sessions.StopExpectingJoin(group.Id, memberId);
-        if (beat.Decide(turn) is { } mistake)
+        if (memberHeartbeat.Decide(turn) is { } heartbeatError)
         {
-            return Refused(mistake.Error, request.MemberId);
+            return CreateRejection(heartbeatError.Error, request.MemberId);
         }
 
         return new JoinGroupResponse
         {
             MemberId = memberId,
-            GenerationId = beat.Member.Epoch,
-            ProtocolType = ClassicSpeech.ProtocolType,
+            GenerationId = memberHeartbeat.Member.Epoch,
+            ProtocolType = ClassicProtocolCodec.ProtocolType,
             ProtocolName = request.Protocols[0].Name,
         };
     }
@@ -87,7 +87,7 @@ internal static class ClassicMembers
 
         // A member that joined before the upgrade may have been given any of its supported protocols.
         var protocol = request.ProtocolName ?? member!.Classic!.SupportedProtocols[0].Name;
-        if ((request.ProtocolType is { } type && type != ClassicSpeech.ProtocolType)
+        if ((request.ProtocolType is { } type && type != ClassicProtocolCodec.ProtocolType)
             || !member!.Classic!.SupportedProtocols.Exists(known => known.Name == protocol))
         {
             return new SyncGroupResponse { ErrorCode = ErrorCode.InconsistentGroupProtocol };
@@ -97,14 +97,14 @@ internal static class ClassicMembers
         coordinator.Sessions.Renew(group.Id, member.Id, member.Classic.SessionTimeoutMs);
         return new SyncGroupResponse
         {
-            ProtocolType = ClassicSpeech.ProtocolType,
+            ProtocolType = ClassicProtocolCodec.ProtocolType,
             ProtocolName = protocol,
-            Assignment = ClassicSpeech.WriteAssignment(member, member.Assigned, coordinator.Image),
+            Assignment = ClassicProtocolCodec.WriteAssignment(member, member.Assigned, coordinator.Image),
         };
     }
 
     /// <summary>Handles Heartbeat: renews the session and reports whether the member must rejoin.</summary>
-    public static ErrorCode Hear(ConsumerGroup group, HeartbeatRequest request, GroupCoordinator coordinator)
+    public static ErrorCode Heartbeat(ConsumerGroup group, HeartbeatRequest request, GroupCoordinator coordinator)
     {
         var (member, error) = Find(group, request.MemberId, request.GroupInstanceId, request.GenerationId);
         if (error != ErrorCode.None)
@@ -113,7 +113,7 @@ internal static class ClassicMembers
         }
 
         coordinator.Sessions.Renew(group.Id, member!.Id, member.Classic!.SessionTimeoutMs);
-        if (!ClassicSpeech.MustJoin(group, member))
+        if (!ClassicProtocolCodec.MustJoin(group, member))
         {
             return ErrorCode.None;
         }
@@ -153,7 +153,7 @@ internal static class ClassicMembers
         return generation == member.Epoch ? (member, ErrorCode.None) : (null, ErrorCode.IllegalGeneration);
     }
 
-    private static MemberLookup Find(ConsumerGroup group, JoinGroupRequest request, string memberId, in GroupTurn turn)
+    private static MemberLookup Find(ConsumerGroup group, JoinGroupRequest request, string memberId, in GroupContext turn)
     {
         if (request.GroupInstanceId is not { } instanceId)
         {
@@ -162,11 +162,11 @@ internal static class ClassicMembers
 
         return group.FindStatic(instanceId) switch
         {
-            null when request.MemberId.Length > 0 => new(null, null, GroupRefusal.UnknownInstance(instanceId)),
+            null when request.MemberId.Length > 0 => new(null, null, GroupError.UnknownInstance(instanceId)),
             null => new(new ConsumerMember(memberId)),
             var known when known.Id == memberId => new(known),
-            var known when request.MemberId.Length > 0 => new(null, null, GroupRefusal.FencedInstance(memberId, instanceId, known.Id)),
-            var known => new(Departure.Replace(group, known, memberId, turn), known.Id),
+            var known when request.MemberId.Length > 0 => new(null, null, GroupError.FencedInstance(memberId, instanceId, known.Id)),
+            var known => new(MemberRemoval.Replace(group, known, memberId, turn), known.Id),
         };
     }
 
@@ -185,5 +185,5 @@ internal static class ClassicMembers
         return common.Count > 0;
     }
 
-    private static JoinGroupResponse Refused(ErrorCode error, string memberId) => new() { ErrorCode = error, MemberId = memberId };
+    private static JoinGroupResponse CreateRejection(ErrorCode error, string memberId) => new() { ErrorCode = error, MemberId = memberId };
 }

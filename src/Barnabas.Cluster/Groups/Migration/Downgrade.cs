@@ -9,14 +9,14 @@ namespace Barnabas.Cluster.Groups.Migration;
 internal static class Downgrade
 {
     /// <summary>Whether downgrades are enabled and only classic-protocol members remain.</summary>
-    public static bool IsDue(IReadOnlyList<ConsumerMember> left, ConsumerGroupConfig config) =>
-        config.AllowsDowngrade && left.Count > 0 && left.All(member => member.Classic is not null);
+    public static bool IsDue(IReadOnlyList<ConsumerMember> remaining, ConsumerGroupConfig config) =>
+        config.AllowsDowngrade && remaining.Count > 0 && remaining.All(member => member.Classic is not null);
 
     /// <summary>
     /// Adds the records that replace the consumer group with a classic group that has the same generation and assignment. Its members must
     /// rejoin.
     /// </summary>
-    public static void Convert(ConsumerGroup group, IReadOnlyList<ConsumerMember> left, in GroupTurn turn)
+    public static void Convert(ConsumerGroup group, IReadOnlyList<ConsumerMember> remaining, in GroupContext turn)
     {
         foreach (var member in group.Members)
         {
@@ -37,10 +37,10 @@ internal static class Downgrade
         var image = turn.Coordinator.Image;
 
         // A member owns the partitions pending revocation until it rejoins, in case the group is upgraded again before then.
-        var work = left.ToDictionary(member => member.Id, member => ClassicSpeech.WriteAssignment(
-            member, [.. member.Assigned.Concat(member.Revoking).OrderBy(held => held.At)], image));
-        var classic = ClassicOf(group, left, turn.NowMs);
-        turn.Decision.Add(RecordedGroup.Of(classic, member => work[member.Id]));
+        var assignments = remaining.ToDictionary(member => member.Id, member => ClassicProtocolCodec.WriteAssignment(
+            member, [.. member.Assigned.Concat(member.Revoking).OrderBy(held => held.Partition)], image));
+        var classic = CreateClassicGroup(group, remaining, turn.NowMs);
+        turn.Decision.Add(RecordedGroup.CreateRecord(classic, member => assignments[member.Id]));
 
         // Set this now: a consumer-protocol member could join and upgrade the group again before the operation runs.
         turn.Coordinator.Converted = classic;
@@ -48,22 +48,22 @@ internal static class Downgrade
     }
 
     // Select a protocol that all members support. A member that does not support the group's protocol could not rejoin.
-    private static ClassicGroup ClassicOf(ConsumerGroup group, IReadOnlyList<ConsumerMember> left, long nowMs)
+    private static ClassicGroup CreateClassicGroup(ConsumerGroup group, IReadOnlyList<ConsumerMember> remaining, long nowMs)
     {
         var classic = new ClassicGroup(group.Id) { Generation = group.Epoch, StateTimestampMs = nowMs };
-        foreach (var member in left)
+        foreach (var member in remaining)
         {
             classic.Add(
                 new ClassicMember(member.Id, member.InstanceId, member.ClientId, member.ClientHost)
                 {
-                    Protocols = member.Classic!.SupportedProtocols.ConvertAll(each => new JoinGroupRequest.JoinGroupRequestProtocol
+                    Protocols = member.Classic!.SupportedProtocols.ConvertAll(protocol => new JoinGroupRequest.JoinGroupRequestProtocol
                     {
-                        Name = each.Name, Metadata = each.Metadata,
+                        Name = protocol.Name, Metadata = protocol.Metadata,
                     }),
                     RebalanceTimeoutMs = member.RebalanceTimeoutMs,
                     SessionTimeoutMs = member.Classic.SessionTimeoutMs,
                 },
-                ClassicSpeech.ProtocolType);
+                ClassicProtocolCodec.ProtocolType);
         }
 
         classic.ProtocolName = classic.SelectProtocol();

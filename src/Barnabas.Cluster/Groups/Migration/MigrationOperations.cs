@@ -7,7 +7,7 @@ using Barnabas.Cluster.StateMachines;
 namespace Barnabas.Cluster.Groups.Migration;
 
 /// <summary>Starts the sessions of a downgraded group's members, and a rebalance.</summary>
-internal sealed class BeginClassicChore(string groupId) : GroupChore
+internal sealed class BeginClassicChore(string groupId) : InternalGroupOperation
 {
     /// <inheritdoc/>
     public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs)
@@ -22,12 +22,12 @@ internal sealed class BeginClassicChore(string groupId) : GroupChore
             MemberSessions.Start(machine, group, member, member.SessionTimeoutMs);
         }
 
-        Rebalance.Prepare(group, new GroupTurn(machine, decision, nowMs));
+        Rebalance.Prepare(group, new GroupContext(machine, decision, nowMs));
     }
 }
 
 /// <summary>Removes a classic-protocol member that did not rejoin within its rebalance timeout. Owned by the coordinator's loop.</summary>
-internal sealed class ExpireRejoinChore(string groupId, string memberId, int memberEpoch) : GroupChore
+internal sealed class ExpireRejoinChore(string groupId, string memberId, int memberEpoch) : InternalGroupOperation
 {
     private const int AgainMs = 1_000;
 
@@ -39,14 +39,14 @@ internal sealed class ExpireRejoinChore(string groupId, string memberId, int mem
         _coordinator = machine;
         machine.Sessions.StopExpectingJoin(groupId, memberId);
         if (machine.Find(groupId) is ConsumerGroup group && group.Find(memberId) is { Classic: not null } member
-            && member.Epoch == memberEpoch && ClassicSpeech.MustJoin(group, member))
+            && member.Epoch == memberEpoch && ClassicProtocolCodec.MustJoin(group, member))
         {
-            Departure.Remove(group, [member], new GroupTurn(machine, decision, nowMs));
+            MemberRemoval.Remove(group, [member], new GroupContext(machine, decision, nowMs));
         }
     }
 
     /// <inheritdoc/>
-    protected override void Completed(ErrorCode error)
+    protected override void OnCompleted(ErrorCode error)
     {
         if (error != ErrorCode.None && _coordinator is { IsActive: true } coordinator)
         {

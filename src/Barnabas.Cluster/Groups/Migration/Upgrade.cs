@@ -11,28 +11,28 @@ internal static class Upgrade
 {
     /// <summary>Whether upgrades are enabled and all current members can be converted.</summary>
     public static bool IsPossible(ClassicGroup group, ConsumerGroupConfig config) =>
-        config.AllowsUpgrade && group.HasConsumers && group.Members.Count < config.GroupSizeMax
+        config.AllowsUpgrade && group.HasConsumers && group.Members.Count < config.MaxGroupSize
         && group.Members.All(
-            member => member.Protocols.Count > 0 && ClassicSpeech.ReadSubscription(member.Protocols[0].Metadata) is not null);
+            member => member.Protocols.Count > 0 && ClassicProtocolCodec.ReadSubscription(member.Protocols[0].Metadata) is not null);
 
     /// <summary>Adds the records of a consumer group with the same members, generation and assignment, and returns that group.</summary>
-    public static ConsumerGroup Convert(ClassicGroup classic, in GroupTurn turn)
+    public static ConsumerGroup Convert(ClassicGroup classic, in GroupContext turn)
     {
         var image = turn.Coordinator.Image;
         var group = new ConsumerGroup(classic.Id);
-        var members = classic.Members.Select(member => MemberOf(classic, member, image))
+        var members = classic.Members.Select(member => ConvertMember(classic, member, image))
             .OrderBy(m => m.Id, StringComparer.Ordinal).ToList();
         var records = new List<ConsumerGroupRecord>();
-        records.AddRange(members.Select(member => MemberRecords.Description(group.Id, member)));
+        records.AddRange(members.Select(member => MemberRecords.CreateMetadataRecord(group.Id, member)));
         records.Add(new ConsumerEpochRecord(group.Id, new ConsumerGroupMetadataValue
         {
-            Epoch = classic.Generation, MetadataHash = GroupTopics.Of(group, members, image).Hash(image),
+            Epoch = classic.Generation, MetadataHash = GroupTopics.Resolve(group, members, image).Hash(image),
         }));
         records.AddRange(members.Select(member =>
-            MemberRecords.Target(group.Id, member.Id, [.. member.Assigned.Select(held => held.At)])));
+            MemberRecords.CreateTargetRecord(group.Id, member.Id, [.. member.Assigned.Select(held => held.Partition)])));
         records.Add(new ConsumerTargetEpochRecord(
             group.Id, new ConsumerGroupTargetAssignmentMetadataValue { AssignmentEpoch = classic.Generation }));
-        records.AddRange(members.Select(member => MemberRecords.Assignment(group.Id, member)));
+        records.AddRange(members.Select(member => MemberRecords.CreateAssignmentRecord(group.Id, member)));
         foreach (var member in members)
         {
             turn.Coordinator.Sessions.Renew(group.Id, member.Id, member.Classic!.SessionTimeoutMs);
@@ -49,12 +49,12 @@ internal static class Upgrade
         return group;
     }
 
-    private static ConsumerMember MemberOf(ClassicGroup group, ClassicMember member, MetadataImage image)
+    private static ConsumerMember ConvertMember(ClassicGroup group, ClassicMember member, MetadataImage image)
     {
-        var subscription = ClassicSpeech.ReadSubscription(member.Protocols[0].Metadata)!;
+        var subscription = ClassicProtocolCodec.ReadSubscription(member.Protocols[0].Metadata)!;
 
         // Even during a rebalance, a member owns its last assignment until it rejoins.
-        var assigned = ClassicSpeech.ReadAssignment(member.Assignment, image);
+        var assigned = ClassicProtocolCodec.ReadAssignment(member.Assignment, image);
         var epoch = group.Generation;
         return new ConsumerMember(member.Id)
         {
@@ -62,17 +62,17 @@ internal static class Upgrade
             RackId = subscription.RackId,
             ClientId = member.ClientId,
             ClientHost = member.ClientHost,
-            Topics = MemberRecords.Names(subscription.Topics),
+            Topics = MemberRecords.SortNames(subscription.Topics),
             RebalanceTimeoutMs = member.RebalanceTimeoutMs,
             Classic = new ConsumerGroupMemberMetadataValue.ClassicMemberMetadataData
             {
                 SessionTimeoutMs = member.SessionTimeoutMs,
                 SupportedProtocols = member.Protocols.ConvertAll(
-                    each => new ConsumerGroupMemberMetadataValue.ClassicProtocol { Name = each.Name, Metadata = each.Metadata }),
+                    protocol => new ConsumerGroupMemberMetadataValue.ClassicProtocol { Name = protocol.Name, Metadata = protocol.Metadata }),
             },
             Epoch = epoch,
             PreviousEpoch = epoch,
-            Assigned = [.. assigned.Select(at => new HeldPartition(at, epoch))],
+            Assigned = [.. assigned.Select(partition => new HeldPartition(partition, epoch))],
         };
     }
 }

@@ -35,15 +35,15 @@ public sealed class CommitInTransactionOperation(
     {
         if (Validate(machine) is var error and not ErrorCode.None)
         {
-            decision.Saw(-1);
-            Response = Refusal(error);
+            decision.DependsOn(-1);
+            Response = CreateErrorResponse(error);
             return;
         }
 
-        Response = Answer((topic, partition) =>
+        Response = CreateResponse((topic, partition) =>
         {
             var metadata = partition.CommittedMetadata ?? "";
-            if (metadata.Length > machine.Config.OffsetMetadataMax)
+            if (metadata.Length > machine.Config.MaxOffsetMetadataLength)
             {
                 return ErrorCode.OffsetMetadataTooLarge;
             }
@@ -59,13 +59,13 @@ public sealed class CommitInTransactionOperation(
     }
 
     /// <inheritdoc/>
-    protected override TxnOffsetCommitResponse Refusal(ErrorCode error) => Answer((_, _) => error);
+    protected override TxnOffsetCommitResponse CreateErrorResponse(ErrorCode error) => CreateResponse((_, _) => error);
 
     /// <inheritdoc/>
     protected override ErrorCode Translate(ErrorCode error) => error switch
     {
         ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge or ErrorCode.InvalidFetchSize => ErrorCode.InvalidCommitOffsetSize,
-        _ => CoordinatorErrors.Of(error),
+        _ => CoordinatorErrors.FromLogError(error),
     };
 
     // Older producers do not identify their group member and are not validated.
@@ -104,7 +104,7 @@ public sealed class CommitInTransactionOperation(
         return request.GenerationIdOrMemberEpoch == group.Generation ? ErrorCode.None : ErrorCode.IllegalGeneration;
     }
 
-    private TxnOffsetCommitResponse Answer(Func<RequestTopic, RequestPartition, ErrorCode> outcome) => new()
+    private TxnOffsetCommitResponse CreateResponse(Func<RequestTopic, RequestPartition, ErrorCode> getError) => new()
     {
         Topics = request.Topics.ConvertAll(topic => new ResponseTopic
         {
@@ -112,7 +112,7 @@ public sealed class CommitInTransactionOperation(
             TopicId = topic.TopicId,
             Partitions = topic.Partitions.ConvertAll(partition => new ResponsePartition
             {
-                PartitionIndex = partition.PartitionIndex, ErrorCode = outcome(topic, partition),
+                PartitionIndex = partition.PartitionIndex, ErrorCode = getError(topic, partition),
             }),
         }),
     };

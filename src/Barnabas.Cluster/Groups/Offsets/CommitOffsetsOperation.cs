@@ -24,13 +24,13 @@ public sealed class CommitOffsetsOperation(OffsetCommitRequest request, GroupCal
     {
         if (Validate(machine) is var error and not ErrorCode.None)
         {
-            decision.Saw(-1);
-            Response = Refusal(error);
+            decision.DependsOn(-1);
+            Response = CreateErrorResponse(error);
             return;
         }
 
         var expiresMs = request.RetentionTimeMs < 0 ? -1 : nowMs + request.RetentionTimeMs;
-        Response = Answer((topic, partition) =>
+        Response = CreateResponse((topic, partition) =>
         {
             if (CheckPartition(machine, topic, partition) is var stale and not ErrorCode.None)
             {
@@ -38,7 +38,7 @@ public sealed class CommitOffsetsOperation(OffsetCommitRequest request, GroupCal
             }
 
             var metadata = partition.CommittedMetadata ?? "";
-            if (metadata.Length > machine.Config.OffsetMetadataMax)
+            if (metadata.Length > machine.Config.MaxOffsetMetadataLength)
             {
                 return ErrorCode.OffsetMetadataTooLarge;
             }
@@ -51,13 +51,13 @@ public sealed class CommitOffsetsOperation(OffsetCommitRequest request, GroupCal
     }
 
     /// <inheritdoc/>
-    protected override OffsetCommitResponse Refusal(ErrorCode error) => Answer((_, _) => error);
+    protected override OffsetCommitResponse CreateErrorResponse(ErrorCode error) => CreateResponse((_, _) => error);
 
     /// <inheritdoc/>
     protected override ErrorCode Translate(ErrorCode error) => error switch
     {
         ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge or ErrorCode.InvalidFetchSize => ErrorCode.InvalidCommitOffsetSize,
-        _ => CoordinatorErrors.Of(error),
+        _ => CoordinatorErrors.FromLogError(error),
     };
 
     private ErrorCode Validate(GroupCoordinator coordinator)
@@ -74,7 +74,7 @@ public sealed class CommitOffsetsOperation(OffsetCommitRequest request, GroupCal
 
                 return error;
             case ConsumerGroup group:
-                return OffsetChecks.OfCommit(group, request.MemberId, request.GenerationIdOrMemberEpoch, caller.Version);
+                return OffsetChecks.ValidateCommit(group, request.MemberId, request.GenerationIdOrMemberEpoch, caller.Version);
             case null when isSimple:
                 return ErrorCode.None;
             case null:
@@ -109,27 +109,27 @@ public sealed class CommitOffsetsOperation(OffsetCommitRequest request, GroupCal
     private ErrorCode CheckPartition(
         GroupCoordinator coordinator, OffsetCommitRequest.OffsetCommitRequestTopic topic,
         OffsetCommitRequest.OffsetCommitRequestPartition partition) => coordinator.Find(request.GroupId) is ConsumerGroup group
-            ? OffsetChecks.OfPartition(
+            ? OffsetChecks.ValidatePartition(
                 group, request.MemberId, request.GenerationIdOrMemberEpoch, new TopicIdPartition(topic.TopicId, partition.PartitionIndex))
             : ErrorCode.None;
 
-    private OffsetCommitResponse Answer(
-        Func<OffsetCommitRequest.OffsetCommitRequestTopic, OffsetCommitRequest.OffsetCommitRequestPartition, ErrorCode> outcome)
+    private OffsetCommitResponse CreateResponse(
+        Func<OffsetCommitRequest.OffsetCommitRequestTopic, OffsetCommitRequest.OffsetCommitRequestPartition, ErrorCode> getError)
     {
         var response = new OffsetCommitResponse();
         foreach (var topic in request.Topics)
         {
-            var answered = new OffsetCommitResponse.OffsetCommitResponseTopic { Name = topic.Name, TopicId = topic.TopicId };
+            var responseTopic = new OffsetCommitResponse.OffsetCommitResponseTopic { Name = topic.Name, TopicId = topic.TopicId };
             foreach (var partition in topic.Partitions)
             {
-                answered.Partitions.Add(new OffsetCommitResponse.OffsetCommitResponsePartition
+                responseTopic.Partitions.Add(new OffsetCommitResponse.OffsetCommitResponsePartition
                 {
                     PartitionIndex = partition.PartitionIndex,
-                    ErrorCode = outcome(topic, partition),
+                    ErrorCode = getError(topic, partition),
                 });
             }
 
-            response.Topics.Add(answered);
+            response.Topics.Add(responseTopic);
         }
 
         return response;

@@ -23,7 +23,7 @@ public sealed class DeleteOffsetsOperation(OffsetDeleteRequest request, Action<O
     {
         if (Validate(machine) is var error and not ErrorCode.None)
         {
-            Response = Refusal(error);
+            Response = CreateErrorResponse(error);
             return;
         }
 
@@ -31,29 +31,29 @@ public sealed class DeleteOffsetsOperation(OffsetDeleteRequest request, Action<O
         foreach (var topic in request.Topics)
         {
             var subscribed = machine.Find(request.GroupId)!.Subscribes(topic.Name);
-            var answered = new OffsetDeleteResponse.OffsetDeleteResponseTopic { Name = topic.Name };
+            var responseTopic = new OffsetDeleteResponse.OffsetDeleteResponseTopic { Name = topic.Name };
             foreach (var partition in topic.Partitions)
             {
-                if (!subscribed && machine.Offsets.Of(request.GroupId)?.Find(topic.Name, partition.PartitionIndex) is not null)
+                if (!subscribed && machine.Offsets.Find(request.GroupId)?.Find(topic.Name, partition.PartitionIndex) is not null)
                 {
                     decision.Add(new OffsetRecord(request.GroupId, topic.Name, partition.PartitionIndex, null));
                 }
 
-                answered.Partitions.Add(new OffsetDeleteResponse.OffsetDeleteResponsePartition
+                responseTopic.Partitions.Add(new OffsetDeleteResponse.OffsetDeleteResponsePartition
                 {
                     PartitionIndex = partition.PartitionIndex,
                     ErrorCode = subscribed ? ErrorCode.GroupSubscribedToTopic : ErrorCode.None,
                 });
             }
 
-            response.Topics.Add(answered);
+            response.Topics.Add(responseTopic);
         }
 
         Response = response;
     }
 
     /// <inheritdoc/>
-    protected override OffsetDeleteResponse Refusal(ErrorCode error) => new() { ErrorCode = error };
+    protected override OffsetDeleteResponse CreateErrorResponse(ErrorCode error) => new() { ErrorCode = error };
 
     private ErrorCode Validate(GroupCoordinator coordinator)
     {

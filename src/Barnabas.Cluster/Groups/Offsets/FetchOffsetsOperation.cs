@@ -25,14 +25,14 @@ public sealed class FetchOffsetsOperation(RequestGroup request, bool requireStab
     public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs)
     {
         if (machine.Find(request.GroupId) is ConsumerGroup group
-            && OffsetChecks.OfFetch(group, request.MemberId, request.MemberEpoch) is var error and not ErrorCode.None)
+            && OffsetChecks.ValidateFetch(group, request.MemberId, request.MemberEpoch) is var error and not ErrorCode.None)
         {
-            Response = Refusal(error);
+            Response = CreateErrorResponse(error);
             return;
         }
 
         var response = new ResponseGroup { GroupId = request.GroupId };
-        var offsets = machine.Offsets.Of(request.GroupId);
+        var offsets = machine.Offsets.Find(request.GroupId);
         if (request.Topics is null)
         {
             AddAll(response, offsets, machine.Offsets.Pending);
@@ -41,14 +41,14 @@ public sealed class FetchOffsetsOperation(RequestGroup request, bool requireStab
         {
             foreach (var topic in request.Topics)
             {
-                var answered = new ResponseTopic { Name = topic.Name, TopicId = topic.TopicId };
+                var responseTopic = new ResponseTopic { Name = topic.Name, TopicId = topic.TopicId };
                 foreach (var partition in topic.PartitionIndexes)
                 {
                     var offset = offsets?.Find(topic.Name, partition);
-                    answered.Partitions.Add(Read(machine.Offsets.Pending, topic.Name, partition, OfTopic(offset, topic.TopicId)));
+                    responseTopic.Partitions.Add(Read(machine.Offsets.Pending, topic.Name, partition, FilterByTopicId(offset, topic.TopicId)));
                 }
 
-                response.Topics.Add(answered);
+                response.Topics.Add(responseTopic);
             }
         }
 
@@ -56,7 +56,7 @@ public sealed class FetchOffsetsOperation(RequestGroup request, bool requireStab
     }
 
     /// <inheritdoc/>
-    protected override ResponseGroup Refusal(ErrorCode error) => new() { GroupId = request.GroupId, ErrorCode = error };
+    protected override ResponseGroup CreateErrorResponse(ErrorCode error) => new() { GroupId = request.GroupId, ErrorCode = error };
 
     private void AddAll(ResponseGroup response, GroupOffsets? offsets, PendingOffsets pending)
     {
@@ -67,28 +67,28 @@ public sealed class FetchOffsetsOperation(RequestGroup request, bool requireStab
 
         foreach (var (topic, partitions) in offsets.Topics)
         {
-            var answered = new ResponseTopic { Name = topic };
+            var responseTopic = new ResponseTopic { Name = topic };
             foreach (var (partition, stored) in partitions)
             {
-                answered.Partitions.Add(Read(pending, topic, partition, stored.Value));
+                responseTopic.Partitions.Add(Read(pending, topic, partition, stored.Value));
             }
 
-            response.Topics.Add(answered);
+            response.Topics.Add(responseTopic);
         }
     }
 
     // A deleted topic's offset does not apply to a new topic with the same name.
-    private static CommittedOffset? OfTopic(CommittedOffset? offset, Uuid topicId) =>
+    private static CommittedOffset? FilterByTopicId(CommittedOffset? offset, Uuid topicId) =>
         offset is not null && topicId != Uuid.Zero && offset.TopicId != Uuid.Zero && offset.TopicId != topicId ? null : offset;
 
     private ResponsePartition Read(PendingOffsets pending, string topic, int partition, CommittedOffset? offset)
     {
-        if (requireStable && pending.Has(request.GroupId, topic, partition))
+        if (requireStable && pending.Contains(request.GroupId, topic, partition))
         {
-            return None(partition, ErrorCode.UnstableOffsetCommit);
+            return CreateEmpty(partition, ErrorCode.UnstableOffsetCommit);
         }
 
-        return offset is null ? None(partition, ErrorCode.None) : new ResponsePartition
+        return offset is null ? CreateEmpty(partition, ErrorCode.None) : new ResponsePartition
         {
             PartitionIndex = partition,
             CommittedOffset = offset.Offset,
@@ -97,7 +97,7 @@ public sealed class FetchOffsetsOperation(RequestGroup request, bool requireStab
         };
     }
 
-    private static ResponsePartition None(int partition, ErrorCode error) => new()
+    private static ResponsePartition CreateEmpty(int partition, ErrorCode error) => new()
     {
         PartitionIndex = partition,
         CommittedOffset = -1,

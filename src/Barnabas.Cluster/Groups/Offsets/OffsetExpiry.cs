@@ -11,7 +11,7 @@ internal static class OffsetExpiry
     /// Adds tombstones for the group's expired offsets, and for the group if it has no offsets or members left. Returns false if the
     /// decision is full and more may remain.
     /// </summary>
-    public static bool Expire(string groupId, in GroupTurn turn)
+    public static bool Expire(string groupId, in GroupContext turn)
     {
         var coordinator = turn.Coordinator;
         if (coordinator.Find(groupId) is not { } group)
@@ -19,17 +19,17 @@ internal static class OffsetExpiry
             return true;
         }
 
-        var isLeft = coordinator.Offsets.Pending.HasAny(groupId);
-        foreach (var (topic, partitions) in coordinator.Offsets.Of(groupId)?.Topics ?? [])
+        var hasRemaining = coordinator.Offsets.Pending.HasAny(groupId);
+        foreach (var (topic, partitions) in coordinator.Offsets.Find(groupId)?.Topics ?? [])
         {
             foreach (var (partition, stored) in partitions)
             {
                 if (!HasExpired(group, topic, stored.Value, turn.NowMs, coordinator.Config.OffsetsRetentionMs)
-                    || coordinator.Offsets.Pending.Has(groupId, topic, partition))
+                    || coordinator.Offsets.Pending.Contains(groupId, topic, partition))
                 {
-                    isLeft = true;
+                    hasRemaining = true;
                 }
-                else if (turn.Decision.Count >= coordinator.Config.RecordsPerDecisionMax)
+                else if (turn.Decision.Count >= coordinator.Config.MaxRecordsPerDecision)
                 {
                     return false;
                 }
@@ -40,7 +40,7 @@ internal static class OffsetExpiry
             }
         }
 
-        if (!isLeft && group.CanDelete)
+        if (!hasRemaining && group.CanDelete)
         {
             group.AddTombstones(turn.Decision);
         }
@@ -50,8 +50,8 @@ internal static class OffsetExpiry
 
     private static bool HasExpired(Group group, string topic, CommittedOffset offset, long nowMs, long retentionMs)
     {
-        var firstUnusedMs = group is ClassicGroup classic ? FirstUnusedMs(classic, topic, offset) : FirstUnusedMs(group, topic, offset);
-        if (firstUnusedMs is not { } unusedMs)
+        var unusedSinceMs = group is ClassicGroup classic ? GetUnusedSinceMs(classic, topic, offset) : GetUnusedSinceMs(group, topic, offset);
+        if (unusedSinceMs is not { } unusedMs)
         {
             return false;
         }
@@ -59,11 +59,11 @@ internal static class OffsetExpiry
         return offset.ExpireTimestampMs >= 0 ? nowMs >= offset.ExpireTimestampMs : nowMs - unusedMs >= retentionMs;
     }
 
-    private static long? FirstUnusedMs(Group group, string topic, CommittedOffset offset) =>
+    private static long? GetUnusedSinceMs(Group group, string topic, CommittedOffset offset) =>
         group.Subscribes(topic) ? null : offset.CommitTimestampMs;
 
     // Returns when the offset became unused, or null if it may still be in use.
-    private static long? FirstUnusedMs(ClassicGroup group, string topic, CommittedOffset offset)
+    private static long? GetUnusedSinceMs(ClassicGroup group, string topic, CommittedOffset offset)
     {
         if (group.ProtocolType is null)
         {

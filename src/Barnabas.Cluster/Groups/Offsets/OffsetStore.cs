@@ -11,7 +11,7 @@ internal sealed class OffsetStore
     public PendingOffsets Pending { get; } = new();
 
     /// <summary>Returns a group's offsets, or null if it has none.</summary>
-    public GroupOffsets? Of(string groupId) => _groups.GetValueOrDefault(groupId);
+    public GroupOffsets? Find(string groupId) => _groups.GetValueOrDefault(groupId);
 
     public void Replay(OffsetRecord record, long recordOffset)
     {
@@ -36,8 +36,8 @@ internal sealed class OffsetStore
         foreach (var (group, topic, partition, stored) in Pending.Take(end.ProducerId))
         {
             // A non-transactional commit that came later takes precedence.
-            if (end.IsCommit && !(Of(group) is { } offsets && offsets.TryGet(topic, partition, out var there)
-                && there.RecordOffset > stored.RecordOffset))
+            if (end.IsCommit && !(Find(group) is { } offsets && offsets.TryGet(topic, partition, out var existing)
+                && existing.RecordOffset > stored.RecordOffset))
             {
                 Put(group, topic, partition, stored);
             }

@@ -27,15 +27,15 @@ internal sealed class PendingOffsets
     }
 
     /// <summary>Whether an open transaction may change the group's offset for the partition.</summary>
-    public bool Has(string group, string topic, int partition) => _producers.ContainsKey((group, topic, partition));
+    public bool Contains(string group, string topic, int partition) => _producers.ContainsKey((group, topic, partition));
 
     /// <summary>Whether an open transaction may change any of the group's offsets.</summary>
     public bool HasAny(string group) => _groups.ContainsKey(group);
 
     /// <summary>Returns the group's partitions that have a pending offset, in order.</summary>
-    public IReadOnlyList<(string Topic, int Partition)> Of(string group) => !HasAny(group) ? [] :
-        [.. _producers.Keys.Where(at => at.Group == group).Select(at => (at.Topic, at.Partition))
-            .OrderBy(at => at.Topic, StringComparer.Ordinal).ThenBy(at => at.Partition)];
+    public IReadOnlyList<(string Topic, int Partition)> GetPartitions(string group) => !HasAny(group) ? [] :
+        [.. _producers.Keys.Where(key => key.Group == group).Select(key => (key.Topic, key.Partition))
+            .OrderBy(key => key.Topic, StringComparer.Ordinal).ThenBy(key => key.Partition)];
 
     /// <summary>Removes and returns a producer's pending offsets. The order does not matter, because each partition occurs once.</summary>
     public IEnumerable<(string Group, string Topic, int Partition, StoredOffset Stored)> Take(long producerId)
@@ -45,11 +45,11 @@ internal sealed class PendingOffsets
             yield break;
         }
 
-        foreach (var (at, stored) in offsets)
+        foreach (var (key, stored) in offsets)
         {
-            Count(_producers, at, -1);
-            Count(_groups, at.Group, -1);
-            yield return (at.Group, at.Topic, at.Partition, stored);
+            Count(_producers, key, -1);
+            Count(_groups, key.Group, -1);
+            yield return (key.Group, key.Topic, key.Partition, stored);
         }
     }
 
@@ -73,10 +73,10 @@ internal sealed class PendingOffsets
         _groups.Clear();
     }
 
-    private static void Count<TKey>(Dictionary<TKey, int> counts, TKey key, int by)
+    private static void Count<TKey>(Dictionary<TKey, int> counts, TKey key, int delta)
         where TKey : notnull
     {
-        var count = counts.GetValueOrDefault(key) + by;
+        var count = counts.GetValueOrDefault(key) + delta;
         if (count == 0)
         {
             counts.Remove(key);

@@ -64,25 +64,25 @@ internal static class ConsumerRecordCodec
         switch (type)
         {
             case ConsumerGroupMetadataKey.RecordType:
-                return new ConsumerEpochRecord(Name<ConsumerGroupMetadataKey>(ref key).GroupId, Value<ConsumerGroupMetadataValue>(value));
+                return new ConsumerEpochRecord(ReadKey<ConsumerGroupMetadataKey>(ref key).GroupId, Value<ConsumerGroupMetadataValue>(value));
             case ConsumerGroupPartitionMetadataKey.RecordType:
-                return new ConsumerTopicsRecord(Name<ConsumerGroupPartitionMetadataKey>(ref key).GroupId, !value.HasValue);
+                return new ConsumerTopicsRecord(ReadKey<ConsumerGroupPartitionMetadataKey>(ref key).GroupId, !value.HasValue);
             case ConsumerGroupMemberMetadataKey.RecordType:
-                var member = Name<ConsumerGroupMemberMetadataKey>(ref key);
+                var member = ReadKey<ConsumerGroupMemberMetadataKey>(ref key);
                 return new ConsumerMemberRecord(member.GroupId, member.MemberId, Value<ConsumerGroupMemberMetadataValue>(value));
             case ConsumerGroupTargetAssignmentMetadataKey.RecordType:
                 return new ConsumerTargetEpochRecord(
-                    Name<ConsumerGroupTargetAssignmentMetadataKey>(ref key).GroupId,
+                    ReadKey<ConsumerGroupTargetAssignmentMetadataKey>(ref key).GroupId,
                     Value<ConsumerGroupTargetAssignmentMetadataValue>(value));
             case ConsumerGroupTargetAssignmentMemberKey.RecordType:
-                var target = Name<ConsumerGroupTargetAssignmentMemberKey>(ref key);
+                var target = ReadKey<ConsumerGroupTargetAssignmentMemberKey>(ref key);
                 return new ConsumerTargetRecord(target.GroupId, target.MemberId, Value<ConsumerGroupTargetAssignmentMemberValue>(value));
             case ConsumerGroupCurrentMemberAssignmentKey.RecordType:
-                var current = Name<ConsumerGroupCurrentMemberAssignmentKey>(ref key);
+                var current = ReadKey<ConsumerGroupCurrentMemberAssignmentKey>(ref key);
                 return new ConsumerCurrentRecord(
                     current.GroupId, current.MemberId, Value<ConsumerGroupCurrentMemberAssignmentValue>(value));
             case ConsumerGroupRegularExpressionKey.RecordType:
-                var pattern = Name<ConsumerGroupRegularExpressionKey>(ref key);
+                var pattern = ReadKey<ConsumerGroupRegularExpressionKey>(ref key);
                 return new ConsumerPatternRecord(
                     pattern.GroupId, pattern.RegularExpression, Value<ConsumerGroupRegularExpressionValue>(value));
             default:
@@ -108,7 +108,7 @@ internal static class ConsumerRecordCodec
         return true;
     }
 
-    private static T Name<T>(ref ByteReader key)
+    private static T ReadKey<T>(ref ByteReader key)
         where T : class, IMessage<T> => MessageCodec.Decode<T>(key.ReadSpan(key.Remaining), Version);
 
     private static T? Value<T>(OptionalBytes value)

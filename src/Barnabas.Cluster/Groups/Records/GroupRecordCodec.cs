@@ -18,7 +18,7 @@ public sealed class GroupRecordCodec : RecordCodec<GroupRecord>
     private readonly ByteWriter _value = new(512);
 
     /// <inheritdoc/>
-    public override BatchOptions OptionsOf(ReadOnlySpan<GroupRecord> records) =>
+    public override BatchOptions GetBatchOptions(ReadOnlySpan<GroupRecord> records) =>
         records[0] is OffsetRecord { ProducerId: >= 0 } inTransaction
             ? new BatchOptions
             {

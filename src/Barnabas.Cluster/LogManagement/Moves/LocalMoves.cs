@@ -6,66 +6,66 @@ namespace Barnabas.Cluster.LogManagement.Moves;
 
 /// <summary>
 /// Tracks moves of local replicas between log directories, and the preferred directories of partitions that do not exist yet. Owned by the
-/// loop of <see cref="LocalReplicas"/>; any thread may read <see cref="Now"/>.
+/// loop of <see cref="LocalReplicas"/>; any thread may read <see cref="InProgress"/>.
 /// </summary>
 public sealed class LocalMoves
 {
-    private const int WishesMax = 10_000;
+    private const int MaxPreferredDirectories = 10_000;
     private readonly LocalReplicas _replicas;
     private readonly DirectoryDisposal _disposal;
     private readonly ReplicaDirectories _directories;
     private readonly ReplicaMoves _moves;
     private readonly Dictionary<TopicPartition, ReplicaMove> _running = [];
-    private readonly Dictionary<TopicPartition, Action> _afterwards = [];
-    private readonly Dictionary<TopicPartition, ReplicaDirectory> _wishes = [];
-    private ReplicaMove[] _now = [];
+    private readonly Dictionary<TopicPartition, Action> _continuations = [];
+    private readonly Dictionary<TopicPartition, ReplicaDirectory> _preferredDirectories = [];
+    private ReplicaMove[] _inProgress = [];
 
-    internal LocalMoves(LocalReplicas replicas, DirectoryDisposal disposal, LocalReplicasSetup setup)
+    internal LocalMoves(LocalReplicas replicas, DirectoryDisposal disposal, LocalReplicasDependencies dependencies)
     {
         _replicas = replicas;
         _disposal = disposal;
-        _directories = setup.Directories;
-        _moves = setup.Moves;
+        _directories = dependencies.Directories;
+        _moves = dependencies.Moves;
     }
 
     /// <summary>The moves in progress. Thread-safe.</summary>
-    public IReadOnlyList<ReplicaMove> Now => Volatile.Read(ref _now);
+    public IReadOnlyList<ReplicaMove> InProgress => Volatile.Read(ref _inProgress);
 
     /// <summary>
     /// Starts moving a replica to a directory. Returns LOG_DIR_NOT_FOUND for a path not in <c>log.dirs</c>, KAFKA_STORAGE_ERROR if the
     /// directory or replica is offline, and INVALID_REPLICA_ASSIGNMENT for a cordoned directory. For an unknown partition, returns
     /// UNKNOWN_TOPIC_OR_PARTITION and remembers the directory for its creation.
     /// </summary>
-    internal ErrorCode Ask(TopicPartition partition, string path)
+    internal ErrorCode RequestMove(TopicPartition partition, string path)
     {
         if (_directories.Find(path) is not { } to)
         {
             return _directories.IsOffline(path) ? ErrorCode.KafkaStorageError : ErrorCode.LogDirNotFound;
         }
 
-        var held = _replicas.Table.Find(partition.Topic, partition.Partition);
-        var isThere = held is not null && _directories.Of(held) == to;
-        if (!to.IsOnline || held?.Failure is { Error: ErrorCode.KafkaStorageError })
+        var replica = _replicas.Table.Find(partition.Topic, partition.Partition);
+        var isAtDestination = replica is not null && _directories.GetDirectory(replica) == to;
+        if (!to.IsOnline || replica?.Failure is { Error: ErrorCode.KafkaStorageError })
         {
             return ErrorCode.KafkaStorageError;
         }
 
-        if (_directories.IsCordoned(to) && !isThere)
+        if (_directories.IsCordoned(to) && !isAtDestination)
         {
             return ErrorCode.InvalidReplicaAssignment;
         }
 
-        if (held is null)
+        if (replica is null)
         {
-            if (_wishes.Count < WishesMax || _wishes.ContainsKey(partition))
+            if (_preferredDirectories.Count < MaxPreferredDirectories || _preferredDirectories.ContainsKey(partition))
             {
-                _wishes[partition] = to;
+                _preferredDirectories[partition] = to;
             }
 
             return ErrorCode.UnknownTopicOrPartition;
         }
 
-        Go(partition, to);
+        MoveTo(partition, to);
         return ErrorCode.None;
     }
 
@@ -74,41 +74,41 @@ public sealed class LocalMoves
     {
         foreach (var directory in _directories.All.Where(d => d.IsOnline))
         {
-            foreach (var left in directory.Files.Futures)
+            foreach (var future in directory.Files.Futures)
             {
-                var held = _replicas.Table.Find(left.Partition.Topic, left.Partition.Partition);
-                if (held is null || held.TopicId != left.TopicId)
+                var replica = _replicas.Table.Find(future.Partition.Topic, future.Partition.Partition);
+                if (replica is null || replica.TopicId != future.TopicId)
                 {
-                    _disposal.SetAside(directory, left);
+                    _disposal.MarkStray(directory, future);
                 }
-                else if (_directories.Of(held) == directory || _running.ContainsKey(left.Partition))
+                else if (_directories.GetDirectory(replica) == directory || _running.ContainsKey(future.Partition))
                 {
-                    _disposal.Discard(directory, left);
+                    _disposal.Discard(directory, future);
                 }
                 else if (directory.Files.WasClean)
                 {
-                    Run(new ReplicaMove(held, _directories.Of(held), directory) { Leftover = left });
+                    Run(new ReplicaMove(replica, _directories.GetDirectory(replica), directory) { Leftover = future });
                 }
                 else
                 {
                     // A future log is synced only on close, so a power failure may have damaged any part of it. Copy again from the source.
-                    _disposal.Discard(directory, left);
-                    Run(new ReplicaMove(held, _directories.Of(held), directory));
+                    _disposal.Discard(directory, future);
+                    Run(new ReplicaMove(replica, _directories.GetDirectory(replica), directory));
                 }
             }
         }
     }
 
     /// <summary>Removes and returns the preferred directory of a partition that is about to be created, or null.</summary>
-    internal ReplicaDirectory? TakeWish(TopicPartition partition) =>
-        _wishes.Remove(partition, out var wish) && wish.IsOnline ? wish : null;
+    internal ReplicaDirectory? TakePreferredDirectory(TopicPartition partition) =>
+        _preferredDirectories.Remove(partition, out var preferred) && preferred.IsOnline ? preferred : null;
 
     /// <summary>Runs the action now, or when the partition's current move ends.</summary>
     internal void WhenEnded(TopicPartition partition, Action action)
     {
         if (_running.ContainsKey(partition))
         {
-            _afterwards[partition] = _afterwards.GetValueOrDefault(partition) + action;
+            _continuations[partition] = _continuations.GetValueOrDefault(partition) + action;
             return;
         }
 
@@ -116,19 +116,19 @@ public sealed class LocalMoves
     }
 
     // A running move may be too far along to cancel, so the latest request is evaluated again when it ends.
-    private void Go(TopicPartition partition, ReplicaDirectory to)
+    private void MoveTo(TopicPartition partition, ReplicaDirectory to)
     {
         if (_running.TryGetValue(partition, out var running))
         {
             if (running.To != to || running.IsCancelled)
             {
                 running.Cancel();
-                WhenEnded(partition, () => Go(partition, to));
+                WhenEnded(partition, () => MoveTo(partition, to));
             }
         }
-        else if (_replicas.Table.Find(partition.Topic, partition.Partition) is { } held && _directories.Of(held) != to)
+        else if (_replicas.Table.Find(partition.Topic, partition.Partition) is { } replica && _directories.GetDirectory(replica) != to)
         {
-            Run(new ReplicaMove(held, _directories.Of(held), to));
+            Run(new ReplicaMove(replica, _directories.GetDirectory(replica), to));
         }
     }
 
@@ -137,10 +137,10 @@ public sealed class LocalMoves
         _running[move.Source.Partition] = move;
         move.To.PartitionCount++;
         Publish();
-        _moves.Start(move, result => _replicas.Post(() => Ended(move, result)));
+        _moves.Start(move, result => _replicas.Post(() => OnMoveEnded(move, result)));
     }
 
-    private void Ended(ReplicaMove move, MoveResult result)
+    private void OnMoveEnded(ReplicaMove move, MoveResult result)
     {
         Publish();
         if (result.Leftover is { } leftover)
@@ -154,24 +154,24 @@ public sealed class LocalMoves
         {
             // Jobs refer to the old files by path, so the directory name must not be reused while a job can still run.
             var (old, round) = (move.Source, _replicas.BeginRound());
-            old.Shard.Upkeep.Behind(old.Log, () => _replicas.Post(() =>
+            old.Shard.Maintenance.AfterLogRemoved(old.Log, () => _replicas.Post(() =>
             {
                 _disposal.Delete(old, old.State.Config.FileDeleteDelayMs);
-                Leave(old.Partition);
+                RemoveMove(old.Partition);
                 round.Done();
             }));
             return;
         }
 
-        Leave(move.Source.Partition);
+        RemoveMove(move.Source.Partition);
     }
 
-    private void Leave(TopicPartition partition)
+    private void RemoveMove(TopicPartition partition)
     {
         _running.Remove(partition);
-        if (_afterwards.Remove(partition, out var afterwards))
+        if (_continuations.Remove(partition, out var continuation))
         {
-            afterwards();
+            continuation();
         }
     }
 
@@ -201,12 +201,12 @@ public sealed class LocalMoves
         }
         else if (move.HasAssigned)
         {
-            _replicas.Assignments.Note(old, move.From, move.To.Id);
-            _replicas.Assignments.Tell();
+            _replicas.Assignments.Add(old, move.From, move.To.Id);
+            _replicas.Assignments.Flush();
         }
 
         return false;
     }
 
-    private void Publish() => Volatile.Write(ref _now, [.. _running.Values.Where(move => move.Stage != MoveStage.Ended)]);
+    private void Publish() => Volatile.Write(ref _inProgress, [.. _running.Values.Where(move => move.Stage != MoveStage.Ended)]);
 }

@@ -7,7 +7,7 @@ using Barnabas.Log.Copying;
 namespace Barnabas.Cluster.LogManagement.Moves;
 
 /// <summary>The dependencies of <see cref="ReplicaMoves"/>.</summary>
-public sealed record ReplicaMovesSetup
+public sealed record ReplicaMovesDependencies
 {
     /// <summary>The background loop that copies. Its turns must be short, because it shares the pool's threads.</summary>
     public required Loop Loop { get; init; }
@@ -30,11 +30,11 @@ public sealed record ReplicaMovesSetup
 /// the replica offline for the remainder, and renames. A crash leaves either a future log that the next startup resumes, or two complete
 /// logs of which the metadata names the valid one. Owned by a dedicated loop on the background pool.
 /// </summary>
-public sealed class ReplicaMoves(ReplicaMovesSetup setup)
+public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
 {
     private const int RetryUs = 500_000;
-    private const int PauseUsMax = 100_000;
-    private const int LastPieceBytes = 1 << 20;
+    private const int MaxPauseUs = 100_000;
+    private const int FinalCopyBytes = 1 << 20;
 
     private readonly List<ReplicaMove> _moves = [];
     private double _debtBytes;
@@ -44,7 +44,7 @@ public sealed class ReplicaMoves(ReplicaMovesSetup setup)
     /// <summary>
     /// Starts a move. <paramref name="ended"/> runs once on the owning loop, with no log if the broker stops first. Thread-safe.
     /// </summary>
-    public void Start(ReplicaMove move, Action<MoveResult> ended) => setup.Loop.Post(new ActionTask(() =>
+    public void Start(ReplicaMove move, Action<MoveResult> ended) => dependencies.Loop.Post(new ActionTask(() =>
     {
         move.Ended = ended;
         if (_isStopped)
@@ -59,12 +59,12 @@ public sealed class ReplicaMoves(ReplicaMovesSetup setup)
     }));
 
     /// <summary>Closes the future logs so that the next startup resumes them, then runs <paramref name="done"/>. Thread-safe.</summary>
-    public void Stop(Action done) => setup.Loop.Post(new ActionTask(() =>
+    public void Stop(Action done) => dependencies.Loop.Post(new ActionTask(() =>
     {
         _isStopped = true;
         foreach (var move in _moves)
         {
-            Touch(move, () => move.Copy?.Log.Close());
+            TryOnDestination(move, () => move.Copy?.Log.Close());
             Release(move);
             move.Ended!(MoveResult.Stopped);
         }
@@ -77,26 +77,26 @@ public sealed class ReplicaMoves(ReplicaMovesSetup setup)
     {
         if (move.IsCancelled || move.Source.Failure is not null || !move.To.IsOnline)
         {
-            GiveUp(move);
+            Abort(move);
             return;
         }
 
-        if (!move.To.Health.Room.IsThere)
+        if (!move.To.Health.FreeSpace.IsAvailable)
         {
-            After(RetryUs, () => Step(move));
+            Schedule(RetryUs, () => Step(move));
             return;
         }
 
         // Pauses are short, so that a new rate or a cancellation takes effect promptly.
-        if (PauseUs() is > 0 and var pauseUs)
+        if (GetPauseUs() is > 0 and var pauseUs)
         {
-            After(pauseUs, () => Step(move));
+            Schedule(pauseUs, () => Step(move));
             return;
         }
 
         if (!TryCopy(move, () => move.Source.View, out var bytes))
         {
-            GiveUp(move);
+            Abort(move);
             return;
         }
 
@@ -106,11 +106,11 @@ public sealed class ReplicaMoves(ReplicaMovesSetup setup)
         if (bytes == 0 && move.Copy!.Log.LogEndOffset < view.LogEndOffset)
         {
             // The log's last offsets belong to no batch. Wait for the next append.
-            After(RetryUs, () => Step(move));
+            Schedule(RetryUs, () => Step(move));
         }
-        else if (view.BytesFrom(move.Copy!.Log.LogEndOffset, ReadLimit.LogEnd) > LastPieceBytes)
+        else if (view.GetAvailableBytes(move.Copy!.Log.LogEndOffset, ReadLimit.LogEnd) > FinalCopyBytes)
         {
-            After(0, () => Step(move));
+            Schedule(0, () => Step(move));
         }
         else
         {
@@ -121,20 +121,20 @@ public sealed class ReplicaMoves(ReplicaMovesSetup setup)
     // Flush now, to shorten the time that the replica is offline.
     private void Assign(ReplicaMove move)
     {
-        if (!Touch(move, move.Copy!.Flush))
+        if (!TryOnDestination(move, move.Copy!.Flush))
         {
-            GiveUp(move);
+            Abort(move);
             return;
         }
 
         move.Stage = MoveStage.Assigning;
         move.HasAssigned = true;
         var assignment = new ReplicaAssignment(move.Source.TopicId, move.Source.Partition.Partition, move.To.Id);
-        setup.Assign(assignment, error => Post(() =>
+        dependencies.Assign(assignment, error => Post(() =>
         {
             if (error != ErrorCode.None || move.IsCancelled)
             {
-                GiveUp(move);
+                Abort(move);
                 return;
             }
 
@@ -144,36 +144,36 @@ public sealed class ReplicaMoves(ReplicaMovesSetup setup)
                 // A replica that is already offline, or whose final writes fail, may be incomplete.
                 var moves = new ReplicaFailure(ErrorCode.NotLeaderOrFollower, $"it is moving to {move.To.Files.Path}");
                 move.Source.Retire(moves);
-                var isWhole = ReferenceEquals(move.Source.Failure, moves);
-                Post(() => Finish(move, isWhole));
+                var isComplete = ReferenceEquals(move.Source.Failure, moves);
+                Post(() => Finish(move, isComplete));
             }));
         }));
     }
 
-    private void Finish(ReplicaMove move, bool isWhole)
+    private void Finish(ReplicaMove move, bool isComplete)
     {
         var last = move.Source.View;
-        move.HasFrozen = isWhole;
+        move.HasFrozen = isComplete;
         var bytes = 0;
         do
         {
-            if (!isWhole || !TryCopy(move, () => last, out bytes))
+            if (!isComplete || !TryCopy(move, () => last, out bytes))
             {
-                GiveUp(move);
+                Abort(move);
                 return;
             }
         }
         while (bytes > 0);
 
         PartitionLog? log = null;
-        var isDone = move.Copy!.Log.LogEndOffset == last.LogEndOffset && Touch(move, () =>
+        var isDone = move.Copy!.Log.LogEndOffset == last.LogEndOffset && TryOnDestination(move, () =>
         {
             move.Copy.Complete(last);
-            log = move.To.Files.Promote(move.Copy.Log, move.FirstDirtyOffset, setup.Loop.NowWallMs).Log;
+            log = move.To.Files.Promote(move.Copy.Log, move.FirstDirtyOffset, dependencies.Loop.NowWallMs).Log;
         });
         if (!isDone)
         {
-            GiveUp(move);
+            Abort(move);
             return;
         }
 
@@ -203,7 +203,7 @@ public sealed class ReplicaMoves(ReplicaMovesSetup setup)
 
         if (error != ErrorCode.None)
         {
-            setup.Report($"cannot move {move.Source.Partition} out of {move.From.Files.Path}: reading the log failed with {error}");
+            dependencies.Report($"cannot move {move.Source.Partition} out of {move.From.Files.Path}: reading the log failed with {error}");
             return false;
         }
 
@@ -211,20 +211,20 @@ public sealed class ReplicaMoves(ReplicaMovesSetup setup)
         if (!isRead && view.LogStartOffset == view.LogEndOffset && move.Copy.Log.LogEndOffset < view.LogEndOffset)
         {
             // All records were deleted during the move.
-            return Touch(move, () => move.Copy.Log.TruncateFully(view.LogEndOffset, setup.Loop.NowWallMs));
+            return TryOnDestination(move, () => move.Copy.Log.TruncateFully(view.LogEndOffset, dependencies.Loop.NowWallMs));
         }
 
         var before = move.Copy.View.SizeBytes;
-        var isGood = true;
-        if (!isRead || (Touch(move, () => isGood = move.Copy.Write(source(), setup.Loop.NowWallMs)) && isGood))
+        var isValid = true;
+        if (!isRead || (TryOnDestination(move, () => isValid = move.Copy.Write(source(), dependencies.Loop.NowWallMs)) && isValid))
         {
             bytes = isRead ? (int)Math.Max(1, move.Copy.View.SizeBytes - before) : 0;
             return true;
         }
 
-        if (!isGood)
+        if (!isValid)
         {
-            setup.Report($"cannot move {move.Source.Partition} out of {move.From.Files.Path}: the log contains a batch that cannot be copied");
+            dependencies.Report($"cannot move {move.Source.Partition} out of {move.From.Files.Path}: the log contains a batch that cannot be copied");
         }
 
         return false;
@@ -232,45 +232,45 @@ public sealed class ReplicaMoves(ReplicaMovesSetup setup)
 
     private bool TryOpen(ReplicaMove move, Func<LogView> source)
     {
-        var start = LogCopy.StartOf(source);
+        var start = LogCopy.GetStartOffset(source);
         var config = move.Source.State.Config;
-        return Touch(move, () =>
+        return TryOnDestination(move, () =>
         {
             if (move.Leftover is { } leftover)
             {
-                var found = move.To.Files.OpenFuture(leftover, config, setup.Loop.NowWallMs).Log;
+                var found = move.To.Files.OpenFuture(leftover, config, dependencies.Loop.NowWallMs).Log;
                 move.Copy = new LogCopy(found);
-                if (move.Copy.Reconcile(source(), setup.Loop.NowWallMs))
+                if (move.Copy.Reconcile(source(), dependencies.Loop.NowWallMs))
                 {
                     return;
                 }
 
-                found.TruncateFully(start, setup.Loop.NowWallMs);
+                found.TruncateFully(start, dependencies.Loop.NowWallMs);
                 return;
             }
 
             move.FirstDirtyOffset = source().FirstDirtyOffset;
             move.Copy = new LogCopy(move.To.Files.CreateFuture(
-                move.Source.Partition, move.Source.TopicId, setup.Randomness.NextUuid(), config, start, setup.Loop.NowWallMs).Log);
+                move.Source.Partition, move.Source.TopicId, dependencies.Randomness.NextUuid(), config, start, dependencies.Loop.NowWallMs).Log);
         });
     }
 
     // Discard the future log unless the source has failed. In that case it may be the best remaining copy, and the next startup decides.
-    private void GiveUp(ReplicaMove move)
+    private void Abort(ReplicaMove move)
     {
         string? leftover = null;
-        var keeps = move.Source.Failure is { Error: ErrorCode.KafkaStorageError };
+        var keepsCopy = move.Source.Failure is { Error: ErrorCode.KafkaStorageError };
         if (move.Copy is { } copy)
         {
-            if (keeps)
+            if (keepsCopy)
             {
                 // Close it properly: if the directory shuts down cleanly, the next startup trusts its contents.
-                Touch(move, copy.Log.Close);
+                TryOnDestination(move, copy.Log.Close);
             }
 
             copy.Log.Abandon();
-            Touch(move, () => leftover = keeps ? null
-                : move.To.Files.MarkDeleted(copy.Log.DirectoryPath, move.Source.Partition, setup.Randomness.NextUuid()));
+            TryOnDestination(move, () => leftover = keepsCopy ? null
+                : move.To.Files.MarkDeleted(copy.Log.DirectoryPath, move.Source.Partition, dependencies.Randomness.NextUuid()));
         }
 
         End(move, new MoveResult(null, leftover));
@@ -290,7 +290,7 @@ public sealed class ReplicaMoves(ReplicaMovesSetup setup)
     }
 
     // Runs an operation on the destination directory. Returns false if it fails or the directory is offline.
-    private bool Touch(ReplicaMove move, Action action)
+    private bool TryOnDestination(ReplicaMove move, Action action)
     {
         try
         {
@@ -300,10 +300,10 @@ public sealed class ReplicaMoves(ReplicaMovesSetup setup)
                 return true;
             }
         }
-        catch (ShortageException e)
+        catch (ResourceExhaustedException e)
         {
-            move.To.Health.Lacks(e);
-            setup.Report($"cannot move {move.Source.Partition} out of {move.From.Files.Path}: {e.Message}");
+            move.To.Health.OnResourceExhausted(e);
+            dependencies.Report($"cannot move {move.Source.Partition} out of {move.From.Files.Path}: {e.Message}");
         }
         catch (IOException e)
         {
@@ -314,16 +314,16 @@ public sealed class ReplicaMoves(ReplicaMovesSetup setup)
     }
 
     // All moves pause until the copied bytes fit the current rate limit.
-    private long PauseUs()
+    private long GetPauseUs()
     {
-        var rate = Math.Max(1, setup.BytesPerSecond());
-        var (now, before) = (setup.Loop.NowUs, _debtUs);
+        var rate = Math.Max(1, dependencies.BytesPerSecond());
+        var (now, before) = (dependencies.Loop.NowUs, _debtUs);
         _debtUs = now;
         _debtBytes = Math.Max(0, _debtBytes - ((double)rate * (now - before) / 1_000_000));
-        return (long)Math.Min(_debtBytes * 1_000_000 / rate, PauseUsMax);
+        return (long)Math.Min(_debtBytes * 1_000_000 / rate, MaxPauseUs);
     }
 
-    private void After(long us, Action action)
+    private void Schedule(long us, Action action)
     {
         if (us == 0)
         {
@@ -331,12 +331,12 @@ public sealed class ReplicaMoves(ReplicaMovesSetup setup)
             return;
         }
 
-        setup.Loop.Timers.Set(new ActionTimer(() => Guarded(action)), setup.Loop.NowUs + us);
+        dependencies.Loop.Timers.Set(new ActionTimer(() => RunUnlessStopped(action)), dependencies.Loop.NowUs + us);
     }
 
-    private void Post(Action action) => setup.Loop.Post(new ActionTask(() => Guarded(action)));
+    private void Post(Action action) => dependencies.Loop.Post(new ActionTask(() => RunUnlessStopped(action)));
 
-    private void Guarded(Action action)
+    private void RunUnlessStopped(Action action)
     {
         if (!_isStopped)
         {

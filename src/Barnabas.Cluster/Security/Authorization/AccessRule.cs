@@ -24,7 +24,7 @@ public enum NamePattern : sbyte
 /// <param name="Kind">The resource type.</param>
 /// <param name="Name">The resource name or prefix.</param>
 /// <param name="Pattern">Literal or prefixed.</param>
-/// <param name="Principal">A principal such as <c>User:alice</c>, or <see cref="Everybody"/>.</param>
+/// <param name="Principal">A principal such as <c>User:alice</c>, or <see cref="WildcardPrincipal"/>.</param>
 /// <param name="Host">An IP address, <c>*</c> for any host, or a CIDR range if the metadata version supports it.</param>
 /// <param name="Operation">The operation.</param>
 /// <param name="IsDenial">Whether this is a deny ACL, which overrides all allow ACLs.</param>
@@ -32,20 +32,20 @@ public sealed record AccessRule(
     ResourceKind Kind, string Name, NamePattern Pattern, string Principal, string Host, AccessOperation Operation, bool IsDenial)
 {
     /// <summary>The wildcard for resource names and hosts.</summary>
-    public const string Anything = "*";
+    public const string Wildcard = "*";
 
     /// <summary>The wildcard principal.</summary>
-    public const string Everybody = "User:*";
+    public const string WildcardPrincipal = "User:*";
 
     /// <summary>Kafka's permission type codes.</summary>
-    public const sbyte Denies = 2, Allows = 3;
+    public const sbyte Deny = 2, Allow = 3;
 
-    public static AccessRule Of(AccessControlEntryRecord record) => new(
+    public static AccessRule From(AccessControlEntryRecord record) => new(
         (ResourceKind)record.ResourceType, record.ResourceName, (NamePattern)record.PatternType, record.Principal, record.Host,
-        (AccessOperation)record.Operation, record.PermissionType == Denies);
+        (AccessOperation)record.Operation, record.PermissionType == Deny);
 
     /// <summary>Whether the ACL's resource pattern matches the name.</summary>
-    public bool Names(string name) => Pattern == NamePattern.Prefixed ? name.StartsWith(Name, StringComparison.Ordinal) : Name == name || Name == Anything;
+    public bool MatchesName(string name) => Pattern == NamePattern.Prefixed ? name.StartsWith(Name, StringComparison.Ordinal) : Name == name || Name == Wildcard;
 
     /// <summary>
     /// The bit mask of operations that the ACL covers. Allowing a change implies allowing Describe or DescribeConfigs; a deny ACL covers

@@ -28,7 +28,7 @@ public static class ResourceKinds
     /// <summary>
     /// Returns the bit mask of operations for a resource type. The authorized operations reported to clients are a subset.
     /// </summary>
-    public static int OperationsOf(ResourceKind kind) => kind switch
+    public static int GetOperations(ResourceKind kind) => kind switch
     {
         ResourceKind.Topic => Topic,
         ResourceKind.Group => Group,

@@ -13,5 +13,5 @@ public sealed class TokenKeys(string secret)
     private readonly byte[] _secret = Encoding.UTF8.GetBytes(secret);
 
     /// <summary>Returns the token's HMAC. Its Base64 encoding is the token's SCRAM password.</summary>
-    public byte[] Of(string tokenId) => HMACSHA512.HashData(_secret, Encoding.UTF8.GetBytes(tokenId));
+    public byte[] ComputeHmac(string tokenId) => HMACSHA512.HashData(_secret, Encoding.UTF8.GetBytes(tokenId));
 }

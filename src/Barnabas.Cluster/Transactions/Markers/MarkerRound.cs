@@ -16,7 +16,7 @@ internal sealed class MarkerRound : TimerEntry
     private readonly TransactionCoordinator _coordinator;
     private readonly string _id;
     private readonly TransactionValue _prepared;
-    private IReadOnlyList<TopicPartition> _left;
+    private IReadOnlyList<TopicPartition> _remaining;
     private bool _isCancelled, _isReported;
 
     public MarkerRound(TransactionCoordinator coordinator, string id, TransactionValue prepared)
@@ -24,26 +24,26 @@ internal sealed class MarkerRound : TimerEntry
         _coordinator = coordinator;
         _id = id;
         _prepared = prepared;
-        _left = prepared.Partitions.All;
+        _remaining = prepared.Partitions.All;
     }
 
     /// <summary>Writes the remaining markers, and retries failures later. The prepare record must be committed.</summary>
     public void Write()
     {
-        if (_left.Count == 0)
+        if (_remaining.Count == 0)
         {
-            _coordinator.SubmitLater(new CompleteChore(_coordinator, _id, _prepared, this));
+            _coordinator.SubmitLater(new CompleteTransactionOperation(_coordinator, _id, _prepared, this));
             return;
         }
 
-        var order = new MarkerOrder(
+        var request = new MarkerRequest(
             _prepared.ProducerId, _prepared.Epoch, _prepared.State == TransactionState.PrepareCommit, _prepared.ClientVersion,
-            _coordinator.World.CoordinatorEpoch(), _left);
-        _coordinator.World.WriteMarkers(order, outcome => _coordinator.Loop.Post(new ActionTask(() => Take(outcome))));
+            _coordinator.Dependencies.CoordinatorEpoch(), _remaining);
+        _coordinator.Dependencies.WriteMarkers(request, result => _coordinator.Loop.Post(new ActionTask(() => OnResult(result))));
     }
 
     /// <summary>Schedules a retry after a marker or the completion record could not be written.</summary>
-    public void TryLater() => _coordinator.Loop.Timers.Set(this, _coordinator.Loop.DueIn(RetryMs));
+    public void ScheduleRetry() => _coordinator.Loop.Timers.Set(this, _coordinator.Loop.DueIn(RetryMs));
 
     /// <summary>Stops when the coordinator is unloaded. Its successor resumes from the log.</summary>
     public void Cancel()
@@ -55,20 +55,20 @@ internal sealed class MarkerRound : TimerEntry
     /// <inheritdoc/>
     public override void Fire() => Write();
 
-    private void Take(MarkerOutcome outcome)
+    private void OnResult(MarkerResult result)
     {
         if (_isCancelled)
         {
             return;
         }
 
-        var left = new List<TopicPartition>();
-        foreach (var (partition, error) in outcome.Failed)
+        var remaining = new List<TopicPartition>();
+        foreach (var (partition, error) in result.Failed)
         {
             // That log already has a higher producer epoch, so the transaction has already ended there.
             if (error != ErrorCode.InvalidProducerEpoch)
             {
-                left.Add(partition);
+                remaining.Add(partition);
             }
 
             if (error is ErrorCode.InvalidProducerEpoch or ErrorCode.TransactionCoordinatorFenced)
@@ -77,10 +77,10 @@ internal sealed class MarkerRound : TimerEntry
             }
         }
 
-        _left = left;
-        if (left.Count > 0)
+        _remaining = remaining;
+        if (remaining.Count > 0)
         {
-            TryLater();
+            ScheduleRetry();
         }
         else
         {
@@ -93,7 +93,7 @@ internal sealed class MarkerRound : TimerEntry
         if (!_isReported)
         {
             _isReported = true;
-            _coordinator.World.Report(
+            _coordinator.Dependencies.Report(
                 $"{partition} rejected the marker of transaction {_id} (producer {_prepared.ProducerId}, epoch {_prepared.Epoch}): "
                 + error.ProtocolName());
         }

@@ -62,7 +62,7 @@ public sealed class TransactionRecordCodec : RecordCodec<TransactionRecord>
             ProducerEpoch = value.Epoch,
             TransactionTimeoutMs = value.TimeoutMs,
             TransactionStatus = (sbyte)value.State,
-            TransactionPartitions = value.State == TransactionState.Empty ? null : [.. PartitionsOf(value)],
+            TransactionPartitions = value.State == TransactionState.Empty ? null : [.. GroupByTopic(value)],
             TransactionLastUpdateTimestampMs = value.LastUpdateMs,
             TransactionStartTimestampMs = value.StartMs,
         };
@@ -76,8 +76,8 @@ public sealed class TransactionRecordCodec : RecordCodec<TransactionRecord>
         return message;
     }
 
-    private static IEnumerable<TransactionLogValue.PartitionsSchema> PartitionsOf(TransactionValue value) =>
-        value.Partitions.All.GroupBy(at => at.Topic, at => at.Partition, StringComparer.Ordinal)
+    private static IEnumerable<TransactionLogValue.PartitionsSchema> GroupByTopic(TransactionValue value) =>
+        value.Partitions.All.GroupBy(partition => partition.Topic, partition => partition.Partition, StringComparer.Ordinal)
             .Select(topic => new TransactionLogValue.PartitionsSchema { Topic = topic.Key, PartitionIds = [.. topic] });
 
     private static TransactionValue FromMessage(TransactionLogValue message)
@@ -95,7 +95,7 @@ public sealed class TransactionRecordCodec : RecordCodec<TransactionRecord>
             Epoch = message.ProducerEpoch,
             TimeoutMs = message.TransactionTimeoutMs,
             State = (TransactionState)message.TransactionStatus,
-            Partitions = PartitionList.Of((message.TransactionPartitions ?? [])
+            Partitions = PartitionList.From((message.TransactionPartitions ?? [])
                 .SelectMany(topic => topic.PartitionIds, (topic, partition) => new TopicPartition(topic.Topic, partition))),
             LastUpdateMs = message.TransactionLastUpdateTimestampMs,
             StartMs = message.TransactionStartTimestampMs,

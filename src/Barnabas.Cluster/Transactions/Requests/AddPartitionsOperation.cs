@@ -24,7 +24,7 @@ public sealed record AddPartitions(string TransactionalId, long ProducerId, shor
 public sealed record AddedPartitions(ErrorCode Error, IReadOnlyCollection<TopicPartition> Absent)
 {
     /// <summary>Returns the error for one partition.</summary>
-    public ErrorCode Of(TopicPartition partition) =>
+    public ErrorCode GetError(TopicPartition partition) =>
         Error == ErrorCode.None && Absent.Contains(partition) ? ErrorCode.TransactionAbortable : Error;
 }
 
@@ -37,7 +37,7 @@ public sealed class AddPartitionsOperation(AddPartitions request, Action<AddedPa
 {
     private LoopTimer? _wait;
 
-    public AddPartitions Asked => request;
+    public AddPartitions Request => request;
 
     /// <inheritdoc/>
     public override ErrorCode Precheck(TransactionConfig config) =>
@@ -48,7 +48,7 @@ public sealed class AddPartitionsOperation(AddPartitions request, Action<AddedPa
     {
         _wait?.Cancel();
         var transaction = machine.Find(request.TransactionalId);
-        if (Judge(transaction?.Value) is var error and not ErrorCode.None)
+        if (Validate(transaction?.Value) is var error and not ErrorCode.None)
         {
             if (error == ErrorCode.ConcurrentTransactions && request.WaitMs > 0 && _wait is null)
             {
@@ -56,7 +56,7 @@ public sealed class AddPartitionsOperation(AddPartitions request, Action<AddedPa
                 return;
             }
 
-            Refuse(error);
+            Reject(error);
             return;
         }
 
@@ -68,28 +68,28 @@ public sealed class AddPartitionsOperation(AddPartitions request, Action<AddedPa
             return;
         }
 
-        if (request.ClientVersion > 0 && machine.World.TransactionVersion() == 0)
+        if (request.ClientVersion > 0 && machine.Dependencies.TransactionVersion() == 0)
         {
             // At this transaction.version, the log cannot record the client's transaction version.
-            Refuse(ErrorCode.UnsupportedVersion);
+            Reject(ErrorCode.UnsupportedVersion);
             return;
         }
 
-        var joined = Transitions.Joined(value, request.Partitions, request.ClientVersion, nowMs);
-        decision.Add(machine.Record(request.TransactionalId, joined));
+        var joined = Transitions.WithPartitions(value, request.Partitions, request.ClientVersion, nowMs);
+        decision.Add(machine.CreateRecord(request.TransactionalId, joined));
     }
 
     /// <inheritdoc/>
-    protected override AddedPartitions Refusal(ErrorCode error) => new(error, []);
+    protected override AddedPartitions CreateErrorResponse(ErrorCode error) => new(error, []);
 
     /// <summary>Fails the request while it waits for the previous transaction.</summary>
-    internal void GiveUp(ErrorCode error)
+    internal void Fail(ErrorCode error)
     {
         _wait?.Cancel();
         Finish(error);
     }
 
-    private ErrorCode Judge(TransactionValue? value)
+    private ErrorCode Validate(TransactionValue? value)
     {
         if (value is null)
         {

@@ -18,7 +18,7 @@ public sealed class DescribeTransactionOperation(string transactionalId, Action<
     {
         if (machine.Find(transactionalId)?.Value is not { } value)
         {
-            Refuse(ErrorCode.TransactionalIdNotFound);
+            Reject(ErrorCode.TransactionalIdNotFound);
             return;
         }
 
@@ -32,12 +32,12 @@ public sealed class DescribeTransactionOperation(string transactionalId, Action<
             ProducerEpoch = value.Epoch,
             Topics =
             [
-                .. value.Partitions.All.GroupBy(at => at.Topic, at => at.Partition, StringComparer.Ordinal)
+                .. value.Partitions.All.GroupBy(partition => partition.Topic, partition => partition.Partition, StringComparer.Ordinal)
                     .Select(topic => new DescribeTransactionsResponse.TopicData { Topic = topic.Key, Partitions = [.. topic] }),
             ],
         };
     }
 
     /// <inheritdoc/>
-    protected override StateData Refusal(ErrorCode error) => new() { TransactionalId = transactionalId, ErrorCode = error };
+    protected override StateData CreateErrorResponse(ErrorCode error) => new() { TransactionalId = transactionalId, ErrorCode = error };
 }

@@ -9,10 +9,10 @@ namespace Barnabas.Cluster.Transactions.Requests;
 /// thread, then owned by the coordinator's loop.
 /// </summary>
 /// <param name="request">The producer's request.</param>
-/// <param name="raisesEpoch">Whether the client bumps its epoch with every transaction. The response carries the new epoch.</param>
+/// <param name="bumpsEpoch">Whether the client bumps its epoch with every transaction. The response carries the new epoch.</param>
 /// <param name="reply">Receives the response.</param>
-public sealed class EndTransactionOperation(EndTxnRequest request, bool raisesEpoch, Action<EndTxnResponse> reply)
-    : TransactionRequest<EndTxnResponse>(reply), IWantsProducerId
+public sealed class EndTransactionOperation(EndTxnRequest request, bool bumpsEpoch, Action<EndTxnResponse> reply)
+    : TransactionRequest<EndTxnResponse>(reply), INeedsProducerId
 {
     private TransactionCoordinator? _decided;
 
@@ -20,31 +20,31 @@ public sealed class EndTransactionOperation(EndTxnRequest request, bool raisesEp
     public override ErrorCode Precheck(TransactionConfig config) =>
         request.TransactionalId.Length == 0 ? ErrorCode.InvalidRequest : ErrorCode.None;
 
-    long IWantsProducerId.BroughtProducerId { get; set; } = -1;
+    long INeedsProducerId.AllocatedProducerId { get; set; } = -1;
 
     /// <inheritdoc/>
     public override void Decide(TransactionCoordinator machine, Decision<TransactionRecord> decision, long nowMs)
     {
         if (machine.Find(request.TransactionalId)?.Value is not { } value)
         {
-            Refuse(ErrorCode.InvalidProducerIdMapping);
+            Reject(ErrorCode.InvalidProducerIdMapping);
             return;
         }
 
-        var verdict = raisesEpoch
-            ? EndVerdict.WithEpochs(value, request.ProducerId, request.ProducerEpoch, request.Committed)
-            : EndVerdict.WithoutEpochs(value, request.ProducerId, request.ProducerEpoch, request.Committed);
-        if (verdict.Error != ErrorCode.None)
+        var validation = bumpsEpoch
+            ? EndTxnValidation.WithEpochs(value, request.ProducerId, request.ProducerEpoch, request.Committed)
+            : EndTxnValidation.WithoutEpochs(value, request.ProducerId, request.ProducerEpoch, request.Committed);
+        if (validation.Error != ErrorCode.None)
         {
-            Refuse(verdict.Error);
+            Reject(validation.Error);
         }
-        else if (verdict.IsRetry)
+        else if (validation.IsRetry)
         {
-            Response = Told(value);
+            Response = CreateResponse(value);
         }
-        else if (raisesEpoch && machine.World.TransactionVersion() == 0)
+        else if (bumpsEpoch && machine.Dependencies.TransactionVersion() == 0)
         {
-            Refuse(ErrorCode.UnsupportedVersion);
+            Reject(ErrorCode.UnsupportedVersion);
         }
         else
         {
@@ -53,37 +53,37 @@ public sealed class EndTransactionOperation(EndTxnRequest request, bool raisesEp
     }
 
     /// <inheritdoc/>
-    protected override EndTxnResponse Refusal(ErrorCode error) => new() { ErrorCode = error };
+    protected override EndTxnResponse CreateErrorResponse(ErrorCode error) => new() { ErrorCode = error };
 
     /// <inheritdoc/>
-    protected override void Committed()
+    protected override void OnCommitted()
     {
         if (_decided?.Find(request.TransactionalId) is { } transaction)
         {
-            _decided.CarryOut(transaction);
+            _decided.WriteMarkers(transaction);
         }
     }
 
     private void Prepare(TransactionCoordinator machine, TransactionValue value, Decision<TransactionRecord> decision, long nowMs)
     {
-        var next = ((IWantsProducerId)this).BroughtProducerId;
-        var wantsId = raisesEpoch && value.IsEpochExhausted;
-        if (wantsId && next < 0)
+        var next = ((INeedsProducerId)this).AllocatedProducerId;
+        var needsId = bumpsEpoch && value.IsEpochExhausted;
+        if (needsId && next < 0)
         {
             decision.Defer();
-            machine.ProducerIds.Bring(machine, this);
+            machine.ProducerIds.Allocate(machine, this);
             return;
         }
 
-        var version = raisesEpoch ? Transitions.EpochPerTransaction : (short)0;
-        var prepared = Transitions.Prepared(value, request.Committed, version, wantsId ? next : -1, nowMs);
-        decision.Add(machine.Record(request.TransactionalId, prepared));
+        var version = bumpsEpoch ? Transitions.EpochPerTransaction : (short)0;
+        var prepared = Transitions.Prepared(value, request.Committed, version, needsId ? next : -1, nowMs);
+        decision.Add(machine.CreateRecord(request.TransactionalId, prepared));
         _decided = machine;
-        Response = Told(prepared);
+        Response = CreateResponse(prepared);
     }
 
     // Returns the producer ID and epoch that take effect once the markers are written.
-    private EndTxnResponse Told(TransactionValue value) => !raisesEpoch ? new EndTxnResponse() : new EndTxnResponse
+    private EndTxnResponse CreateResponse(TransactionValue value) => !bumpsEpoch ? new EndTxnResponse() : new EndTxnResponse
     {
         ProducerId = value.NextProducerId >= 0 ? value.NextProducerId : value.ProducerId,
         ProducerEpoch = value.NextProducerId >= 0 ? (short)0 : value.Epoch,

@@ -9,21 +9,21 @@ namespace Barnabas.Cluster.Transactions.Requests;
 /// transaction is aborted first, and the producer retries. Created on any thread, then owned by the coordinator's loop.
 /// </summary>
 public sealed class InitProducerIdOperation(InitProducerIdRequest request, Action<InitProducerIdResponse> reply)
-    : TransactionRequest<InitProducerIdResponse>(reply), IWantsProducerId
+    : TransactionRequest<InitProducerIdResponse>(reply), INeedsProducerId
 {
-    private TransactionCoordinator? _aborts;
+    private TransactionCoordinator? _abortingCoordinator;
 
     /// <summary>The transactional ID. Never empty.</summary>
     public string TransactionalId { get; } = request.TransactionalId!;
 
-    long IWantsProducerId.BroughtProducerId { get; set; } = -1;
+    long INeedsProducerId.AllocatedProducerId { get; set; } = -1;
 
     // A producer that sends its ID and epoch is requesting an epoch bump.
     private bool IsKnown => request.ProducerId >= 0;
 
     /// <inheritdoc/>
     public override ErrorCode Precheck(TransactionConfig config) =>
-        request.TransactionTimeoutMs <= 0 || request.TransactionTimeoutMs > config.TimeoutMsMax
+        request.TransactionTimeoutMs <= 0 || request.TransactionTimeoutMs > config.MaxTimeoutMs
             ? ErrorCode.InvalidTransactionTimeout
             : ErrorCode.None;
 
@@ -34,21 +34,21 @@ public sealed class InitProducerIdOperation(InitProducerIdRequest request, Actio
         {
             Begin(machine, transaction.Value, decision, nowMs);
         }
-        else if (TakesNewId(machine, decision, out var producerId))
+        else if (TryGetNewProducerId(machine, decision, out var producerId))
         {
-            Become(machine, Transitions.Created(producerId, request.TransactionTimeoutMs, nowMs), decision);
+            Apply(machine, Transitions.Created(producerId, request.TransactionTimeoutMs, nowMs), decision);
         }
     }
 
     /// <inheritdoc/>
-    protected override InitProducerIdResponse Refusal(ErrorCode error) => new() { ErrorCode = error, ProducerId = -1, ProducerEpoch = -1 };
+    protected override InitProducerIdResponse CreateErrorResponse(ErrorCode error) => new() { ErrorCode = error, ProducerId = -1, ProducerEpoch = -1 };
 
     /// <inheritdoc/>
-    protected override void Committed()
+    protected override void OnCommitted()
     {
-        if (_aborts?.Find(TransactionalId) is { } transaction)
+        if (_abortingCoordinator?.Find(TransactionalId) is { } transaction)
         {
-            _aborts.CarryOut(transaction);
+            _abortingCoordinator.WriteMarkers(transaction);
         }
     }
 
@@ -56,42 +56,42 @@ public sealed class InitProducerIdOperation(InitProducerIdRequest request, Actio
     {
         if (value.State.IsPreparing())
         {
-            Refuse(ErrorCode.ConcurrentTransactions);
+            Reject(ErrorCode.ConcurrentTransactions);
         }
-        else if (IsKnown && !IsOfProducer(value))
+        else if (IsKnown && !IsSameProducer(value))
         {
-            Refuse(ErrorCode.ProducerFenced);
+            Reject(ErrorCode.ProducerFenced);
         }
         else if (value.State == TransactionState.Ongoing)
         {
-            decision.Add(machine.Record(TransactionalId, Transitions.Fenced(value, machine.World.TransactionVersion(), nowMs)));
-            _aborts = machine;
-            Refuse(ErrorCode.ConcurrentTransactions);
+            decision.Add(machine.CreateRecord(TransactionalId, Transitions.Fenced(value, machine.Dependencies.TransactionVersion(), nowMs)));
+            _abortingCoordinator = machine;
+            Reject(ErrorCode.ConcurrentTransactions);
         }
         else if (value.IsEpochExhausted && (!IsKnown || request.ProducerEpoch == value.Epoch))
         {
-            if (TakesNewId(machine, decision, out var producerId))
+            if (TryGetNewProducerId(machine, decision, out var producerId))
             {
-                Become(machine, Transitions.Rotated(value, producerId, IsKnown, request.TransactionTimeoutMs, nowMs), decision);
+                Apply(machine, Transitions.Rotated(value, producerId, IsKnown, request.TransactionTimeoutMs, nowMs), decision);
             }
         }
-        else if (Epochs(value) is { } epochs)
+        else if (GetNextEpochs(value) is { } epochs)
         {
             var (epoch, last) = epochs;
-            Become(machine, Transitions.Begun(value, epoch, last, request.TransactionTimeoutMs, nowMs), decision);
+            Apply(machine, Transitions.Initialized(value, epoch, last, request.TransactionTimeoutMs, nowMs), decision);
         }
         else
         {
-            Refuse(ErrorCode.ProducerFenced);
+            Reject(ErrorCode.ProducerFenced);
         }
     }
 
     // Whether the request has the current producer ID, or the previous ID whose epochs were exhausted.
-    private bool IsOfProducer(TransactionValue value) => request.ProducerId == value.ProducerId
-        || (request.ProducerId == value.PreviousProducerId && request.ProducerEpoch >= TransactionValue.LastEpochGiven);
+    private bool IsSameProducer(TransactionValue value) => request.ProducerId == value.ProducerId
+        || (request.ProducerId == value.PreviousProducerId && request.ProducerEpoch >= TransactionValue.MaxIssuedEpoch);
 
     // Returns the new and previous epochs, or null if the producer was fenced.
-    private (short Epoch, short Last)? Epochs(TransactionValue value)
+    private (short Epoch, short Last)? GetNextEpochs(TransactionValue value)
     {
         if (!IsKnown)
         {
@@ -107,21 +107,21 @@ public sealed class InitProducerIdOperation(InitProducerIdRequest request, Actio
         return request.ProducerEpoch == value.LastEpoch ? (value.Epoch, value.LastEpoch) : null;
     }
 
-    private bool TakesNewId(TransactionCoordinator machine, Decision<TransactionRecord> decision, out long producerId)
+    private bool TryGetNewProducerId(TransactionCoordinator machine, Decision<TransactionRecord> decision, out long producerId)
     {
-        producerId = ((IWantsProducerId)this).BroughtProducerId;
+        producerId = ((INeedsProducerId)this).AllocatedProducerId;
         if (producerId < 0)
         {
             decision.Defer();
-            machine.ProducerIds.Bring(machine, this);
+            machine.ProducerIds.Allocate(machine, this);
         }
 
         return producerId >= 0;
     }
 
-    private void Become(TransactionCoordinator machine, TransactionValue value, Decision<TransactionRecord> decision)
+    private void Apply(TransactionCoordinator machine, TransactionValue value, Decision<TransactionRecord> decision)
     {
-        decision.Add(machine.Record(TransactionalId, value));
+        decision.Add(machine.CreateRecord(TransactionalId, value));
         Response = new InitProducerIdResponse { ProducerId = value.ProducerId, ProducerEpoch = value.Epoch };
     }
 }

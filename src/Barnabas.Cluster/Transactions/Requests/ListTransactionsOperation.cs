@@ -22,7 +22,7 @@ public sealed class ListTransactionsOperation(
         var response = new ListTransactionsResponse();
         if (states.Count > 0 || request.StateFilters.Count == 0)
         {
-            foreach (var transaction in machine.All.Where(each => IsWanted(each, states, nowMs)).OrderBy(e => e.Id, StringComparer.Ordinal))
+            foreach (var transaction in machine.All.Where(transaction => MatchesFilters(transaction, states, nowMs)).OrderBy(e => e.Id, StringComparer.Ordinal))
             {
                 response.TransactionStates.Add(new ListTransactionsResponse.TransactionStateData
                 {
@@ -37,9 +37,9 @@ public sealed class ListTransactionsOperation(
     }
 
     /// <inheritdoc/>
-    protected override ListTransactionsResponse Refusal(ErrorCode error) => new() { ErrorCode = error };
+    protected override ListTransactionsResponse CreateErrorResponse(ErrorCode error) => new() { ErrorCode = error };
 
-    private bool IsWanted(Transaction transaction, HashSet<string> states, long nowMs)
+    private bool MatchesFilters(Transaction transaction, HashSet<string> states, long nowMs)
     {
         var value = transaction.Value;
         return (states.Count == 0 || states.Contains(value.State.ToString()))

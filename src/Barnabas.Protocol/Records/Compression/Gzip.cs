@@ -10,9 +10,9 @@ internal static class Gzip
 
     private static ReadOnlySpan<byte> Empty => [0x1F, 0x8B, 8, 0, 0, 0, 0, 0, 0, 3, 3, 0, 0, 0, 0, 0, 0, 0, 0, 0];
 
-    public static void Compress(int level, ReadOnlySpan<byte> plain, ByteWriter output)
+    public static void Compress(int level, ReadOnlySpan<byte> uncompressed, ByteWriter output)
     {
-        if (plain.IsEmpty)
+        if (uncompressed.IsEmpty)
         {
             // GZipStream writes no member at all for empty input.
             output.WriteSpan(Empty);
@@ -23,10 +23,10 @@ internal static class Gzip
         {
             CompressionLevel = level == CompressionLevels.Default
                 ? DefaultLevel
-                : Math.Clamp(level, CompressionLevels.GzipMin, CompressionLevels.GzipMax),
+                : Math.Clamp(level, CompressionLevels.MinGzip, CompressionLevels.MaxGzip),
         };
         using var gzip = new GZipStream(new WriterStream(output), options);
-        gzip.Write(plain);
+        gzip.Write(uncompressed);
     }
 
     /// <summary>A write-only stream over a <see cref="ByteWriter"/>.</summary>

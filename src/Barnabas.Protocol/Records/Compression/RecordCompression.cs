@@ -12,30 +12,30 @@ public static class RecordCompression
     /// <summary>Returns whether the value identifies a codec.</summary>
     public static bool IsKnown(CompressionType codec) => codec <= CompressionType.Zstd;
 
-    /// <summary>Compresses <paramref name="plain"/> with the framing that Kafka's clients use.</summary>
+    /// <summary>Compresses <paramref name="uncompressed"/> with the framing that Kafka's clients use.</summary>
     /// <param name="codec">A known codec.</param>
     /// <param name="level">The codec-specific level, which is clamped to its range, or <see cref="CompressionLevels.Default"/>.</param>
-    /// <param name="plain">The records of a batch.</param>
+    /// <param name="uncompressed">The records of a batch.</param>
     /// <param name="output">The writer to append to.</param>
-    public static void Compress(CompressionType codec, int level, ReadOnlySpan<byte> plain, ByteWriter output)
+    public static void Compress(CompressionType codec, int level, ReadOnlySpan<byte> uncompressed, ByteWriter output)
     {
         Check.That(IsKnown(codec));
         switch (codec)
         {
             case CompressionType.Gzip:
-                Gzip.Compress(level, plain, output);
+                Gzip.Compress(level, uncompressed, output);
                 break;
             case CompressionType.Snappy:
-                Snappy.Compress(plain, output);
+                Snappy.Compress(uncompressed, output);
                 break;
             case CompressionType.Lz4:
-                Lz4.Compress(level, plain, output);
+                Lz4.Compress(level, uncompressed, output);
                 break;
             case CompressionType.Zstd:
-                Zstd.Compress(level, plain, output);
+                Zstd.Compress(level, uncompressed, output);
                 break;
             default:
-                output.WriteSpan(plain);
+                output.WriteSpan(uncompressed);
                 break;
         }
     }
@@ -47,10 +47,10 @@ public static class RecordCompression
     /// <param name="codec">The codec in the batch's attributes.</param>
     /// <param name="body">The bytes after the batch header.</param>
     /// <param name="output">The writer to append to. It is unchanged if an error code is returned.</param>
-    /// <param name="outputBytesMax">The maximum number of bytes to write.</param>
+    /// <param name="maxOutputBytes">The maximum number of bytes to write.</param>
     /// <returns><see cref="ErrorCode.UnsupportedCompressionType"/> for an unknown codec, or <see cref="ErrorCode.MessageTooLarge"/> if the
-    /// output would exceed <paramref name="outputBytesMax"/>.</returns>
-    public static unsafe ErrorCode Decompress(CompressionType codec, ReadOnlySpan<byte> body, ByteWriter output, int outputBytesMax)
+    /// output would exceed <paramref name="maxOutputBytes"/>.</returns>
+    public static unsafe ErrorCode Decompress(CompressionType codec, ReadOnlySpan<byte> body, ByteWriter output, int maxOutputBytes)
     {
         if (!IsKnown(codec))
         {
@@ -59,11 +59,11 @@ public static class RecordCompression
 
         fixed (byte* input = body)
         {
-            using var inflater = Inflater.Open(codec, input, body.Length);
+            using var decompressor = Decompressor.Open(codec, input, body.Length);
             var start = output.Length;
-            while (inflater.Read(output))
+            while (decompressor.Read(output))
             {
-                if (output.Length - start > outputBytesMax)
+                if (output.Length - start > maxOutputBytes)
                 {
                     output.Truncate(start);
                     return ErrorCode.MessageTooLarge;

@@ -17,42 +17,42 @@ internal static class Snappy
     /// <summary>The first eight bytes of the framing.</summary>
     public static ReadOnlySpan<byte> Magic => [0x82, (byte)'S', (byte)'N', (byte)'A', (byte)'P', (byte)'P', (byte)'Y', 0];
 
-    public static void Compress(ReadOnlySpan<byte> plain, ByteWriter output)
+    public static void Compress(ReadOnlySpan<byte> uncompressed, ByteWriter output)
     {
         output.WriteSpan(Magic);
         output.WriteInt32(1);
         output.WriteInt32(1);
-        while (plain.Length > 0)
+        while (uncompressed.Length > 0)
         {
-            var block = plain[..Math.Min(BlockBytes, plain.Length)];
+            var block = uncompressed[..Math.Min(BlockBytes, uncompressed.Length)];
             var lengthAt = output.Length;
             output.WriteInt32(0);
             var size = Block.Compress(block, output.Take(Block.GetMaxCompressedLength(block.Length)));
             output.Truncate(lengthAt + 4 + size);
             BinaryPrimitives.WriteInt32BigEndian(output.At(lengthAt, 4), size);
-            plain = plain[block.Length..];
+            uncompressed = uncompressed[block.Length..];
         }
     }
 }
 
 /// <summary>Decompresses snappy bodies: one or more framed streams, or a single raw block.</summary>
-internal sealed unsafe class SnappyInflater : Inflater
+internal sealed unsafe class SnappyDecompressor : Decompressor
 {
     /// <summary>The maximum compression ratio of a block. No element expands to more than 64 bytes from 3.</summary>
-    private const int ExpansionMax = 22;
+    private const int MaxExpansion = 22;
 
     private readonly byte* _input;
     private readonly int _length;
     private readonly bool _framed;
-    private int _at;
+    private int _position;
 
-    public SnappyInflater(byte* input, int length)
+    public SnappyDecompressor(byte* input, int length)
     {
         _input = input;
         _length = length;
         _framed = new ReadOnlySpan<byte>(input, length).StartsWith(Snappy.Magic);
-        _at = _framed ? Snappy.HeaderBytes : 0;
-        if (length == 0 || length < _at)
+        _position = _framed ? Snappy.HeaderBytes : 0;
+        if (length == 0 || length < _position)
         {
             throw new MalformedException($"snappy: a body of {length} bytes is too short");
         }
@@ -68,7 +68,7 @@ internal sealed unsafe class SnappyInflater : Inflater
         try
         {
             var size = Block.GetUncompressedLength(block);
-            if (size < 0 || size > (long)block.Length * ExpansionMax)
+            if (size < 0 || size > (long)block.Length * MaxExpansion)
             {
                 throw new MalformedException($"snappy: a block of {block.Length} bytes cannot decompress to {size} bytes");
             }
@@ -88,33 +88,33 @@ internal sealed unsafe class SnappyInflater : Inflater
 
     private bool NextBlock(out ReadOnlySpan<byte> block)
     {
-        var rest = new ReadOnlySpan<byte>(_input + _at, _length - _at);
+        var remaining = new ReadOnlySpan<byte>(_input + _position, _length - _position);
         if (!_framed)
         {
-            block = rest;
-            _at = _length;
-            return rest.Length > 0;
+            block = remaining;
+            _position = _length;
+            return remaining.Length > 0;
         }
 
-        while (rest.StartsWith(Snappy.Magic) && rest.Length >= Snappy.HeaderBytes)
+        while (remaining.StartsWith(Snappy.Magic) && remaining.Length >= Snappy.HeaderBytes)
         {
-            rest = rest[Snappy.HeaderBytes..];
+            remaining = remaining[Snappy.HeaderBytes..];
         }
 
         block = default;
-        if (rest.Length < 4)
+        if (remaining.Length < 4)
         {
             return false;
         }
 
-        var size = BinaryPrimitives.ReadInt32BigEndian(rest);
-        if (size < 0 || size > rest.Length - 4)
+        var size = BinaryPrimitives.ReadInt32BigEndian(remaining);
+        if (size < 0 || size > remaining.Length - 4)
         {
-            throw new MalformedException($"snappy: a block declares {size} bytes, but {rest.Length - 4} remain");
+            throw new MalformedException($"snappy: a block declares {size} bytes, but {remaining.Length - 4} remain");
         }
 
-        block = rest.Slice(4, size);
-        _at = _length - rest.Length + 4 + size;
+        block = remaining.Slice(4, size);
+        _position = _length - remaining.Length + 4 + size;
         return true;
     }
 }

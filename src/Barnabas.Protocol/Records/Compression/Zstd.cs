@@ -9,22 +9,22 @@ internal static unsafe class Zstd
     [ThreadStatic]
     private static Context? s_context;
 
-    public static void Compress(int level, ReadOnlySpan<byte> plain, ByteWriter output)
+    public static void Compress(int level, ReadOnlySpan<byte> uncompressed, ByteWriter output)
     {
-        var library = ZstdLibrary.Best;
+        var library = ZstdLibrary.Preferred;
         var context = (s_context ??= new Context(library)).Handle;
         level = level == CompressionLevels.Default
             ? CompressionLevels.ZstdDefault
-            : Math.Clamp(level, CompressionLevels.ZstdMin, CompressionLevels.ZstdMax);
+            : Math.Clamp(level, CompressionLevels.MinZstd, CompressionLevels.MaxZstd);
         var start = output.Length;
-        var room = output.Take(checked((int)library.CompressBound((nuint)plain.Length)));
+        var destination = output.Take(checked((int)library.CompressBound((nuint)uncompressed.Length)));
         nuint written;
-        fixed (byte* input = plain)
+        fixed (byte* input = uncompressed)
         {
-            fixed (byte* into = room)
+            fixed (byte* into = destination)
             {
                 Check.That(!library.IsError(library.SetLevel(context, level)));
-                written = library.Compress(context, into, (nuint)room.Length, input, (nuint)plain.Length);
+                written = library.Compress(context, into, (nuint)destination.Length, input, (nuint)uncompressed.Length);
             }
         }
 
@@ -42,38 +42,38 @@ internal static unsafe class Zstd
 }
 
 /// <summary>Decompresses zstd bodies of one or more frames.</summary>
-internal sealed unsafe class ZstdInflater : Inflater
+internal sealed unsafe class ZstdDecompressor : Decompressor
 {
-    private const int PieceBytes = 128 * 1024;
+    private const int ChunkBytes = 128 * 1024;
 
     [ThreadStatic]
-    private static ZstdInflater? s_spare;
+    private static ZstdDecompressor? s_spare;
 
     private readonly ZstdLibrary _library;
     private readonly nint _context;
-    private ZstdLibrary.Piece _input;
+    private ZstdLibrary.ZstdBuffer _input;
     private bool _insideFrame;
 
-    internal ZstdInflater(ZstdLibrary library)
+    internal ZstdDecompressor(ZstdLibrary library)
     {
         _library = library;
         _context = library.CreateDecompressor();
     }
 
-    ~ZstdInflater() => _library.FreeDecompressor(_context);
+    ~ZstdDecompressor() => _library.FreeDecompressor(_context);
 
-    public static ZstdInflater Begin(byte* input, int length)
+    public static ZstdDecompressor Begin(byte* input, int length)
     {
-        var inflater = s_spare ?? new ZstdInflater(ZstdLibrary.Best);
+        var decompressor = s_spare ?? new ZstdDecompressor(ZstdLibrary.Preferred);
         s_spare = null;
-        inflater.Take(input, length);
-        return inflater;
+        decompressor.Reset(input, length);
+        return decompressor;
     }
 
-    internal void Take(byte* input, int length)
+    internal void Reset(byte* input, int length)
     {
         _library.ResetDecompressor(_context);
-        _input = new ZstdLibrary.Piece { Bytes = input, Size = (nuint)length };
+        _input = new ZstdLibrary.ZstdBuffer { Bytes = input, Size = (nuint)length };
         _insideFrame = false;
     }
 
@@ -85,31 +85,31 @@ internal sealed unsafe class ZstdInflater : Inflater
         }
 
         var start = output.Length;
-        var room = output.Take(PieceBytes);
-        var piece = new ZstdLibrary.Piece { Size = (nuint)room.Length };
+        var destination = output.Take(ChunkBytes);
+        var outputBuffer = new ZstdLibrary.ZstdBuffer { Size = (nuint)destination.Length };
         var before = _input.Position;
-        nuint left;
-        fixed (byte* into = room)
+        nuint result;
+        fixed (byte* into = destination)
         {
-            piece.Bytes = into;
-            fixed (ZstdLibrary.Piece* input = &_input)
+            outputBuffer.Bytes = into;
+            fixed (ZstdLibrary.ZstdBuffer* input = &_input)
             {
-                left = _library.Decompress(_context, &piece, input);
+                result = _library.Decompress(_context, &outputBuffer, input);
             }
         }
 
-        if (_library.IsError(left))
+        if (_library.IsError(result))
         {
             throw new MalformedException("zstd: the frame is invalid");
         }
 
-        _insideFrame = left != 0;
-        if (_insideFrame && piece.Position == 0 && before == _input.Position)
+        _insideFrame = result != 0;
+        if (_insideFrame && outputBuffer.Position == 0 && before == _input.Position)
         {
             throw new MalformedException("zstd: the frame is truncated");
         }
 
-        output.Truncate(start + (int)piece.Position);
+        output.Truncate(start + (int)outputBuffer.Position);
         return true;
     }
 

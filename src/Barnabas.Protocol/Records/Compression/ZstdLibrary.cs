@@ -11,7 +11,7 @@ namespace Barnabas.Protocol.Records.Compression;
 internal abstract unsafe class ZstdLibrary
 {
     /// <summary>The system library if it is available, otherwise the built-in port.</summary>
-    public static readonly ZstdLibrary Best = NativeZstd.TryLoad() ?? (ZstdLibrary)new ManagedZstd();
+    public static readonly ZstdLibrary Preferred = NativeZstd.TryLoad() ?? (ZstdLibrary)new ManagedZstd();
 
     public abstract nint CreateDecompressor();
 
@@ -20,7 +20,7 @@ internal abstract unsafe class ZstdLibrary
     public abstract void ResetDecompressor(nint context);
 
     /// <summary>Advances both buffer positions. Returns 0 at the end of a frame, an error code, or another nonzero value.</summary>
-    public abstract nuint Decompress(nint context, Piece* output, Piece* input);
+    public abstract nuint Decompress(nint context, ZstdBuffer* output, ZstdBuffer* input);
 
     public abstract nint CreateCompressor();
 
@@ -34,13 +34,13 @@ internal abstract unsafe class ZstdLibrary
     public abstract nuint CompressBound(nuint inputBytes);
 
     /// <summary>Returns whether a result is an error code. Error codes are the largest unsigned values.</summary>
-    public bool IsError(nuint result) => result > unchecked((nuint)(-ErrorsMax));
+    public bool IsError(nuint result) => result > unchecked((nuint)(-MaxErrorCode));
 
-    private const int ErrorsMax = 120;
+    private const int MaxErrorCode = 120;
 
     /// <summary>A buffer and the library's position in it.</summary>
     [StructLayout(LayoutKind.Sequential)]
-    public struct Piece
+    public struct ZstdBuffer
     {
         public byte* Bytes;
         public nuint Size, Position;
@@ -57,7 +57,7 @@ internal sealed unsafe class ManagedZstd : ZstdLibrary
     public override void ResetDecompressor(nint context) =>
         Managed.ZSTD_DCtx_reset((ZSTD_DCtx_s*)context, ZSTD_ResetDirective.ZSTD_reset_session_only);
 
-    public override nuint Decompress(nint context, Piece* output, Piece* input) =>
+    public override nuint Decompress(nint context, ZstdBuffer* output, ZstdBuffer* input) =>
         Managed.ZSTD_decompressStream((ZSTD_DCtx_s*)context, (ZSTD_outBuffer_s*)output, (ZSTD_inBuffer_s*)input);
 
     public override nint CreateCompressor() => (nint)Managed.ZSTD_createCCtx();
@@ -80,7 +80,7 @@ internal sealed unsafe class NativeZstd : ZstdLibrary
     private readonly delegate* unmanaged<nint> _createDCtx, _createCCtx;
     private readonly delegate* unmanaged<nint, nuint> _freeDCtx, _freeCCtx;
     private readonly delegate* unmanaged<nint, int, nuint> _resetDCtx;
-    private readonly delegate* unmanaged<nint, Piece*, Piece*, nuint> _decompressStream;
+    private readonly delegate* unmanaged<nint, ZstdBuffer*, ZstdBuffer*, nuint> _decompressStream;
     private readonly delegate* unmanaged<nint, int, int, nuint> _setParameter;
     private readonly delegate* unmanaged<nint, byte*, nuint, byte*, nuint, nuint> _compress2;
     private readonly delegate* unmanaged<nuint, nuint> _compressBound;
@@ -91,7 +91,7 @@ internal sealed unsafe class NativeZstd : ZstdLibrary
         _createDCtx = (delegate* unmanaged<nint>)Find(library, "ZSTD_createDCtx", ref isComplete);
         _freeDCtx = (delegate* unmanaged<nint, nuint>)Find(library, "ZSTD_freeDCtx", ref isComplete);
         _resetDCtx = (delegate* unmanaged<nint, int, nuint>)Find(library, "ZSTD_DCtx_reset", ref isComplete);
-        _decompressStream = (delegate* unmanaged<nint, Piece*, Piece*, nuint>)Find(library, "ZSTD_decompressStream", ref isComplete);
+        _decompressStream = (delegate* unmanaged<nint, ZstdBuffer*, ZstdBuffer*, nuint>)Find(library, "ZSTD_decompressStream", ref isComplete);
         _createCCtx = (delegate* unmanaged<nint>)Find(library, "ZSTD_createCCtx", ref isComplete);
         _freeCCtx = (delegate* unmanaged<nint, nuint>)Find(library, "ZSTD_freeCCtx", ref isComplete);
         _setParameter = (delegate* unmanaged<nint, int, int, nuint>)Find(library, "ZSTD_CCtx_setParameter", ref isComplete);
@@ -124,7 +124,7 @@ internal sealed unsafe class NativeZstd : ZstdLibrary
 
     public override void ResetDecompressor(nint context) => _resetDCtx(context, ResetSessionOnly);
 
-    public override nuint Decompress(nint context, Piece* output, Piece* input) => _decompressStream(context, output, input);
+    public override nuint Decompress(nint context, ZstdBuffer* output, ZstdBuffer* input) => _decompressStream(context, output, input);
 
     public override nint CreateCompressor() => _createCCtx();
 

@@ -41,19 +41,19 @@ public sealed class AssignorTests
             assignor => Assert.Equal(["a0 a1", "b0 b1"], Assign(assignor, group)));
     }
 
-    private static GroupPicture Group((string Name, int Partitions)[] topics, params (string Id, string[] Topics)[] members) => new(
+    private static AssignorInput Group((string Name, int Partitions)[] topics, params (string Id, string[] Topics)[] members) => new(
         [.. members.Select(member => new GroupMember(member.Id, null, null, member.Topics, [], -1))],
         topics.ToDictionary(
             topic => topic.Name,
             topic => (IReadOnlyList<IReadOnlyCollection<string>>)[.. Enumerable.Repeat<IReadOnlyCollection<string>>([], topic.Partitions)]));
 
-    private static IEnumerable<string> Assign(Assignor assignor, GroupPicture group) =>
-        assignor.Assign(group).Select(partitions => string.Join(' ', partitions.Select(at => at.Topic + at.Partition)));
+    private static IEnumerable<string> Assign(Assignor assignor, AssignorInput group) =>
+        assignor.Assign(group).Select(partitions => string.Join(' ', partitions.Select(partition => partition.Topic + partition.Partition)));
 
     private static void AssertSame(Assignor assignor, int field)
     {
-        var differ = RecordedGroup.All().Where(group => group.Text(assignor.Assign(group.Group)) != group.Fields[field])
-            .Select(group => $"{group.Line[..group.Line.LastIndexOf('|')]}\n   {group.Text(assignor.Assign(group.Group))}").ToList();
-        Assert.True(differ.Count == 0, $"{differ.Count} groups differ:\n{string.Join('\n', differ.Take(10))}");
+        var mismatches = RecordedGroup.All().Where(group => group.Format(assignor.Assign(group.Group)) != group.Fields[field])
+            .Select(group => $"{group.Line[..group.Line.LastIndexOf('|')]}\n   {group.Format(assignor.Assign(group.Group))}").ToList();
+        Assert.True(mismatches.Count == 0, $"{mismatches.Count} groups differ:\n{string.Join('\n', mismatches.Take(10))}");
     }
 }

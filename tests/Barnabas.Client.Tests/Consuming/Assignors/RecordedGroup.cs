@@ -20,14 +20,14 @@ internal sealed class RecordedGroup
             topics.Add(topic[0], [.. topic[1].Split('.').Select(racks => racks.Replace("-", "").Select(rack => rack.ToString()).ToArray())]);
         }
 
-        Group = new GroupPicture([.. Fields[1].Split(' ').Select(Member)], topics);
+        Group = new AssignorInput([.. Fields[1].Split(' ').Select(ParseMember)], topics);
     }
 
     public string Line { get; }
 
     public string[] Fields { get; }
 
-    public GroupPicture Group { get; }
+    public AssignorInput Group { get; }
 
     public static IEnumerable<RecordedGroup> All()
     {
@@ -40,10 +40,10 @@ internal sealed class RecordedGroup
     }
 
     /// <summary>Formats an assignment as the file does.</summary>
-    public string Text(List<TopicPartition>[] assigned) => string.Join(' ', assigned.Select(partitions => string.Join(
+    public string Format(List<TopicPartition>[] assigned) => string.Join(' ', assigned.Select(partitions => string.Join(
         ',', partitions.Select(at => $"{_names.IndexOf(at.Topic)}:{at.Partition}").Order(StringComparer.Ordinal))));
 
-    private GroupMember Member(string text)
+    private GroupMember ParseMember(string text)
     {
         var words = text.Split('/');
         return new GroupMember(

@@ -11,7 +11,7 @@ public sealed class StickyAssignorTests
         var worse = new List<string>();
         foreach (var group in RecordedGroup.All().Where(group => group.Fields[4] != "-"))
         {
-            var (squares, moved) = Weigh(group.Group, new StickyAssignor().Assign(group.Group));
+            var (squares, moved) = Score(group.Group, new StickyAssignor().Assign(group.Group));
             var java = group.Fields[4].Split(' ').Select(int.Parse).ToArray();
             if (squares > java[0] || (squares == java[0] && moved > java[1]))
             {
@@ -49,10 +49,10 @@ public sealed class StickyAssignorTests
                 Assert.DoesNotContain(first[member], at => group.Members.Where((other, i) => i != member && other.Owned.Contains(at)).Any());
             }
 
-            var next = new GroupPicture([.. group.Members.Zip(first, (member, owned) => member with { Owned = owned, Generation = 8 })], group.Topics);
+            var next = new AssignorInput([.. group.Members.Zip(first, (member, owned) => member with { Owned = owned, Generation = 8 })], group.Topics);
             var second = assignor.Assign(next);
             Assert.All(first.Zip(second), pair => Assert.Empty(pair.First.Except(pair.Second)));
-            Assert.Equal(Weigh(group, new StickyAssignor().Assign(group)).Squares, Weigh(group, second).Squares);
+            Assert.Equal(Score(group, new StickyAssignor().Assign(group)).Squares, Score(group, second).Squares);
         }
     }
 
@@ -63,8 +63,8 @@ public sealed class StickyAssignorTests
         foreach (var group in RecordedGroup.All().Select(recorded => recorded.Group).Take(200))
         {
             int[] order = [.. Enumerable.Range(0, group.Members.Count).OrderBy(_ => random.NextUInt64())];
-            var mixed = new GroupPicture([.. order.Select(i => group.Members[i])], group.Topics);
-            Assert.Equal(order.Select(i => new StickyAssignor().Assign(group)[i]), new StickyAssignor().Assign(mixed));
+            var shuffled = new AssignorInput([.. order.Select(i => group.Members[i])], group.Topics);
+            Assert.Equal(order.Select(i => new StickyAssignor().Assign(group)[i]), new StickyAssignor().Assign(shuffled));
         }
     }
 
@@ -72,7 +72,7 @@ public sealed class StickyAssignorTests
     public void Conflicting_claims_of_the_same_generation_are_both_ignored()
     {
         TopicPartition[] all = [new("t", 0), new("t", 1), new("t", 2), new("t", 3)];
-        var group = new GroupPicture(
+        var group = new AssignorInput(
             [new("a", null, null, ["t"], all, 3), new("b", null, null, ["t"], all, 3)],
             new Dictionary<string, IReadOnlyList<IReadOnlyCollection<string>>> { ["t"] = [[], [], [], []] });
         Assert.Equal([2, 2], new StickyAssignor().Assign(group).Select(partitions => partitions.Count));
@@ -80,7 +80,7 @@ public sealed class StickyAssignorTests
     }
 
     /// <summary>Scores an assignment in the same way as AssignorJudge.java.</summary>
-    private static (int Squares, int Moved) Weigh(GroupPicture group, List<TopicPartition>[] assigned)
+    private static (int Squares, int Moved) Score(AssignorInput group, List<TopicPartition>[] assigned)
     {
         var moved = 0;
         for (var i = 0; i < assigned.Length; i++)

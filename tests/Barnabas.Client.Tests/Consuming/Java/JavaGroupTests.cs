@@ -28,15 +28,15 @@ public sealed class JavaGroupTests(BrokersFixture brokers, JavaMembers java) : I
     [Theory]
     [OnBarnabas("consumer", "consumer"), OnBarnabas("consumer", "range"), OnBarnabas("cooperative-sticky", "consumer")]
     [OnKafka("consumer", "consumer"), OnKafka("consumer", "range"), OnKafka("cooperative-sticky", "consumer")]
-    public async Task Broker_assigns_if_any_member_uses_the_consumer_protocol(BrokerKind kind, string ours, string javas)
+    public async Task Broker_assigns_if_any_member_uses_the_consumer_protocol(BrokerKind kind, string ours, string javaSide)
     {
         var group = new MixedGroup(brokers, kind, java, "ours", "both", "javas");
         group.Join(ours, "ours", "both");
         group.Settle();
-        var member = group.JoinJava(javas, "both", "javas");
+        var member = group.JoinJava(javaSide, "both", "javas");
         group.Settle();
         group.Leave(member);
-        group.JoinJava(javas, "javas");
+        group.JoinJava(javaSide, "javas");
         group.Settle();
         await group.EndAsync();
     }
@@ -45,15 +45,15 @@ public sealed class JavaGroupTests(BrokersFixture brokers, JavaMembers java) : I
     public async Task Rolling_change_from_range_to_cooperative_sticky_succeeds(BrokerKind kind)
     {
         var group = new MixedGroup(brokers, kind, java, "both");
-        var (ours, javas) = (group.Join("range", "both"), group.JoinJava("range", "both"));
+        var (ours, javaSide) = (group.Join("range", "both"), group.JoinJava("range", "both"));
         group.Settle();
         foreach (var assignors in (string[])["cooperative-sticky,range", "cooperative-sticky"])
         {
             await group.LeaveAsync(ours);
             ours = group.Join(assignors, "both");
             group.Settle();
-            group.Leave(javas);
-            javas = group.JoinJava(assignors, "both");
+            group.Leave(javaSide);
+            javaSide = group.JoinJava(assignors, "both");
             group.Settle();
         }
 

@@ -23,15 +23,15 @@ internal sealed class JavaMember(Action leave)
     public void Leave() => leave();
 
     /// <summary>Records an event that the member reported. Only one thread calls it.</summary>
-    public void Hear(string what, string more)
+    public void OnEvent(string eventName, string argument)
     {
-        switch (what)
+        switch (eventName)
         {
             case "owns":
-                _owned = more.Split(',', StringSplitOptions.RemoveEmptyEntries);
+                _owned = argument.Split(',', StringSplitOptions.RemoveEmptyEntries);
                 break;
             case "read":
-                Read.Enqueue(more);
+                Read.Enqueue(argument);
                 break;
             case "leads":
                 _leads++;
@@ -40,7 +40,7 @@ internal sealed class JavaMember(Action leave)
                 _hasLeft = true;
                 break;
             default:
-                throw new InvalidOperationException($"unexpected event from a Java member: {what} {more}");
+                throw new InvalidOperationException($"unexpected event from a Java member: {eventName} {argument}");
         }
     }
 }

@@ -22,8 +22,8 @@ public sealed class JavaMembers : IDisposable
     internal JavaMember Join(int port, string group, string protocol, params string[] topics)
     {
         var name = $"java-{Interlocked.Increment(ref _names)}";
-        var member = _members[name] = new JavaMember(() => Say($"leave {name}"));
-        Say($"join {name} 127.0.0.1:{port} {group} {protocol} {string.Join(',', topics)}");
+        var member = _members[name] = new JavaMember(() => SendCommand($"leave {name}"));
+        SendCommand($"join {name} 127.0.0.1:{port} {group} {protocol} {string.Join(',', topics)}");
         return member;
     }
 
@@ -40,7 +40,7 @@ public sealed class JavaMembers : IDisposable
         }
     }
 
-    private void Say(string line)
+    private void SendCommand(string line)
     {
         lock (_process)
         {
@@ -60,19 +60,19 @@ public sealed class JavaMembers : IDisposable
         {
             RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
         })!;
-        process.OutputDataReceived += (_, line) => Hear(line.Data);
+        process.OutputDataReceived += (_, line) => OnOutput(line.Data);
         process.ErrorDataReceived += (_, line) => _output.Enqueue(line.Data ?? "");
         process.BeginOutputReadLine();
         process.BeginErrorReadLine();
         return process;
     }
 
-    private void Hear(string? line)
+    private void OnOutput(string? line)
     {
         var words = (line ?? "").Split(' ', 3);
         if (words.Length > 1 && words[1] != "failed" && _members.TryGetValue(words[0], out var member))
         {
-            member.Hear(words[1], words.Length > 2 ? words[2] : "");
+            member.OnEvent(words[1], words.Length > 2 ? words[2] : "");
         }
         else
         {

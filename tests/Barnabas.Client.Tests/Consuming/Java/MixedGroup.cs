@@ -8,7 +8,7 @@ namespace Barnabas.Client.Tests.Consuming.Java;
 /// <summary>A group of Barnabas and Java consumers, with dedicated topics. Owned by its test.</summary>
 internal sealed class MixedGroup
 {
-    private const int Partitions = 4, RecordsOfBatch = 5;
+    private const int Partitions = 4, RecordsPerBatch = 5;
 
     private readonly BrokersFixture _brokers;
     private readonly BrokerKind _kind;
@@ -31,7 +31,7 @@ internal sealed class MixedGroup
         _writtenTo = _topics.ToDictionary(topic => topic, _ => new List<string>());
         foreach (var topic in _topics)
         {
-            BrokersFixture.MakeTopic(brokers.Port(kind), topic, Partitions);
+            BrokersFixture.CreateTopic(brokers.Port(kind), topic, Partitions);
         }
     }
 
@@ -42,22 +42,22 @@ internal sealed class MixedGroup
     {
         var settings = Reader.Member(_name, protocol == "consumer", member => member with
         {
-            Assignors = protocol == "consumer" ? [] : [.. protocol.Split(',').Select(AssignorOf)],
+            Assignors = protocol == "consumer" ? [] : [.. protocol.Split(',').Select(CreateAssignor)],
         });
         var consumer = new Consumer<string, string>(_brokers.Connect(_kind), settings);
-        consumer.Subscribe(Named(topics));
+        consumer.Subscribe(GetTopicNames(topics));
         var reader = new Reader(consumer);
         _readers.Add(reader);
-        _members[reader] = Named(topics);
+        _members[reader] = GetTopicNames(topics);
         return reader;
     }
 
     /// <inheritdoc cref="Join"/>
     public JavaMember JoinJava(string protocol, params string[] topics)
     {
-        var member = _java.Join(_brokers.Port(_kind), _name, protocol, Named(topics));
+        var member = _java.Join(_brokers.Port(_kind), _name, protocol, GetTopicNames(topics));
         _javaMembers.Add(member);
-        _members[member] = Named(topics);
+        _members[member] = GetTopicNames(topics);
         return member;
     }
 
@@ -82,16 +82,16 @@ internal sealed class MixedGroup
     {
         foreach (var at in All())
         {
-            string[] values = [.. Enumerable.Range(_written, RecordsOfBatch).Select(value => value.ToString())];
+            string[] values = [.. Enumerable.Range(_written, RecordsPerBatch).Select(value => value.ToString())];
             WrittenRecords.Write(_brokers.Port(_kind), at.Topic, at.Partition, values);
             _writtenTo[at.Topic].AddRange(values);
-            _written += RecordsOfBatch;
+            _written += RecordsPerBatch;
         }
 
         var topics = _members.Values.SelectMany(topics => topics).ToHashSet();
-        string[] wanted = [.. All().Where(at => topics.Contains(at.Topic)).Select(at => at.ToString()).Order()];
-        Until(() => _members.Keys.Select(Owned).ToList() is var owned && owned.All(has => has.Any())
-            && owned.SelectMany(has => has).Order().SequenceEqual(wanted) && !topics.SelectMany(topic => _writtenTo[topic]).Except(Read()).Any());
+        string[] expected = [.. All().Where(at => topics.Contains(at.Topic)).Select(at => at.ToString()).Order()];
+        Until(() => _members.Keys.Select(Owned).ToList() is var owned && owned.All(partitions => partitions.Any())
+            && owned.SelectMany(partitions => partitions).Order().SequenceEqual(expected) && !topics.SelectMany(topic => _writtenTo[topic]).Except(Read()).Any());
 
         // If Kafka downgrades the group before a member has seen the last change, that member loses its partitions and rereads them.
         Until(() => _admin.Groups.DescribeAsync(_name).GetAwaiter().GetResult().State == GroupState.Stable);
@@ -116,17 +116,17 @@ internal sealed class MixedGroup
 
         Assert.Equal(Enumerable.Range(0, _written), Read().Select(int.Parse).Order());
         await _admin.DisposeAsync();
-        await using var look = new Consumer<string, string>(_brokers.Connect(_kind), Reader.Member(_name));
+        await using var verifier = new Consumer<string, string>(_brokers.Connect(_kind), Reader.Member(_name));
         foreach (var at in All())
         {
-            Assert.Equal((at, await look.GetEndOffsetAsync(at)), (at, await look.GetCommittedOffsetAsync(at)));
+            Assert.Equal((at, await verifier.GetEndOffsetAsync(at)), (at, await verifier.GetCommittedOffsetAsync(at)));
         }
     }
 
     private static IEnumerable<string> Owned(object member) =>
         member is Reader reader ? reader.Consumer.Assignment.Select(at => at.ToString()) : ((JavaMember)member).Owned;
 
-    private static Assignor AssignorOf(string name) => name switch
+    private static Assignor CreateAssignor(string name) => name switch
     {
         "range" => new RangeAssignor(),
         "roundrobin" => new RoundRobinAssignor(),
@@ -136,15 +136,15 @@ internal sealed class MixedGroup
 
     private IEnumerable<TopicPartition> All() => _topics.SelectMany(topic => Enumerable.Range(0, Partitions).Select(p => new TopicPartition(topic, p)));
 
-    private IEnumerable<string> Read() => _readers.SelectMany(reader => reader.Done).Concat(_javaMembers.SelectMany(member => member.Read));
+    private IEnumerable<string> Read() => _readers.SelectMany(reader => reader.Handled).Concat(_javaMembers.SelectMany(member => member.Read));
 
-    private string[] Named(string[] topics) => [.. topics.Select(topic => $"{_name}-{topic}")];
+    private string[] GetTopicNames(string[] topics) => [.. topics.Select(topic => $"{_name}-{topic}")];
 
     private void Until(Func<bool> condition)
     {
         try
         {
-            Patiently.Until(condition);
+            Polling.Until(condition);
         }
         catch (TimeoutException)
         {

@@ -12,25 +12,25 @@ public sealed class ClassicMembershipTests
     [Fact]
     public void Member_rejoins_with_its_assigned_id_leads_and_sends_heartbeats()
     {
-        var member = Member([new RangeAssignor()]);
+        var member = CreateMember([new RangeAssignor()]);
         member.Subscribe(["a"], null);
         Assert.Equal("", _host.Next<JoinGroupRequest>().MemberId);
-        _host.Answer(new JoinGroupResponse { ErrorCode = ErrorCode.MemberIdRequired, MemberId = "m1" });
+        _host.Respond(new JoinGroupResponse { ErrorCode = ErrorCode.MemberIdRequired, MemberId = "m1" });
         var join = _host.Next<JoinGroupRequest>();
         Assert.Equal("m1", join.MemberId);
 
         // The other member subscribes to a topic that the leader does not.
         var other = ConsumerProtocol.WriteSubscription(new RangeAssignor(), ["b"], [], [], -1, null);
-        _host.Answer(Joined("m1", "range", ("m1", join.Protocols[0].Metadata), ("m2", other)));
+        _host.Respond(Joined("m1", "range", ("m1", join.Protocols[0].Metadata), ("m2", other)));
         var assignments = _host.Next<SyncGroupRequest>().Assignments;
         Assert.Equal(
             ["m1: a-0 a-1", "m2: b-0 b-1"],
             assignments.Select(each => $"{each.MemberId}: {string.Join(' ', ConsumerProtocol.ReadAssignment(each.Assignment))}"));
-        _host.Answer(new SyncGroupResponse { Assignment = assignments[0].Assignment });
+        _host.Respond(new SyncGroupResponse { Assignment = assignments[0].Assignment });
         Assert.Equal("+a-0 +a-1", _host.TakeEvents());
 
         member.Tick();
-        Assert.Equal(0, _host.Waiting);
+        Assert.Equal(0, _host.PendingCount);
         _host.NowMs = member.DueMs;
         member.Tick();
         Assert.Equal(7, _host.Next<HeartbeatRequest>().GenerationId);
@@ -39,11 +39,11 @@ public sealed class ClassicMembershipTests
     [Fact]
     public void Eager_member_revokes_everything_before_rejoining_and_keeps_heartbeating()
     {
-        var member = In([new StickyAssignor()], "a-0", "a-1");
-        Beat(member, ErrorCode.RebalanceInProgress);
+        var member = JoinWith([new StickyAssignor()], "a-0", "a-1");
+        Heartbeat(member, ErrorCode.RebalanceInProgress);
         Assert.Equal("-a-0 -a-1", _host.TakeEvents());
-        Beat(member, ErrorCode.RebalanceInProgress);
-        Assert.Equal((0, 1), (_host.Waiting, _host.Released.Count));
+        Heartbeat(member, ErrorCode.RebalanceInProgress);
+        Assert.Equal((0, 1), (_host.PendingCount, _host.Released.Count));
         _host.Released.Dequeue()();
         var subscription = ConsumerProtocol.ReadSubscription(
             new StickyAssignor(), "m1", null, _host.Next<JoinGroupRequest>().Protocols[0].Metadata);
@@ -54,17 +54,17 @@ public sealed class ClassicMembershipTests
     [Fact]
     public void Cooperative_member_keeps_retained_partitions_and_rejoins_after_revoking()
     {
-        var member = In([new CooperativeStickyAssignor()], "a-0", "a-1");
-        Beat(member, ErrorCode.RebalanceInProgress);
+        var member = JoinWith([new CooperativeStickyAssignor()], "a-0", "a-1");
+        Heartbeat(member, ErrorCode.RebalanceInProgress);
         _host.Next<JoinGroupRequest>();
-        _host.Answer(Joined("other", "cooperative-sticky"));
-        _host.Answer(Synced("a-0"));
+        _host.Respond(Joined("other", "cooperative-sticky"));
+        _host.Respond(Synced("a-0"));
         Assert.Equal("-a-1", _host.TakeEvents());
-        Assert.Equal(0, _host.Waiting);
+        Assert.Equal(0, _host.PendingCount);
         _host.Released.Dequeue()();
         _host.Next<JoinGroupRequest>();
-        _host.Answer(Joined("other", "cooperative-sticky"));
-        _host.Answer(Synced("a-0", "b-1"));
+        _host.Respond(Joined("other", "cooperative-sticky"));
+        _host.Respond(Synced("a-0", "b-1"));
         Assert.Equal("+b-1", _host.TakeEvents());
         Assert.Equal([new TopicPartition("a", 0), new("b", 1)], member.Owned);
     }
@@ -72,8 +72,8 @@ public sealed class ClassicMembershipTests
     [Fact]
     public void Member_is_eager_while_range_is_among_its_assignors()
     {
-        var member = In([new CooperativeStickyAssignor(), new RangeAssignor()], "a-0");
-        Beat(member, ErrorCode.RebalanceInProgress);
+        var member = JoinWith([new CooperativeStickyAssignor(), new RangeAssignor()], "a-0");
+        Heartbeat(member, ErrorCode.RebalanceInProgress);
         Assert.Equal("-a-0", _host.TakeEvents());
         _host.Released.Dequeue()();
         Assert.Equal(["cooperative-sticky", "range"], _host.Next<JoinGroupRequest>().Protocols.Select(protocol => protocol.Name));
@@ -84,8 +84,8 @@ public sealed class ClassicMembershipTests
     [InlineData(ErrorCode.IllegalGeneration, "m1")]
     public void Fenced_member_loses_its_partitions_and_rejoins(ErrorCode error, string id)
     {
-        var member = In([new CooperativeStickyAssignor()], "a-0");
-        Beat(member, error);
+        var member = JoinWith([new CooperativeStickyAssignor()], "a-0");
+        Heartbeat(member, error);
         Assert.Equal("!a-0", _host.TakeEvents());
         Assert.Equal(id, _host.Next<JoinGroupRequest>().MemberId);
         Assert.Empty(member.Owned);
@@ -94,58 +94,58 @@ public sealed class ClassicMembershipTests
     [Fact]
     public void Rejected_commit_starts_the_rebalance_before_the_next_heartbeat()
     {
-        var member = In([new RangeAssignor()], "a-0");
-        member.Refused(ErrorCode.RebalanceInProgress);
+        var member = JoinWith([new RangeAssignor()], "a-0");
+        member.OnCommitRejected(ErrorCode.RebalanceInProgress);
         Assert.Equal("-a-0", _host.TakeEvents());
     }
 
     [Fact]
     public void Fenced_static_member_fails_and_names_the_instance_id_setting()
     {
-        var member = In([new RangeAssignor()], "a-0");
-        Beat(member, ErrorCode.FencedInstanceId);
+        var member = JoinWith([new RangeAssignor()], "a-0");
+        Heartbeat(member, ErrorCode.FencedInstanceId);
         Assert.Equal("!a-0", _host.TakeEvents());
         Assert.Equal(ErrorCode.FencedInstanceId, _host.Failure!.Error);
-        Assert.Contains("group.instance.id", _host.Failure.Text);
+        Assert.Contains("group.instance.id", _host.Failure.Message);
         Assert.Equal(long.MaxValue, member.DueMs);
     }
 
     [Fact]
     public void Leader_rejoins_when_a_topic_gains_partitions()
     {
-        var member = Member([new CooperativeStickyAssignor()]);
+        var member = CreateMember([new CooperativeStickyAssignor()]);
         member.Subscribe(["a"], null);
-        _host.Answer(Joined("m1", "cooperative-sticky", ("m1", _host.Next<JoinGroupRequest>().Protocols[0].Metadata)));
-        _host.Answer(Synced("a-0", "a-1"));
-        member.TopicsChanged(topic => _host.Topics[topic]);
-        member.TopicsChanged(_ => null);
-        Assert.Equal(0, _host.Waiting);
+        _host.Respond(Joined("m1", "cooperative-sticky", ("m1", _host.Next<JoinGroupRequest>().Protocols[0].Metadata)));
+        _host.Respond(Synced("a-0", "a-1"));
+        member.OnTopicsChanged(topic => _host.Topics[topic]);
+        member.OnTopicsChanged(_ => null);
+        Assert.Equal(0, _host.PendingCount);
         _host.Topics["a"] = 3;
-        member.TopicsChanged(topic => _host.Topics[topic]);
+        member.OnTopicsChanged(topic => _host.Topics[topic]);
         _host.Next<JoinGroupRequest>();
     }
 
     [Fact]
     public void Member_leaves_when_polling_stops_and_rejoins_when_it_resumes()
     {
-        var member = In([new RangeAssignor()], "a-0");
-        member.StepOut();
+        var member = JoinWith([new RangeAssignor()], "a-0");
+        member.LeaveOnPollTimeout();
         Assert.Equal("!a-0", _host.TakeEvents());
         Assert.Equal("m1", _host.Next<LeaveGroupRequest>().Members[0].MemberId);
-        _host.Answer(new LeaveGroupResponse());
-        member.Return();
+        _host.Respond(new LeaveGroupResponse());
+        member.ResumeAfterPollTimeout();
         Assert.Equal("", _host.Next<JoinGroupRequest>().MemberId);
     }
 
     [Fact]
     public void Response_to_an_earlier_join_is_ignored()
     {
-        var member = In([new RangeAssignor()], "a-0");
-        Beat(member, ErrorCode.RebalanceInProgress);
+        var member = JoinWith([new RangeAssignor()], "a-0");
+        Heartbeat(member, ErrorCode.RebalanceInProgress);
         _host.Released.Dequeue()();
-        member.StepOut();
+        member.LeaveOnPollTimeout();
         _host.TakeEvents();
-        _host.Answer(Joined("other", "range"));
+        _host.Respond(Joined("other", "range"));
         Assert.Equal("", _host.TakeEvents());
         _host.Next<LeaveGroupRequest>();
     }
@@ -153,21 +153,21 @@ public sealed class ClassicMembershipTests
     [Fact]
     public void Leave_during_the_first_join_waits_for_the_member_id()
     {
-        var member = Member([new RangeAssignor()]);
+        var member = CreateMember([new RangeAssignor()]);
         member.Subscribe(["a"], null);
         var hasLeft = false;
         member.Leave(() => hasLeft = true);
         Assert.False(hasLeft);
-        _host.Answer(new JoinGroupResponse { ErrorCode = ErrorCode.MemberIdRequired, MemberId = "m1" });
+        _host.Respond(new JoinGroupResponse { ErrorCode = ErrorCode.MemberIdRequired, MemberId = "m1" });
         Assert.Equal("m1", _host.Next<LeaveGroupRequest>().Members[0].MemberId);
-        _host.Answer(new LeaveGroupResponse());
+        _host.Respond(new LeaveGroupResponse());
         Assert.True(hasLeft);
     }
 
     [Fact]
     public void Leave_without_a_pending_join_completes_immediately()
     {
-        var member = Member([new RangeAssignor()]);
+        var member = CreateMember([new RangeAssignor()]);
         member.Subscribe(["a"], null);
         _host.Fault(ErrorCode.CoordinatorNotAvailable);
         var hasLeft = false;
@@ -178,10 +178,10 @@ public sealed class ClassicMembershipTests
     [Fact]
     public void Join_is_retried_if_the_coordinator_is_unavailable()
     {
-        var member = Member([new RangeAssignor()]);
+        var member = CreateMember([new RangeAssignor()]);
         member.Subscribe(["a"], null);
         _host.Fault(ErrorCode.CoordinatorNotAvailable);
-        Assert.Equal(0, _host.Waiting);
+        Assert.Equal(0, _host.PendingCount);
         _host.NowMs = member.DueMs;
         member.Tick();
         _host.Next<JoinGroupRequest>();
@@ -190,11 +190,11 @@ public sealed class ClassicMembershipTests
     [Fact]
     public void Subscription_change_during_a_join_is_sent_afterwards()
     {
-        var member = Member([new CooperativeStickyAssignor()]);
+        var member = CreateMember([new CooperativeStickyAssignor()]);
         member.Subscribe(["a"], null);
         member.Subscribe(["b"], null);
-        _host.Answer(Joined("other", "cooperative-sticky"));
-        _host.Answer(Synced("a-0"));
+        _host.Respond(Joined("other", "cooperative-sticky"));
+        _host.Respond(Synced("a-0"));
         Assert.Equal("+a-0 -a-0", _host.TakeEvents());
         _host.Released.Dequeue()();
         var subscription = _host.Next<JoinGroupRequest>().Protocols[0].Metadata;
@@ -212,23 +212,23 @@ public sealed class ClassicMembershipTests
         Assignment = ConsumerProtocol.WriteAssignment(partitions.Select(at => new TopicPartition(at.Split('-')[0], int.Parse(at.Split('-')[1])))),
     };
 
-    private ClassicMembership Member(Assignor[] assignors) => new(new MemberSettings { GroupId = "g", Assignors = assignors }, _host, _host);
+    private ClassicMembership CreateMember(Assignor[] assignors) => new(new MemberSettings { GroupId = "g", Assignors = assignors }, _host, _host);
 
-    private ClassicMembership In(Assignor[] assignors, params string[] partitions)
+    private ClassicMembership JoinWith(Assignor[] assignors, params string[] partitions)
     {
-        var member = Member(assignors);
+        var member = CreateMember(assignors);
         member.Subscribe(["a", "b"], null);
-        _host.Answer(Joined("other", assignors[0].Name));
-        _host.Answer(Synced(partitions));
+        _host.Respond(Joined("other", assignors[0].Name));
+        _host.Respond(Synced(partitions));
         _host.TakeEvents();
         return member;
     }
 
-    private void Beat(ClassicMembership member, ErrorCode error)
+    private void Heartbeat(ClassicMembership member, ErrorCode error)
     {
         _host.NowMs = member.DueMs;
         member.Tick();
         _host.Next<HeartbeatRequest>();
-        _host.Answer(new HeartbeatResponse { ErrorCode = error });
+        _host.Respond(new HeartbeatResponse { ErrorCode = error });
     }
 }

@@ -44,7 +44,7 @@ public sealed class ConsumerProtocolTests
         {
             var bytes = Convert.FromHexString(recorded.Fields[6].Split(' ')[2]);
             var partitions = ConsumerProtocol.ReadAssignment(bytes);
-            Assert.Equal(recorded.Fields[2].Split(' ')[0], recorded.Text([partitions]));
+            Assert.Equal(recorded.Fields[2].Split(' ')[0], recorded.Format([partitions]));
             Assert.Equal(bytes, ConsumerProtocol.WriteAssignment(partitions));
         }
     }

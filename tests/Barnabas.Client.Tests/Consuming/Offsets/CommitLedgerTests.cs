@@ -12,16 +12,16 @@ public sealed class CommitLedgerTests
         var ledger = new CommitLedger();
         var run = new PartitionRun(At, 5, 0);
         ledger.Begin(run, 5);
-        Assert.Empty(ledger.Open());
-        run.Done(9, 2);
-        Assert.Equal([new DoneOffset(run, 9, 2)], ledger.Open());
-        var sent = ledger.Open()[0]; // This commit stays unconfirmed for now.
-        run.Done(12, 2);
-        Assert.Equal(12, ledger.Open()[0].Offset);
+        Assert.Empty(ledger.GetUncommitted());
+        run.MarkProcessed(9, 2);
+        Assert.Equal([new ProcessedOffset(run, 9, 2)], ledger.GetUncommitted());
+        var sent = ledger.GetUncommitted()[0]; // This commit stays unconfirmed for now.
+        run.MarkProcessed(12, 2);
+        Assert.Equal(12, ledger.GetUncommitted()[0].Offset);
         ledger.Confirm(sent);
-        Assert.Equal(12, ledger.Open()[0].Offset);
-        ledger.Confirm(ledger.Open()[0]);
-        Assert.Empty(ledger.Open());
+        Assert.Equal(12, ledger.GetUncommitted()[0].Offset);
+        ledger.Confirm(ledger.GetUncommitted()[0]);
+        Assert.Empty(ledger.GetUncommitted());
     }
 
     [Fact]
@@ -30,19 +30,19 @@ public sealed class CommitLedgerTests
         var ledger = new CommitLedger();
         var old = new PartitionRun(At, 0, -1);
         ledger.Begin(old, -1);
-        old.Done(50, 1);
-        var sent = ledger.Open()[0];
-        old.State = RunState.Void;
-        Assert.Empty(ledger.Open());
+        old.MarkProcessed(50, 1);
+        var sent = ledger.GetUncommitted()[0];
+        old.State = RunState.Invalid;
+        Assert.Empty(ledger.GetUncommitted());
 
         // The partition is assigned again, after its other owner committed offset 20.
         var run = new PartitionRun(At, 20, 1);
         ledger.Begin(run, 20);
-        old.Done(60, 1);
+        old.MarkProcessed(60, 1);
         ledger.Confirm(sent);
-        Assert.Empty(ledger.Open());
-        run.Done(21, 1);
-        Assert.Equal(21, ledger.Open()[0].Offset);
+        Assert.Empty(ledger.GetUncommitted());
+        run.MarkProcessed(21, 1);
+        Assert.Equal(21, ledger.GetUncommitted()[0].Offset);
     }
 
     [Fact]
@@ -50,6 +50,6 @@ public sealed class CommitLedgerTests
     {
         var ledger = new CommitLedger();
         ledger.Begin(new PartitionRun(At, 3, -1), 70);
-        Assert.Equal(3, ledger.Open()[0].Offset);
+        Assert.Equal(3, ledger.GetUncommitted()[0].Offset);
     }
 }

@@ -42,7 +42,7 @@ public sealed class BatchTests(BrokersFixture brokers)
         await using var batches = consumer.ReadBatchesAsync(4, Never).GetAsyncEnumerator();
         var next = batches.MoveNextAsync();
         WrittenRecords.Write(_port, _topic, 0, "a", "b");
-        Patiently.Until(() => consumer.Core.Batch.Describe().Ends.Any(end => end.Offset == 2));
+        Polling.Until(() => consumer.Core.Batch.Describe().Ends.Any(end => end.Offset == 2));
         await consumer.CommitAsync();
         Assert.Equal(0, await consumer.GetCommittedOffsetAsync(First));
         WrittenRecords.Write(_port, _topic, 1, "c", "d", "e");
@@ -53,13 +53,13 @@ public sealed class BatchTests(BrokersFixture brokers)
         Assert.Equal((2, 2), (consumer.GetPosition(First), consumer.GetPosition(Second)));
 
         // Disposal delivers the incomplete batch, and commits it once it is processed.
-        Patiently.Until(() => consumer.IsWaitedFor);
+        Polling.Until(() => consumer.IsReaderWaiting);
         var disposed = consumer.DisposeAsync();
         Assert.True(await next);
         Assert.Equal(["e"], batches.Current.Select(record => record.Value));
         Assert.False(await batches.MoveNextAsync());
         await disposed;
-        await using var other = Consumers.To(_port, _topic);
+        await using var other = Consumers.Create(_port, _topic);
         Assert.Equal((2, 3), (await other.GetCommittedOffsetAsync(First), await other.GetCommittedOffsetAsync(Second)));
     }
 
@@ -98,7 +98,7 @@ public sealed class BatchTests(BrokersFixture brokers)
         await using var consumer = Subscribe();
         using var cancellation = new CancellationTokenSource();
         var reading = consumer.ReadBatchesAsync(3, Never, cancellation.Token).FirstAsync().AsTask();
-        Patiently.Until(() => consumer.Core.Batch.Describe().Ends.Any(end => end.Offset == 2));
+        Polling.Until(() => consumer.Core.Batch.Describe().Ends.Any(end => end.Offset == 2));
         await cancellation.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => reading);
         await consumer.CommitAsync();
@@ -118,14 +118,14 @@ public sealed class BatchTests(BrokersFixture brokers)
         await using var consumer = Subscribe(options => (options.GroupProtocol, options.EnableAutoCommit) = (protocol, false));
         await using var batches = consumer.ReadBatchesAsync(100, Never).GetAsyncEnumerator();
         var next = batches.MoveNextAsync();
-        Patiently.Until(() => consumer.Core.Batch.Describe().Ends.Count(end => end.Offset == 1) == 2);
+        Polling.Until(() => consumer.Core.Batch.Describe().Ends.Count(end => end.Offset == 1) == 2);
         await using var second = new Reader(Subscribe(options => options.GroupProtocol = protocol));
         Assert.True(await next);
         Assert.Equal(2, batches.Current.Count);
         await (await producer.BeginTransactionAsync(consumer)).CommitAsync();
         next = batches.MoveNextAsync();
-        Patiently.Until(() => second.Consumer.Assignment.Any(at => second.Consumer.GetPosition(at) == 1));
-        Assert.Empty(second.Done);
+        Polling.Until(() => second.Consumer.Assignment.Any(at => second.Consumer.GetPosition(at) == 1));
+        Assert.Empty(second.Handled);
         await consumer.DisposeAsync();
         Assert.False(await next);
     }
@@ -152,7 +152,7 @@ public sealed class BatchTests(BrokersFixture brokers)
         Assert.Equal(["c"], await consumer.TakeAsync(1));
         await Assert.ThrowsAsync<ArgumentException>(() => consumer.CommitAsync([new(First, -1)]));
         await Assert.ThrowsAsync<ArgumentException>(() => consumer.CommitAsync([new(First, 1), new(First, 2)]));
-        await using var groupless = Consumers.To(_port);
+        await using var groupless = Consumers.Create(_port);
         await Assert.ThrowsAsync<InvalidOperationException>(() => groupless.CommitAsync([new(First, 1)]));
         await Assert.ThrowsAsync<InvalidOperationException>(() => groupless.CommitAsync());
     }
@@ -170,7 +170,7 @@ public sealed class BatchTests(BrokersFixture brokers)
             await listener.Consumer.ReadAsync().FirstAsync();
         }
 
-        await using var other = Consumers.To(_port, _topic);
+        await using var other = Consumers.Create(_port, _topic);
         Assert.Equal(2, await other.GetCommittedOffsetAsync(First));
     }
 
@@ -187,7 +187,7 @@ public sealed class BatchTests(BrokersFixture brokers)
 
     private Consumer<string, string> Subscribe(Action<ConsumerOptions>? configure = null)
     {
-        var consumer = Consumers.To(_port, _topic, configure);
+        var consumer = Consumers.Create(_port, _topic, configure);
         consumer.Subscribe(_topic);
         return consumer;
     }

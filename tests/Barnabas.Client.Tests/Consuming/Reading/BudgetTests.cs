@@ -20,19 +20,19 @@ public sealed class BudgetTests(BrokersFixture brokers)
         }
 
         await using var consumer = new Consumer<string, string>(
-            brokers.Connect(kind), new ConsumerSettings { Reset = OffsetReset.Earliest, BufferedBytesMax = Budget });
+            brokers.Connect(kind), new ConsumerSettings { Reset = OffsetReset.Earliest, MaxBufferedBytes = Budget });
         consumer.Assign([.. Enumerable.Range(0, Partitions).Select(partition => new TopicPartition(topic, partition))]);
-        var (most, read) = (0L, 0);
+        var (peak, read) = (0L, 0);
         await foreach (var record in consumer.ReadAsync())
         {
-            most = Math.Max(most, consumer.BufferedBytes);
+            peak = Math.Max(peak, consumer.BufferedBytes);
             if (++read == 3 * Partitions)
             {
                 break;
             }
         }
 
-        Assert.InRange(most, RecordBytes, Budget + RecordBytes + 1000);
+        Assert.InRange(peak, RecordBytes, Budget + RecordBytes + 1000);
     }
 
     [Fact]

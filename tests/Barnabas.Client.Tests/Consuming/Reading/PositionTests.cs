@@ -18,19 +18,19 @@ public sealed class PositionTests(BrokersFixture brokers)
     [Trait("Category", "Slow")]
     public async Task No_buffered_record_is_delivered_after_a_seek(BrokerKind kind)
     {
-        var (topic, at) = Written(kind, 100);
-        await using var consumer = Assigned(kind, topic);
+        var (topic, topicPartition) = CreateTopicWithRecords(kind, 100);
+        await using var consumer = Assign(kind, topic);
         var read = new List<long>();
         await foreach (var record in consumer.ReadAsync())
         {
             read.Add(record.Offset);
             if (read.Count == 3)
             {
-                consumer.Seek(at, 90);
+                consumer.Seek(topicPartition, 90);
             }
             else if (read.Count == 6)
             {
-                consumer.Seek(at, 10);
+                consumer.Seek(topicPartition, 10);
             }
             else if (read.Count == 8)
             {
@@ -46,13 +46,13 @@ public sealed class PositionTests(BrokersFixture brokers)
     {
         var topic = brokers.NewTopic(kind);
         WrittenRecords.Write(brokers.Port(kind), topic, 0, "old");
-        var at = new TopicPartition(topic, 0);
-        await using var consumer = Assigned(kind, topic);
-        await consumer.SeekAsync(at, DateTimeOffset.FromUnixTimeMilliseconds(1_700_000_000_001));
-        Assert.Equal(1, consumer.GetPosition(at));
-        await consumer.SeekAsync(at, DateTimeOffset.FromUnixTimeMilliseconds(1_699_999_999_999));
+        var topicPartition = new TopicPartition(topic, 0);
+        await using var consumer = Assign(kind, topic);
+        await consumer.SeekAsync(topicPartition, DateTimeOffset.FromUnixTimeMilliseconds(1_700_000_000_001));
+        Assert.Equal(1, consumer.GetPosition(topicPartition));
+        await consumer.SeekAsync(topicPartition, DateTimeOffset.FromUnixTimeMilliseconds(1_699_999_999_999));
         Assert.Equal(["old"], await Reader.Take(consumer, 1));
-        Assert.Equal((0, 1), (await consumer.GetBeginningOffsetAsync(at), await consumer.GetEndOffsetAsync(at)));
+        Assert.Equal((0, 1), (await consumer.GetBeginningOffsetAsync(topicPartition), await consumer.GetEndOffsetAsync(topicPartition)));
     }
 
     [Theory, OnBarnabas, OnKafka]
@@ -100,26 +100,26 @@ public sealed class PositionTests(BrokersFixture brokers)
     public async Task Transient_offset_out_of_range_does_not_reset_the_position()
     {
         await using var broker = await EmbeddedBroker.StartAsync();
-        BrokersFixture.MakeTopic(broker.Port, "t");
+        BrokersFixture.CreateTopic(broker.Port, "t");
         WrittenRecords.Write(broker.Port, "t", 0, "a", "b", "c");
-        var notices = new List<string>();
+        var warnings = new List<string>();
         await using var consumer = new Consumer<string, string>(
-            new(BrokersFixture.SettingsFor(broker.Port) with { OnWarning = notices.Add }), new ConsumerSettings { Reset = OffsetReset.Earliest });
+            new(BrokersFixture.CreateSettings(broker.Port) with { OnWarning = warnings.Add }), new ConsumerSettings { Reset = OffsetReset.Earliest });
         consumer.Assign(new TopicPartition("t", 0));
         await using var reader = new Reader(consumer);
-        Patiently.Until(() => reader.Done.Count == 3);
+        Polling.Until(() => reader.Handled.Count == 3);
         broker.Faults.Add(ApiKey.Fetch, new RequestFault { Error = ErrorCode.OffsetOutOfRange });
-        Patiently.Until(() => broker.Faults.Pending == 0);
+        Polling.Until(() => broker.Faults.Pending == 0);
         WrittenRecords.Write(broker.Port, "t", 0, "d");
-        Patiently.Until(() => reader.Done.Count == 4);
-        Assert.Equal(["a", "b", "c", "d"], reader.Done);
-        Assert.Empty(notices);
+        Polling.Until(() => reader.Handled.Count == 4);
+        Assert.Equal(["a", "b", "c", "d"], reader.Handled);
+        Assert.Empty(warnings);
     }
 
     [Theory, OnBarnabas, OnKafka]
     public async Task Position_below_the_log_start_is_reset_with_a_warning(BrokerKind kind)
     {
-        var (topic, at) = Written(kind, 10);
+        var (topic, topicPartition) = CreateTopicWithRecords(kind, 10);
         using (var client = new WireClient(brokers.Port(kind)))
         {
             var deleted = client.Call<DeleteRecordsResponse>(
@@ -127,22 +127,22 @@ public sealed class PositionTests(BrokersFixture brokers)
             Assert.Equal(7, deleted.Topics[0].Partitions[0].LowWatermark);
         }
 
-        var notices = new List<string>();
+        var warnings = new List<string>();
         await using var consumer = new Consumer<string, string>(
-            new(BrokersFixture.SettingsFor(brokers.Port(kind)) with { OnWarning = notices.Add }), new ConsumerSettings { Reset = OffsetReset.Earliest });
-        consumer.Assign(at);
-        Patiently.Until(() => consumer.GetPosition(at) is not null);
-        consumer.Seek(at, 3);
+            new(BrokersFixture.CreateSettings(brokers.Port(kind)) with { OnWarning = warnings.Add }), new ConsumerSettings { Reset = OffsetReset.Earliest });
+        consumer.Assign(topicPartition);
+        Polling.Until(() => consumer.GetPosition(topicPartition) is not null);
+        consumer.Seek(topicPartition, 3);
         Assert.Equal(["7", "8"], await Reader.Take(consumer, 2));
-        Assert.Contains(notices, notice => notice.Contains(
-            $"{at}: offset 3 is out of range (the log has offsets 7 to 10). Reading continues at offset 7", StringComparison.Ordinal));
+        Assert.Contains(warnings, warning => warning.Contains(
+            $"{topicPartition}: offset 3 is out of range (the log has offsets 7 to 10). Reading continues at offset 7", StringComparison.Ordinal));
     }
 
     [Theory, OnBarnabas, OnKafka]
     public async Task Consumer_resumes_at_the_truncation_point(BrokerKind kind)
     {
         // The group committed offset 100 in epoch 0, but the leader's log has only three records.
-        var (topic, at) = Written(kind, 3);
+        var (topic, topicPartition) = CreateTopicWithRecords(kind, 3);
         using (var client = new WireClient(brokers.Port(kind)))
         {
             var commit = new OffsetCommitRequest
@@ -150,49 +150,49 @@ public sealed class PositionTests(BrokersFixture brokers)
                 GroupId = "g-" + topic,
                 Topics = [new() { Name = topic, Partitions = [new() { PartitionIndex = 0, CommittedOffset = 100, CommittedLeaderEpoch = 0, CommittedMetadata = "" }] }],
             };
-            Patiently.Until(() => client.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { CoordinatorKeys = [commit.GroupId] }, 4)
+            Polling.Until(() => client.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { CoordinatorKeys = [commit.GroupId] }, 4)
                 .Coordinators[0].ErrorCode == ErrorCode.None);
-            Patiently.Until(() => client.Call<OffsetCommitResponse>(commit, 8).Topics[0].Partitions[0].ErrorCode == ErrorCode.None);
+            Polling.Until(() => client.Call<OffsetCommitResponse>(commit, 8).Topics[0].Partitions[0].ErrorCode == ErrorCode.None);
         }
 
-        var notices = new System.Collections.Concurrent.ConcurrentQueue<string>();
+        var warnings = new System.Collections.Concurrent.ConcurrentQueue<string>();
         await using var consumer = new Consumer<string, string>(
-            new(BrokersFixture.SettingsFor(brokers.Port(kind)) with { OnWarning = notices.Enqueue }), Reader.Member("g-" + topic));
-        consumer.Assign(at);
+            new(BrokersFixture.CreateSettings(brokers.Port(kind)) with { OnWarning = warnings.Enqueue }), Reader.Member("g-" + topic));
+        consumer.Assign(topicPartition);
         await using var reader = new Reader(consumer);
-        Patiently.Until(() => consumer.GetPosition(at) == 3);
+        Polling.Until(() => consumer.GetPosition(topicPartition) == 3);
         WrittenRecords.Write(brokers.Port(kind), topic, 0, "behind the cut");
-        Patiently.Until(() => reader.Done.Count == 1);
-        Assert.Equal(["behind the cut"], reader.Done);
-        Assert.Contains($"{at}: the log was truncated before the position 100. Reading continues at offset 3", notices);
+        Polling.Until(() => reader.Handled.Count == 1);
+        Assert.Equal(["behind the cut"], reader.Handled);
+        Assert.Contains($"{topicPartition}: the log was truncated before the position 100. Reading continues at offset 3", warnings);
     }
 
     [Theory, OnBarnabas, OnKafka]
     public async Task Latest_starts_at_the_end_but_reads_added_partitions_from_the_start(BrokerKind kind)
     {
-        var (topic, _) = Written(kind, 5);
+        var (topic, _) = CreateTopicWithRecords(kind, 5);
         var settings = Reader.Member("g-" + topic) with { Reset = OffsetReset.Latest };
-        var client = new ClientCore(BrokersFixture.SettingsFor(brokers.Port(kind)) with { MaxMetadataAgeMs = 50 });
+        var client = new ClientCore(BrokersFixture.CreateSettings(brokers.Port(kind)) with { MaxMetadataAgeMs = 50 });
         await using var reader = new Reader(new Consumer<string, string>(client, settings));
         reader.Consumer.Subscribe(topic);
-        Patiently.Until(() => reader.Consumer.GetPosition(new TopicPartition(topic, 0)) == 5);
-        using (var wire = new WireClient(brokers.Port(kind)))
+        Polling.Until(() => reader.Consumer.GetPosition(new TopicPartition(topic, 0)) == 5);
+        using (var wireClient = new WireClient(brokers.Port(kind)))
         {
-            var made = wire.Call<CreatePartitionsResponse>(
+            var created = wireClient.Call<CreatePartitionsResponse>(
                 new CreatePartitionsRequest { TimeoutMs = 30_000, Topics = [new() { Name = topic, Count = 2, Assignments = null }] }, 3);
-            Assert.Equal(ErrorCode.None, made.Results[0].ErrorCode);
+            Assert.Equal(ErrorCode.None, created.Results[0].ErrorCode);
         }
 
         WrittenRecords.Write(brokers.Port(kind), topic, 1, "first");
-        Patiently.Until(() => reader.Done.Contains("first"));
+        Polling.Until(() => reader.Handled.Contains("first"));
     }
 
     [Fact]
     public async Task Missing_offset_without_a_reset_policy_fails_and_names_the_setting()
     {
-        var (topic, at) = Written(BrokerKind.Barnabas, 1);
+        var (topic, topicPartition) = CreateTopicWithRecords(BrokerKind.Barnabas, 1);
         await using var consumer = new Consumer<string, string>(brokers.Connect(BrokerKind.Barnabas), new ConsumerSettings { Reset = OffsetReset.None });
-        consumer.Assign(at);
+        consumer.Assign(topicPartition);
         var error = await Assert.ThrowsAsync<BarnabasException>(() => Reader.Take(consumer, 1));
         Assert.Contains("auto.offset.reset", error.Message);
     }
@@ -202,10 +202,10 @@ public sealed class PositionTests(BrokersFixture brokers)
     {
         var topic = brokers.NewTopic(kind);
         WrittenRecords.Write(brokers.Port(kind), topic, 0, "1", "x", "3");
-        var at = new TopicPartition(topic, 0);
+        var topicPartition = new TopicPartition(topic, 0);
         await using var consumer = new Consumer<string, int>(
             brokers.Connect(kind), new ConsumerSettings { Reset = OffsetReset.Earliest }, values: new DigitSerde());
-        consumer.Assign(at);
+        consumer.Assign(topicPartition);
         var read = new List<int>();
         while (read.Count < 2)
         {
@@ -222,8 +222,8 @@ public sealed class PositionTests(BrokersFixture brokers)
             }
             catch (RecordException unreadable)
             {
-                Assert.Equal((at, 1, "x"), (unreadable.Partition, unreadable.Offset, System.Text.Encoding.UTF8.GetString(unreadable.Value!)));
-                consumer.Seek(at, unreadable.NextOffset);
+                Assert.Equal((topicPartition, 1, "x"), (unreadable.Partition, unreadable.Offset, System.Text.Encoding.UTF8.GetString(unreadable.Value!)));
+                consumer.Seek(topicPartition, unreadable.NextOffset);
             }
         }
 
@@ -233,13 +233,13 @@ public sealed class PositionTests(BrokersFixture brokers)
     [Theory]
     [InlineData(true, "checksum")]
     [InlineData(false, "not valid Lz4")]
-    public async Task Corrupt_batch_reports_its_offset_and_can_be_skipped(bool checksCrcs, string why)
+    public async Task Corrupt_batch_reports_its_offset_and_can_be_skipped(bool checksCrcs, string reason)
     {
         var folder = Directory.CreateTempSubdirectory("barnabas-damaged-");
         try
         {
             await using var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions { DataDirectory = folder.FullName });
-            BrokersFixture.MakeTopic(broker.Port, "t");
+            BrokersFixture.CreateTopic(broker.Port, "t");
             WrittenRecords.Write(broker.Port, "t", 0, "a");
             using (var log = File.Open(Path.Join(folder.FullName, "t-0", "00000000000000000000.log"), FileMode.Open, FileAccess.Write, FileShare.ReadWrite))
             {
@@ -250,14 +250,14 @@ public sealed class PositionTests(BrokersFixture brokers)
             }
 
             WrittenRecords.Write(broker.Port, "t", 0, "d");
-            var at = new TopicPartition("t", 0);
+            var topicPartition = new TopicPartition("t", 0);
             await using var consumer = new Consumer<string, string>(
-                new(BrokersFixture.SettingsFor(broker.Port)), new ConsumerSettings { Reset = OffsetReset.Earliest, CheckCrcs = checksCrcs });
-            consumer.Assign(at);
+                new(BrokersFixture.CreateSettings(broker.Port)), new ConsumerSettings { Reset = OffsetReset.Earliest, CheckCrcs = checksCrcs });
+            consumer.Assign(topicPartition);
             var error = await Assert.ThrowsAsync<RecordException>(() => Reader.Take(consumer, 2));
-            Assert.Equal((at, 1, 3), (error.Partition, error.Offset, error.NextOffset));
-            Assert.Contains(why, error.Message);
-            consumer.Seek(at, error.NextOffset);
+            Assert.Equal((topicPartition, 1, 3), (error.Partition, error.Offset, error.NextOffset));
+            Assert.Contains(reason, error.Message);
+            consumer.Seek(topicPartition, error.NextOffset);
             Assert.Equal(["d"], await Reader.Take(consumer, 1));
         }
         finally
@@ -303,20 +303,20 @@ public sealed class PositionTests(BrokersFixture brokers)
         var topic = brokers.NewTopic(BrokerKind.Barnabas);
         var values = Enumerable.Range(0, 200).Select(n => n + new string('a', n)).ToArray();
         WrittenRecords.Write(brokers.Port(BrokerKind.Barnabas), topic, 0, new BatchOptions { Compression = codec }, values);
-        await using var consumer = Assigned(BrokerKind.Barnabas, topic);
+        await using var consumer = Assign(BrokerKind.Barnabas, topic);
         Assert.Equal(values, await Reader.Take(consumer, 200));
         consumer.Seek(new TopicPartition(topic, 0), 150);
         Assert.Equal(values[150..], await Reader.Take(consumer, 50));
     }
 
-    private (string Topic, TopicPartition At) Written(BrokerKind kind, int count)
+    private (string Topic, TopicPartition At) CreateTopicWithRecords(BrokerKind kind, int count)
     {
         var topic = brokers.NewTopic(kind);
         WrittenRecords.Write(brokers.Port(kind), topic, 0, Enumerable.Range(0, count).Select(n => n.ToString()));
         return (topic, new TopicPartition(topic, 0));
     }
 
-    private Consumer<string, string> Assigned(BrokerKind kind, string topic)
+    private Consumer<string, string> Assign(BrokerKind kind, string topic)
     {
         var consumer = new Consumer<string, string>(brokers.Connect(kind), new ConsumerSettings { Reset = OffsetReset.Earliest });
         consumer.Assign(new TopicPartition(topic, 0));

@@ -16,7 +16,7 @@ public sealed class ResetTests(BrokersFixture brokers)
     {
         var (port, at) = WriteAndCommitBeyondEnd(kind, leaderEpoch: -1);
         var warnings = new ConcurrentQueue<string>();
-        await using var consumer = Consumers.To(port, at.Topic, options => options.OnWarning = warnings.Enqueue);
+        await using var consumer = Consumers.Create(port, at.Topic, options => options.OnWarning = warnings.Enqueue);
         consumer.Assign(at);
         Assert.Equal(["a", "b", "c"], await consumer.TakeAsync(3));
         warnings.WaitFor("auto.offset.reset");
@@ -26,7 +26,7 @@ public sealed class ResetTests(BrokersFixture brokers)
     public async Task Offset_beyond_the_end_or_truncated_fails_without_a_policy_until_a_seek(BrokerKind kind, int leaderEpoch)
     {
         var (port, at) = WriteAndCommitBeyondEnd(kind, leaderEpoch);
-        await using var consumer = Consumers.To(port, at.Topic, options => options.OffsetReset = OffsetReset.None);
+        await using var consumer = Consumers.Create(port, at.Topic, options => options.OffsetReset = OffsetReset.None);
         consumer.Assign(at);
         Assert.Equal(ErrorCode.OffsetOutOfRange, (await consumer.FailsAsync()).Error);
         Assert.Contains("1000", (await consumer.FailsAsync()).Message);
@@ -40,7 +40,7 @@ public sealed class ResetTests(BrokersFixture brokers)
     public async Task Seek_before_the_first_read_needs_no_policy()
     {
         var (port, at) = WriteAndCommitBeyondEnd(BrokerKind.Barnabas, leaderEpoch: -1);
-        await using var consumer = Consumers.To(port, configure: options => options.OffsetReset = OffsetReset.None);
+        await using var consumer = Consumers.Create(port, configure: options => options.OffsetReset = OffsetReset.None);
         consumer.Assign(at);
         consumer.Seek(at, 2);
         Assert.Equal(["c"], await consumer.TakeAsync(1));
@@ -52,14 +52,14 @@ public sealed class ResetTests(BrokersFixture brokers)
         var (port, at) = (brokers.Port(kind), new TopicPartition(brokers.NewTopic(kind), 0));
         WrittenRecords.Write(port, at.Topic, 0, "a", "b", "c");
         var client = new Client.Connections.ClientCore(
-            BrokersFixture.SettingsFor(port) with { MaxMetadataAgeMs = 20, RetryBackoffMs = 1, MaxBackoffMs = 5 });
+            BrokersFixture.CreateSettings(port) with { MaxMetadataAgeMs = 20, RetryBackoffMs = 1, MaxBackoffMs = 5 });
         await using var consumer = new Consumer<string, string>(client, new() { Reset = OffsetReset.Earliest, MaxFetchWaitMs = 20 });
         consumer.Assign(at);
         Assert.Equal(["a"], await consumer.TakeAsync(1));
         var oldId = client.Metadata.View.Topics[at.Topic].Id;
         await RecreateAsync(port, at.Topic, "1", "2", "3", "4", "5");
-        var requests = client.Look(() => client.Metadata.Requests);
-        Patiently.Until(() => client.Look(() => client.Metadata.Requests) > requests + 10
+        var requests = client.ReadOnLoop(() => client.Metadata.Requests);
+        Polling.Until(() => client.ReadOnLoop(() => client.Metadata.Requests) > requests + 10
             && client.Metadata.View.Topics[at.Topic] is { Partitions.Length: 1 } topic && topic.Id != oldId);
         Assert.Equal(["a", "b", "c", "1", "2", "3", "4", "5"], await consumer.TakeUntilAsync("5"));
     }
@@ -69,7 +69,7 @@ public sealed class ResetTests(BrokersFixture brokers)
     {
         var (port, at) = (brokers.Port(kind), new TopicPartition(brokers.NewTopic(kind), 0));
         WrittenRecords.Write(port, at.Topic, 0, "a", "b", "c");
-        await using (var first = Consumers.To(port, at.Topic, options => options.AutoCommitIntervalMs = int.MaxValue))
+        await using (var first = Consumers.Create(port, at.Topic, options => options.AutoCommitIntervalMs = int.MaxValue))
         {
             first.Assign(at);
             await first.TakeAsync(3);
@@ -77,7 +77,7 @@ public sealed class ResetTests(BrokersFixture brokers)
             await RecreateAsync(port, at.Topic, "1", "2", "3");
         }
 
-        await using var second = Consumers.To(port, at.Topic);
+        await using var second = Consumers.Create(port, at.Topic);
         second.Assign(at);
         Assert.Equal(["1", "2", "3"], await second.TakeUntilAsync("3"));
     }
@@ -88,7 +88,7 @@ public sealed class ResetTests(BrokersFixture brokers)
         var (port, at) = (brokers.Port(BrokerKind.Barnabas), new TopicPartition(brokers.NewTopic(BrokerKind.Barnabas), 0));
         WrittenRecords.Write(port, at.Topic, 0, "a", "b", "c");
         var client = new Client.Connections.ClientCore(
-            BrokersFixture.SettingsFor(port) with { MaxMetadataAgeMs = 20, RetryBackoffMs = 1, MaxBackoffMs = 5 });
+            BrokersFixture.CreateSettings(port) with { MaxMetadataAgeMs = 20, RetryBackoffMs = 1, MaxBackoffMs = 5 });
         await using var consumer = new Consumer<string, string>(client, new() { Reset = OffsetReset.Earliest, MaxFetchWaitMs = 20 });
         consumer.Assign(at);
         var handled = new ConcurrentQueue<string>();
@@ -98,8 +98,8 @@ public sealed class ResetTests(BrokersFixture brokers)
                 if (record.Value == "a")
                 {
                     await RecreateAsync(port, at.Topic, "new");
-                    var requests = client.Look(() => client.Metadata.Requests);
-                    Patiently.Until(() => client.Look(() => client.Metadata.Requests) > requests + 10);
+                    var requests = client.ReadOnLoop(() => client.Metadata.Requests);
+                    Polling.Until(() => client.ReadOnLoop(() => client.Metadata.Requests) > requests + 10);
                 }
 
                 handled.Enqueue(record.Value);
@@ -127,9 +127,9 @@ public sealed class ResetTests(BrokersFixture brokers)
             GroupId = topic,
             Topics = [new() { Name = topic, Partitions = [new() { CommittedOffset = 1000, CommittedLeaderEpoch = leaderEpoch }] }],
         };
-        Patiently.Until(() => client.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { CoordinatorKeys = [topic] }, 4)
+        Polling.Until(() => client.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { CoordinatorKeys = [topic] }, 4)
             .Coordinators[0].ErrorCode == ErrorCode.None);
-        Patiently.Until(() => client.Call<OffsetCommitResponse>(commit, 8).Topics[0].Partitions[0].ErrorCode == ErrorCode.None);
+        Polling.Until(() => client.Call<OffsetCommitResponse>(commit, 8).Topics[0].Partitions[0].ErrorCode == ErrorCode.None);
         return (port, new TopicPartition(topic, 0));
     }
 }

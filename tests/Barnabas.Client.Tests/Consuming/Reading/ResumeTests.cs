@@ -29,7 +29,7 @@ public sealed class ResumeTests(BrokersFixture brokers)
         }
 
         WrittenRecords.Write(_port, _at.Topic, 0, "end");
-        await using var consumer = Consumers.To(_port);
+        await using var consumer = Consumers.Create(_port);
         consumer.Assign(_at);
         Assert.Equal(["a", "b"], await consumer.TakeAsync(2));
         Assert.Equal(["b", "c", "d", "end"], await consumer.TakeUntilAsync("end"));
@@ -67,7 +67,7 @@ public sealed class ResumeTests(BrokersFixture brokers)
     public async Task Commit_from_a_handler_does_not_pass_queued_records()
     {
         WrittenRecords.Write(_port, _at.Topic, 0, Enumerable.Range(0, 100).Select(n => $"{n}"));
-        await using var consumer = Consumers.To(_port, _at.Topic, options => options.EnableAutoCommit = false);
+        await using var consumer = Consumers.Create(_port, _at.Topic, options => options.EnableAutoCommit = false);
         consumer.Assign(_at);
         await Assert.ThrowsAsync<TimeoutException>(() => consumer.HandleAsync(
             async (record, cancellationToken) =>
@@ -86,7 +86,7 @@ public sealed class ResumeTests(BrokersFixture brokers)
     public async Task Handler_that_returns_after_its_partition_was_moved_completes_nothing()
     {
         WrittenRecords.Write(_port, _at.Topic, 0, "slow", "fast");
-        await using var consumer = Consumers.To(_port);
+        await using var consumer = Consumers.Create(_port);
         consumer.Assign(_at);
         var moved = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var handling = consumer.HandleAsync(
@@ -120,7 +120,7 @@ public sealed class ResumeTests(BrokersFixture brokers)
     public async Task Overdue_revocation_does_not_take_a_partition_that_was_lost_and_assigned_again()
     {
         WrittenRecords.Write(_port, _at.Topic, 0, "a");
-        await using var consumer = Consumers.To(_port, _at.Topic, options => options.EnableAutoCommit = false);
+        await using var consumer = Consumers.Create(_port, _at.Topic, options => options.EnableAutoCommit = false);
         consumer.Assign(_at);
         var released = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await foreach (var _ in consumer.ReadAsync())
@@ -160,7 +160,7 @@ public sealed class ResumeTests(BrokersFixture brokers)
                 offsets.Enqueue($"{offset}");
             }
         };
-        await using var consumer = Consumers.To(proxy.Port, _at.Topic, options => options.AutoCommitIntervalMs = 10);
+        await using var consumer = Consumers.Create(proxy.Port, _at.Topic, options => options.AutoCommitIntervalMs = 10);
         consumer.Assign(_at);
         await consumer.TakeAsync(2);
         offsets.WaitFor("1");
@@ -187,7 +187,7 @@ public sealed class ResumeTests(BrokersFixture brokers)
                 exchange.Fail(firstError);
             }
         };
-        await using var consumer = Consumers.To(proxy.Port, _at.Topic);
+        await using var consumer = Consumers.Create(proxy.Port, _at.Topic);
         await consumer.GetCommittedOffsetAsync(_at);
         await Task.WhenAll(consumer.CommitAsync([new(_at, 9)]), consumer.CommitAsync([new(_at, 14)]));
         Assert.Equal(14, await consumer.GetCommittedOffsetAsync(_at));

@@ -15,9 +15,9 @@ public sealed class TransactionTests(BrokersFixture brokers)
     public async Task Read_committed_skips_aborted_records_and_advances_past_markers(BrokerKind kind)
     {
         var topic = brokers.NewTopic(kind);
-        var at = new TopicPartition(topic, 0);
-        using var first = new WiredTransaction(brokers.Port(kind), "first-" + topic);
-        using var second = new WiredTransaction(brokers.Port(kind), "second-" + topic);
+        var topicPartition = new TopicPartition(topic, 0);
+        using var first = new RawTransaction(brokers.Port(kind), "first-" + topic);
+        using var second = new RawTransaction(brokers.Port(kind), "second-" + topic);
 
         // The second producer's records are interleaved with the first producer's aborted transaction, after which the first commits
         // another.
@@ -29,15 +29,15 @@ public sealed class TransactionTests(BrokersFixture brokers)
         first.Write(topic, "kept 2");
         first.End(commits: true);
         second.End(commits: true);
-        await using (var consumer = Assigned(kind, at, readsCommitted: true))
+        await using (var consumer = Assign(kind, topicPartition, readsCommitted: true))
         {
             await using var reader = new Reader(consumer);
-            Patiently.Until(() => reader.Done.Count >= 3 && consumer.GetPosition(at) == 8);
-            Assert.Equal(["kept 1", "plain", "kept 2"], reader.Done);
-            Assert.Equal(8, await consumer.GetEndOffsetAsync(at));
+            Polling.Until(() => reader.Handled.Count >= 3 && consumer.GetPosition(topicPartition) == 8);
+            Assert.Equal(["kept 1", "plain", "kept 2"], reader.Handled);
+            Assert.Equal(8, await consumer.GetEndOffsetAsync(topicPartition));
         }
 
-        await using var other = Assigned(kind, at, readsCommitted: false);
+        await using var other = Assign(kind, topicPartition, readsCommitted: false);
         Assert.Equal(["taken back 1", "kept 1", "plain", "taken back 2", "kept 2"], await Reader.Take(other, 5));
     }
 
@@ -45,30 +45,30 @@ public sealed class TransactionTests(BrokersFixture brokers)
     public async Task Open_transaction_blocks_later_records(BrokerKind kind)
     {
         var topic = brokers.NewTopic(kind);
-        var at = new TopicPartition(topic, 0);
-        using var transaction = new WiredTransaction(brokers.Port(kind), "open-" + topic);
+        var topicPartition = new TopicPartition(topic, 0);
+        using var transaction = new RawTransaction(brokers.Port(kind), "open-" + topic);
         WrittenRecords.Write(brokers.Port(kind), topic, 0, "before");
         transaction.Write(topic, "inside");
         WrittenRecords.Write(brokers.Port(kind), topic, 0, "behind");
-        await using var consumer = Assigned(kind, at, readsCommitted: true);
+        await using var consumer = Assign(kind, topicPartition, readsCommitted: true);
         await using var reader = new Reader(consumer);
-        Patiently.Until(() => reader.Done.Count == 1);
-        Assert.Equal(1, await consumer.GetEndOffsetAsync(at));
+        Polling.Until(() => reader.Handled.Count == 1);
+        Assert.Equal(1, await consumer.GetEndOffsetAsync(topicPartition));
         transaction.End(commits: true);
-        Patiently.Until(() => reader.Done.Count == 3);
-        Assert.Equal(["before", "inside", "behind"], reader.Done);
+        Polling.Until(() => reader.Handled.Count == 3);
+        Assert.Equal(["before", "inside", "behind"], reader.Handled);
     }
 
-    private Consumer<string, string> Assigned(BrokerKind kind, TopicPartition at, bool readsCommitted)
+    private Consumer<string, string> Assign(BrokerKind kind, TopicPartition topicPartition, bool readsCommitted)
     {
         var consumer = new Consumer<string, string>(
             brokers.Connect(kind), new ConsumerSettings { Reset = OffsetReset.Earliest, ReadsCommitted = readsCommitted });
-        consumer.Assign(at);
+        consumer.Assign(topicPartition);
         return consumer;
     }
 
     /// <summary>A transactional producer that sends raw protocol requests.</summary>
-    private sealed class WiredTransaction : IDisposable
+    private sealed class RawTransaction : IDisposable
     {
         private readonly WireClient _client;
         private readonly int _port;
@@ -76,20 +76,20 @@ public sealed class TransactionTests(BrokersFixture brokers)
         private readonly InitProducerIdResponse _producer;
         private int _sequence;
 
-        public WiredTransaction(int port, string id)
+        public RawTransaction(int port, string id)
         {
             (_port, _id, _client) = (port, id, new WireClient(port));
-            Patiently.Until(() => _client.Call<FindCoordinatorResponse>(
+            Polling.Until(() => _client.Call<FindCoordinatorResponse>(
                 new FindCoordinatorRequest { KeyType = 1, CoordinatorKeys = [id] }, 4).Coordinators[0].ErrorCode == ErrorCode.None);
-            _producer = Patiently.Ask(
+            _producer = Polling.Retry(
                 () => _client.Call<InitProducerIdResponse>(new InitProducerIdRequest { TransactionalId = id, TransactionTimeoutMs = 60_000 }, 4),
-                answer => answer.ErrorCode.IsRetriable());
+                response => response.ErrorCode.IsRetriable());
             Assert.Equal(ErrorCode.None, _producer.ErrorCode);
         }
 
         public void Write(string topic, string value)
         {
-            var added = Patiently.Ask(
+            var added = Polling.Retry(
                 () => _client.Call<AddPartitionsToTxnResponse>(
                     new AddPartitionsToTxnRequest
                     {
@@ -108,7 +108,7 @@ public sealed class TransactionTests(BrokersFixture brokers)
                 [value], _id);
         }
 
-        public void End(bool commits) => Assert.Equal(ErrorCode.None, Patiently.Ask(
+        public void End(bool commits) => Assert.Equal(ErrorCode.None, Polling.Retry(
             () => _client.Call<EndTxnResponse>(
                 new EndTxnRequest { TransactionalId = _id, ProducerId = _producer.ProducerId, ProducerEpoch = _producer.ProducerEpoch, Committed = commits },
                 3).ErrorCode,

@@ -31,36 +31,36 @@ public sealed class DiskFullTests
             ["barnabas.disk.reserve.bytes"] = $"{ReserveBytes}",
             ["log.segment.bytes"] = "1048576",
         });
-        Partition.CreateTopic(broker, Topic, 1);
-        using var partition = new Partition(broker, Topic, 0);
+        PartitionProbe.CreateTopic(broker, Topic, 1);
+        using var partition = new PartitionProbe(broker, Topic, 0);
         for (var cycle = 0; cycle < Cycles; cycle++)
         {
             ProduceSome(partition);
-            var leaves = cycle % 2 == 0 ? ReserveBytes - 100_000 : 0;
-            disk.Fill(leaves);
+            var freeBytes = cycle % 2 == 0 ? ReserveBytes - 100_000 : 0;
+            disk.Fill(freeBytes);
 
             // Use small records, because everything written before the broker detects the full disk accumulates across cycles.
             Assert.True(
-                SpinWait.SpinUntil(() => partition.Produce() == ErrorCode.KafkaStorageError, Patiently.Limit),
+                SpinWait.SpinUntil(() => partition.Produce() == ErrorCode.KafkaStorageError, Polling.Limit),
                 $"cycle {cycle}: produce was never rejected\n{broker.Process.Output}");
 
             // Everything except appends keeps working, apart from the moment when a failed append is rolled back.
             Assert.True(
-                SpinWait.SpinUntil(() => partition.Fetch(0).ErrorCode == ErrorCode.None, Patiently.Limit),
+                SpinWait.SpinUntil(() => partition.Fetch(0).ErrorCode == ErrorCode.None, Polling.Limit),
                 $"cycle {cycle}: fetch keeps failing\n{broker.Process.Output}");
-            Assert.Equal(1, partition.Leader());
-            disk.Empty();
+            Assert.Equal(1, partition.GetLeader());
+            disk.DeleteFiller();
             Assert.True(
-                SpinWait.SpinUntil(() => partition.Produce() == ErrorCode.None, Patiently.Limit),
+                SpinWait.SpinUntil(() => partition.Produce() == ErrorCode.None, Polling.Limit),
                 $"cycle {cycle}: produce is still rejected\n{broker.Process.Output}");
         }
 
-        partition.AssertKept();
+        partition.AssertNoDataLoss();
         Assert.Equal(0, broker.Terminate());
         Assert.DoesNotContain("is offline", broker.Process.Output);
         broker.Start();
         partition.Reconnect();
-        partition.AssertKept();
+        partition.AssertNoDataLoss();
     }
 
     [BrokerFact(Need.Linux, Need.Root, Apis = [Api.AlterReplicaLogDirs])]
@@ -80,23 +80,23 @@ public sealed class DiskFullTests
             ["log.initial.task.delay.ms"] = "1",
             ["log.segment.delete.delay.ms"] = "0",
         });
-        Partition.CreateTopic(broker, Topic, 1);
-        using var partition = new Partition(broker, Topic, 0);
-        var refused = 0;
+        PartitionProbe.CreateTopic(broker, Topic, 1);
+        using var partition = new PartitionProbe(broker, Topic, 0);
+        var rejected = 0;
         Assert.True(
             SpinWait.SpinUntil(
                 () =>
                 {
-                    refused += partition.Produce(100_000) == ErrorCode.None ? 0 : 1;
+                    rejected += partition.Produce(100_000) == ErrorCode.None ? 0 : 1;
                     return partition.Acknowledged.Count >= 600; // twice the disk capacity
                 },
-                Patiently.Limit),
+                Polling.Limit),
             $"{partition.Acknowledged.Count} acknowledged");
-        Assert.True(refused > 0, "the disk was never full");
+        Assert.True(rejected > 0, "the disk was never full");
         Assert.DoesNotContain("is offline", broker.Process.Output);
     }
 
-    private static void ProduceSome(Partition partition)
+    private static void ProduceSome(PartitionProbe partition)
     {
         for (var i = 0; i < 20; i++)
         {

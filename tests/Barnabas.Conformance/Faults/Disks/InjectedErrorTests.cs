@@ -24,19 +24,19 @@ public sealed class InjectedErrorTests : IDisposable
     public void Only_the_failing_directory_goes_offline(string calls, string errno, string file)
     {
         using var broker = Start();
-        var partitions = Enumerable.Range(0, Partitions).Select(index => new Partition(broker, Topic, index)).ToList();
-        Array.ForEach([.. partitions], Fill);
+        var partitions = Enumerable.Range(0, Partitions).Select(index => new PartitionProbe(broker, Topic, index)).ToList();
+        Array.ForEach([.. partitions], ProduceRecords);
         var failing = partitions.FindAll(p => Directory.Exists(folder.At($"b/{Topic}-{p.Index}")));
-        var others = partitions.Except(failing).ToList();
+        var healthy = partitions.Except(failing).ToList();
         Assert.Equal(Partitions / 2, failing.Count);
-        using (new Injection(broker.Process.Id, calls, errno, Path.GetFullPath(folder.At($"b/{Topic}-{failing[0].Index}/{file}"))))
+        using (new SyscallFaultInjector(broker.Process.Id, calls, errno, Path.GetFullPath(folder.At($"b/{Topic}-{failing[0].Index}/{file}"))))
         {
-            Assert.True(SpinWait.SpinUntil(() => failing[0].Produce() == ErrorCode.KafkaStorageError, Patiently.Limit), "produce never failed");
-            Assert.True(SpinWait.SpinUntil(() => failing.All(p => p.Leader() == -1), Patiently.Limit), "the offline partitions still have leaders");
+            Assert.True(SpinWait.SpinUntil(() => failing[0].Produce() == ErrorCode.KafkaStorageError, Polling.Limit), "produce never failed");
+            Assert.True(SpinWait.SpinUntil(() => failing.All(p => p.GetLeader() == -1), Polling.Limit), "the offline partitions still have leaders");
             Assert.All(failing, p => Assert.Equal(ErrorCode.KafkaStorageError, p.Produce()));
             Assert.All(failing, p => Assert.Equal(ErrorCode.KafkaStorageError, p.Fetch(0).ErrorCode));
-            Array.ForEach([.. others], Fill);
-            Assert.All(others, p => Assert.Equal(1, p.Leader()));
+            Array.ForEach([.. healthy], ProduceRecords);
+            Assert.All(healthy, p => Assert.Equal(1, p.GetLeader()));
         }
 
         Assert.Equal(1, broker.Process.Output.Split($"{folder.At("b")} is offline").Length - 1);
@@ -48,9 +48,9 @@ public sealed class InjectedErrorTests : IDisposable
         foreach (var partition in partitions)
         {
             partition.Reconnect();
-            partition.AssertKept(mayHoldMore: true);
-            Fill(partition);
-            partition.AssertKept(mayHoldMore: true);
+            partition.AssertNoDataLoss(allowUnacknowledged: true);
+            ProduceRecords(partition);
+            partition.AssertNoDataLoss(allowUnacknowledged: true);
             partition.Dispose();
         }
     }
@@ -59,10 +59,10 @@ public sealed class InjectedErrorTests : IDisposable
     public void Append_that_fails_with_ENOSPC_is_rolled_back_and_produce_recovers()
     {
         using var broker = Start();
-        using var partition = new Partition(broker, Topic, 0);
-        Fill(partition);
-        var home = Directory.Exists(folder.At($"a/{Topic}-0")) ? "a" : "b";
-        using (new Injection(broker.Process.Id, "pwritev", "ENOSPC", folder.At($"{home}/{Topic}-0/00000000000000000000.log")))
+        using var partition = new PartitionProbe(broker, Topic, 0);
+        ProduceRecords(partition);
+        var logDirectory = Directory.Exists(folder.At($"a/{Topic}-0")) ? "a" : "b";
+        using (new SyscallFaultInjector(broker.Process.Id, "pwritev", "ENOSPC", folder.At($"{logDirectory}/{Topic}-0/00000000000000000000.log")))
         {
             for (var i = 0; i < 5; i++)
             {
@@ -70,8 +70,8 @@ public sealed class InjectedErrorTests : IDisposable
             }
         }
 
-        Assert.True(SpinWait.SpinUntil(() => partition.Produce() == ErrorCode.None, Patiently.Limit), "produce did not recover");
-        partition.AssertKept();
+        Assert.True(SpinWait.SpinUntil(() => partition.Produce() == ErrorCode.None, Polling.Limit), "produce did not recover");
+        partition.AssertNoDataLoss();
         Assert.Equal(0, broker.Terminate());
         Assert.DoesNotContain("offline", broker.Process.Output);
     }
@@ -81,9 +81,9 @@ public sealed class InjectedErrorTests : IDisposable
     public void Metadata_disk_failure_exits_with_a_one_line_error(string calls, string errno)
     {
         using var broker = Start();
-        using var injection = new Injection(
+        using var injection = new SyscallFaultInjector(
             broker.Process.Id, calls, errno, folder.At("a/__cluster_metadata-0/00000000000000000000.log"));
-        Assert.ThrowsAny<Exception>(() => Partition.CreateTopic(broker, "late", 1));
+        Assert.ThrowsAny<Exception>(() => PartitionProbe.CreateTopic(broker, "late", 1));
         var code = broker.Process.WaitForExit();
         Assert.True(code == 1, $"{code}\n{broker.Process.Errors}\n{broker.Process.Output}");
         var line = Assert.Single(broker.Process.Errors.Split('\n', StringSplitOptions.RemoveEmptyEntries));
@@ -94,17 +94,17 @@ public sealed class InjectedErrorTests : IDisposable
     public void Metadata_changes_fail_until_disk_space_is_available()
     {
         using var broker = Start();
-        using (new Injection(
+        using (new SyscallFaultInjector(
             broker.Process.Id, "pwrite64,pwritev", "ENOSPC", folder.At("a/__cluster_metadata-0/00000000000000000000.log")))
         {
-            Assert.ThrowsAny<Exception>(() => Partition.CreateTopic(broker, "late", 1));
+            Assert.ThrowsAny<Exception>(() => PartitionProbe.CreateTopic(broker, "late", 1));
         }
 
-        Partition.CreateTopic(broker, "late", 1);
+        PartitionProbe.CreateTopic(broker, "late", 1);
         Assert.Equal(0, broker.Terminate());
     }
 
-    private static void Fill(Partition partition)
+    private static void ProduceRecords(PartitionProbe partition)
     {
         for (var i = 0; i < 20; i++)
         {
@@ -120,7 +120,7 @@ public sealed class InjectedErrorTests : IDisposable
             ["barnabas.flush.on.ack"] = "true",
             ["replica.high.watermark.checkpoint.interval.ms"] = "100",
         });
-        Partition.CreateTopic(broker, Topic, Partitions);
+        PartitionProbe.CreateTopic(broker, Topic, Partitions);
         return broker;
     }
 }

@@ -30,21 +30,21 @@ internal sealed class SmallFileSystem : IDisposable
 
     private string Root => folder.At("mounted");
 
-    private string Filler => At("filler");
+    private string FillerPath => At("filler");
 
     /// <summary>Returns a path inside the file system.</summary>
     public string At(string name) => Path.Combine(Root, name);
 
     /// <summary>Fills the file system until only the given number of bytes is free.</summary>
-    public void Fill(long leavesBytes)
+    public void Fill(long freeBytes)
     {
-        using var file = File.Create(Filler);
+        using var file = File.Create(FillerPath);
         var block = new byte[64 << 10];
-        while (Free() > leavesBytes)
+        while (GetFreeBytes() > freeBytes)
         {
             try
             {
-                file.Write(block.AsSpan(0, (int)Math.Clamp(Free() - leavesBytes, 1, block.Length)));
+                file.Write(block.AsSpan(0, (int)Math.Clamp(GetFreeBytes() - freeBytes, 1, block.Length)));
                 file.Flush();
             }
             catch (IOException)
@@ -55,7 +55,7 @@ internal sealed class SmallFileSystem : IDisposable
     }
 
     /// <summary>Frees the space that <see cref="Fill"/> used.</summary>
-    public void Empty() => File.Delete(Filler);
+    public void DeleteFiller() => File.Delete(FillerPath);
 
     public void Dispose()
     {
@@ -63,5 +63,5 @@ internal sealed class SmallFileSystem : IDisposable
         folder.Dispose();
     }
 
-    private long Free() => new DriveInfo(Root).AvailableFreeSpace;
+    private long GetFreeBytes() => new DriveInfo(Root).AvailableFreeSpace;
 }

@@ -9,7 +9,7 @@ namespace Barnabas.Conformance.Faults.Load;
 /// </summary>
 internal sealed class KeyedModel(string topic, int keys)
 {
-    private static readonly TimeSpan ShowsWithin = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan VisibilityTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>The records sent for each key, in log order, starting at the last guaranteed record.</summary>
     private readonly List<KeyedRecord>[] _sent = [.. Enumerable.Range(0, keys).Select(_ => new List<KeyedRecord>())];
@@ -36,45 +36,45 @@ internal sealed class KeyedModel(string topic, int keys)
     /// <summary>Reads the partition and checks it against the model.</summary>
     /// <param name="connection">A connection to the restarted broker.</param>
     /// <param name="promise">Specifies which records may be lost.</param>
-    /// <param name="hasOpen">Whether an open transaction may hide later records.</param>
-    public void Verify(MessageConnection connection, Promise promise, bool hasOpen)
+    /// <param name="hasOpenTransaction">Whether an open transaction may hide later records.</param>
+    public void Verify(MessageConnection connection, DurabilityGuarantee promise, bool hasOpenTransaction)
     {
-        var safeEnd = promise.SafeEnd(topic, 0, _end);
-        var (start, end) = Bounds(connection, safeEnd);
-        LossException.Unless(end >= safeEnd, $"{topic}: the log ends at {end}, but offsets below {safeEnd} were durable");
+        var durableEndOffset = promise.GetDurableEndOffset(topic, 0, _end);
+        var (start, end) = WaitForBounds(connection, durableEndOffset);
+        DataLossException.ThrowUnless(end >= durableEndOffset, $"{topic}: the log ends at {end}, but offsets below {durableEndOffset} were durable");
         if (promise.MayLose)
         {
-            Doubt(safeEnd);
+            MarkUncertain(durableEndOffset);
             _end = Math.Min(_end, end);
         }
 
         var (seen, stable) = KeyedReader.Read(connection, topic, start, promise.MayLose);
-        LossException.Unless(stable >= end || hasOpen, $"{topic}: the last stable offset is {stable} and the log ends at {end}, but no transaction is open");
-        if (promise.MayLose && stable < safeEnd)
+        DataLossException.ThrowUnless(stable >= end || hasOpenTransaction, $"{topic}: the last stable offset is {stable} and the log ends at {end}, but no transaction is open");
+        if (promise.MayLose && stable < durableEndOffset)
         {
             // The power loss removed a transaction marker. That transaction is open again, so consumers cannot read past its first record.
-            Doubt(stable);
+            MarkUncertain(stable);
         }
 
         CheckOrder(seen);
         HasShrunk |= stable - start > 3 * seen.Count;
         HasAborted |= seen.Exists(record => record.IsAborted);
-        var last = new SeenKey?[keys];
+        var last = new FetchedKeyedRecord?[keys];
         seen.Where(record => !record.IsAborted).ToList().ForEach(record => last[record.Key] = record);
         for (var key = 0; key < keys; key++)
         {
-            Check(_sent[key], key, last[key]);
+            CheckKey(_sent[key], key, last[key]);
         }
     }
 
     // With flush on acknowledgement, a restarted broker exposes recovered records only after it has flushed them.
-    private (long Start, long End) Bounds(MessageConnection connection, long safeEnd)
+    private (long Start, long End) WaitForBounds(MessageConnection connection, long durableEndOffset)
     {
         var watch = Stopwatch.StartNew();
         while (true)
         {
-            var bounds = LogReader.Bounds(connection, topic, 0);
-            if (bounds.End >= Math.Max(0, safeEnd) || watch.Elapsed > ShowsWithin)
+            var bounds = LogReader.GetBounds(connection, topic, 0);
+            if (bounds.End >= Math.Max(0, durableEndOffset) || watch.Elapsed > VisibilityTimeout)
             {
                 return bounds;
             }
@@ -84,49 +84,49 @@ internal sealed class KeyedModel(string topic, int keys)
     /// <summary>
     /// Marks the records from the given offset onward as uncertain, along with the transactions whose markers may be there.
     /// </summary>
-    private void Doubt(long safeEnd)
+    private void MarkUncertain(long durableEndOffset)
     {
         foreach (var record in _sent.SelectMany(records => records))
         {
-            record.Offset = record.Offset < safeEnd ? record.Offset : -1;
-            if (record.Transaction is { } transaction && (transaction.NextOffset < 0 || transaction.NextOffset > safeEnd))
+            record.Offset = record.Offset < durableEndOffset ? record.Offset : -1;
+            if (record.Transaction is { } transaction && (transaction.NextOffset < 0 || transaction.NextOffset > durableEndOffset))
             {
-                transaction.IsUnsure = true;
+                transaction.IsUncertain = true;
             }
         }
     }
 
     /// <summary>Checks that records appear once, in the order sent, and at their acknowledged offsets.</summary>
-    private void CheckOrder(List<SeenKey> seen)
+    private void CheckOrder(List<FetchedKeyedRecord> seen)
     {
         var known = _sent.SelectMany(records => records).Where(record => record.Offset >= 0).ToDictionary(record => record.Offset);
-        var last = new SeenKey(-1, -1, -1, false);
+        var last = new FetchedKeyedRecord(-1, -1, -1, false);
         foreach (var record in seen)
         {
-            LossException.Unless(record.Offset > last.Offset, $"{topic}: {record} follows {last}");
-            LossException.Unless(record.Number < 0 || record.Number > last.Number, $"{topic}: {record} follows {last}");
+            DataLossException.ThrowUnless(record.Offset > last.Offset, $"{topic}: {record} follows {last}");
+            DataLossException.ThrowUnless(record.Number < 0 || record.Number > last.Number, $"{topic}: {record} follows {last}");
             last = record with { Number = Math.Max(last.Number, record.Number) };
             if (known.TryGetValue(record.Offset, out var sent))
             {
-                LossException.Unless(
+                DataLossException.ThrowUnless(
                     sent.Key == record.Key && (record.Number < 0 ? sent.IsTombstone : record.Number == sent.Number),
                     $"{topic}: record {sent.Number} with key {sent.Key} was acknowledged at the offset of {record}");
-                LossException.Unless(
+                DataLossException.ThrowUnless(
                     !record.IsAborted || sent.Transaction is { IsCommitted: false }, $"{topic}: {record} is incorrectly reported as aborted");
             }
         }
     }
 
-    private void Check(List<KeyedRecord> sent, int key, SeenKey? seen)
+    private void CheckKey(List<KeyedRecord> sent, int key, FetchedKeyedRecord? seen)
     {
-        var sure = sent.FindLastIndex(record => record.Offset >= 0 && record.Transaction is null or { IsCommitted: true });
-        var possible = sent.Skip(Math.Max(0, sure)).Where(record => record.Transaction is not { IsAborted: true });
-        var isGone = seen is null or { Number: < 0 };
-        var isRight = isGone
-            ? sure < 0 || possible.Any(record => record.IsTombstone)
+        var lastGuaranteed = sent.FindLastIndex(record => record.Offset >= 0 && record.Transaction is null or { IsCommitted: true });
+        var possible = sent.Skip(Math.Max(0, lastGuaranteed)).Where(record => record.Transaction is not { IsAborted: true });
+        var isDeleted = seen is null or { Number: < 0 };
+        var isValid = isDeleted
+            ? lastGuaranteed < 0 || possible.Any(record => record.IsTombstone)
             : possible.Any(record => !record.IsTombstone && record.Number == seen!.Value.Number);
-        LossException.Unless(isRight, $"{topic}: key {key} is {seen?.ToString() ?? "missing"}, expected one of "
+        DataLossException.ThrowUnless(isValid, $"{topic}: key {key} is {seen?.ToString() ?? "missing"}, expected one of "
             + string.Join(", ", possible.Select(record => $"{record.Number}{(record.IsTombstone ? " deleted" : "")} at {record.Offset}")));
-        sent.RemoveRange(0, Math.Max(0, sure));
+        sent.RemoveRange(0, Math.Max(0, lastGuaranteed));
     }
 }

@@ -12,7 +12,7 @@ namespace Barnabas.Conformance.Faults.Load;
 /// <param name="Key">The record key.</param>
 /// <param name="Number">The number in the value, or -1 for a tombstone.</param>
 /// <param name="IsAborted">Whether the broker reports its transaction as aborted.</param>
-internal readonly record struct SeenKey(long Offset, int Key, long Number, bool IsAborted);
+internal readonly record struct FetchedKeyedRecord(long Offset, int Key, long Number, bool IsAborted);
 
 /// <summary>Reads a partition of keyed records like a read_committed consumer. Stateless.</summary>
 internal static class KeyedReader
@@ -21,50 +21,50 @@ internal static class KeyedReader
     private const int FetchBytes = 1 << 20;
 
     /// <summary>Returns the records up to the last stable offset, and that offset.</summary>
-    public static (List<SeenKey> Records, long LastStableOffset) Read(
+    public static (List<FetchedKeyedRecord> Records, long LastStableOffset) Read(
         MessageConnection connection, string topic, long from, bool mayLose)
     {
-        var records = new List<SeenKey>();
+        var records = new List<FetchedKeyedRecord>();
         var next = from;
         while (true)
         {
-            var answer = Fetch(connection, topic, next);
-            var bytes = answer.Records?.ToArray() ?? [];
+            var response = Fetch(connection, topic, next);
+            var bytes = response.Records?.ToArray() ?? [];
             if (bytes.Length == 0)
             {
-                LossException.Unless(
-                    mayLose || next >= answer.LastStableOffset,
-                    $"{topic}: empty fetch at {next}, but the last stable offset is {answer.LastStableOffset}");
-                return (records, answer.LastStableOffset);
+                DataLossException.ThrowUnless(
+                    mayLose || next >= response.LastStableOffset,
+                    $"{topic}: empty fetch at {next}, but the last stable offset is {response.LastStableOffset}");
+                return (records, response.LastStableOffset);
             }
 
-            next = Read(bytes, answer.AbortedTransactions ?? [], records, next);
+            next = Read(bytes, response.AbortedTransactions ?? [], records, next);
         }
     }
 
     private static long Read(
-        byte[] bytes, IEnumerable<FetchResponse.AbortedTransaction> transactions, List<SeenKey> records, long from)
+        byte[] bytes, IEnumerable<FetchResponse.AbortedTransaction> transactions, List<FetchedKeyedRecord> records, long from)
     {
-        var later = new Queue<FetchResponse.AbortedTransaction>(transactions.OrderBy(transaction => transaction.FirstOffset));
+        var pendingAborts = new Queue<FetchResponse.AbortedTransaction>(transactions.OrderBy(transaction => transaction.FirstOffset));
         var aborted = new HashSet<long>();
         var next = from;
-        for (var at = 0; at < bytes.Length && RecordBatchHeader.TryRead(bytes.AsSpan(at), out var header)
-            && at + header.SizeBytes <= bytes.Length; at += (int)header.SizeBytes)
+        for (var position = 0; position < bytes.Length && RecordBatchHeader.TryRead(bytes.AsSpan(position), out var header)
+            && position + header.SizeBytes <= bytes.Length; position += (int)header.SizeBytes)
         {
-            LossException.Unless(header.LastOffset >= next, $"the batch at {header.BaseOffset} is repeated, expected offset {next}");
-            while (later.TryPeek(out var first) && first.FirstOffset <= header.LastOffset)
+            DataLossException.ThrowUnless(header.LastOffset >= next, $"the batch at {header.BaseOffset} is repeated, expected offset {next}");
+            while (pendingAborts.TryPeek(out var first) && first.FirstOffset <= header.LastOffset)
             {
-                aborted.Add(later.Dequeue().ProducerId);
+                aborted.Add(pendingAborts.Dequeue().ProducerId);
             }
 
-            var batch = bytes.AsSpan(at, (int)header.SizeBytes);
+            var batch = bytes.AsSpan(position, (int)header.SizeBytes);
             var reader = new RecordReader(batch[RecordBatchHeader.HeaderBytes..], header.RecordCount);
             while (reader.TryRead(out var record))
             {
                 if (!header.IsControl)
                 {
                     var isAborted = header.IsTransactional && aborted.Contains(header.ProducerId);
-                    records.Add(Seen(header.BaseOffset + record.OffsetDelta, record, isAborted));
+                    records.Add(ParseRecord(header.BaseOffset + record.OffsetDelta, record, isAborted));
                 }
                 else if (ControlRecords.TryReadType(record.Key, out var type) && type == ControlRecordType.Abort)
                 {
@@ -75,22 +75,22 @@ internal static class KeyedReader
             next = header.NextOffset;
         }
 
-        LossException.Unless(next > from, $"no complete batch at {from}");
+        DataLossException.ThrowUnless(next > from, $"no complete batch at {from}");
         return next;
     }
 
-    private static SeenKey Seen(long offset, in Barnabas.Protocol.Records.Record record, bool isAborted)
+    private static FetchedKeyedRecord ParseRecord(long offset, in Barnabas.Protocol.Records.Record record, bool isAborted)
     {
         var key = int.Parse(record.Key.Span, CultureInfo.InvariantCulture);
         if (!record.Value.HasValue)
         {
-            return new SeenKey(offset, key, -1, isAborted);
+            return new FetchedKeyedRecord(offset, key, -1, isAborted);
         }
 
         var value = Encoding.ASCII.GetString(record.Value.Span);
         var number = long.Parse(value.AsSpan(0, value.IndexOf(':', StringComparison.Ordinal)), CultureInfo.InvariantCulture);
-        LossException.Unless(value == KeyedRecord.ValueOf(number), $"record {number} at {offset} is corrupt");
-        return new SeenKey(offset, key, number, isAborted);
+        DataLossException.ThrowUnless(value == KeyedRecord.CreateValue(number), $"record {number} at {offset} is corrupt");
+        return new FetchedKeyedRecord(offset, key, number, isAborted);
     }
 
     private static FetchResponse.PartitionData Fetch(MessageConnection connection, string topic, long offset)
@@ -110,8 +110,8 @@ internal static class KeyedReader
                 },
             ],
         };
-        var answer = connection.Call<FetchResponse>(request, FetchVersion).Responses[0].Partitions[0];
-        LossException.Unless(answer.ErrorCode == ErrorCode.None, $"{topic}: {answer.ErrorCode} at {offset}");
-        return answer;
+        var response = connection.Call<FetchResponse>(request, FetchVersion).Responses[0].Partitions[0];
+        DataLossException.ThrowUnless(response.ErrorCode == ErrorCode.None, $"{topic}: {response.ErrorCode} at {offset}");
+        return response;
     }
 }

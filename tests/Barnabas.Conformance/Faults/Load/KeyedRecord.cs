@@ -24,13 +24,13 @@ internal sealed class SentTransaction(long producerId, short epoch)
     public long NextOffset { get; set; } = -1;
 
     /// <summary>Whether the outcome is unknown because this transaction's marker or an earlier one may have been lost.</summary>
-    public bool IsUnsure { get; set; }
+    public bool IsUncertain { get; set; }
 
     /// <summary>Whether the records must never be visible.</summary>
-    public bool IsAborted => !IsUnsure && (!IsEnding || !Commits);
+    public bool IsAborted => !IsUncertain && (!IsEnding || !Commits);
 
     /// <summary>Whether the records must be visible.</summary>
-    public bool IsCommitted => !IsUnsure && IsEnded && Commits;
+    public bool IsCommitted => !IsUncertain && IsEnded && Commits;
 }
 
 /// <summary>A keyed record or tombstone. Owned by the writer that sent it.</summary>
@@ -50,7 +50,7 @@ internal sealed class KeyedRecord(long number, int key, bool isTombstone, SentTr
     public byte[] KeyBytes => Encoding.ASCII.GetBytes(key.ToString(CultureInfo.InvariantCulture));
 
     /// <summary>The record number followed by padding whose length depends on the number.</summary>
-    public OptionalBytes ValueBytes => isTombstone ? OptionalBytes.Null : Encoding.ASCII.GetBytes(ValueOf(number));
+    public OptionalBytes ValueBytes => isTombstone ? OptionalBytes.Null : Encoding.ASCII.GetBytes(CreateValue(number));
 
-    public static string ValueOf(long number) => $"{number}:{new string('v', (int)(number % 97))}";
+    public static string CreateValue(long number) => $"{number}:{new string('v', (int)(number % 97))}";
 }

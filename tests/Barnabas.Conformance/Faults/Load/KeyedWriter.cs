@@ -18,7 +18,7 @@ internal sealed class KeyedWriter(string topic, bool isTransactional, Randomness
     private const int Keys = 200;
     private readonly KeyedModel _model = new(topic, Keys);
     private readonly Queue<SentTransaction> _abandoned = new();
-    private KeyedRecord[]? _unanswered;
+    private KeyedRecord[]? _unacknowledged;
     private SentTransaction? _transaction;
     private SentTransaction? _ended;
     private long _producerId = -1;
@@ -32,7 +32,7 @@ internal sealed class KeyedWriter(string topic, bool isTransactional, Randomness
     public KeyedModel Model => _model;
 
     /// <inheritdoc/>
-    public override void Verify(MessageConnection connection, Promise promise)
+    public override void Verify(MessageConnection connection, DurabilityGuarantee promise)
     {
         if (promise.MayLose)
         {
@@ -40,33 +40,33 @@ internal sealed class KeyedWriter(string topic, bool isTransactional, Randomness
             Abandon();
         }
 
-        _model.Verify(connection, promise, hasOpen: _transaction is not null || promise.MayLose);
+        _model.Verify(connection, promise, hasOpenTransaction: _transaction is not null || promise.MayLose);
     }
 
     /// <inheritdoc/>
-    protected override void Work(MessageConnection connection)
+    protected override void RunLoop(MessageConnection connection)
     {
         while (_abandoned.TryPeek(out var old))
         {
-            End(connection, old);
+            WriteMarker(connection, old);
             _abandoned.Dequeue();
         }
 
         if (_producerId < 0)
         {
-            Introduce(connection);
+            InitProducerId(connection);
         }
 
         while (true)
         {
-            if (_unanswered is null && _transaction is { } open && (open.IsEnding || Random.Chance(0.2)))
+            if (_unacknowledged is null && _transaction is { } open && (open.IsEnding || Random.Chance(0.2)))
             {
                 open.Commits = open.IsEnding ? open.Commits : Random.Chance(0.6);
-                End(connection, open);
+                WriteMarker(connection, open);
                 (_transaction, _ended) = (null, open);
             }
 
-            Append(connection, _unanswered ??= Next());
+            Append(connection, _unacknowledged ??= CreateRecords());
         }
     }
 
@@ -78,18 +78,18 @@ internal sealed class KeyedWriter(string topic, bool isTransactional, Randomness
             _abandoned.Enqueue(new SentTransaction(last.ProducerId, last.Epoch));
         }
 
-        (_transaction, _ended, _unanswered, _producerId) = (null, null, null, -1);
+        (_transaction, _ended, _unacknowledged, _producerId) = (null, null, null, -1);
     }
 
-    private void Introduce(MessageConnection connection)
+    private void InitProducerId(MessageConnection connection)
     {
         var request = new InitProducerIdRequest { TransactionalId = null, TransactionTimeoutMs = 60_000 };
-        var answer = connection.Call<InitProducerIdResponse>(request, 4);
-        CheckDone(answer.ErrorCode, "a producer id");
-        (_producerId, _producerEpoch, _nextSequence) = (answer.ProducerId, answer.ProducerEpoch, 0);
+        var response = connection.Call<InitProducerIdResponse>(request, 4);
+        CheckSuccess(response.ErrorCode, "a producer id");
+        (_producerId, _producerEpoch, _nextSequence) = (response.ProducerId, response.ProducerEpoch, 0);
     }
 
-    private KeyedRecord[] Next()
+    private KeyedRecord[] CreateRecords()
     {
         if (isTransactional)
         {
@@ -115,25 +115,25 @@ internal sealed class KeyedWriter(string topic, bool isTransactional, Randomness
             TimeoutMs = 60_000,
             TopicData =
             [
-                new ProduceRequest.TopicProduceData { Name = topic, PartitionData = [new() { Records = Bytes(records) }] },
+                new ProduceRequest.TopicProduceData { Name = topic, PartitionData = [new() { Records = BuildBatch(records) }] },
             ],
         };
         connection.Send(request, ProduceVersion);
-        HasSent();
-        var answer = connection.Receive<ProduceResponse>(ProduceVersion).Responses[0].PartitionResponses[0];
-        CheckDone(answer.ErrorCode, $"records from {records[0].Number}");
-        _model.Acknowledge(records, answer.BaseOffset);
+        OnRequestSent();
+        var response = connection.Receive<ProduceResponse>(ProduceVersion).Responses[0].PartitionResponses[0];
+        CheckSuccess(response.ErrorCode, $"records from {records[0].Number}");
+        _model.Acknowledge(records, response.BaseOffset);
         if (_ended is { NextOffset: < 0 } ended)
         {
-            ended.NextOffset = answer.BaseOffset;
+            ended.NextOffset = response.BaseOffset;
         }
 
         _nextSequence += records.Length;
-        _unanswered = null;
-        HasAnswer();
+        _unacknowledged = null;
+        OnResponseReceived();
     }
 
-    private void End(MessageConnection connection, SentTransaction transaction)
+    private void WriteMarker(MessageConnection connection, SentTransaction transaction)
     {
         transaction.IsEnding = true;
         var request = new WriteTxnMarkersRequest
@@ -150,14 +150,14 @@ internal sealed class KeyedWriter(string topic, bool isTransactional, Randomness
             ],
         };
         connection.Send(request, MarkerVersion);
-        HasSent();
-        var answer = connection.Receive<WriteTxnMarkersResponse>(MarkerVersion).Markers[0].Topics[0].Partitions[0];
-        CheckDone(answer.ErrorCode, "a marker");
+        OnRequestSent();
+        var response = connection.Receive<WriteTxnMarkersResponse>(MarkerVersion).Markers[0].Topics[0].Partitions[0];
+        CheckSuccess(response.ErrorCode, "a marker");
         transaction.IsEnded = true;
-        HasAnswer();
+        OnResponseReceived();
     }
 
-    private byte[] Bytes(KeyedRecord[] records)
+    private byte[] BuildBatch(KeyedRecord[] records)
     {
         using var output = new ByteWriter();
         using var builder = new RecordBatchBuilder(output);

@@ -12,7 +12,7 @@ namespace Barnabas.Conformance.Faults.Load;
 internal abstract class LoadActor(string name, Randomness random)
 {
     private long sent;
-    private long answered;
+    private long responseCount;
     private bool isPowerOff;
 
     public string Name => name;
@@ -23,7 +23,7 @@ internal abstract class LoadActor(string name, Randomness random)
     public long Sent => Volatile.Read(ref sent);
 
     /// <summary>The number of responses received in this round.</summary>
-    public long Answered => Volatile.Read(ref answered);
+    public long ResponseCount => Volatile.Read(ref responseCount);
 
     /// <summary>The unexpected exception that stopped the actor, if any.</summary>
     public Exception? Failure { get; private set; }
@@ -34,14 +34,14 @@ internal abstract class LoadActor(string name, Randomness random)
     public void Reset()
     {
         Volatile.Write(ref sent, 0);
-        Volatile.Write(ref answered, 0);
+        Volatile.Write(ref responseCount, 0);
     }
 
     /// <summary>
     /// Sets whether responses are ignored. A sync that races with an ext4 shutdown can succeed although its data is lost, which cannot
     /// happen in a real power loss. Set before the simulated power loss and clear after the round.
     /// </summary>
-    public void PowerIsOff(bool isOff) => Volatile.Write(ref isPowerOff, isOff);
+    public void SetPowerOff(bool isOff) => Volatile.Write(ref isPowerOff, isOff);
 
     /// <summary>Sends requests until the broker stops.</summary>
     public void Run(int port)
@@ -49,9 +49,9 @@ internal abstract class LoadActor(string name, Randomness random)
         try
         {
             using var connection = new MessageConnection(port);
-            Work(connection);
+            RunLoop(connection);
         }
-        catch (Exception e) when (e is SocketException or EndOfStreamException or BrokerGoneException)
+        catch (Exception e) when (e is SocketException or EndOfStreamException or BrokerUnavailableException)
         {
             // Requests without a response may or may not have been applied.
         }
@@ -62,30 +62,30 @@ internal abstract class LoadActor(string name, Randomness random)
     }
 
     /// <summary>Verifies that the restarted broker retained everything it acknowledged, and resolves uncertain outcomes.</summary>
-    /// <exception cref="LossException">Acknowledged data is missing.</exception>
-    public abstract void Verify(MessageConnection connection, Promise promise);
+    /// <exception cref="DataLossException">Acknowledged data is missing.</exception>
+    public abstract void Verify(MessageConnection connection, DurabilityGuarantee promise);
 
     /// <summary>Sends requests and receives responses until an exception is thrown.</summary>
-    protected abstract void Work(MessageConnection connection);
+    protected abstract void RunLoop(MessageConnection connection);
 
-    protected void HasSent() => Volatile.Write(ref sent, Sent + 1);
+    protected void OnRequestSent() => Volatile.Write(ref sent, Sent + 1);
 
-    protected void HasAnswer() => Volatile.Write(ref answered, Answered + 1);
+    protected void OnResponseReceived() => Volatile.Write(ref responseCount, ResponseCount + 1);
 
     /// <summary>Stops the actor if the broker is shutting down. Any other error fails the test.</summary>
-    protected void CheckDone(ErrorCode error, string what)
+    protected void CheckSuccess(ErrorCode error, string operation)
     {
         if (Volatile.Read(ref isPowerOff))
         {
-            throw new BrokerGoneException($"{name}: the response for {what} arrived after the power loss");
+            throw new BrokerUnavailableException($"{name}: the response for {operation} arrived after the power loss");
         }
 
-        BrokerGoneException.Check(error, $"{name}: {what}");
+        BrokerUnavailableException.Check(error, $"{name}: {operation}");
     }
 }
 
 /// <summary>Thrown when the broker reports that it is unavailable.</summary>
-internal sealed class BrokerGoneException(string message) : Exception(message)
+internal sealed class BrokerUnavailableException(string message) : Exception(message)
 {
     /// <summary>
     /// The errors of a broker that is stopping or has just restarted. The request was not applied, or its outcome is unknown.
@@ -98,25 +98,25 @@ internal sealed class BrokerGoneException(string message) : Exception(message)
     ];
 
     /// <summary>Throws this exception if the error means that the broker is unavailable. Any other error fails the test.</summary>
-    public static void Check(ErrorCode error, string what)
+    public static void Check(ErrorCode error, string operation)
     {
         if (Codes.Contains(error))
         {
-            throw new BrokerGoneException($"{what}: {error}");
+            throw new BrokerUnavailableException($"{operation}: {error}");
         }
 
-        LossException.Unless(error == ErrorCode.None, $"{what}: {error}");
+        DataLossException.ThrowUnless(error == ErrorCode.None, $"{operation}: {error}");
     }
 }
 
 /// <summary>Thrown when acknowledged data is missing or unexpected data is present.</summary>
-internal sealed class LossException(string message) : Exception(message)
+internal sealed class DataLossException(string message) : Exception(message)
 {
-    public static void Unless(bool condition, string message)
+    public static void ThrowUnless(bool condition, string message)
     {
         if (!condition)
         {
-            throw new LossException(message);
+            throw new DataLossException(message);
         }
     }
 }

@@ -13,10 +13,10 @@ namespace Barnabas.Conformance.Faults.Load;
 /// </summary>
 internal sealed class MixedLoad
 {
-    private static readonly WriterKind Plain = new(1, IsIdempotent: false);
-    private static readonly WriterKind PlainAll = new(-1, IsIdempotent: false);
-    private static readonly WriterKind Idempotent = new(-1, IsIdempotent: true);
-    private static readonly Trimming None = new();
+    private static readonly WriterOptions Plain = new(1, IsIdempotent: false);
+    private static readonly WriterOptions PlainAll = new(-1, IsIdempotent: false);
+    private static readonly WriterOptions Idempotent = new(-1, IsIdempotent: true);
+    private static readonly RetentionLimits NoRetention = new();
 
     private readonly List<PartitionModel> _partitions = [];
     private readonly List<LoadActor> _actors = [];
@@ -24,16 +24,16 @@ internal sealed class MixedLoad
     private readonly List<(string Topic, string Key, string Value)> _configs = [];
     private readonly Randomness _random;
     private Thread[] _threads = [];
-    private int _writers;
+    private int _writerCount;
 
     public MixedLoad(Randomness random)
     {
         _random = random;
-        Add("kept", 0, None, Plain, Idempotent);
-        Add("kept", 1, None, PlainAll, Idempotent);
-        Add("sized", 0, new Trimming(RetentionBytes: 900_000), Idempotent, Plain);
-        Add("timed", 0, new Trimming(RetentionMs: 3_000), Idempotent);
-        Add("trimmed", 0, None, PlainAll);
+        Add("kept", 0, NoRetention, Plain, Idempotent);
+        Add("kept", 1, NoRetention, PlainAll, Idempotent);
+        Add("sized", 0, new RetentionLimits(RetentionBytes: 900_000), Idempotent, Plain);
+        Add("timed", 0, new RetentionLimits(RetentionMs: 3_000), Idempotent);
+        Add("trimmed", 0, NoRetention, PlainAll);
         _configs.AddRange([("sized", "retention.bytes", "900000"), ("timed", "retention.ms", "3000")]);
         _actors.Add(new RecordDeleter(_partitions[^1], _random.Split()));
         _actors.Add(new OffsetCommitter("readers", "kept", _random.Split()));
@@ -60,19 +60,19 @@ internal sealed class MixedLoad
     };
 
     /// <summary>The number of responses received in this round.</summary>
-    public long Answered => _actors.Sum(actor => actor.Answered);
+    public long ResponseCount => _actors.Sum(actor => actor.ResponseCount);
 
     /// <summary>The number of requests in this round that have no response.</summary>
-    public long Unanswered => _actors.Sum(actor => actor.Sent - actor.Answered);
+    public long InFlightCount => _actors.Sum(actor => actor.Sent - actor.ResponseCount);
 
     /// <summary>The number of acknowledged batches whose loss was permitted.</summary>
-    public int Lost => _partitions.Sum(partition => partition.Lost);
+    public int LostBatchCount => _partitions.Sum(partition => partition.LostBatchCount);
 
     /// <summary>Whether any actor has stopped.</summary>
     public bool HasEnded => Array.Exists(_threads, thread => !thread.IsAlive);
 
     /// <summary>Creates the topics on an empty broker.</summary>
-    public void Create(int port)
+    public void CreateTopics(int port)
     {
         using var connection = new MessageConnection(port);
         var keyed = _keyed.Select(writer => (writer.Topic, Count: 1, SegmentBytes: "40000"));
@@ -103,60 +103,60 @@ internal sealed class MixedLoad
     }
 
     /// <summary>Notifies the writers that a clean shutdown has started.</summary>
-    public void StopBegun() => _partitions.ForEach(partition => partition.Writers.ForEach(writer => writer.MayBeForgotten()));
+    public void OnCleanShutdownStarted() => _partitions.ForEach(partition => partition.Writers.ForEach(writer => writer.OnCleanShutdownStarted()));
 
     /// <summary>Starts all actors.</summary>
-    public void Begin(int port)
+    public void Start(int port)
     {
         _actors.ForEach(actor => actor.Reset());
         _threads = [.. _actors.Select(actor => new Thread(() => actor.Run(port)) { IsBackground = true })];
         Array.ForEach(_threads, thread => thread.Start());
     }
 
-    /// <summary>Ignores all responses from now until <see cref="End"/>.</summary>
-    public void PowerGoesOff() => _actors.ForEach(actor => actor.PowerIsOff(true));
+    /// <summary>Ignores all responses from now until <see cref="Stop"/>.</summary>
+    public void OnPowerLoss() => _actors.ForEach(actor => actor.SetPowerOff(true));
 
     /// <summary>Waits for all actors to finish after the broker has stopped.</summary>
-    public void End()
+    public void Stop()
     {
-        Array.ForEach(_threads, thread => Assert.True(thread.Join(Patiently.Limit), "a client did not stop after the broker was killed"));
-        _actors.ForEach(actor => actor.PowerIsOff(false));
+        Array.ForEach(_threads, thread => Assert.True(thread.Join(Polling.Limit), "a client did not stop after the broker was killed"));
+        _actors.ForEach(actor => actor.SetPowerOff(false));
         var failed = _actors.Find(actor => actor.Failure is not null);
-        LossException.Unless(failed is null, $"{failed?.Name} failed: {failed?.Failure}");
+        DataLossException.ThrowUnless(failed is null, $"{failed?.Name} failed: {failed?.Failure}");
     }
 
     /// <summary>Verifies that a restarted broker retained everything it acknowledged.</summary>
     /// <param name="port">The broker's port.</param>
     /// <param name="promise">Specifies which records may be lost.</param>
-    /// <param name="isWhole">Whether to read all records instead of only the new ones.</param>
-    public void Verify(int port, Promise promise, bool isWhole)
+    /// <param name="readAll">Whether to read all records instead of only the new ones.</param>
+    public void Verify(int port, DurabilityGuarantee promise, bool readAll)
     {
         using var connection = new MessageConnection(port);
-        _partitions.ForEach(partition => partition.Verify(connection, promise, isWhole));
+        _partitions.ForEach(partition => partition.Verify(connection, promise, readAll));
         _actors.ForEach(actor => actor.Verify(connection, promise));
     }
 
     /// <summary>Whether retention and compaction have removed records. Some of this work runs on timers.</summary>
-    public bool HasDoneEnough =>
-        _partitions.TrueForAll(partition => !partition.IsTrimmed || partition.Start > 0)
+    public bool HasSufficientCoverage =>
+        _partitions.TrueForAll(partition => !partition.HasRetention || partition.Start > 0)
         && _keyed.TrueForAll(writer => writer.Model.HasShrunk);
 
     /// <summary>Fails unless the load exercised deletion, compaction and aborted transactions.</summary>
-    public void CheckFloor()
+    public void AssertSufficientCoverage()
     {
         var starts = string.Join(", ", _partitions.Select(partition => $"{partition} starts at {partition.Start}"));
         var shrunk = string.Join(", ", _keyed.Where(writer => writer.Model.HasShrunk).Select(writer => writer.Topic));
-        LossException.Unless(HasDoneEnough, $"too few records were deleted: {starts}; compacted topics: {shrunk}");
-        LossException.Unless(_keyed.Exists(writer => writer.Model.HasAborted), "no aborted transaction was read");
+        DataLossException.ThrowUnless(HasSufficientCoverage, $"too few records were deleted: {starts}; compacted topics: {shrunk}");
+        DataLossException.ThrowUnless(_keyed.Exists(writer => writer.Model.HasAborted), "no aborted transaction was read");
     }
 
-    private void Add(string topic, int number, Trimming trimming, params WriterKind[] writers)
+    private void Add(string topic, int number, RetentionLimits trimming, params WriterOptions[] writers)
     {
         var partition = new PartitionModel(topic, number, trimming);
         _partitions.Add(partition);
         foreach (var kind in writers)
         {
-            var writer = new RecordWriter(++_writers, partition, kind, _random.Split());
+            var writer = new RecordWriter(++_writerCount, partition, kind, _random.Split());
             partition.Writers.Add(writer);
             _actors.Add(writer);
         }

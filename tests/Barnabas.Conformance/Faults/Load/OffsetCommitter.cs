@@ -10,12 +10,12 @@ namespace Barnabas.Conformance.Faults.Load;
 internal sealed class OffsetCommitter(string group, string topic, Randomness random) : LoadActor($"group {group}", random)
 {
     private const short Version = 8;
-    private const int WindowMax = 4;
+    private const int MaxInFlightRequests = 4;
     private long _lastSent;
     private long _lastAcknowledged = -1;
 
     /// <inheritdoc/>
-    public override void Verify(MessageConnection connection, Promise promise)
+    public override void Verify(MessageConnection connection, DurabilityGuarantee promise)
     {
         if (_lastSent == 0)
         {
@@ -23,53 +23,53 @@ internal sealed class OffsetCommitter(string group, string topic, Randomness ran
         }
 
         var request = new OffsetFetchRequest { GroupId = group, Topics = [new() { Name = topic, PartitionIndexes = [0] }] };
-        var answer = Patiently.Ask(() => connection.Call<OffsetFetchResponse>(request, 7), answer => IsTooEarly(answer.ErrorCode));
-        var partition = answer.Topics[0].Partitions[0];
-        CheckDone(partition.ErrorCode, "offset fetch");
-        LossException.Unless(
+        var response = Polling.Retry(() => connection.Call<OffsetFetchResponse>(request, 7), response => IsCoordinatorUnavailable(response.ErrorCode));
+        var partition = response.Topics[0].Partitions[0];
+        CheckSuccess(partition.ErrorCode, "offset fetch");
+        DataLossException.ThrowUnless(
             partition.CommittedOffset <= _lastSent && (partition.CommittedOffset >= _lastAcknowledged || promise.MayLose),
             $"{Name}: the committed offset is {partition.CommittedOffset}, last acknowledged {_lastAcknowledged}, last sent {_lastSent}");
         _lastAcknowledged = partition.CommittedOffset;
     }
 
     /// <inheritdoc/>
-    protected override void Work(MessageConnection connection)
+    protected override void RunLoop(MessageConnection connection)
     {
-        var onTheirWay = new Queue<long>();
+        var inFlight = new Queue<long>();
         FindCoordinator(connection);
         while (true)
         {
-            while (onTheirWay.Count < WindowMax)
+            while (inFlight.Count < MaxInFlightRequests)
             {
                 _lastSent += 1 + Random.Next(5);
-                onTheirWay.Enqueue(_lastSent);
-                connection.Send(Request(_lastSent), Version);
-                HasSent();
+                inFlight.Enqueue(_lastSent);
+                connection.Send(CreateRequest(_lastSent), Version);
+                OnRequestSent();
             }
 
             var error = connection.Receive<OffsetCommitResponse>(Version).Topics[0].Partitions[0].ErrorCode;
-            var offset = onTheirWay.Dequeue();
-            CheckDone(error, $"committing {offset}");
+            var offset = inFlight.Dequeue();
+            CheckSuccess(error, $"committing {offset}");
             _lastAcknowledged = offset;
-            HasAnswer();
+            OnResponseReceived();
         }
     }
 
     // FindCoordinator creates the offsets topic if it does not exist yet.
     private void FindCoordinator(MessageConnection connection)
     {
-        var error = Patiently.Ask(
-            () => connection.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { Key = group }, 3).ErrorCode, IsTooEarly);
-        CheckDone(error, "coordinator lookup");
-        error = Patiently.Ask(
-            () => connection.Call<OffsetCommitResponse>(Request(_lastSent), Version).Topics[0].Partitions[0].ErrorCode, IsTooEarly);
-        CheckDone(error, "first commit");
+        var error = Polling.Retry(
+            () => connection.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { Key = group }, 3).ErrorCode, IsCoordinatorUnavailable);
+        CheckSuccess(error, "coordinator lookup");
+        error = Polling.Retry(
+            () => connection.Call<OffsetCommitResponse>(CreateRequest(_lastSent), Version).Topics[0].Partitions[0].ErrorCode, IsCoordinatorUnavailable);
+        CheckSuccess(error, "first commit");
     }
 
-    private static bool IsTooEarly(ErrorCode error) =>
+    private static bool IsCoordinatorUnavailable(ErrorCode error) =>
         error is ErrorCode.CoordinatorLoadInProgress or ErrorCode.NotCoordinator or ErrorCode.CoordinatorNotAvailable;
 
-    private OffsetCommitRequest Request(long offset) => new()
+    private OffsetCommitRequest CreateRequest(long offset) => new()
     {
         GroupId = group,
         MemberId = "",

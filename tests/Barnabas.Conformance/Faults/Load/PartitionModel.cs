@@ -6,15 +6,15 @@ namespace Barnabas.Conformance.Faults.Load;
 /// <summary>The retention limits of a partition.</summary>
 /// <param name="RetentionBytes">The minimum size retained, or 0 for no size limit.</param>
 /// <param name="RetentionMs">The minimum time retained, or 0 for no time limit.</param>
-internal sealed record Trimming(long RetentionBytes = 0, long RetentionMs = 0);
+internal sealed record RetentionLimits(long RetentionBytes = 0, long RetentionMs = 0);
 
 /// <summary>
 /// Models the expected contents of a partition that several writers share. Owned by the test between rounds. The writers only read its
 /// name.
 /// </summary>
-internal sealed class PartitionModel(string topic, int number, Trimming trimming)
+internal sealed class PartitionModel(string topic, int number, RetentionLimits retention)
 {
-    private static readonly TimeSpan ShowsWithin = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan VisibilityTimeout = TimeSpan.FromSeconds(10);
 
     // Ranges of unflushed offsets that were lost in power failures.
     private readonly List<(long From, long To)> _holes = [];
@@ -27,65 +27,65 @@ internal sealed class PartitionModel(string topic, int number, Trimming trimming
     public List<RecordWriter> Writers { get; } = [];
 
     /// <summary>The highest offset requested in DeleteRecords.</summary>
-    public long DeletesBelow { get; set; }
+    public long MaxDeletedOffset { get; set; }
 
     /// <summary>The log start offset at the last verification.</summary>
     public long Start { get; private set; }
 
     /// <summary>Whether the partition has a retention limit.</summary>
-    public bool IsTrimmed => trimming.RetentionBytes > 0 || trimming.RetentionMs > 0;
+    public bool HasRetention => retention.RetentionBytes > 0 || retention.RetentionMs > 0;
 
     /// <summary>The number of acknowledged batches whose loss was permitted.</summary>
-    public int Lost { get; private set; }
+    public int LostBatchCount { get; private set; }
 
     /// <summary>
-    /// Reads the records added since the last verification, or all records if <paramref name="isWhole"/> is set. Checks that each
+    /// Reads the records added since the last verification, or all records if <paramref name="readAll"/> is set. Checks that each
     /// acknowledged record is at its offset, and that each writer's records appear once and in order.
     /// </summary>
-    public void Verify(MessageConnection connection, Promise promise, bool isWhole)
+    public void Verify(MessageConnection connection, DurabilityGuarantee promise, bool readAll)
     {
-        var safeEnd = promise.SafeEnd(topic, number, Math.Max(_seenEnd, Writers.Max(writer => writer.AcknowledgedEnd)));
-        var (start, from, end, seen) = Read(connection, (safeEnd, promise.MayLose ? safeEnd : long.MaxValue), isWhole || promise.MayLose);
-        LossException.Unless(end >= safeEnd, $"{this}: the log ends at {end}, but offsets below {safeEnd} were durable");
+        var durableEndOffset = promise.GetDurableEndOffset(topic, number, Math.Max(_seenEnd, Writers.Max(writer => writer.AcknowledgedEnd)));
+        var (start, from, end, seen) = Read(connection, (durableEndOffset, promise.MayLose ? durableEndOffset : long.MaxValue), readAll || promise.MayLose);
+        DataLossException.ThrowUnless(end >= durableEndOffset, $"{this}: the log ends at {end}, but offsets below {durableEndOffset} were durable");
         if (end < _seenEnd || promise.MayLose)
         {
-            Lost += Writers.Sum(writer => writer.Forget(end, _holes));
+            LostBatchCount += Writers.Sum(writer => writer.DiscardLostBatches(end, _holes));
         }
 
         if (from == start)
         {
-            Writers.ForEach(writer => writer.LooksAgain());
+            Writers.ForEach(writer => writer.ResetReadPosition());
         }
 
         var first = new HashSet<int>();
         foreach (var record in seen)
         {
             var writer = Writers.Find(w => w.Id == record.Writer);
-            LossException.Unless(writer is not null, $"{this}: record {record.Number} at {record.Offset} is from unknown writer {record.Writer}");
-            writer!.See(record.Number, record.Offset, from == start && first.Add(record.Writer));
+            DataLossException.ThrowUnless(writer is not null, $"{this}: record {record.Number} at {record.Offset} is from unknown writer {record.Writer}");
+            writer!.OnRecordFetched(record.Number, record.Offset, from == start && first.Add(record.Writer));
         }
 
         var bytes = seen.Length == 0 ? 0 : seen.Sum(record => record.Number % 97) + (seen.Length * 10L);
-        Writers.ForEach(writer => Find(writer, seen, (start, from, end), bytes));
+        Writers.ForEach(writer => VerifyAcknowledged(writer, seen, (start, from, end), bytes));
         (Start, _seenEnd) = (start, end);
     }
 
     /// <inheritdoc/>
     public override string ToString() => $"{topic}-{number}";
 
-    private (long Start, long From, long End, SeenRecord[] Seen) Read(
-        MessageConnection connection, (long SafeEnd, long HolesFrom) promised, bool isWhole)
+    private (long Start, long From, long End, FetchedLoadRecord[] Seen) Read(
+        MessageConnection connection, (long SafeEnd, long HolesFrom) promised, bool readAll)
     {
         while (true)
         {
-            var (start, end) = Bounds(connection, promised.SafeEnd);
-            var from = isWhole || end < _seenEnd ? start : Math.Max(start, _seenEnd);
+            var (start, end) = WaitForBounds(connection, promised.SafeEnd);
+            var from = readAll || end < _seenEnd ? start : Math.Max(start, _seenEnd);
             try
             {
-                var seen = LogReader.Read(connection, topic, number, (from, end), (at, to) => NoteHole(at, to, promised.HolesFrom));
+                var seen = LogReader.Read(connection, topic, number, (from, end), (position, to) => RecordGap(position, to, promised.HolesFrom));
                 return (start, from, end, seen.ToArray());
             }
-            catch (RecordsGoneException) when (IsTrimmed)
+            catch (RecordsDeletedException) when (HasRetention)
             {
                 // Retention deleted records during the read, so start again.
             }
@@ -93,41 +93,41 @@ internal sealed class PartitionModel(string topic, int number, Trimming trimming
     }
 
     /// <summary>Records a gap in the offsets. Fails unless the gap is already known or covers only offsets that were not durable.</summary>
-    private void NoteHole(long from, long to, long safeFrom)
+    private void RecordGap(long from, long to, long safeFrom)
     {
-        var at = from;
-        while (_holes.Find(hole => hole.From <= at && at < hole.To) is { To: > 0 } known)
+        var position = from;
+        while (_holes.Find(hole => hole.From <= position && position < hole.To) is { To: > 0 } known)
         {
-            at = known.To;
+            position = known.To;
         }
 
-        LossException.Unless(at >= Math.Min(to, safeFrom), $"{this}: gap from {from} to {to}, but offsets below {safeFrom} were durable");
-        if (at < to)
+        DataLossException.ThrowUnless(position >= Math.Min(to, safeFrom), $"{this}: gap from {from} to {to}, but offsets below {safeFrom} were durable");
+        if (position < to)
         {
             _holes.Add((from, to));
         }
     }
 
     // With flush on acknowledgement, a restarted broker exposes recovered records only after it has flushed them.
-    private (long Start, long End) Bounds(MessageConnection connection, long safeEnd)
+    private (long Start, long End) WaitForBounds(MessageConnection connection, long durableEndOffset)
     {
         var watch = Stopwatch.StartNew();
         while (true)
         {
-            var bounds = LogReader.Bounds(connection, topic, number);
-            if (bounds.End >= Math.Max(0, safeEnd) || watch.Elapsed > ShowsWithin)
+            var bounds = LogReader.GetBounds(connection, topic, number);
+            if (bounds.End >= Math.Max(0, durableEndOffset) || watch.Elapsed > VisibilityTimeout)
             {
                 return bounds;
             }
         }
     }
 
-    private void Find(RecordWriter writer, SeenRecord[] seen, (long Start, long From, long End) read, long bytes)
+    private void VerifyAcknowledged(RecordWriter writer, FetchedLoadRecord[] seen, (long Start, long From, long End) read, long bytes)
     {
         var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         foreach (var batch in writer.Acknowledged)
         {
-            LossException.Unless(
+            DataLossException.ThrowUnless(
                 batch.Offset + batch.Count <= read.End,
                 $"{writer.Name}: record {batch.First} was acknowledged at {batch.Offset}, beyond the log end {read.End}");
             for (var i = 0; i < batch.Count; i++)
@@ -135,14 +135,14 @@ internal sealed class PartitionModel(string topic, int number, Trimming trimming
                 var offset = batch.Offset + i;
                 if (offset < read.Start)
                 {
-                    MayBeGone(writer, batch, offset, nowMs, read, bytes);
+                    AssertDeletionAllowed(writer, batch, offset, nowMs, read, bytes);
                 }
                 else if (offset >= read.From)
                 {
-                    var at = Array.BinarySearch(seen, new SeenRecord(offset, 0, 0), ByOffset.Instance);
-                    LossException.Unless(
-                        at >= 0 && seen[at].Writer == writer.Id && seen[at].Number == batch.First + i,
-                        $"{writer.Name}: record {batch.First + i} was acknowledged at {offset}, but found {(at < 0 ? "nothing" : seen[at])}");
+                    var position = Array.BinarySearch(seen, new FetchedLoadRecord(offset, 0, 0), ByOffset.Instance);
+                    DataLossException.ThrowUnless(
+                        position >= 0 && seen[position].Writer == writer.Id && seen[position].Number == batch.First + i,
+                        $"{writer.Name}: record {batch.First + i} was acknowledged at {offset}, but found {(position < 0 ? "nothing" : seen[position])}");
                 }
             }
         }
@@ -150,21 +150,21 @@ internal sealed class PartitionModel(string topic, int number, Trimming trimming
         writer.Acknowledged.RemoveAll(batch => batch.Offset + batch.Count <= read.Start);
     }
 
-    private void MayBeGone(
+    private void AssertDeletionAllowed(
         RecordWriter writer, SentBatch batch, long offset, long nowMs, (long Start, long From, long End) read, long bytes)
     {
-        var isOld = trimming.RetentionMs > 0 && batch.TimestampMs + trimming.RetentionMs <= nowMs;
-        var isMuch = trimming.RetentionBytes > 0 && (read.From > read.Start || bytes >= trimming.RetentionBytes / 2);
-        LossException.Unless(
-            isOld || isMuch || offset < DeletesBelow,
-            $"{writer.Name}: record {batch.First} was acknowledged at {offset}, but {this} starts at {read.Start}; {trimming}, "
-            + $"deleted below {DeletesBelow}");
+        var isExpired = retention.RetentionMs > 0 && batch.TimestampMs + retention.RetentionMs <= nowMs;
+        var exceedsSize = retention.RetentionBytes > 0 && (read.From > read.Start || bytes >= retention.RetentionBytes / 2);
+        DataLossException.ThrowUnless(
+            isExpired || exceedsSize || offset < MaxDeletedOffset,
+            $"{writer.Name}: record {batch.First} was acknowledged at {offset}, but {this} starts at {read.Start}; {retention}, "
+            + $"deleted below {MaxDeletedOffset}");
     }
 
-    private sealed class ByOffset : IComparer<SeenRecord>
+    private sealed class ByOffset : IComparer<FetchedLoadRecord>
     {
         public static readonly ByOffset Instance = new();
 
-        public int Compare(SeenRecord x, SeenRecord y) => x.Offset.CompareTo(y.Offset);
+        public int Compare(FetchedLoadRecord x, FetchedLoadRecord y) => x.Offset.CompareTo(y.Offset);
     }
 }

@@ -8,19 +8,19 @@ namespace Barnabas.Conformance.Faults.Load;
 internal sealed class RecordDeleter(PartitionModel partition, Randomness random) : LoadActor($"deleter of {partition}", random)
 {
     /// <inheritdoc/>
-    public override void Verify(MessageConnection connection, Promise promise)
+    public override void Verify(MessageConnection connection, DurabilityGuarantee promise)
     {
         // As in Kafka, a deletion that was not checkpointed may be undone. The partition model detects deletions that were never requested.
     }
 
     /// <inheritdoc/>
-    protected override void Work(MessageConnection connection)
+    protected override void RunLoop(MessageConnection connection)
     {
         while (true)
         {
-            var (start, end) = LogReader.Bounds(connection, partition.Topic, partition.Number);
+            var (start, end) = LogReader.GetBounds(connection, partition.Topic, partition.Number);
             var offset = start + ((end - start) / (2 + Random.Next(8)));
-            partition.DeletesBelow = Math.Max(partition.DeletesBelow, offset);
+            partition.MaxDeletedOffset = Math.Max(partition.MaxDeletedOffset, offset);
             var request = new DeleteRecordsRequest
             {
                 TimeoutMs = 30_000,
@@ -29,11 +29,11 @@ internal sealed class RecordDeleter(PartitionModel partition, Randomness random)
                     new() { Name = partition.Topic, Partitions = [new() { PartitionIndex = partition.Number, Offset = offset }] },
                 ],
             };
-            HasSent();
-            var answer = connection.Call<DeleteRecordsResponse>(request, 2).Topics[0].Partitions[0];
-            CheckDone(answer.ErrorCode, $"deleting below {offset}");
-            HasAnswer();
-            LossException.Unless(answer.LowWatermark >= offset, $"{Name}: starts at {answer.LowWatermark} after deleting below {offset}");
+            OnRequestSent();
+            var response = connection.Call<DeleteRecordsResponse>(request, 2).Topics[0].Partitions[0];
+            CheckSuccess(response.ErrorCode, $"deleting below {offset}");
+            OnResponseReceived();
+            DataLossException.ThrowUnless(response.LowWatermark >= offset, $"{Name}: starts at {response.LowWatermark} after deleting below {offset}");
         }
     }
 }

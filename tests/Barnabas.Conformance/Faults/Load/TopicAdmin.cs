@@ -9,43 +9,43 @@ namespace Barnabas.Conformance.Faults.Load;
 /// <summary>Creates, configures and deletes topics, and recreates some with the same name. Sends one request at a time.</summary>
 internal sealed class TopicAdmin(Randomness random) : LoadActor("admin", random)
 {
-    private const int NamesMax = 8;
-    private readonly Dictionary<string, MadeTopic> _topics = [];
+    private const int MaxTopicNames = 8;
+    private readonly Dictionary<string, TopicState> _topics = [];
 
     /// <inheritdoc/>
-    public override void Verify(MessageConnection connection, Promise promise)
+    public override void Verify(MessageConnection connection, DurabilityGuarantee promise)
     {
-        var answer = connection.Call<MetadataResponse>(new MetadataRequest { Topics = null }, 12);
+        var response = connection.Call<MetadataResponse>(new MetadataRequest { Topics = null }, 12);
         foreach (var (name, topic) in _topics.ToArray())
         {
-            var there = answer.Topics.FirstOrDefault(t => t.Name == name);
-            LossException.Unless(there is null or { ErrorCode: ErrorCode.None }, $"{name}: {there?.ErrorCode}");
-            if (topic.IsUnanswered)
+            var actual = response.Topics.FirstOrDefault(t => t.Name == name);
+            DataLossException.ThrowUnless(actual is null or { ErrorCode: ErrorCode.None }, $"{name}: {actual?.ErrorCode}");
+            if (topic.IsPending)
             {
-                Learn(name, topic, there);
+                ResolvePending(name, topic, actual);
             }
             else
             {
-                LossException.Unless(
-                    there is not null == topic.IsThere && (there is null || there.TopicId == topic.Id),
-                    $"{name} is {(there is null ? "missing" : $"{there.TopicId}")}, expected {(topic.IsThere ? $"{topic.Id}" : "deleted")}");
+                DataLossException.ThrowUnless(
+                    actual is not null == topic.Exists && (actual is null || actual.TopicId == topic.Id),
+                    $"{name} is {(actual is null ? "missing" : $"{actual.TopicId}")}, expected {(topic.Exists ? $"{topic.Id}" : "deleted")}");
             }
         }
 
-        foreach (var (name, topic) in _topics.Where(t => t.Value.IsThere))
+        foreach (var (name, topic) in _topics.Where(t => t.Value.Exists))
         {
             VerifyConfig(connection, name, topic);
         }
     }
 
     /// <inheritdoc/>
-    protected override void Work(MessageConnection connection)
+    protected override void RunLoop(MessageConnection connection)
     {
         while (true)
         {
-            var name = $"made-{Random.Next(NamesMax)}";
-            HasSent();
-            if (!_topics.TryGetValue(name, out var topic) || !topic.IsThere)
+            var name = $"made-{Random.Next(MaxTopicNames)}";
+            OnRequestSent();
+            if (!_topics.TryGetValue(name, out var topic) || !topic.Exists)
             {
                 Create(connection, name);
             }
@@ -58,15 +58,15 @@ internal sealed class TopicAdmin(Randomness random) : LoadActor("admin", random)
                 Delete(connection, name, topic);
             }
 
-            HasAnswer();
+            OnResponseReceived();
         }
     }
 
-    private static string Value(long retentionMs) => retentionMs.ToString(CultureInfo.InvariantCulture);
+    private static string FormatValue(long retentionMs) => retentionMs.ToString(CultureInfo.InvariantCulture);
 
     private void Create(MessageConnection connection, string name)
     {
-        var topic = _topics[name] = new MadeTopic { IsUnanswered = true, RetentionMs = 1_000_000 + Random.Next(1_000_000) };
+        var topic = _topics[name] = new TopicState { IsPending = true, RetentionMs = 1_000_000 + Random.Next(1_000_000) };
         var request = new CreateTopicsRequest
         {
             TimeoutMs = 30_000,
@@ -77,24 +77,24 @@ internal sealed class TopicAdmin(Randomness random) : LoadActor("admin", random)
                     Name = name,
                     NumPartitions = 1 + Random.Next(3),
                     ReplicationFactor = 1,
-                    Configs = [new() { Name = "retention.ms", Value = Value(topic.RetentionMs) }],
+                    Configs = [new() { Name = "retention.ms", Value = FormatValue(topic.RetentionMs) }],
                 },
             ],
         };
-        var answer = connection.Call<CreateTopicsResponse>(request, 7).Topics[0];
-        CheckDone(answer.ErrorCode, $"creating {name}");
-        (topic.IsThere, topic.Id, topic.IsUnanswered) = (true, answer.TopicId, false);
+        var response = connection.Call<CreateTopicsResponse>(request, 7).Topics[0];
+        CheckSuccess(response.ErrorCode, $"creating {name}");
+        (topic.Exists, topic.Id, topic.IsPending) = (true, response.TopicId, false);
     }
 
-    private void Delete(MessageConnection connection, string name, MadeTopic topic)
+    private void Delete(MessageConnection connection, string name, TopicState topic)
     {
-        topic.IsUnanswered = true;
+        topic.IsPending = true;
         var request = new DeleteTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = name }] };
-        CheckDone(connection.Call<DeleteTopicsResponse>(request, 6).Responses[0].ErrorCode, $"deleting {name}");
-        (topic.IsThere, topic.IsUnanswered) = (false, false);
+        CheckSuccess(connection.Call<DeleteTopicsResponse>(request, 6).Responses[0].ErrorCode, $"deleting {name}");
+        (topic.Exists, topic.IsPending) = (false, false);
     }
 
-    private void Configure(MessageConnection connection, string name, MadeTopic topic)
+    private void Configure(MessageConnection connection, string name, TopicState topic)
     {
         topic.NextRetentionMs = 1_000_000 + Random.Next(1_000_000);
         var request = new IncrementalAlterConfigsRequest
@@ -105,45 +105,45 @@ internal sealed class TopicAdmin(Randomness random) : LoadActor("admin", random)
                 {
                     ResourceType = 2,
                     ResourceName = name,
-                    Configs = [new() { Name = "retention.ms", ConfigOperation = 0, Value = Value(topic.NextRetentionMs) }],
+                    Configs = [new() { Name = "retention.ms", ConfigOperation = 0, Value = FormatValue(topic.NextRetentionMs) }],
                 },
             ],
         };
-        CheckDone(connection.Call<IncrementalAlterConfigsResponse>(request, 1).Responses[0].ErrorCode, $"configuring {name}");
+        CheckSuccess(connection.Call<IncrementalAlterConfigsResponse>(request, 1).Responses[0].ErrorCode, $"configuring {name}");
         (topic.RetentionMs, topic.NextRetentionMs) = (topic.NextRetentionMs, 0);
     }
 
-    private void VerifyConfig(MessageConnection connection, string name, MadeTopic topic)
+    private void VerifyConfig(MessageConnection connection, string name, TopicState topic)
     {
         var request = new DescribeConfigsRequest
         {
             Resources = [new() { ResourceType = 2, ResourceName = name, ConfigurationKeys = ["retention.ms"] }],
         };
-        var answer = connection.Call<DescribeConfigsResponse>(request, 4).Results[0];
-        CheckDone(answer.ErrorCode, $"the configuration of {name}");
-        var value = answer.Configs[0].Value;
-        LossException.Unless(
-            value == Value(topic.RetentionMs) || (topic.NextRetentionMs > 0 && value == Value(topic.NextRetentionMs)),
+        var response = connection.Call<DescribeConfigsResponse>(request, 4).Results[0];
+        CheckSuccess(response.ErrorCode, $"the configuration of {name}");
+        var value = response.Configs[0].Value;
+        DataLossException.ThrowUnless(
+            value == FormatValue(topic.RetentionMs) || (topic.NextRetentionMs > 0 && value == FormatValue(topic.NextRetentionMs)),
             $"{name}: retention.ms is {value}, expected {topic.RetentionMs} or {topic.NextRetentionMs}");
         (topic.RetentionMs, topic.NextRetentionMs) = (long.Parse(value!, CultureInfo.InvariantCulture), 0);
     }
 
-    private static void Learn(string name, MadeTopic topic, MetadataResponse.MetadataResponseTopic? there)
+    private static void ResolvePending(string name, TopicState topic, MetadataResponse.MetadataResponseTopic? actual)
     {
         // After an interrupted creation, any existing topic is the new one. After an interrupted deletion, it must be the old one.
-        LossException.Unless(
-            !topic.IsThere || there is null || there.TopicId == topic.Id, $"{name} became {there?.TopicId} when {topic.Id} was deleted");
-        (topic.IsThere, topic.Id, topic.IsUnanswered) = (there is not null, there?.TopicId ?? default, false);
+        DataLossException.ThrowUnless(
+            !topic.Exists || actual is null || actual.TopicId == topic.Id, $"{name} became {actual?.TopicId} when {topic.Id} was deleted");
+        (topic.Exists, topic.Id, topic.IsPending) = (actual is not null, actual?.TopicId ?? default, false);
     }
 
     /// <summary>The state of a topic according to the latest responses.</summary>
-    private sealed class MadeTopic
+    private sealed class TopicState
     {
-        public bool IsThere { get; set; }
+        public bool Exists { get; set; }
 
         public Uuid Id { get; set; }
 
-        public bool IsUnanswered { get; set; }
+        public bool IsPending { get; set; }
 
         public long RetentionMs { get; set; }
 

@@ -16,18 +16,18 @@ public sealed class AclTextTests
     [InlineData("*", false, "*", "User:alice", null)]
     [InlineData("orders-", true, "10.0.0.1", "User:alice", null)]
     [InlineData("orders", false, "10.0.0.0/8", "User:alice", null)]
-    public void Acl_that_can_never_match_causes_a_warning(string name, bool isPrefix, string host, string principal, string? oddity)
+    public void Acl_that_can_never_match_causes_a_warning(string name, bool isPrefix, string host, string principal, string? expected)
     {
-        var told = AclText.Oddity(new Acl(AclResource.Topic, name, principal, AclOperation.Read) { IsPrefix = isPrefix, Host = host });
-        Assert.Equal(oddity is null, told is null);
-        Assert.Contains(oddity ?? "", told ?? "");
+        var warning = AclText.FindIneffectiveReason(new Acl(AclResource.Topic, name, principal, AclOperation.Read) { IsPrefix = isPrefix, Host = host });
+        Assert.Equal(expected is null, warning is null);
+        Assert.Contains(expected ?? "", warning ?? "");
     }
 
     [Fact]
     public void Operation_that_does_not_apply_to_the_resource_causes_a_warning()
     {
-        Assert.Equal("Write does not apply to the resource type Cluster", AclText.Oddity(new Acl(AclResource.Cluster, Acl.ClusterName, "User:alice", AclOperation.Write)));
-        Assert.Null(AclText.Oddity(new Acl(AclResource.Cluster, Acl.ClusterName, "User:alice", AclOperation.All)));
+        Assert.Equal("Write does not apply to the resource type Cluster", AclText.FindIneffectiveReason(new Acl(AclResource.Cluster, Acl.ClusterName, "User:alice", AclOperation.Write)));
+        Assert.Null(AclText.FindIneffectiveReason(new Acl(AclResource.Cluster, Acl.ClusterName, "User:alice", AclOperation.All)));
     }
 
     [Theory]
@@ -42,11 +42,11 @@ public sealed class AclTextTests
     {
         if (operation is null)
         {
-            Assert.Contains("unknown operation", Assert.Throws<ArgumentException>(() => AclText.Operation(text)).Message);
+            Assert.Contains("unknown operation", Assert.Throws<ArgumentException>(() => AclText.ParseOperation(text)).Message);
         }
         else
         {
-            Assert.Equal(operation, AclText.Operation(text));
+            Assert.Equal(operation, AclText.ParseOperation(text));
         }
     }
 }

@@ -15,7 +15,7 @@ public sealed class AdminCommandTests(CommandShell shell)
     public async Task Topics_are_created_altered_trimmed_and_purged()
     {
         var (topic, added) = (await shell.CreateTopicAsync(records: 5), $"t{Guid.NewGuid():N}");
-        await using var admin = shell.NewAdmin();
+        await using var admin = shell.CreateAdmin();
         Assert.Equal(1, (await shell.CallAsync($"topic create {topic}")).Code);
         await shell.SucceedAsync($"topic create {topic} {added} --if-not-exists -p 2 -c retention.ms=1 -c retention.ms=9999999");
         Assert.Contains(
@@ -40,9 +40,9 @@ public sealed class AdminCommandTests(CommandShell shell)
         var group = await shell.CreateTopicAsync(partitions: 2, records: 20);
         await shell.SucceedAsync($"group seek {group} --topic {group} --to latest --execute");
         await shell.SucceedAsync($"group seek {group} --topic {group} -p 1 --to 4 --execute");
-        Assert.Equal([10, 4], await shell.CommittedAsync(group));
+        Assert.Equal([10, 4], await shell.GetCommittedOffsetsAsync(group));
         await shell.SucceedAsync($"group seek {group} --all-topics --shift-by -6 --execute");
-        Assert.Equal([4, 0], await shell.CommittedAsync(group));
+        Assert.Equal([4, 0], await shell.GetCommittedOffsetsAsync(group));
     }
 
     [PeerFact(Need.Linux)]
@@ -99,7 +99,7 @@ public sealed class AdminCommandTests(CommandShell shell)
     public async Task Offset_file_gives_the_same_plan_however_it_was_saved(string text)
     {
         var topic = await shell.CreateTopicAsync(partitions: 2, records: 20);
-        foreach (var saved in ProduceInputTests.SavedForms(text.Replace("T", topic)))
+        foreach (var saved in ProduceInputTests.GetEncodedVariants(text.Replace("T", topic)))
         {
             var result =
                 await shell.CallAsync($"kafka-consumer-groups --reset-offsets --group {topic} --export --from-file {shell.Save(saved)}");
@@ -135,7 +135,7 @@ public sealed class AdminCommandTests(CommandShell shell)
     [InlineData("topic create", "topic create needs the argument <topic>")]
     [InlineData("consume -t orders", "the topic is the first argument")]
     public void Hint_names_only_a_related_option_or_command(string line, string hint) =>
-        Assert.Contains(hint, CommandLine.FindFault(line.Split(' ')));
+        Assert.Contains(hint, CommandLine.FindUsageError(line.Split(' ')));
 
     [Fact]
     [Trait("Category", "Slow")]
@@ -180,7 +180,7 @@ public sealed class AdminCommandTests(CommandShell shell)
         {
             await admin.Users.SetPasswordAsync(user, "secret");
             var code = 1;
-            await Patiently.Until(() => code == 0, async Task () => code = (await RunAsync(user, "topic list")).Code);
+            await Polling.Until(() => code == 0, async Task () => code = (await RunAsync(user, "topic list")).Code);
         }
 
         Task<ShellResult> RunAsync(string? user, string line) => InProcessCommands.RunAsync(

@@ -18,7 +18,7 @@ public sealed class BadInputTests : IAsyncLifetime
     private const string Json =
         """{"topic":"t","partition":0,"time":"2020-06-01","key":"k","valueBase64":"AA==","headers":[{"key":"h","value":"1"}]}""";
 
-    private static readonly string[] Words =
+    private static readonly string[] Values =
     [
         "orders", "orders", "orders", "billing", "topic", "broker", "1", "1", "0", "-1", "2147483647", "-9223372036854775808",
         "9223372036854775807", "99999999999999999999", "", " ", "=", "a=", "=b", "retention.ms=x", "producer_byte_rate=NaN", "@x", "%",
@@ -56,7 +56,7 @@ public sealed class BadInputTests : IAsyncLifetime
         [
             _shell.Folder, Path.Join(_shell.Folder, "missing", "file"), _shell.Save(""),
             _shell.Save(random.GetItems<byte>([0, 10, 255, 254], 99)),
-            .. samples.Select(_shell.Save), .. samples.Select(sample => _shell.Save(Damage(sample, random))),
+            .. samples.Select(_shell.Save), .. samples.Select(sample => _shell.Save(Corrupt(sample, random))),
         ];
     }
 
@@ -66,13 +66,13 @@ public sealed class BadInputTests : IAsyncLifetime
     public async Task Commands_report_invalid_arguments_and_files()
     {
         var random = new Random(_seed);
-        var commands = CommandLine.NewRoot().Subcommands.SelectMany(noun => noun.Subcommands.Count == 0 ? [([noun.Name], noun)]
-            : noun.Subcommands.Select(verb => (Words: (string[])[noun.Name, verb.Name], Command: verb)));
+        var commands = CommandLine.CreateRoot().Subcommands.SelectMany(noun => noun.Subcommands.Count == 0 ? [([noun.Name], noun)]
+            : noun.Subcommands.Select(verb => (Values: (string[])[noun.Name, verb.Name], Command: verb)));
 
         // These commands have dedicated tests: random arguments could start a broker, change a data directory or name another host.
-        await CheckAsync(commands.Where(each => each.Words[0] is not ("start" or "health" or "cluster"))
-            .SelectMany(each => Enumerable.Range(0, each.Words[0] is "produce" or "consume" ? 60 : 10)
-                .Select(_ => Generate(each.Words, each.Command, random))));
+        await CheckAsync(commands.Where(each => each.Values[0] is not ("start" or "health" or "cluster"))
+            .SelectMany(each => Enumerable.Range(0, each.Values[0] is "produce" or "consume" ? 60 : 10)
+                .Select(_ => Generate(each.Values, each.Command, random))));
     }
 
     [Fact]
@@ -81,14 +81,14 @@ public sealed class BadInputTests : IAsyncLifetime
         var random = new Random(_seed);
         await CheckAsync(Tools.SelectMany(name => Enumerable.Range(0, 50).Select(_ =>
         {
-            var options = KafkaName.Find(name)!.Options.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)
+            var options = KafkaScriptRunner.Find(name)!.Options.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)
                 .Where(option => option != "bootstrap-server=").ToArray();
             string[] start = name switch
             {
-                "kafka-topics" => [Pick(random, ["--create", "--alter", "--describe"]), "--topic", Pick(random, Words)],
+                "kafka-topics" => [Pick(random, ["--create", "--alter", "--describe"]), "--topic", Pick(random, Values)],
                 "kafka-console-consumer" => ["--timeout-ms", "20", "--topic", "orders"],
-                "kafka-consumer-groups" => ["--reset-offsets", "--group", Pick(random, Words), "--topic", "orders"],
-                "kafka-configs" => [Pick(random, ["--alter", "--describe"]), Pick(random, ["--topic", "--user"]), Pick(random, Words)],
+                "kafka-consumer-groups" => ["--reset-offsets", "--group", Pick(random, Values), "--topic", "orders"],
+                "kafka-configs" => [Pick(random, ["--alter", "--describe"]), Pick(random, ["--topic", "--user"]), Pick(random, Values)],
                 "kafka-acls" => ["--force"],
                 _ => [],
             };
@@ -97,7 +97,7 @@ public sealed class BadInputTests : IAsyncLifetime
                 name, "--bootstrap-server", _shell.Broker.BootstrapServers, .. start,
                 .. random.GetItems(options, random.Next(1, 3)).Select(option => "--" + option.TrimEnd('?') + (!option.Contains('=') ? ""
                     : Pick(random, option.EndsWith("file=", StringComparison.Ordinal)
-                        || option is "command-config=" or "consumer.config=" ? _files : Words))),
+                        || option is "command-config=" or "consumer.config=" ? _files : Values))),
             ];
         })));
     }
@@ -108,22 +108,22 @@ public sealed class BadInputTests : IAsyncLifetime
         var random = new Random(_seed);
         for (var i = 0; i < 3000; i++)
         {
-            var line = Damage(Json, random);
-            var fault = Record.Exception(() => JsonRecordParser.Parse(line));
-            Assert.True(fault is null or FormatException, $"BARNABAS_SEED={_seed}: {Encoding.UTF8.GetString(line)}: {fault}");
+            var line = Corrupt(Json, random);
+            var exception = Record.Exception(() => JsonRecordParser.Parse(line));
+            Assert.True(exception is null or FormatException, $"BARNABAS_SEED={_seed}: {Encoding.UTF8.GetString(line)}: {exception}");
         }
     }
 
     [Fact]
     public void Internal_error_has_a_distinct_exit_code()
     {
-        Assert.Equal(LastResort.InternalError, LastResort.Report(new KeyNotFoundException()));
-        Assert.Equal(ToolRun.BrokenPipe, LastResort.Report(new BrokenPipeException()));
+        Assert.Equal(CrashHandler.InternalError, CrashHandler.Report(new KeyNotFoundException()));
+        Assert.Equal(CommandRunner.BrokenPipe, CrashHandler.Report(new BrokenPipeException()));
     }
 
     private static string Pick(Random random, string[] values) => values[random.Next(values.Length)];
 
-    private static byte[] Damage(string text, Random random)
+    private static byte[] Corrupt(string text, Random random)
     {
         var start = random.Next(text.Length);
         var inserted = Pick(random, ["", "null", "[", "{}", "[]", "\"", "1e999", "\\ud800", "\0", ",", "\":1,\"", "true"]);
@@ -136,13 +136,13 @@ public sealed class BadInputTests : IAsyncLifetime
         foreach (var args in calls.ToList())
         {
             ShellResult? result = null;
-            var fault = await Record.ExceptionAsync(async () => result = await InProcessCommands.RunAsync(args));
+            var exception = await Record.ExceptionAsync(async () => result = await InProcessCommands.RunAsync(args));
 
             // "(Parameter '" identifies a .NET argument exception message, which means nothing to a user.
             if (result is not { Code: 0 or 1 } || result.Errors.Contains("   at ") || result.Errors.Contains("(Parameter '"))
             {
                 var shown = string.Join(' ', args.Select(arg => $"'{arg[..Math.Min(arg.Length, 60)]}'"));
-                findings.Add($"{shown}: {fault?.ToString() ?? $"{result!.Code} {result.Errors[^Math.Min(result.Errors.Length, 200)..]}"}");
+                findings.Add($"{shown}: {exception?.ToString() ?? $"{result!.Code} {result.Errors[^Math.Min(result.Errors.Length, 200)..]}"}");
             }
         }
 
@@ -156,7 +156,7 @@ public sealed class BadInputTests : IAsyncLifetime
         foreach (var argument in command.Arguments)
         {
             args.Add(argument.Name == "topic" && random.Next(3) > 0 ? "orders"
-                : Pick(random, argument.Name is "file" or "path" ? _files : Words));
+                : Pick(random, argument.Name is "file" or "path" ? _files : Values));
         }
 
         foreach (var option in command.Options)
@@ -171,7 +171,7 @@ public sealed class BadInputTests : IAsyncLifetime
                 _ when !option.Required && random.Next(command.Options.Count) > 1 => [],
                 "-X" => [option.Name, Pick(random, Settings)],
                 "--command-config" or "--rules" or "--save" or "--save-java" => [option.Name, Pick(random, _files)],
-                _ => option.ValueType == typeof(bool) ? [option.Name] : (string[])[option.Name, Pick(random, Words)],
+                _ => option.ValueType == typeof(bool) ? [option.Name] : (string[])[option.Name, Pick(random, Values)],
             });
         }
 

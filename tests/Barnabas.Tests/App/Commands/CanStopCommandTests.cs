@@ -16,7 +16,7 @@ public sealed class CanStopCommandTests
     public async Task Can_stop_lists_partitions_and_voters_that_would_be_unavailable()
     {
         await using var cluster = await EmbeddedCluster.StartAsync();
-        string[] Ask(params string[] nodes)
+        string[] Check(params string[] nodes)
         {
             var result = CanStop([.. nodes, "--brokers", cluster.BootstrapServers]);
             return [$"{result.Code}", .. result.Output.TrimEnd('\n').Split('\n')];
@@ -24,30 +24,30 @@ public sealed class CanStopCommandTests
 
         using var client = new TestClient(new IPEndPoint(IPAddress.Loopback, cluster.GetPort(1)));
         EmbeddedBrokerTests.CreateTopic(client, "kept", partitions: 2, replicas: 3);
-        Assert.Equal(["0", "yes"], Ask("1"));
-        Assert.Equal(["0", "yes"], Ask("2"));
-        string[] two =
+        Assert.Equal(["0", "yes"], Check("1"));
+        Assert.Equal(["0", "yes"], Check("2"));
+        string[] twoStopped =
         [
             "1", "no", "  kept-0 would have 1 of the 2 in-sync replicas that it needs", "  kept-1 would have 1 of the 2 in-sync replicas that it needs",
             "  the controller quorum would lose its majority: of the voters 1, 2, 3, these would be down: 1, 2",
         ];
-        Assert.Equal(two, Ask("1", "2"));
+        Assert.Equal(twoStopped, Check("1", "2"));
 
         EmbeddedBrokerTests.CreateTopic(client, "alone", partitions: 1);
-        using var asking = new WireClient(cluster.GetPort(1));
-        var has = asking.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = "alone" }] }, 12).Topics[0].Partitions[0].LeaderId;
-        Assert.Equal(["1", "no", "  alone-0 would lose its last in-sync replica"], Ask($"{has}"));
+        using var metadataClient = new WireClient(cluster.GetPort(1));
+        var leaderId = metadataClient.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = "alone" }] }, 12).Topics[0].Partitions[0].LeaderId;
+        Assert.Equal(["1", "no", "  alone-0 would lose its last in-sync replica"], Check($"{leaderId}"));
 
         // A node that is already down can be stopped, but then no second node can.
-        var (down, next) = (1 + (has % 3), 1 + ((has + 1) % 3));
+        var (down, next) = (1 + (leaderId % 3), 1 + ((leaderId + 1) % 3));
         await cluster.KillAsync(down);
-        Assert.Equal(["0", "yes"], Patiently.Ask(() => Ask($"{down}"), answer => answer[0] != "0"));
-        string[] after =
+        Assert.Equal(["0", "yes"], Polling.Retry(() => Check($"{down}"), result => result[0] != "0"));
+        string[] afterFailure =
         [
-            "1", "no", two[2], two[3],
+            "1", "no", twoStopped[2], twoStopped[3],
             $"  the controller quorum would lose its majority: of the voters 1, 2, 3, these would be down: {Math.Min(down, next)}, {Math.Max(down, next)}",
         ];
-        Assert.Equal(after, Patiently.Ask(() => Ask($"{next}"), answer => answer.Length < after.Length));
+        Assert.Equal(afterFailure, Polling.Retry(() => Check($"{next}"), result => result.Length < afterFailure.Length));
     }
 
     [Fact]

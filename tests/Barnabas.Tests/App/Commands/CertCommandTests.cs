@@ -18,9 +18,9 @@ public sealed class CertCommandTests(CommandShell shell)
             """);
         Assert.Equal(["600 certificates/alice.pem", "600 certificates/authority.key", "644 certificates/authority.pem", "600 certificates/localhost.pem"], result.Lines);
         Assert.Contains("alice.pem already exists; use --replace", result.Errors);
-        using var authority = X509CertificateLoader.LoadCertificateFromFile(At("authority.pem"));
-        using var node = X509Certificate2.CreateFromPemFile(At("localhost.pem"));
-        using var alice = X509Certificate2.CreateFromPemFile(At("alice.pem"));
+        using var authority = X509CertificateLoader.LoadCertificateFromFile(GetPath("authority.pem"));
+        using var node = X509Certificate2.CreateFromPemFile(GetPath("localhost.pem"));
+        using var alice = X509Certificate2.CreateFromPemFile(GetPath("alice.pem"));
         Assert.True(node.MatchesHostname("localhost") && node.MatchesHostname("kafka.example.org") && node.MatchesHostname("10.0.0.7") && node.MatchesHostname("127.0.0.1"));
         Assert.Equal(("CN=alice", DateTime.UtcNow.AddDays(7).Date), (alice.Subject, node.NotAfter.ToUniversalTime().Date));
         foreach (var certificate in (X509Certificate2[])[node, alice])
@@ -30,7 +30,7 @@ public sealed class CertCommandTests(CommandShell shell)
             Assert.True(chain.Build(certificate) && certificate.HasPrivateKey);
         }
 
-        string At(string name) => Path.Join(shell.Folder, "certificates", name);
+        string GetPath(string name) => Path.Join(shell.Folder, "certificates", name);
     }
 
     /// <summary>
@@ -65,9 +65,9 @@ public sealed class CertCommandTests(CommandShell shell)
     [InlineData("cert user ../alice", "'../alice' is not a valid user and file name")]
     [InlineData("user add alice --save f --password-file p", "--save generates a password, so it cannot be combined with --password-file")]
     [InlineData("user add al\\\"ice --save f", "write the file yourself")]
-    public async Task Invalid_arguments_are_rejected_before_files_are_created(string call, string reason)
+    public async Task Invalid_arguments_are_rejected_before_files_are_created(string arguments, string reason)
     {
-        var result = await shell.RunAsync($"mkdir -p none; cd none; barnabas {call} || ls; cd ..; rmdir none");
+        var result = await shell.RunAsync($"mkdir -p none; cd none; barnabas {arguments} || ls; cd ..; rmdir none");
         Assert.Contains(reason, result.Errors);
         Assert.Empty(result.Lines);
     }

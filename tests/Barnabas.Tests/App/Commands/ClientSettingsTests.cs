@@ -52,7 +52,7 @@ public sealed class ClientSettingsTests(CommandShell shell)
     {
         const string Text =
             "client.id=wrong\nrequest.timeout.ms=x\nbootstrap.servers = a:1 \nclient.id=käse\t\nrequest.timeout.ms: 7 \nacks=1\n";
-        foreach (var saved in ProduceInputTests.SavedForms(Text).Append(Encoding.Latin1.GetBytes(Text)))
+        foreach (var saved in ProduceInputTests.GetEncodedVariants(Text).Append(Encoding.Latin1.GetBytes(Text)))
         {
             var options = new ClientSettings(null, shell.Save(saved), [], default).Configure(new AdminOptions());
             Assert.Equal(("a:1", "käse", 7), (options.BootstrapServers, options.ClientId, options.RequestTimeoutMs));
@@ -112,10 +112,10 @@ public sealed class ClientSettingsTests(CommandShell shell)
             "4321", "1", "0", "true", "false", "x", "earliest", "read_uncommitted", "consumer", "roundrobin", "lz4", "random", "SSL",
             "PLAIN",
         ];
-        var table = typeof(AdminOptions).Assembly.GetType("Barnabas.Client.Options.KeyTable")!;
+        var table = typeof(AdminOptions).Assembly.GetType("Barnabas.Client.Options.ClientKeyTable")!;
         var keys = ((ClientOptions[])[new AdminOptions(), new ProducerOptions(), new ConsumerOptions()])
-            .Select(options => Fields(options.GetType()).Single(field => field.FieldType == table).GetValue(null)!)
-            .SelectMany(known => ((IDictionary)Fields(table).Single(field => field.Name == "_keys").GetValue(known)!).Keys.Cast<string>())
+            .Select(options => GetFields(options.GetType()).Single(field => field.FieldType == table).GetValue(null)!)
+            .SelectMany(known => ((IDictionary)GetFields(table).Single(field => field.Name == "_keys").GetValue(known)!).Keys.Cast<string>())
             .Append("no.such.key").Distinct().ToList();
         Assert.True(keys.Count > 100);
 
@@ -133,7 +133,7 @@ public sealed class ClientSettingsTests(CommandShell shell)
                 var settings = ClientSettings.ReadStrictly("a:1", null, arguments, kinds);
                 ClientOptions options = kind switch { 0 => new AdminOptions(), 1 => new ProducerOptions(), _ => new ConsumerOptions() };
                 return string.Join('\n', ((object[])[settings.Configure(new AdminOptions()), settings.Configure(options), options.Security])
-                    .SelectMany(each => Fields(each.GetType()).Where(field => !field.IsStatic).Select(field => field.GetValue(each)))
+                    .SelectMany(each => GetFields(each.GetType()).Where(field => !field.IsStatic).Select(field => field.GetValue(each)))
                     .Select(value => value is IEnumerable list ? string.Join(',', list.Cast<object>()) : $"{value}"));
             }
             catch (ArgumentException)
@@ -142,8 +142,8 @@ public sealed class ClientSettingsTests(CommandShell shell)
             }
         }
 
-        static IEnumerable<FieldInfo> Fields(Type? type) => type is null ? []
-            : type.GetTypeInfo().DeclaredFields.Concat(Fields(type.BaseType));
+        static IEnumerable<FieldInfo> GetFields(Type? type) => type is null ? []
+            : type.GetTypeInfo().DeclaredFields.Concat(GetFields(type.BaseType));
     }
 
     [Theory]

@@ -28,7 +28,7 @@ public sealed class CommandReferenceTests
 
     [Fact]
     public void Every_visible_command_argument_and_option_has_a_description() => Assert.Empty(
-        from entry in GetCommands(CommandLine.NewRoot(), "")
+        from entry in GetCommands(CommandLine.CreateRoot(), "")
         from symbol in entry.Command.Children.Prepend(entry.Command)
         where !symbol.Hidden && string.IsNullOrWhiteSpace(symbol.Description)
         select $"{entry.Path}: {symbol.Name}");
@@ -39,7 +39,7 @@ public sealed class CommandReferenceTests
 
     private static string Generate()
     {
-        var root = CommandLine.NewRoot();
+        var root = CommandLine.CreateRoot();
         var page = new StringBuilder($"""
             # Commands and flags
 

@@ -11,7 +11,7 @@ namespace Barnabas.Tests.App.Commands;
 /// </summary>
 public sealed class CommandShell : IAsyncLifetime
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(120);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(120);
 
     // The socket is bound but not listening, so connections are refused and no other process can take the port.
     private readonly Socket _closed = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
@@ -57,7 +57,7 @@ public sealed class CommandShell : IAsyncLifetime
         var errors = process.StandardError.ReadToEndAsync();
         try
         {
-            await process.WaitForExitAsync().WaitAsync(Patience);
+            await process.WaitForExitAsync().WaitAsync(Timeout);
         }
         finally
         {

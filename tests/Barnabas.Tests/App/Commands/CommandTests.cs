@@ -51,11 +51,11 @@ public sealed class CommandTests : IAsyncLifetime
             new ConsumerOptions { BootstrapServers = _shell.Broker.BootstrapServers, GroupId = "billing", HeartbeatIntervalMs = 100 });
         member.Subscribe("others");
         var reading = member.HandleAsync((_, _) => default, concurrency: 1);
-        Patiently.Until(() => member.Assignment.Count > 0);
+        Polling.Until(() => member.Assignment.Count > 0);
 
-        var beside = await _shell.RunAsync(Consume);
-        Assert.Equal(["3", "4"], beside.Lines);
-        Assert.Contains("billing already has 1 member", beside.Errors);
+        var withMember = await _shell.RunAsync(Consume);
+        Assert.Equal(["3", "4"], withMember.Lines);
+        Assert.Contains("billing already has 1 member", withMember.Errors);
         await member.DisposeAsync();
         await reading;
     }
@@ -67,11 +67,11 @@ public sealed class CommandTests : IAsyncLifetime
     [InlineData("echo x | barnabas produce orders -f '%k %v'", "standard input, line 1: the line does not match -f: expected ' ' after %k")]
     [InlineData("barnabas topic list --brokers $CLOSED", "(connection refused); start a broker with 'barnabas start'")]
     [InlineData("barnabas consume orders --from yesterday", "'yesterday' is not a position")]
-    public async Task Error_is_reported_in_one_line(string line, string sentence)
+    public async Task Error_is_reported_in_one_line(string line, string message)
     {
         await _shell.RunAsync("barnabas topic create orders");
         var (code, output, errors) = await _shell.RunAsync(line);
         Assert.Equal((1, ""), (code, output));
-        Assert.Contains(sentence, Assert.Single(errors.Split('\n', StringSplitOptions.RemoveEmptyEntries)));
+        Assert.Contains(message, Assert.Single(errors.Split('\n', StringSplitOptions.RemoveEmptyEntries)));
     }
 }

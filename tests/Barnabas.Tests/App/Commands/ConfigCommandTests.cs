@@ -50,11 +50,11 @@ public sealed class ConfigCommandTests(CommandShell shell)
     [InlineData("get topics near", "unknown resource type 'topics'; expected topic NAME, broker ID, broker all or group NAME")]
     [InlineData("", "config needs one of get, set, unset")]
     [InlineData("gte topic near", "config has no command 'gte'; did you mean 'get'?")]
-    public async Task Invalid_config_command_fails_with_a_one_line_error(string words, string sentence)
+    public async Task Invalid_config_command_fails_with_a_one_line_error(string words, string message)
     {
         await shell.RunAsync("barnabas topic create near");
         var (code, output, errors) = await shell.RunAsync($"barnabas config {words}");
         Assert.Equal((1, ""), (code, output));
-        Assert.Contains(sentence, Assert.Single(errors.Split('\n', StringSplitOptions.RemoveEmptyEntries)));
+        Assert.Contains(message, Assert.Single(errors.Split('\n', StringSplitOptions.RemoveEmptyEntries)));
     }
 }

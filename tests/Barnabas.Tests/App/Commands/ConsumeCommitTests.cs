@@ -25,13 +25,13 @@ public sealed class ConsumeCommitTests(CommandShell shell)
             await Assert.ThrowsAnyAsync<IOException>(() => PrintAsync(topic, group, failing));
 
             // A line without its terminator does not count as written.
-            var written = Numbers(failing).ToList();
-            var committed = await shell.CommittedAsync(group);
+            var written = ParseNumbers(failing).ToList();
+            var committed = await shell.GetCommittedOffsetsAsync(group);
             Assert.All(committed.Index(), each => Assert.InRange(each.Item, 0, written.Count(number => number % 2 == each.Index)));
-            var rest = new MemoryStream();
-            await PrintAsync(topic, group, rest);
-            Assert.Equal(Enumerable.Range(0, Records), written.Concat(Numbers(rest)).Distinct().Order());
-            Assert.True(isPipe || written.Count + Numbers(rest).Count() == Records, $"a failure at byte {limit} repeats records");
+            var remaining = new MemoryStream();
+            await PrintAsync(topic, group, remaining);
+            Assert.Equal(Enumerable.Range(0, Records), written.Concat(ParseNumbers(remaining)).Distinct().Order());
+            Assert.True(isPipe || written.Count + ParseNumbers(remaining).Count() == Records, $"a failure at byte {limit} repeats records");
         });
     }
 
@@ -41,9 +41,9 @@ public sealed class ConsumeCommitTests(CommandShell shell)
         var topic = await shell.CreateTopicAsync(partitions: 2, records: 40);
         var (first, second) = (new MemoryStream(), new MemoryStream());
         await PrintAsync(topic, topic, first, ends: [3, 17]);
-        Assert.Equal([3, 17], await shell.CommittedAsync(topic));
+        Assert.Equal([3, 17], await shell.GetCommittedOffsetsAsync(topic));
         await PrintAsync(topic, topic, second);
-        Assert.Equal(Enumerable.Range(0, 40), Numbers(first).Concat(Numbers(second)).Order());
+        Assert.Equal(Enumerable.Range(0, 40), ParseNumbers(first).Concat(ParseNumbers(second)).Order());
     }
 
     [PeerTheory(Need.Linux)]
@@ -61,7 +61,7 @@ public sealed class ConsumeCommitTests(CommandShell shell)
         Assert.Equal($"{code}\n", File.ReadAllText(Path.Join(shell.Folder, topic)));
 
         // On a busy host, a periodic commit may include the records buffered in the pipe, which are fewer than half.
-        Assert.InRange((await shell.CommittedAsync(topic)).Sum(), 0, code == 1 ? 0 : 15_000);
+        Assert.InRange((await shell.GetCommittedOffsetsAsync(topic)).Sum(), 0, code == 1 ? 0 : 15_000);
     }
 
     [PeerFact(Need.Linux)]
@@ -79,7 +79,7 @@ public sealed class ConsumeCommitTests(CommandShell shell)
     {
         var topic = await shell.CreateTopicAsync(records: 3);
         await shell.SucceedAsync($"consume {topic} -g {topic} --from earliest {end} -X enable.auto.commit=false");
-        Assert.Empty(await shell.CommittedAsync(topic));
+        Assert.Empty(await shell.GetCommittedOffsetsAsync(topic));
     }
 
     [Fact]
@@ -87,7 +87,7 @@ public sealed class ConsumeCommitTests(CommandShell shell)
     {
         var topic = await shell.CreateTopicAsync(records: 3);
         await shell.SucceedAsync($"consume {topic} -n 2 -X group.id={topic} -X auto.offset.reset=earliest");
-        Assert.Equal([2], await shell.CommittedAsync(topic));
+        Assert.Equal([2], await shell.GetCommittedOffsetsAsync(topic));
     }
 
     [Fact]
@@ -101,9 +101,9 @@ public sealed class ConsumeCommitTests(CommandShell shell)
         });
         member.Subscribe(topic);
         var reading = member.HandleAsync((_, _) => default, concurrency: 1);
-        Patiently.Until(() => member.Assignment.Count > 0);
+        Polling.Until(() => member.Assignment.Count > 0);
         await shell.SucceedAsync($"consume {topic} -g {topic} --from start -e");
-        Assert.Equal([5], await shell.CommittedAsync(topic));
+        Assert.Equal([5], await shell.GetCommittedOffsetsAsync(topic));
         await member.DisposeAsync();
         await reading;
     }
@@ -145,25 +145,25 @@ public sealed class ConsumeCommitTests(CommandShell shell)
     [Trait("Category", "Slow")]
     public async Task Topics_patterns_times_and_formats_select_the_output()
     {
-        var (one, two) = (await shell.CreateTopicAsync(), await shell.CreateTopicAsync(records: 1));
+        var (firstTopic, secondTopic) = (await shell.CreateTopicAsync(), await shell.CreateTopicAsync(records: 1));
         var now = DateTimeOffset.UtcNow;
         var lines = new[] { ("old", -72), ("mid", -48), ("new", 0) }
             .Select(each => $$"""{"value":"{{each.Item1}}","ts":{{now.AddHours(each.Item2).ToUnixTimeMilliseconds()}}}""");
-        await shell.SucceedAsync($"produce {one} -i jsonl {shell.Save(string.Join('\n', lines))}");
+        await shell.SucceedAsync($"produce {firstTopic} -i jsonl {shell.Save(string.Join('\n', lines))}");
         var result = await shell.RunAsync($"""
-            barnabas consume {one} {two} --from-beginning -e | sort | xargs
-            barnabas consume -r '{one[..20]}.*' --from -60h --until -1d -o hex
-            barnabas consume {one} --from @{now.AddHours(-50).ToUnixTimeMilliseconds()} -e --no-newline
+            barnabas consume {firstTopic} {secondTopic} --from-beginning -e | sort | xargs
+            barnabas consume -r '{firstTopic[..20]}.*' --from -60h --until -1d -o hex
+            barnabas consume {firstTopic} --from @{now.AddHours(-50).ToUnixTimeMilliseconds()} -e --no-newline
             """);
         Assert.Equal(["0 mid new old", "6d6964", "midnew"], result.Lines);
     }
 
-    private static IEnumerable<int> Numbers(MemoryStream output) =>
+    private static IEnumerable<int> ParseNumbers(MemoryStream output) =>
         Encoding.UTF8.GetString(output.ToArray()).Split('\n')[..^1].Select(line => int.Parse(line, CultureInfo.InvariantCulture));
 
     private async Task PrintAsync(string topic, string group, Stream stream, long[]? ends = null)
     {
-        await using var admin = shell.NewAdmin();
+        await using var admin = shell.CreateAdmin();
         await using var consumer = new Consumer<byte[]?, byte[]?>(new ConsumerOptions
         {
             BootstrapServers = shell.Broker.BootstrapServers, GroupId = group, OffsetReset = OffsetReset.Earliest, MaxFetchWaitMs = 10,

@@ -88,7 +88,7 @@ public sealed class DoctorTests(CommandShell shell)
         try
         {
             await Task.WhenAll(nodes.Select(node => node.Start()));
-            Patiently.Until(() => nodes.Voters().Count == 3);
+            Polling.Until(() => nodes.Voters().Count == 3);
             using var client = nodes[0].Connect();
             var topic = new CreateTopicsRequest.CreatableTopic
             {
@@ -105,9 +105,9 @@ public sealed class DoctorTests(CommandShell shell)
             Assert.Matches("single-0 has no leader, .* on broker 3 is offline, .* --election-type unclean --topic single --partition 0'", result.Output);
 
             var election = new ElectLeadersRequest { ElectionType = 1, TimeoutMs = 30_000, TopicPartitions = [new() { Topic = "single", Partitions = [0] }] };
-            Patiently.Until(() => client.Call<ElectLeadersResponse>(election, 2).ReplicaElectionResults[0].PartitionResult[0].ErrorCode == ErrorCode.None);
+            Polling.Until(() => client.Call<ElectLeadersResponse>(election, 2).ReplicaElectionResults[0].PartitionResult[0].ErrorCode == ErrorCode.None);
             using var third = nodes[2].Connect();
-            Patiently.Until(() => third.Produce("single", 0, LogFixture.Batch(1, new BatchOptions())).ErrorCode == ErrorCode.None);
+            Polling.Until(() => third.Produce("single", 0, LogFixture.Batch(1, new BatchOptions())).ErrorCode == ErrorCode.None);
         }
         finally
         {
@@ -155,9 +155,9 @@ public sealed class DoctorTests(CommandShell shell)
     public async Task Slow_TLS_handshake_is_awaited()
     {
         await using var node = TestNode.With(["data"]);
-        var authority = new TestAuthority();
+        var authority = new TestCertificateAuthority();
         File.WriteAllText(node.At("ca.pem"), authority.Pem);
-        File.WriteAllText(node.At("node.pem"), authority.Store());
+        File.WriteAllText(node.At("node.pem"), authority.IssueKeystore());
         node.Settings.AddRange(
         [
             "listeners=SSL://localhost:0,CONTROLLER://127.0.0.1:0", "inter.broker.listener.name=SSL", "ssl.keystore.type=PEM",

@@ -37,21 +37,21 @@ public sealed class HealthCommandTests
     [Trait("Category", "Slow")]
     public async Task Silent_or_non_Kafka_listener_is_unhealthy()
     {
-        foreach (var answer in new[] { null, "", "HTTP/1.1 400 Bad Request", "\0\0\0\u0008\0\0\0\u0001\u007f\u007f\u007f\u007f" })
+        foreach (var response in new[] { null, "", "HTTP/1.1 400 Bad Request", "\0\0\0\u0008\0\0\0\u0001\u007f\u007f\u007f\u007f" })
         {
             var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
             socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
             socket.Listen();
-            var serving = answer is null ? Task.CompletedTask : AnswerAsync(socket, answer);
+            var serving = response is null ? Task.CompletedTask : RespondAsync(socket, response);
             var problem = InProcessCommands.Run("health", "--brokers", $"{socket.LocalEndPoint}").Errors;
-            Assert.Contains(answer is null ? "within 3 s" : "is not a Kafka listener", problem);
+            Assert.Contains(response is null ? "within 3 s" : "is not a Kafka listener", problem);
             socket.Dispose();
             await serving;
         }
     }
 
     // Responds to every connection until the socket is closed.
-    private static async Task AnswerAsync(Socket socket, string answer)
+    private static async Task RespondAsync(Socket socket, string response)
     {
         try
         {
@@ -59,7 +59,7 @@ public sealed class HealthCommandTests
             {
                 using var accepted = await socket.AcceptAsync();
                 await accepted.ReceiveAsync(new byte[1000]);
-                await accepted.SendAsync(System.Text.Encoding.Latin1.GetBytes(answer));
+                await accepted.SendAsync(System.Text.Encoding.Latin1.GetBytes(response));
                 accepted.Shutdown(SocketShutdown.Send);
             }
         }

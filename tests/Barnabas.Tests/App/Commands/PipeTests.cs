@@ -12,14 +12,14 @@ public sealed class PipeTests(CommandShell shell)
     public async Task Copy_through_a_pipe_preserves_bytes_headers_and_timestamps()
     {
         var random = new Random(7);
-        byte[]? Bytes() => random.Next(4) == 0 ? null : [.. Enumerable.Range(0, random.Next(20)).Select(_ => (byte)random.Next(256))];
+        byte[]? RandomBytes() => random.Next(4) == 0 ? null : [.. Enumerable.Range(0, random.Next(20)).Select(_ => (byte)random.Next(256))];
         await shell.RunAsync("barnabas topic create source --partitions 3; barnabas topic create target --partitions 2");
         await using (var producer = new Producer<byte[]?, byte[]?>(new ProducerOptions { BootstrapServers = shell.Broker.BootstrapServers }))
         {
-            await Task.WhenAll(Enumerable.Range(0, 1000).Select(_ => producer.SendAsync(new ProduceRecord<byte[]?, byte[]?>("source", Bytes(), Bytes())
+            await Task.WhenAll(Enumerable.Range(0, 1000).Select(_ => producer.SendAsync(new ProduceRecord<byte[]?, byte[]?>("source", RandomBytes(), RandomBytes())
             {
                 Timestamp = DateTimeOffset.UtcNow.AddMilliseconds(-random.Next(1_000_000)),
-                Headers = [.. Enumerable.Range(0, random.Next(3)).Select(i => KeyValuePair.Create($"h{i}\n", Bytes()))],
+                Headers = [.. Enumerable.Range(0, random.Next(3)).Select(i => KeyValuePair.Create($"h{i}\n", RandomBytes()))],
             }).AsTask()));
         }
 
@@ -77,8 +77,8 @@ public sealed class PipeTests(CommandShell shell)
         var records = new List<string>();
         await foreach (var record in consumer.ReadAsync())
         {
-            var headers = record.Headers.ToArray().Select(header => $"{header.Key}={Text(header.Value)}");
-            records.Add($"{Text(record.Key)} {Text(record.Value)} {record.TimestampMs} {string.Join(',', headers)}");
+            var headers = record.Headers.ToArray().Select(header => $"{header.Key}={Format(header.Value)}");
+            records.Add($"{Format(record.Key)} {Format(record.Value)} {record.TimestampMs} {string.Join(',', headers)}");
             if (records.Count == 1000)
             {
                 break;
@@ -88,5 +88,5 @@ public sealed class PipeTests(CommandShell shell)
         return [.. records.Order(StringComparer.Ordinal)];
     }
 
-    private static string Text(byte[]? bytes) => bytes is null ? "null" : $"'{Convert.ToHexString(bytes)}'";
+    private static string Format(byte[]? bytes) => bytes is null ? "null" : $"'{Convert.ToHexString(bytes)}'";
 }

@@ -11,7 +11,7 @@ public sealed class ProduceInputTests(CommandShell shell)
     private static readonly string[] Expected = ["käse=1 € ਊ", "gone=null"];
 
     /// <summary>Returns a text in the encodings and line endings that editors, PowerShell and spreadsheets use.</summary>
-    internal static IEnumerable<byte[]> SavedForms(string text) =>
+    internal static IEnumerable<byte[]> GetEncodedVariants(string text) =>
         from encoding in (Encoding[])[new UTF8Encoding(false), Encoding.UTF8, Encoding.Unicode, Encoding.BigEndianUnicode]
         from saved in (string[])[text, text.TrimEnd('\n'), text.ReplaceLineEndings("\r\n"), $"\n{text}\n\n".ReplaceLineEndings("\r\n")]
         select (byte[])[.. encoding.Preamble, .. encoding.GetBytes(saved)];
@@ -22,7 +22,7 @@ public sealed class ProduceInputTests(CommandShell shell)
     [InlineData("-i", "jsonl", "{\"key\":\"käse\",\"value\":\"1 € ਊ\"}\n{\n  \"key\": \"gone\"\n}\n")]
     public async Task Structured_input_gives_the_same_records_however_it_was_saved(string option, string format, string text)
     {
-        var (topic, files) = (await shell.CreateTopicAsync(), SavedForms(text).Select(shell.Save).ToArray());
+        var (topic, files) = (await shell.CreateTopicAsync(), GetEncodedVariants(text).Select(shell.Save).ToArray());
         await shell.SucceedAsync($"produce {topic} -Z", [option, format, .. files]);
         Assert.Equal(files.SelectMany(_ => Expected), await shell.ReadAllAsync(topic));
     }

@@ -68,10 +68,10 @@ public sealed class QuotaCommandTests(CommandShell shell)
     [InlineData("set --user '' producer_byte_rate=1", "--user needs a name; use --user-defaults for the default")]
     [InlineData("remove --user a", "user a has no quotas")]
     [InlineData("remove --user a producer_byte_rate", "user a has no producer_byte_rate")]
-    public async Task Invalid_quota_command_fails_with_a_one_line_error(string words, string sentence)
+    public async Task Invalid_quota_command_fails_with_a_one_line_error(string words, string message)
     {
         var (code, output, errors) = await shell.RunAsync($"barnabas quota {words}");
         Assert.Equal((1, ""), (code, output));
-        Assert.Contains(sentence, Assert.Single(errors.Split('\n', StringSplitOptions.RemoveEmptyEntries)));
+        Assert.Contains(message, Assert.Single(errors.Split('\n', StringSplitOptions.RemoveEmptyEntries)));
     }
 }

@@ -12,7 +12,7 @@ public sealed class RecordTextTests
     public void Json_line_round_trips_every_record_field()
     {
         var random = new Random(1);
-        byte[]? Bytes()
+        byte[]? RandomBytes()
         {
             var bytes = new byte[random.Next(12)];
             random.NextBytes(bytes);
@@ -21,13 +21,13 @@ public sealed class RecordTextTests
 
         for (var i = 0; i < 1000; i++)
         {
-            var headers = Enumerable.Range(0, random.Next(3)).Select(_ => KeyValuePair.Create("n\u0000ö", Bytes())).ToList();
-            var record = new PlainRecord("t", i, i, random.Next(2) == 0 ? -1 : random.NextInt64(4_000_000_000_000), Bytes(), Bytes(), headers);
-            var line = Written(output => RecordJson.Write(record, output));
+            var headers = Enumerable.Range(0, random.Next(3)).Select(_ => KeyValuePair.Create("n\u0000ö", RandomBytes())).ToList();
+            var record = new PlainRecord("t", i, i, random.Next(2) == 0 ? -1 : random.NextInt64(4_000_000_000_000), RandomBytes(), RandomBytes(), headers);
+            var line = Capture(output => RecordJson.Write(record, output));
             Assert.Equal(line.Length - 1, line.IndexOf('\n'));
             var read = JsonRecordParser.Parse(Encoding.UTF8.GetBytes(line)).Record;
-            Assert.Equal((Text(record.Key), Text(record.Value), record.TimestampMs), (Text(read.Key), Text(read.Value), read.TimestampMs));
-            Assert.Equal(headers.Select(header => (header.Key, Text(header.Value))), read.Headers.Select(header => (header.Key, Text(header.Value))));
+            Assert.Equal((ToHex(record.Key), ToHex(record.Value), record.TimestampMs), (ToHex(read.Key), ToHex(read.Value), read.TimestampMs));
+            Assert.Equal(headers.Select(header => (header.Key, ToHex(header.Value))), read.Headers.Select(header => (header.Key, ToHex(header.Value))));
         }
     }
 
@@ -41,7 +41,7 @@ public sealed class RecordTextTests
         Assert.True(RecordTemplate.TryParse(template, out var parsed, out var problem), problem);
         Assert.True(parsed.TryRead(Encoding.UTF8.GetBytes(line), out var record, out problem), problem);
         Assert.Equal((key, value), (record.Key is { } found ? Encoding.UTF8.GetString(found) : null, Encoding.UTF8.GetString(record.Value!)));
-        Assert.Equal(line + "\n", Written(output => parsed.Write(record, output)));
+        Assert.Equal(line + "\n", Capture(output => parsed.Write(record, output)));
     }
 
     [Theory]
@@ -51,12 +51,12 @@ public sealed class RecordTextTests
     public void Template_that_cannot_parse_input_reports_the_reason(string template, string problem)
     {
         Assert.True(RecordTemplate.TryParse(template, out var parsed, out _));
-        Assert.Contains(problem, parsed.ProblemOfReading());
+        Assert.Contains(problem, parsed.FindInputProblem());
     }
 
     [Fact]
     public void Terminal_output_escapes_control_characters() =>
-        Assert.Equal("a\\x1b[2J\\x07\\xc2\\x9b\\xff ü\\xe2\\x80\\xae\tb\n", Written(output =>
+        Assert.Equal("a\\x1b[2J\\x07\\xc2\\x9b\\xff ü\\xe2\\x80\\xae\tb\n", Capture(output =>
             Terminal.Write([.. "a\u001b[2J\u0007\u009b"u8, 0xff, .. " ü\u202e\tb\n"u8], output)));
 
     [Fact]
@@ -73,9 +73,9 @@ public sealed class RecordTextTests
         Assert.Equal([[1, 0, (byte)'\r'], [], [0xff, .. new byte[200_000]], [5]], lines);
     }
 
-    private static string? Text(byte[]? bytes) => bytes is null ? null : Convert.ToHexString(bytes);
+    private static string? ToHex(byte[]? bytes) => bytes is null ? null : Convert.ToHexString(bytes);
 
-    private static string Written(Action<ArrayBufferWriter<byte>> write)
+    private static string Capture(Action<ArrayBufferWriter<byte>> write)
     {
         var output = new ArrayBufferWriter<byte>();
         write(output);

@@ -49,14 +49,14 @@ public sealed class TransactionCommandTests(CommandShell shell)
         using (var client = new WireClient(shell.Broker.Port))
         {
             var batch = PartitionServer.Batch(new BatchOptions { ProducerId = 4711, ProducerEpoch = 3, BaseSequence = 0, IsTransactional = true }, "stray");
-            var answer = client.Call<ProduceResponse>(
+            var response = client.Call<ProduceResponse>(
                 new ProduceRequest
                 {
                     TransactionalId = "stray", Acks = -1, TimeoutMs = 30_000,
                     TopicData = [new() { Name = "lost", PartitionData = [new() { Index = 0, Records = batch }] }],
                 },
                 9);
-            Assert.Equal(ErrorCode.None, answer.Responses[0].PartitionResponses[0].ErrorCode);
+            Assert.Equal(ErrorCode.None, response.Responses[0].PartitionResponses[0].ErrorCode);
         }
 
         var result = await shell.RunAsync("barnabas txn abort --topic lost; barnabas txn abort --topic lost --execute");

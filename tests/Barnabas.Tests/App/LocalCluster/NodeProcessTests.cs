@@ -12,7 +12,7 @@ public sealed class NodeProcessTests
     [PeerFact(Need.Linux)]
     public async Task Node_that_keeps_exiting_is_not_restarted_after_five_attempts()
     {
-        var (node, output) = Node("""echo '{"level":"info","source":"program","message":"ready"}'; exit 3""");
+        var (node, output) = CreateNode("""echo '{"level":"info","source":"program","message":"ready"}'; exit 3""");
         await node.RunAsync().WaitAsync(TimeSpan.FromSeconds(60));
         var lines = output().Split('\n', StringSplitOptions.RemoveEmptyEntries).Where(line => line.Contains("exited")).ToList();
         Assert.Equal(5, lines.Count);
@@ -22,16 +22,16 @@ public sealed class NodeProcessTests
     [PeerFact(Need.Linux)]
     public async Task Node_that_fails_its_first_start_is_not_restarted()
     {
-        var (node, output) = Node("echo 'barnabas: the disk is gone' >&2; exit 1");
+        var (node, output) = CreateNode("echo 'barnabas: the disk is gone' >&2; exit 1");
         await node.RunAsync().WaitAsync(TimeSpan.FromSeconds(60));
-        Assert.Equal(("the disk is gone", ""), (node.Complaint, output()));
+        Assert.Equal(("the disk is gone", ""), (node.StartupError, output()));
         Assert.False(node.Ready.IsCompleted);
     }
 
     [PeerFact(Need.Linux)]
     public async Task Node_log_is_forwarded_with_the_node_id()
     {
-        var (node, output) = Node("""
+        var (node, output) = CreateNode("""
             echo '{"level":"warn","source":"storage","message":"the disk is slow","fault":"it waits"}'; echo 'no json'; exit 1
             """);
         await node.RunAsync().WaitAsync(TimeSpan.FromSeconds(60));
@@ -39,15 +39,15 @@ public sealed class NodeProcessTests
         Assert.Contains("warn  node 2, output: no json\n", output());
     }
 
-    private static (NodeProcess Node, Func<string> Output) Node(string script)
+    private static (NodeProcess CreateNode, Func<string> Output) CreateNode(string script)
     {
         var output = new MemoryStream();
         var launch = new ProcessStartInfo("/bin/sh", ["-c", script])
         {
             RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
         };
-        var node = new FleetNode(2, new HostAndPort("127.0.0.1", 1), 2, new Dictionary<string, string>());
+        var node = new LocalClusterNode(2, new HostAndPort("127.0.0.1", 1), 2, new Dictionary<string, string>());
         var log = new OperatorLog(output, isJson: false, LogLevel.Info);
-        return (new NodeProcess(node, launch, log) { Rest = TimeSpan.FromMilliseconds(1) }, () => System.Text.Encoding.UTF8.GetString(output.ToArray()));
+        return (new NodeProcess(node, launch, log) { RestartDelay = TimeSpan.FromMilliseconds(1) }, () => System.Text.Encoding.UTF8.GetString(output.ToArray()));
     }
 }

@@ -8,7 +8,7 @@ namespace Barnabas.Tests.App.Start;
 /// <summary>Tests the systemd notifications. A socket of the test replaces systemd.</summary>
 public sealed class ServiceManagerTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
     private readonly string _folder = Directory.CreateTempSubdirectory("barnabas-service-").FullName;
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
@@ -20,10 +20,10 @@ public sealed class ServiceManagerTests : IDisposable
         using var manager = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
         manager.Bind(new UnixDomainSocketEndPoint(kind == "abstract" ? $"\0{path}" : path));
         using var program = Start(kind == "abstract" ? $"@{path}" : path);
-        Assert.Equal("READY=1", await Hear(manager));
+        Assert.Equal("READY=1", await ReceiveNotification(manager));
         using var kill = Programs.Start("kill", ["-TERM", program.Id.ToString()]);
-        Assert.Equal("STOPPING=1", await Hear(manager));
-        await program.WaitForExitAsync().WaitAsync(Patience);
+        Assert.Equal("STOPPING=1", await ReceiveNotification(manager));
+        await program.WaitForExitAsync().WaitAsync(Timeout);
         Assert.Equal(0, program.ExitCode);
     }
 
@@ -34,11 +34,11 @@ public sealed class ServiceManagerTests : IDisposable
         string line;
         do
         {
-            line = (await program.StandardOutput.ReadLineAsync().WaitAsync(Patience))!;
+            line = (await program.StandardOutput.ReadLineAsync().WaitAsync(Timeout))!;
         }
         while (!line.Contains("cannot send READY=1 to the service manager", StringComparison.Ordinal));
         using var kill = Programs.Start("kill", ["-TERM", program.Id.ToString()]);
-        await program.WaitForExitAsync().WaitAsync(Patience);
+        await program.WaitForExitAsync().WaitAsync(Timeout);
         Assert.Equal(0, program.ExitCode);
     }
 
@@ -53,9 +53,9 @@ public sealed class ServiceManagerTests : IDisposable
         return Programs.Start(info);
     }
 
-    private static async Task<string> Hear(Socket manager)
+    private static async Task<string> ReceiveNotification(Socket manager)
     {
         var datagram = new byte[100];
-        return Encoding.ASCII.GetString(datagram, 0, await manager.ReceiveAsync(datagram).WaitAsync(Patience));
+        return Encoding.ASCII.GetString(datagram, 0, await manager.ReceiveAsync(datagram).WaitAsync(Timeout));
     }
 }

@@ -51,7 +51,7 @@ public sealed class StartOptionsTests
             "--config", "a=b=c", "a file", "--verbose", "--quiet", "--insecure-allow-public", "--strict", "--data=d", "--listen", "1",
             "--nodes", "3");
         Assert.Equal(3, start.Nodes);
-        var member = Parse([StartArguments.Member, .. start.ToWords()]);
+        var member = Parse([StartArguments.MemberOption, .. start.ToCommandLine()]);
         Assert.Equal(start.Settings!, member.Settings!);
         Assert.Equal(start with { Nodes = 1, IsMember = true, Settings = null }, member with { Settings = null });
     }
@@ -63,7 +63,7 @@ public sealed class StartOptionsTests
     public void Help_is_not_an_error_and_starts_nothing(params string[] args)
     {
         Assert.Null(StartOptions.Parse(["start", .. args]));
-        Assert.Null(CommandLine.FindFault(["start", .. args]));
+        Assert.Null(CommandLine.FindUsageError(["start", .. args]));
     }
 
     [Theory]
@@ -100,7 +100,7 @@ public sealed class StartOptionsTests
     public void Usage_error_is_reported_and_starts_nothing(string message, params string[] args)
     {
         Assert.Null(StartOptions.Parse(["start", .. args]));
-        Assert.StartsWith(message, CommandLine.FindFault(["start", .. args]));
+        Assert.StartsWith(message, CommandLine.FindUsageError(["start", .. args]));
     }
 
     private static StartArguments Parse(params string[] args) => Assert.IsType<StartArguments>(StartOptions.Parse(["start", .. args]));

@@ -7,13 +7,13 @@ namespace Barnabas.Tests.App.Start;
 /// <summary>Tests that every termination signal causes a clean shutdown, whenever it arrives.</summary>
 public sealed class StopSignalTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     /// <summary>
     /// Resets signal handling to the defaults. A test run in the background may ignore some signals, and child processes would inherit
     /// that.
     /// </summary>
-    private static readonly string[] Hearing = ["env", "--default-signal", ProgramTests.Program];
+    private static readonly string[] DefaultSignalCommand = ["env", "--default-signal", ProgramTests.Program];
     private readonly string _folder = Directory.CreateTempSubdirectory("barnabas-signals-").FullName;
 
     private string Data => Path.Combine(_folder, "data");
@@ -24,15 +24,15 @@ public sealed class StopSignalTests : IDisposable
     [Trait("Category", "Slow")]
     public async Task Running_broker_shuts_down_cleanly(string signals)
     {
-        using var process = Run(Hearing[0], [.. Hearing[1..], "start", "--listen", "127.0.0.1:0", "--data", Data]);
-        while (!(await process.StandardOutput.ReadLineAsync().WaitAsync(Patience))!.Contains("\"ready\"", StringComparison.Ordinal))
+        using var process = Run(DefaultSignalCommand[0], [.. DefaultSignalCommand[1..], "start", "--listen", "127.0.0.1:0", "--data", Data]);
+        while (!(await process.StandardOutput.ReadLineAsync().WaitAsync(Timeout))!.Contains("\"ready\"", StringComparison.Ordinal))
         {
         }
 
         // A closed terminal also stops accepting output.
         process.StandardOutput.Close();
-        Array.ForEach(signals.Split(' '), signal => Send(signal, process.Id));
-        await process.WaitForExitAsync().WaitAsync(Patience);
+        Array.ForEach(signals.Split(' '), signal => SendSignal(signal, process.Id));
+        await process.WaitForExitAsync().WaitAsync(Timeout);
         Assert.Equal(0, process.ExitCode);
         Assert.True(File.Exists(Path.Combine(Data, ".kafka_cleanshutdown")));
     }
@@ -41,14 +41,14 @@ public sealed class StopSignalTests : IDisposable
     public async Task SIGHUP_is_ignored_under_nohup()
     {
         using var process = Run("nohup", ProgramTests.Program, "start", "--listen", "127.0.0.1:0", "--data", Data);
-        while (!(await process.StandardOutput.ReadLineAsync().WaitAsync(Patience))!.Contains("\"ready\"", StringComparison.Ordinal))
+        while (!(await process.StandardOutput.ReadLineAsync().WaitAsync(Timeout))!.Contains("\"ready\"", StringComparison.Ordinal))
         {
         }
 
-        Assert.False(Catches($"{process.Id}", signal: 1));
-        Send("HUP", process.Id);
-        Send("TERM", process.Id);
-        await process.WaitForExitAsync().WaitAsync(Patience);
+        Assert.False(HandlesSignal($"{process.Id}", signal: 1));
+        SendSignal("HUP", process.Id);
+        SendSignal("TERM", process.Id);
+        await process.WaitForExitAsync().WaitAsync(Timeout);
         Assert.Equal(0, process.ExitCode);
     }
 
@@ -58,19 +58,19 @@ public sealed class StopSignalTests : IDisposable
     {
         // The configuration file is a pipe that is never written, so startup blocks.
         var pipe = Path.Combine(_folder, "server.properties");
-        using (var make = Run("mkfifo", pipe))
+        using (var mkfifo = Run("mkfifo", pipe))
         {
-            await make.WaitForExitAsync().WaitAsync(Patience);
+            await mkfifo.WaitForExitAsync().WaitAsync(Timeout);
         }
 
-        using var container = Run("unshare", ["--pid", "--fork", "--kill-child", .. Hearing, "start", pipe]);
+        using var container = Run("unshare", ["--pid", "--fork", "--kill-child", .. DefaultSignalCommand, "start", pipe]);
         try
         {
             // Opening the pipe completes when the broker opens it for reading.
-            await using var open = await Task.Run(() => new FileStream(pipe, FileMode.Open, FileAccess.Write)).WaitAsync(Patience);
+            await using var open = await Task.Run(() => new FileStream(pipe, FileMode.Open, FileAccess.Write)).WaitAsync(Timeout);
             var first = File.ReadAllText($"/proc/{container.Id}/task/{container.Id}/children").Trim();
-            Send(signal, int.Parse(first));
-            await container.WaitForExitAsync().WaitAsync(Patience);
+            SendSignal(signal, int.Parse(first));
+            await container.WaitForExitAsync().WaitAsync(Timeout);
             Assert.Equal(code, container.ExitCode);
             Assert.Contains("during startup", await container.StandardError.ReadToEndAsync());
         }
@@ -104,10 +104,10 @@ public sealed class StopSignalTests : IDisposable
             {
                 var first = "";
                 await TestServer.Until(() => (first = File.ReadAllText($"/proc/{container.Id}/task/{container.Id}/children").Trim()) != "");
-                await TestServer.Until(() => Catches(first, signal: 15));
+                await TestServer.Until(() => HandlesSignal(first, signal: 15));
                 await Task.Delay(delayMs);
-                Send("TERM", int.Parse(first));
-                await container.WaitForExitAsync().WaitAsync(Patience);
+                SendSignal("TERM", int.Parse(first));
+                await container.WaitForExitAsync().WaitAsync(Timeout);
             }
             finally
             {
@@ -119,13 +119,13 @@ public sealed class StopSignalTests : IDisposable
     private static Process Run(string program, params string[] arguments) => Programs.Start(
         new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true, RedirectStandardInput = true })!;
 
-    private static bool Catches(string process, int signal)
+    private static bool HandlesSignal(string process, int signal)
     {
         var caught = File.ReadLines($"/proc/{process}/status").First(line => line.StartsWith("SigCgt:", StringComparison.Ordinal));
         return (Convert.ToUInt64(caught["SigCgt:".Length..].Trim(), 16) & (1UL << (signal - 1))) != 0;
     }
 
-    private static void Send(string signal, int process)
+    private static void SendSignal(string signal, int process)
     {
         using var kill = Run("kill", $"-{signal}", process.ToString());
         kill.WaitForExit();

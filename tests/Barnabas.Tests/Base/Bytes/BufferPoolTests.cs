@@ -11,12 +11,12 @@ public sealed class BufferPoolTests
     {
         var pool = new BufferPool(1024, 4);
         var lease = pool.Rent();
-        Assert.True(lease.IsSole);
+        Assert.True(lease.IsExclusive);
         lease.Span.Fill(7);
         lease.Retain();
-        Assert.False(lease.IsSole);
+        Assert.False(lease.IsExclusive);
         lease.Release();
-        Assert.True(lease.IsSole);
+        Assert.True(lease.IsExclusive);
         Assert.Equal(7, lease.Span[1023]);
         lease.Release();
         Assert.Same(lease, pool.Rent());
@@ -81,7 +81,7 @@ public sealed class BufferPoolTests
     public void Concurrent_threads_never_share_a_buffer()
     {
         var pool = new BufferPool(256, 8);
-        var faults = 0;
+        var conflicts = 0;
         var threads = Enumerable.Range(1, 4).Select(mark => new Thread(() =>
         {
             for (var i = 0; i < 50_000; i++)
@@ -90,22 +90,22 @@ public sealed class BufferPoolTests
                 lease.Span.Fill((byte)mark);
                 if (lease.Span.IndexOfAnyExcept((byte)mark) >= 0)
                 {
-                    Interlocked.Increment(ref faults);
+                    Interlocked.Increment(ref conflicts);
                 }
 
                 lease.Release();
             }
         })).ToList();
         threads.ForEach(thread => thread.Start());
-        Assert.All(threads, thread => Assert.True(thread.Join(Patiently.Limit)));
-        Assert.Equal(0, faults);
+        Assert.All(threads, thread => Assert.True(thread.Join(Polling.Limit)));
+        Assert.Equal(0, conflicts);
     }
 
     [Theory]
     [InlineData("release")]
     [InlineData("retain")]
     [InlineData("read")]
-    public void Using_a_released_buffer_fails_a_check(string how)
+    public void Using_a_released_buffer_fails_a_check(string operation)
     {
         var pool = new BufferPool(64, 1);
         var lease = pool.Rent();
@@ -113,7 +113,7 @@ public sealed class BufferPoolTests
         Check.OnFailure = _ => { };
         Assert.Throws<CheckFailedException>(() =>
         {
-            switch (how)
+            switch (operation)
             {
                 case "release":
                     lease.Release();

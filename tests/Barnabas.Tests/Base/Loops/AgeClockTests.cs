@@ -12,8 +12,8 @@ public sealed class AgeClockTests
     [Fact]
     public void Follows_a_steadily_advancing_wall_clock()
     {
-        Assert.Equal(_wallMs + (DayMs * 30), Look(DayMs * 30));
-        Assert.Equal(_wallMs + 1, Look(1));
+        Assert.Equal(_wallMs + (DayMs * 30), AdvanceAndRead(DayMs * 30));
+        Assert.Equal(_wallMs + 1, AdvanceAndRead(1));
     }
 
     [Fact]
@@ -21,21 +21,21 @@ public sealed class AgeClockTests
     {
         for (var i = 0; i < 100; i++)
         {
-            _wallMs += AgeClock.StepMsMax;
-            Assert.Equal(_wallMs + MinuteMs, Look(MinuteMs));
+            _wallMs += AgeClock.MaxStepMs;
+            Assert.Equal(_wallMs + MinuteMs, AdvanceAndRead(MinuteMs));
         }
     }
 
     [Fact]
     public void Temporary_forward_jump_is_ignored()
     {
-        var before = Look(MinuteMs);
+        var before = AdvanceAndRead(MinuteMs);
         _wallMs += DayMs;
-        Assert.Equal(before + MinuteMs, Look(MinuteMs));
+        Assert.Equal(before + MinuteMs, AdvanceAndRead(MinuteMs));
         Assert.True(_clock.HasJumped);
-        Assert.Equal(before + (50 * MinuteMs), Look(49 * MinuteMs));
+        Assert.Equal(before + (50 * MinuteMs), AdvanceAndRead(49 * MinuteMs));
         _wallMs -= DayMs;
-        Assert.Equal(before + (51 * MinuteMs), Look(MinuteMs));
+        Assert.Equal(before + (51 * MinuteMs), AdvanceAndRead(MinuteMs));
         Assert.False(_clock.HasJumped);
     }
 
@@ -43,25 +43,25 @@ public sealed class AgeClockTests
     public void Forward_jump_is_accepted_after_an_hour()
     {
         _wallMs += DayMs;
-        var held = Look(0);
+        var held = AdvanceAndRead(0);
         Assert.Equal(_wallMs - DayMs, held);
-        Assert.Equal(held + (59 * MinuteMs), Look(59 * MinuteMs));
-        Assert.Equal(_wallMs + MinuteMs, Look(MinuteMs));
-        Assert.Equal(_wallMs + MinuteMs, Look(MinuteMs));
+        Assert.Equal(held + (59 * MinuteMs), AdvanceAndRead(59 * MinuteMs));
+        Assert.Equal(_wallMs + MinuteMs, AdvanceAndRead(MinuteMs));
+        Assert.Equal(_wallMs + MinuteMs, AdvanceAndRead(MinuteMs));
     }
 
     [Fact]
     public void Backward_jump_is_accepted_immediately()
     {
         _wallMs -= DayMs;
-        Assert.Equal(_wallMs + MinuteMs, Look(MinuteMs));
+        Assert.Equal(_wallMs + MinuteMs, AdvanceAndRead(MinuteMs));
 
         // Returning from there is a forward jump.
         _wallMs += DayMs;
-        Assert.Equal(_wallMs - DayMs + MinuteMs, Look(MinuteMs));
+        Assert.Equal(_wallMs - DayMs + MinuteMs, AdvanceAndRead(MinuteMs));
     }
 
-    private long Look(long afterMs)
+    private long AdvanceAndRead(long afterMs)
     {
         _wallMs += afterMs;
         _monotonicUs += afterMs * 1000;

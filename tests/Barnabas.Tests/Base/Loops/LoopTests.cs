@@ -14,7 +14,7 @@ public sealed class LoopTests
     public void Idle_loop_runs_a_task_inline_and_a_busy_loop_queues_it()
     {
         var host = new QueueHost();
-        var loop = new Loop("loop", host, new StandingClock());
+        var loop = new Loop("loop", host, new ManualLoopClock());
         var log = new List<string>();
         loop.TurnEnd = () => log.Add("end");
         loop.PostOrRun(new ActionTask(() =>
@@ -39,7 +39,7 @@ public sealed class LoopTests
     [Fact]
     public void Task_never_sees_a_time_from_before_it_was_posted()
     {
-        var clock = new StandingClock();
+        var clock = new ManualLoopClock();
         var loop = new Loop("loop", new QueueHost(), clock);
         var seenUs = 0L;
         loop.PostOrRun(new ActionTask(() =>
@@ -54,7 +54,7 @@ public sealed class LoopTests
     public void Turn_is_bounded_and_remaining_tasks_are_rescheduled()
     {
         var host = new QueueHost();
-        var loop = new Loop("loop", host, new StandingClock(), turnTasksMax: 10);
+        var loop = new Loop("loop", host, new ManualLoopClock(), maxTasksPerTurn: 10);
         var run = 0;
         for (var i = 0; i < 25; i++)
         {
@@ -75,7 +75,7 @@ public sealed class LoopTests
     public void Host_is_notified_of_due_times_and_Tick_fires_due_timers()
     {
         var host = new QueueHost();
-        var clock = new StandingClock();
+        var clock = new ManualLoopClock();
         var loop = new Loop("loop", host, clock);
         var fired = 0;
         var timer = new ActionTimer(() => fired++);
@@ -98,7 +98,7 @@ public sealed class LoopTests
     [Fact]
     public void Timer_with_an_overflowing_delay_never_fires()
     {
-        var clock = new StandingClock { MonotonicUs = 1_000 };
+        var clock = new ManualLoopClock { MonotonicUs = 1_000 };
         var loop = new Loop("loop", new QueueHost(), clock);
         var fired = 0;
         var timer = new LoopTimer(loop, () => fired++);
@@ -117,17 +117,17 @@ public sealed class LoopTests
     [InlineData(false)]
     public void Tasks_are_neither_lost_nor_run_concurrently(bool runInline)
     {
-        using var group = IoLoopGroup.Acquire(WireKind.Sockets, SystemClock.Instance, 2);
+        using var group = IoLoopGroup.Acquire(TransportKind.Sockets, SystemClock.Instance, 2);
         const int Posters = 4;
-        const int Each = 20_000;
+        const int TasksPerPoster = 20_000;
         var loops = Enumerable.Range(0, 3).Select(i => new Loop($"loop-{i}", group.Io[i % group.Io.Count], SystemClock.Instance)).ToArray();
         var states = loops.Select(loop => new LoopState(loop, Posters)).ToArray();
-        using var done = new CountdownEvent(Posters * Each);
+        using var done = new CountdownEvent(Posters * TasksPerPoster);
         var threads = Enumerable.Range(0, Posters).Select(poster => new Thread(() =>
         {
             var random = new Randomness((ulong)poster);
             var next = new int[loops.Length];
-            for (var i = 0; i < Each; i++)
+            for (var i = 0; i < TasksPerPoster; i++)
             {
                 var target = random.Next(loops.Length);
                 var number = next[target]++;
@@ -147,31 +147,31 @@ public sealed class LoopTests
             }
         })).ToList();
         threads.ForEach(thread => thread.Start());
-        Assert.All(threads, thread => Assert.True(thread.Join(Patiently.Limit)));
-        Assert.True(done.Wait(Patiently.Limit));
-        Assert.All(states, state => Assert.Equal(0, state.Faults));
+        Assert.All(threads, thread => Assert.True(thread.Join(Polling.Limit)));
+        Assert.True(done.Wait(Polling.Limit));
+        Assert.All(states, state => Assert.Equal(0, state.Violations));
     }
 
     [Fact]
     public void Loops_that_post_to_each_other_lose_no_wakeup()
     {
-        using var group = IoLoopGroup.Acquire(WireKind.Sockets, SystemClock.Instance, 2);
+        using var group = IoLoopGroup.Acquire(TransportKind.Sockets, SystemClock.Instance, 2);
         const int Hops = 20_000;
         using var done = new CountdownEvent(4);
         var left = new Loop("left", group.Io[0], SystemClock.Instance);
         var right = new Loop("right", group.Control, SystemClock.Instance);
         for (var ball = 0; ball < 4; ball++)
         {
-            new Ball(left, right, Hops, done).Start();
+            new PingPongTask(left, right, Hops, done).Start();
         }
 
-        Assert.True(done.Wait(Patiently.Limit));
+        Assert.True(done.Wait(Polling.Limit));
     }
 
     [Fact]
     public void Timers_fire_on_real_threads_while_others_are_set_and_cancelled()
     {
-        using var group = IoLoopGroup.Acquire(WireKind.Sockets, SystemClock.Instance, 2);
+        using var group = IoLoopGroup.Acquire(TransportKind.Sockets, SystemClock.Instance, 2);
         foreach (var host in new ILoopHost[] { group.Io[0], group.Io[^1], group.Control, group.BackgroundLoops })
         {
             var loop = new Loop("timers", host, SystemClock.Instance);
@@ -189,7 +189,7 @@ public sealed class LoopTests
                 }));
             }
 
-            Assert.True(done.Wait(Patiently.Limit));
+            Assert.True(done.Wait(Polling.Limit));
         }
     }
 
@@ -206,12 +206,12 @@ public sealed class LoopTests
                 pool.Post(new ActionTask(() =>
                 {
                     started.Signal();
-                    gate.Wait(Patiently.Limit);
+                    gate.Wait(Polling.Limit);
                 }));
             }
 
-            Assert.True(started.Wait(Patiently.Limit));
-            for (var i = 0; i < BackgroundPool.WaitingMax; i++)
+            Assert.True(started.Wait(Polling.Limit));
+            for (var i = 0; i < BackgroundPool.MaxQueuedTasks; i++)
             {
                 Assert.True(pool.TryPost(new ActionTask(() => Interlocked.Increment(ref run))));
             }
@@ -221,7 +221,7 @@ public sealed class LoopTests
             pool.Dispose();
         }
 
-        Assert.Equal(BackgroundPool.WaitingMax, run);
+        Assert.Equal(BackgroundPool.MaxQueuedTasks, run);
     }
 
     private sealed class LoopState(Loop loop, int posters)
@@ -229,17 +229,17 @@ public sealed class LoopTests
         private readonly int[] _next = new int[posters];
         private int _inside;
 
-        public int Faults { get; private set; }
+        public int Violations { get; private set; }
 
         public void Enter(int poster, int number)
         {
-            Faults += Interlocked.Exchange(ref _inside, 1) == 0 && loop.IsOwned && _next[poster] == number ? 0 : 1;
+            Violations += Interlocked.Exchange(ref _inside, 1) == 0 && loop.IsOwned && _next[poster] == number ? 0 : 1;
             _next[poster] = number + 1;
             Volatile.Write(ref _inside, 0);
         }
     }
 
-    private sealed class Ball(Loop left, Loop right, int hops, CountdownEvent done) : LoopTask
+    private sealed class PingPongTask(Loop left, Loop right, int hops, CountdownEvent done) : LoopTask
     {
         private int _hop;
 
@@ -279,7 +279,7 @@ public sealed class LoopTests
         }
     }
 
-    private sealed class StandingClock : IClock
+    private sealed class ManualLoopClock : IClock
     {
         public long WallMs => 0;
 

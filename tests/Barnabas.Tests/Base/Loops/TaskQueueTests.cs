@@ -30,18 +30,18 @@ public sealed class TaskQueueTests
     public void Concurrent_posters_keep_their_order_without_loss_or_duplicates()
     {
         const int Posters = 4;
-        const int Each = 50_000;
+        const int TasksPerPoster = 50_000;
         var queue = new TaskQueue();
         var threads = Enumerable.Range(0, Posters).Select(poster => new Thread(() =>
         {
-            for (var i = 0; i < Each; i++)
+            for (var i = 0; i < TasksPerPoster; i++)
             {
                 queue.Post(new NumberedTask(poster, i));
             }
         })).ToList();
         threads.ForEach(thread => thread.Start());
         var next = new int[Posters];
-        for (var taken = 0; taken < Posters * Each;)
+        for (var taken = 0; taken < Posters * TasksPerPoster;)
         {
             if (queue.Take() is NumberedTask task)
             {
@@ -50,9 +50,9 @@ public sealed class TaskQueueTests
             }
         }
 
-        Assert.All(threads, thread => Assert.True(thread.Join(Patiently.Limit)));
+        Assert.All(threads, thread => Assert.True(thread.Join(Polling.Limit)));
         Assert.Null(queue.Take());
-        Assert.All(next, count => Assert.Equal(Each, count));
+        Assert.All(next, count => Assert.Equal(TasksPerPoster, count));
     }
 
     private sealed class NumberedTask(int poster, int number) : LoopTask

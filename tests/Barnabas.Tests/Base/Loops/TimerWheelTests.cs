@@ -40,7 +40,7 @@ public sealed class TimerWheelTests
                     wheel.Advance(now);
                     Assert.True(expected.SetEquals(fired));
                     Assert.Equal(expected.Count, fired.Count);
-                    fired.ForEach(one => model.Remove(one));
+                    fired.ForEach(firedEntry => model.Remove(firedEntry));
                     fired.Clear();
                     break;
             }

@@ -18,26 +18,26 @@ public sealed class AccessConfigTests
     [InlineData("has no effect without an authorizer", "allow.everyone.if.no.acl.found=false")]
     [InlineData("barnabas.authorizer.shadow has no effect", "barnabas.authorizer.shadow=true")]
     public void Ineffective_or_locking_authorizer_settings_fail_startup(string reason, params string[] settings) =>
-        Assert.Contains(reason, Assert.Throws<StartupException>(() => Of(settings)).Message);
+        Assert.Contains(reason, Assert.Throws<StartupException>(() => CreateConfig(settings)).Message);
 
     [Fact]
     public void Super_users_may_contain_commas()
     {
-        var access = Of(Authorizer, "super.users=User:CN=a,OU=b ; User:admin;").Access;
+        var access = CreateConfig(Authorizer, "super.users=User:CN=a,OU=b ; User:admin;").Authorization;
         Assert.Equal(["User:CN=a,OU=b", "User:admin"], access.Settings.SuperUsers.Order());
     }
 
     [Fact]
     public void Node_without_cluster_permission_suggests_the_super_users_setting()
     {
-        var config = Of(Authorizer, "super.users=User:admin");
-        var rules = AccessRules.None(config.Access.Settings);
-        string? ProblemOf(params string[] names) => NodeRights.Problem(config, rules, names.Select(name => new Principal("User", name)));
-        Assert.Null(ProblemOf("admin"));
-        Assert.Contains("set super.users=User:admin;User:CN=node,O=Example;User:node", ProblemOf("CN=node,O=Example", "admin", "node"));
-        Assert.Contains("set super.users=User:admin;User:ANONYMOUS", ProblemOf("ANONYMOUS"));
+        var config = CreateConfig(Authorizer, "super.users=User:admin");
+        var rules = AclAuthorizer.CreateEmpty(config.Authorization.Settings);
+        string? GetProblem(params string[] names) => NodeAuthorizationCheck.CheckClusterAction(config, rules, names.Select(name => new Principal("User", name)));
+        Assert.Null(GetProblem("admin"));
+        Assert.Contains("set super.users=User:admin;User:CN=node,O=Example;User:node", GetProblem("CN=node,O=Example", "admin", "node"));
+        Assert.Contains("set super.users=User:admin;User:ANONYMOUS", GetProblem("ANONYMOUS"));
     }
 
-    private static BrokerConfig Of(params string[] settings) =>
-        BrokerConfig.Of(settings.Select(setting => setting.Split('=', 2)).Select(parts => KeyValuePair.Create(parts[0], parts[1])));
+    private static BrokerConfig CreateConfig(params string[] settings) =>
+        BrokerConfig.FromSettings(settings.Select(setting => setting.Split('=', 2)).Select(parts => KeyValuePair.Create(parts[0], parts[1])));
 }

@@ -17,7 +17,7 @@ public sealed class ComposeExampleTests : IDisposable
 
     public ComposeExampleTests()
     {
-        var authority = new TestAuthority();
+        var authority = new TestCertificateAuthority();
         var trusted = X509Certificate2.CreateFromPem(authority.Pem);
         foreach (var (name, store) in (ReadOnlySpan<(string, X509Certificate2Collection)>)[("key", [authority.Issue(), trusted]),
             ("trust", [trusted])])
@@ -53,8 +53,8 @@ public sealed class ComposeExampleTests : IDisposable
         var configs =
             roles.Select((role, i) => Load(Variables(i + 1, role, protocol, voters, layout == "dynamic"), layout == "file")).ToList();
         var nodes = await Task.WhenAll(
-            configs.Select(config => Task.Run(() => BrokerNode.StartAsync(new BrokerNodeSetup { Config = config }))))
-            .WaitAsync(Patiently.Limit);
+            configs.Select(config => Task.Run(() => BrokerNode.StartAsync(new BrokerNodeOptions { Config = config }))))
+            .WaitAsync(Polling.Limit);
         try
         {
             await ProduceAsync(configs[^1].Listeners[0].Advertised.ToString(), protocol);
@@ -82,18 +82,18 @@ public sealed class ComposeExampleTests : IDisposable
         KeyValuePair<string, string>[] environment = [new("KAFKA_SSL_KEY_CREDENTIALS", _folder.At("hunter2"))];
         var warnings = new List<string>();
         ConfigLoader.Load(new ConfigInputs { Environment = environment }, warnings.Add);
-        var refused = Assert.Throws<StartupException>(() =>
+        var error = Assert.Throws<StartupException>(() =>
             ConfigLoader.Load(new ConfigInputs { Environment = [.. environment, new("KAFKA_LISTENERS", "SSL://127.0.0.1:0")] }));
-        Assert.Equal(refused.Message, Assert.Single(warnings));
-        Assert.StartsWith("environment variable KAFKA_SSL_KEY_CREDENTIALS: cannot read the password", refused.Message);
-        Assert.DoesNotContain("hunter2", refused.Message);
+        Assert.Equal(error.Message, Assert.Single(warnings));
+        Assert.StartsWith("environment variable KAFKA_SSL_KEY_CREDENTIALS: cannot read the password", error.Message);
+        Assert.DoesNotContain("hunter2", error.Message);
     }
 
     public void Dispose() => _folder.Dispose();
 
     private Dictionary<string, string> Variables(int id, string roles, string protocol, int[] voters, bool isDynamic)
     {
-        var inside = protocol == "SSL" ? "SSL-INTERNAL" : $"{protocol}_INSIDE";
+        var internalListener = protocol == "SSL" ? "SSL-INTERNAL" : $"{protocol}_INSIDE";
         var controller = roles == "broker" ? [] : (string[])[$"CONTROLLER://127.0.0.1:{voters[id - 1]}"];
         var variables = new Dictionary<string, string>
         {
@@ -105,7 +105,7 @@ public sealed class ComposeExampleTests : IDisposable
             ["KAFKA_CONTROLLER_LISTENER_NAMES"] = "CONTROLLER",
             [isDynamic ? "KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS" : "KAFKA_CONTROLLER_QUORUM_VOTERS"] =
                 string.Join(',', voters.Select((port, i) => $"{(isDynamic ? "" : $"{i + 1}@")}127.0.0.1:{port}")),
-            ["KAFKA_INTER_BROKER_LISTENER_NAME"] = inside,
+            ["KAFKA_INTER_BROKER_LISTENER_NAME"] = internalListener,
             ["KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS"] = "0",
         };
         foreach (var name in (string[])["OFFSETS_TOPIC_REPLICATION_FACTOR", "TRANSACTION_STATE_LOG_MIN_ISR",
@@ -122,10 +122,10 @@ public sealed class ComposeExampleTests : IDisposable
             return variables;
         }
 
-        string[] listeners = [$"{protocol}://127.0.0.1:{Ports.Take()}", $"{inside}://127.0.0.1:{Ports.Take()}"];
+        string[] listeners = [$"{protocol}://127.0.0.1:{Ports.Take()}", $"{internalListener}://127.0.0.1:{Ports.Take()}"];
         variables["KAFKA_LISTENERS"] = string.Join(',', [.. listeners, .. controller]);
         variables["KAFKA_ADVERTISED_LISTENERS"] = string.Join(',', isDynamic ? [.. listeners, .. controller] : listeners);
-        variables["KAFKA_LISTENER_SECURITY_PROTOCOL_MAP"] = $"CONTROLLER:PLAINTEXT,{protocol}:{protocol},{inside}:{protocol}";
+        variables["KAFKA_LISTENER_SECURITY_PROTOCOL_MAP"] = $"CONTROLLER:PLAINTEXT,{protocol}:{protocol},{internalListener}:{protocol}";
         if (protocol == "SSL")
         {
             variables["KAFKA_SSL_KEYSTORE_FILENAME"] = _folder.At("key.jks");

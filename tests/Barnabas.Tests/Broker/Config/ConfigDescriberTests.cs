@@ -10,15 +10,15 @@ public sealed class ConfigDescriberTests
     [Fact]
     public void Broker_lists_all_public_Kafka_keys()
     {
-        var entries = ConfigDescriber.Broker(BrokerConfig.Of());
+        var entries = ConfigDescriber.Broker(BrokerConfig.FromSettings());
         Assert.Equal(350, entries.Count);
-        Assert.DoesNotContain(entries, entry => entry.Key!.IsInternal || entry.Key.IsOwn);
+        Assert.DoesNotContain(entries, entry => entry.Key!.IsInternal || entry.Key.IsBarnabasSpecific);
     }
 
     [Fact]
     public void Synonyms_are_listed_in_order_of_precedence()
     {
-        var config = BrokerConfig.Of(Pair("log.retention.bytes", "10"))
+        var config = BrokerConfig.FromSettings(Pair("log.retention.bytes", "10"))
             .WithDynamic([Pair("log.retention.bytes", "20")], [Pair("log.retention.bytes", "30")]);
         var entry = Assert.Single(ConfigDescriber.Broker(config, ["log.retention.bytes"]));
         Assert.Equal(("30", ConfigSource.DynamicBroker, false), (entry.Value, entry.Source, entry.IsReadOnly));
@@ -43,7 +43,7 @@ public sealed class ConfigDescriberTests
     [InlineData("listener.name.plaintext.num.network.threads", "StaticBroker:listener.name.plaintext.num.network.threads=2, Default:num.network.threads=3")]
     public void Synonyms_list_the_fallback_values(string name, string synonyms)
     {
-        var config = BrokerConfig.Of(
+        var config = BrokerConfig.FromSettings(
             Pair("log.retention.ms", "-1"), Pair("log.roll.hours", "100"), Pair("log.flush.scheduler.interval.ms", "900000"), Pair("max.connections", "900"),
             Pair("listener.name.plaintext.max.connections", "800"), Pair("listener.name.plaintext.num.network.threads", "2"));
         var entry = Assert.Single(ConfigDescriber.Broker(config, [name]));
@@ -53,8 +53,8 @@ public sealed class ConfigDescriberTests
     [Fact]
     public void Topic_shows_its_override_and_the_broker_synonyms()
     {
-        var config = BrokerConfig.Of(Pair("log.retention.hours", "48"), Pair("log.cleanup.policy", "compact"));
-        var entries = ConfigDescriber.Topic(config, config.Topic([Pair("retention.ms", "1000"), Pair("cleanup.policy", "compact,delete")]));
+        var config = BrokerConfig.FromSettings(Pair("log.retention.hours", "48"), Pair("log.cleanup.policy", "compact"));
+        var entries = ConfigDescriber.Topic(config, config.GetTopicConfig([Pair("retention.ms", "1000"), Pair("cleanup.policy", "compact,delete")]));
         Assert.Equal(37, entries.Count);
         var retention = entries.Single(entry => entry.Name == "retention.ms");
         Assert.Equal(("1000", ConfigSource.DynamicTopic), (retention.Value, retention.Source));
@@ -65,7 +65,7 @@ public sealed class ConfigDescriberTests
             policy.Synonyms.Select(synonym => $"{synonym.Name}={synonym.Value}"));
 
         var plain = ConfigDescriber.Topic(
-            config, config.Topic(None), ["retention.ms", "flush.ms", "leader.replication.throttled.replicas"]);
+            config, config.GetTopicConfig(None), ["retention.ms", "flush.ms", "leader.replication.throttled.replicas"]);
         Assert.Equal(["9223372036854775807 Default 0", " Default 0", "172800000 Default 0"],
             plain.Select(entry => $"{entry.Value} {entry.Source} {entry.Synonyms.Count}"));
     }
@@ -74,7 +74,7 @@ public sealed class ConfigDescriberTests
     public void Group_shows_the_broker_synonym_or_its_default()
     {
         var entries = ConfigDescriber.Group(
-            BrokerConfig.Of(), new Dictionary<string, string> { ["consumer.session.timeout.ms"] = "50000" });
+            BrokerConfig.FromSettings(), new Dictionary<string, string> { ["consumer.session.timeout.ms"] = "50000" });
         Assert.Equal(21, entries.Count);
         var session = entries.Single(entry => entry.Name == "consumer.session.timeout.ms");
         Assert.Equal(["50000 Group", "45000 Default"], session.Synonyms.Select(synonym => $"{synonym.Value} {synonym.Source}"));
@@ -85,7 +85,7 @@ public sealed class ConfigDescriberTests
     [Fact]
     public void Passwords_and_unknown_keys_are_hidden()
     {
-        var config = BrokerConfig.Of(Pair("ssl.key.password", "secret"), Pair("rsm.config.x", "a"));
+        var config = BrokerConfig.FromSettings(Pair("ssl.key.password", "secret"), Pair("rsm.config.x", "a"));
         Assert.All(
             ConfigDescriber.Broker(config, ["ssl.key.password", "rsm.config.x"]),
             entry => Assert.True(entry.IsSensitive && entry.Value is null));
@@ -94,14 +94,14 @@ public sealed class ConfigDescriberTests
     [Fact]
     public void Barnabas_keys_are_shown_only_when_set_or_requested()
     {
-        Assert.Single(ConfigDescriber.Broker(BrokerConfig.Of(), ["barnabas.flush.on.ack"]));
-        Assert.Equal(351, ConfigDescriber.Broker(BrokerConfig.Of(Pair("barnabas.flush.on.ack", "true"))).Count);
+        Assert.Single(ConfigDescriber.Broker(BrokerConfig.FromSettings(), ["barnabas.flush.on.ack"]));
+        Assert.Equal(351, ConfigDescriber.Broker(BrokerConfig.FromSettings(Pair("barnabas.flush.on.ack", "true"))).Count);
     }
 
     [Fact]
     public void Dynamic_values_apply_only_if_valid_and_updatable()
     {
-        var config = BrokerConfig.Of(Pair("log.segment.bytes", "2000000"));
+        var config = BrokerConfig.FromSettings(Pair("log.segment.bytes", "2000000"));
         var changed = config.WithDynamic(
             [Pair("log.segment.bytes", "3000000"), Pair("num.partitions", "9")], [Pair("log.retention.ms", "nonsense")]);
         Assert.Equal(

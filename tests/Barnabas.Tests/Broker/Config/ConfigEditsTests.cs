@@ -9,7 +9,7 @@ namespace Barnabas.Tests.Broker.Config;
 public sealed class ConfigEditsTests
 {
     private static readonly KeyValuePair<string, string>[] None = [];
-    private static readonly BrokerConfig Config = BrokerConfig.Of();
+    private static readonly BrokerConfig Config = BrokerConfig.FromSettings();
 
     [Theory]
     [InlineData("foo", "1", ErrorCode.InvalidConfig, "Unknown topic config name: foo")]
@@ -48,7 +48,7 @@ public sealed class ConfigEditsTests
     [InlineData("foo", "1", null)]
     public void Broker_config_is_validated_as_in_Kafka(string name, string value, string? message)
     {
-        var result = ConfigEdits.Broker(Config, isForAll: false, None, [new ConfigChange(name, ConfigChangeKind.Set, value)]);
+        var result = ConfigEdits.Broker(Config, isClusterWide: false, None, [new ConfigChange(name, ConfigChangeKind.Set, value)]);
         Assert.Equal((message is null ? ErrorCode.None : ErrorCode.InvalidRequest, message), (result.Error, result.Message));
     }
 
@@ -80,9 +80,9 @@ public sealed class ConfigEditsTests
         Assert.Equal("delete,compact", Topic(None, "cleanup.policy", ConfigChangeKind.Append, "compact").Values!["cleanup.policy"]);
         Assert.Equal("delete", Topic(None, "cleanup.policy", ConfigChangeKind.Append, "delete").Values!["cleanup.policy"]);
         Assert.Equal("", Topic(None, "cleanup.policy", ConfigChangeKind.Subtract, "delete").Values!["cleanup.policy"]);
-        var refused = Topic(None, "retention.ms", ConfigChangeKind.Append, "1");
+        var rejected = Topic(None, "retention.ms", ConfigChangeKind.Append, "1");
         Assert.Equal(
-            (ErrorCode.InvalidConfig, "Can't APPEND to key retention.ms because its type is not LIST."), (refused.Error, refused.Message));
+            (ErrorCode.InvalidConfig, "Can't APPEND to key retention.ms because its type is not LIST."), (rejected.Error, rejected.Message));
     }
 
     [Fact]

@@ -18,8 +18,8 @@ public sealed class ConfigLoaderTests : IDisposable
     {
         var config = ConfigLoader.Load(new ConfigInputs { User = user, Tls = tls });
         Assert.Equal((listeners, tls), (config.Text("listeners"), config.Text("ssl.keystore.location")));
-        Assert.Equal((user is not null, user is null ? "" : $"User:{user}"), (config.Access.IsOn, config.Text("super.users")));
-        Assert.False(ConfigLoader.Load(new ConfigInputs { User = user, Tls = tls, Flags = [new("authorizer.class.name", "")] }).Access.IsOn);
+        Assert.Equal((user is not null, user is null ? "" : $"User:{user}"), (config.Authorization.IsEnabled, config.Text("super.users")));
+        Assert.False(ConfigLoader.Load(new ConfigInputs { User = user, Tls = tls, Flags = [new("authorizer.class.name", "")] }).Authorization.IsEnabled);
     }
 
     [Fact]
@@ -65,7 +65,7 @@ public sealed class ConfigLoaderTests : IDisposable
             """);
         var client = config.Listeners[0];
         Assert.Equal("127.0.0.1:9092", client.Bind.ToString());
-        Assert.True(client.IsNarrowed);
+        Assert.True(client.IsRestrictedToLoopback);
         Assert.Equal("localhost:9092", client.Advertised.ToString());
         Assert.True(config.Listeners[1].IsController);
         Assert.Equal(3000, config.Groups.Coordinator.InitialRebalanceDelayMs);
@@ -125,7 +125,7 @@ public sealed class ConfigLoaderTests : IDisposable
 
     [Fact]
     public void Invalid_flag_is_reported() =>
-        Assert.StartsWith("--config: Invalid value x", Assert.Throws<StartupException>(() => BrokerConfig.Of(Pairs("num.partitions=x"))).Message);
+        Assert.StartsWith("--config: Invalid value x", Assert.Throws<StartupException>(() => BrokerConfig.FromSettings(Pairs("num.partitions=x"))).Message);
 
     [Fact]
     public void Overridden_values_are_not_validated()
@@ -165,7 +165,7 @@ public sealed class ConfigLoaderTests : IDisposable
     [InlineData("127.0.0.1:70000")]
     [InlineData("::1:9092")]
     public void Listen_needs_a_host_and_a_port(string listen) =>
-        Assert.Contains("expected HOST:PORT", FaultOf(new ConfigInputs { Listen = listen }).Message);
+        Assert.Contains("expected HOST:PORT", LoadError(new ConfigInputs { Listen = listen }).Message);
 
     [Theory]
     [InlineData("advertised.listeners=PLAINTEXT://kafka.example:19092", "PLAINTEXT", "kafka.example:19092")]
@@ -173,10 +173,10 @@ public sealed class ConfigLoaderTests : IDisposable
     [InlineData("advertised.listeners=PLAINTEXT://a.example:1,C://a.example:2\ncontroller.listener.names=C", "PLAINTEXT", "a.example:1")]
     [InlineData("inter.broker.listener.name=IN\nlistener.security.protocol.map=IN:PLAINTEXT", "IN", "127.0.0.1:20100")]
     [ConfigKey("inter.broker.listener.name")]
-    public void Listen_keeps_the_advertised_listeners(string file, string name, string told)
+    public void Listen_keeps_the_advertised_listeners(string file, string name, string advertised)
     {
         var config = ConfigLoader.Load(new ConfigInputs { File = Write(file), Listen = "127.0.0.1:20100" });
-        Assert.Equal((name, "127.0.0.1:20100", told),
+        Assert.Equal((name, "127.0.0.1:20100", advertised),
             (config.Listeners[0].Name, config.Listeners[0].Bind.ToString(), config.Listeners[0].Advertised.ToString()));
         Assert.True(config.Listeners[1].IsController);
     }
@@ -190,7 +190,7 @@ public sealed class ConfigLoaderTests : IDisposable
 
     [Fact]
     public void Listen_is_rejected_with_multiple_advertised_listeners() => Assert.Contains("has 2; set listeners instead of --listen",
-        FaultOf(new ConfigInputs { File = Write("advertised.listeners=A://a:1,B://a:2"), Listen = "9095" }).Message);
+        LoadError(new ConfigInputs { File = Write("advertised.listeners=A://a:1,B://a:2"), Listen = "9095" }).Message);
 
     [Fact]
     [ConfigKey("barnabas.insecure.allow.public")]
@@ -202,7 +202,7 @@ public sealed class ConfigLoaderTests : IDisposable
         Assert.Equal(System.Net.Dns.GetHostName(), config.Listeners[0].Advertised.Host);
         var open = Load("listeners=PLAINTEXT://:9092\nbarnabas.insecure.allow.public=true");
         Assert.Equal("0.0.0.0:9092", open.Listeners[0].Bind.ToString());
-        Assert.False(open.Listeners[0].IsNarrowed);
+        Assert.False(open.Listeners[0].IsRestrictedToLoopback);
     }
 
     [Fact]
@@ -232,7 +232,7 @@ public sealed class ConfigLoaderTests : IDisposable
 
     [Fact]
     public void Missing_file_is_reported() =>
-        Assert.Contains("does not exist", FaultOf(new ConfigInputs { File = "no-such.properties" }).Message);
+        Assert.Contains("does not exist", LoadError(new ConfigInputs { File = "no-such.properties" }).Message);
 
     [Fact]
     [ConfigKey("broker.id")]
@@ -257,15 +257,15 @@ public sealed class ConfigLoaderTests : IDisposable
     {
         var inputs = new ConfigInputs { Environment = [new("KAFKA_" + key.ToUpperInvariant().Replace('.', '_'), value)] };
         Assert.Equal(value.Trim(), ConfigLoader.Load(inputs).Text(key));
-        Assert.Equal(value.Trim(), BrokerConfig.Of(KeyValuePair.Create($" {key} ", value)).Text(key));
+        Assert.Equal(value.Trim(), BrokerConfig.FromSettings(KeyValuePair.Create($" {key} ", value)).Text(key));
     }
 
     [Fact]
     public void Whitespace_around_a_dynamic_value_is_ignored()
     {
-        var config = BrokerConfig.Of().WithDynamic([new("compression.type", "gzip ")], [new("log.cleaner.min.cleanable.ratio", " 0.4\n")]);
+        var config = BrokerConfig.FromSettings().WithDynamic([new("compression.type", "gzip ")], [new("log.cleaner.min.cleanable.ratio", " 0.4\n")]);
         Assert.Equal(("gzip", "0.4"), (config.Text("compression.type"), config.Text("log.cleaner.min.cleanable.ratio")));
-        Assert.Equal("lz4", config.Topic([new("compression.type", "\tlz4 ")]).CompressionType);
+        Assert.Equal("lz4", config.GetTopicConfig([new("compression.type", "\tlz4 ")]).CompressionType);
     }
 
     private static List<string> Warnings(ConfigInputs inputs)
@@ -275,7 +275,7 @@ public sealed class ConfigLoaderTests : IDisposable
         return warnings;
     }
 
-    private static StartupException FaultOf(ConfigInputs inputs) => Assert.Throws<StartupException>(() => ConfigLoader.Load(inputs));
+    private static StartupException LoadError(ConfigInputs inputs) => Assert.Throws<StartupException>(() => ConfigLoader.Load(inputs));
 
     private static IEnumerable<KeyValuePair<string, string>> Pairs(params string[] pairs) =>
         pairs.Select(pair => pair.Split('=', 2)).Select(parts => new KeyValuePair<string, string>(parts[0], parts[1]));

@@ -24,21 +24,21 @@ public sealed class ConfigProvidersTests : IDisposable
     [ConfigKey("config.providers")]
     public void Placeholders_resolve_as_in_Kafka_and_unresolved_ones_are_rejected()
     {
-        var wrong = new List<string>();
+        var mismatches = new List<string>();
         foreach (var row in File.ReadLines(Checkout.At("tests/Barnabas.Tests/Broker/Config/kafka-placeholders.tsv")).Skip(1))
         {
-            var (setup, value, wanted) = row.Split('\t') is [var a, var b, var c] ? (a, b, c) : throw new FormatException(row);
+            var (setup, value, expected) = row.Split('\t') is [var a, var b, var c] ? (a, b, c) : throw new FormatException(row);
             // Kafka uses an unresolved placeholder literally, for example as a directory name. Barnabas rejects it.
-            wanted = wanted.Contains("${", StringComparison.Ordinal) ? "refused" : wanted;
-            var got = Resolve(setup, value.Replace("@", _folder, StringComparison.Ordinal).Replace("\\n", "\n", StringComparison.Ordinal));
-            got = got.Replace(_folder, "@", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal);
-            if (got != wanted)
+            expected = expected.Contains("${", StringComparison.Ordinal) ? "refused" : expected;
+            var actual = Resolve(setup, value.Replace("@", _folder, StringComparison.Ordinal).Replace("\\n", "\n", StringComparison.Ordinal));
+            actual = actual.Replace(_folder, "@", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal);
+            if (actual != expected)
             {
-                wrong.Add($"{setup}: {value}: {got}, not {wanted}");
+                mismatches.Add($"{setup}: {value}: {actual}, not {expected}");
             }
         }
 
-        Assert.Empty(wrong);
+        Assert.Empty(mismatches);
     }
 
     [Theory]
@@ -52,14 +52,14 @@ public sealed class ConfigProvidersTests : IDisposable
     [InlineData("${plug:a}", "config.providers.plug.class is com.example.Vault, a Java plugin that Barnabas cannot load")]
     [InlineData("${DATA_DIR}", "unresolved placeholder ${DATA_DIR}; write the value, or use ${env:NAME} with config.providers=env")]
     [InlineData("${env:NESTED}", "the value of ${env:NESTED} contains another placeholder")]
-    public void Unresolved_placeholder_is_reported_in_one_line(string value, string sentence)
+    public void Unresolved_placeholder_is_reported_in_one_line(string value, string expected)
     {
         var settings = Providers("all");
         settings["config.providers"] += ",plug";
         settings["config.providers.plug.class"] = "com.example.Vault";
         settings["broker.rack"] = value.Replace("@", _folder, StringComparison.Ordinal);
         var message = Assert.Throws<StartupException>(() => Load(settings)).Message;
-        Assert.Contains(sentence.Replace("@", _folder, StringComparison.Ordinal), message);
+        Assert.Contains(expected.Replace("@", _folder, StringComparison.Ordinal), message);
         Assert.DoesNotContain('\n', message);
     }
 

@@ -32,7 +32,7 @@ public sealed class ConfigRulesTests
     [InlineData("leader.replication.throttled.replicas", "1:1,0:2", null)]
     [InlineData("leader.replication.throttled.replicas", "*", null)]
     public void Topic_value_is_validated_as_in_Kafka(string name, string value, string? problem) =>
-        Assert.Equal(problem, ConfigRules.Problem(ConfigTable.Topic.Find(name)!, value));
+        Assert.Equal(problem, ConfigRules.Validate(ConfigTable.Topic.Find(name)!, value));
 
     [Theory]
     [InlineData("latest", true)]
@@ -44,14 +44,14 @@ public sealed class ConfigRulesTests
     [InlineData("by_duration:PT1.5H", false)]
     [InlineData("never", false)]
     public void Share_auto_offset_reset_accepts_ISO_8601_durations(string value, bool isValid) =>
-        Assert.Equal(isValid, ConfigRules.Problem(ConfigTable.Group.Find("share.auto.offset.reset")!, value) is null);
+        Assert.Equal(isValid, ConfigRules.Validate(ConfigTable.Group.Find("share.auto.offset.reset")!, value) is null);
 
     [Fact]
     public void Case_insensitive_key_accepts_any_case()
     {
         var key = ConfigTable.Broker.Find("group.consumer.migration.policy")!;
-        Assert.Null(ConfigRules.Problem(key, "Upgrade"));
-        Assert.Contains("(case insensitive): DISABLED", ConfigRules.Problem(key, "x"));
+        Assert.Null(ConfigRules.Validate(key, "Upgrade"));
+        Assert.Contains("(case insensitive): DISABLED", ConfigRules.Validate(key, "x"));
     }
 
     [Theory]
@@ -60,7 +60,7 @@ public sealed class ConfigRulesTests
     [InlineData("auto.create.topics.enable", "TRUE", "true")]
     [InlineData("compression.type", "gzip \n", "gzip")]
     public void Values_are_normalized(string name, string value, string shown) =>
-        Assert.Equal(shown, ConfigRules.Normal(ConfigTable.Broker.Find(name)!, value));
+        Assert.Equal(shown, ConfigRules.Normalize(ConfigTable.Broker.Find(name)!, value));
 
     [Fact]
     public void Nearest_name_is_suggested_only_if_similar()

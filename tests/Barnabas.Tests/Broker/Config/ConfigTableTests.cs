@@ -9,11 +9,11 @@ public sealed class ConfigTableTests
     [Fact]
     public void Tables_contain_the_keys_of_Kafka_4_4()
     {
-        Assert.Equal(384, ConfigTable.Broker.Keys.Count(key => !key.IsOwn));
-        Assert.Equal(350, ConfigTable.Broker.Keys.Count(key => !key.IsOwn && !key.IsInternal && !key.IsListedWhenSet));
-        Assert.Equal(73, ConfigTable.Broker.Keys.Count(key => !key.IsOwn && key.Update == ConfigUpdate.ClusterWide));
+        Assert.Equal(384, ConfigTable.Broker.Keys.Count(key => !key.IsBarnabasSpecific));
+        Assert.Equal(350, ConfigTable.Broker.Keys.Count(key => !key.IsBarnabasSpecific && !key.IsInternal && !key.IsListedWhenSet));
+        Assert.Equal(73, ConfigTable.Broker.Keys.Count(key => !key.IsBarnabasSpecific && key.Update == ConfigUpdate.ClusterWide));
         Assert.Equal(35, ConfigTable.Broker.Keys.Count(key => key.Update == ConfigUpdate.PerBroker));
-        Assert.Equal(38, ConfigTable.Topic.Keys.Count(key => !key.IsOwn));
+        Assert.Equal(38, ConfigTable.Topic.Keys.Count(key => !key.IsBarnabasSpecific));
         Assert.Equal(27, ConfigTable.Group.Keys.Count);
         Assert.Equal(3, ConfigTable.ClientMetrics.Keys.Count);
     }
@@ -24,8 +24,8 @@ public sealed class ConfigTableTests
     {
         foreach (var key in table.Keys)
         {
-            Assert.Null(key.Default is null ? null : ConfigRules.Problem(key, key.Default));
-            Assert.EndsWith(".", key.Doc);
+            Assert.Null(key.Default is null ? null : ConfigRules.Validate(key, key.Default));
+            Assert.EndsWith(".", key.Description);
             Assert.True(key.Synonym is null || ConfigTable.Broker.Find(key.Synonym) is not null, key.Name);
         }
     }
@@ -35,7 +35,7 @@ public sealed class ConfigTableTests
     {
         var key = ConfigTable.Broker.Find("log.segment.bytes")!;
         Assert.Equal((ConfigType.Int, "1073741824", ConfigUpdate.ClusterWide, "[1048576,...]", null),
-            (key.Type, key.Default, key.Update, key.Valid, key.Synonym));
+            (key.Type, key.Default, key.Update, key.ValidValues, key.Synonym));
         Assert.Equal("log.segment.bytes", ConfigTable.Topic.Find("segment.bytes")!.Synonym);
         var internalKey = ConfigTable.Broker.Find("unstable.api.versions.enable")!;
         Assert.Equal((true, ConfigUpdate.ReadOnly), (internalKey.IsInternal, internalKey.Update));

@@ -24,7 +24,7 @@ public sealed class DynamicKeysTests
     {
         var rows = File.ReadAllLines(Checkout.At("tests/Barnabas.Tests/Broker/Config/kafka-dynamic.tsv")).Select(line =>
             line.Split('\t')).ToList();
-        Assert.Empty(ConfigTable.Broker.Keys.Where(key => !key.IsOwn).Select(key => key.Name).Except(rows.Select(row => row[0])));
+        Assert.Empty(ConfigTable.Broker.Keys.Where(key => !key.IsBarnabasSpecific).Select(key => key.Name).Except(rows.Select(row => row[0])));
         await using var node = await TestNode.Start();
         using var client = node.Connect();
         var differences = new List<string>();
@@ -85,5 +85,5 @@ public sealed class DynamicKeysTests
 
     /// <summary>The deliberate differences, which docs/reference/differences.md lists.</summary>
     private static bool WouldBeIgnoredProtection(string name, string value) => DynamicKeys.IsStaticSecurityKey(name)
-        || name is "super.users" or "allow.everyone.if.no.acl.found" || ProtectingKeys.Problem(name, value) is not null;
+        || name is "super.users" or "allow.everyone.if.no.acl.found" || SafetyCriticalKeys.Validate(name, value) is not null;
 }

@@ -56,5 +56,5 @@ public sealed class KeyAliasesTests
         Assert.DoesNotContain(ConfigDescriber.Broker(Load((Key, "sockets"))), entry => entry.Name == Alias);
 
     private static BrokerConfig Load(params (string Key, string Value)[] settings) =>
-        BrokerConfig.Of(settings.Select(setting => KeyValuePair.Create(setting.Key, setting.Value)));
+        BrokerConfig.FromSettings(settings.Select(setting => KeyValuePair.Create(setting.Key, setting.Value)));
 }

@@ -8,7 +8,7 @@ public sealed class ListValuesTests
     [Fact]
     public void List_values_are_rejected_with_Kafkas_messages()
     {
-        var wrong = new List<string>();
+        var mismatches = new List<string>();
         foreach (var row in File.ReadLines(Checkout.At("tests/Barnabas.Tests/Broker/Config/kafka-lists.tsv")).Skip(1))
         {
             var fields = row.Split('\t');
@@ -16,15 +16,15 @@ public sealed class ListValuesTests
             {
                 "broker" => ConfigTable.Broker, "topic" => ConfigTable.Topic, "group" => ConfigTable.Group, _ => ConfigTable.ClientMetrics,
             };
-            var problem = ConfigRules.Problem(table.Find(fields[1])!, fields[2][1..^1]);
-            var wanted = fields[3] == "ok" ? null : fields[4];
-            if (problem != wanted)
+            var problem = ConfigRules.Validate(table.Find(fields[1])!, fields[2][1..^1]);
+            var expected = fields[3] == "ok" ? null : fields[4];
+            if (problem != expected)
             {
-                wrong.Add($"{fields[0]} {fields[1]}={fields[2]}: {problem ?? "taken"}, not {wanted ?? "taken"}");
+                mismatches.Add($"{fields[0]} {fields[1]}={fields[2]}: {problem ?? "taken"}, not {expected ?? "taken"}");
             }
         }
 
-        Assert.Empty(wrong);
+        Assert.Empty(mismatches);
     }
 
     [Theory]
@@ -36,5 +36,5 @@ public sealed class ListValuesTests
     [InlineData("log.cleanup.policy", "delete,")]
     public void Extra_comma_is_reported_at_startup(string key, string value) =>
         Assert.Equal($"--config: {key} has an empty item; remove the extra comma",
-            Assert.Throws<StartupException>(() => BrokerConfig.Of(KeyValuePair.Create(key, value))).Message);
+            Assert.Throws<StartupException>(() => BrokerConfig.FromSettings(KeyValuePair.Create(key, value))).Message);
 }

@@ -14,24 +14,24 @@ public sealed class ListenerReaderTests
     [InlineData("PLAINTEXT://[::]:9092")]
     public void Fully_qualified_host_name_is_advertised(string listener)
     {
-        var names = new HostNames { ShortName = "kafka-0", Complete = host => host + ".kafka.default.svc" };
-        Assert.Equal("kafka-0.kafka.default.svc:9092", Told(listener, names));
+        var names = new HostResolver { ShortName = "kafka-0", ResolveFullName = host => host + ".kafka.default.svc" };
+        Assert.Equal("kafka-0.kafka.default.svc:9092", GetAdvertised(listener, names));
     }
 
     [Fact]
     public void Short_host_name_is_advertised_if_no_qualified_name_resolves()
     {
-        var unknown = new HostNames { ShortName = "box", Complete = _ => throw new SocketException((int)SocketError.HostNotFound) };
-        Assert.Equal("box:9092", Told("PLAINTEXT://:9092", unknown));
-        Assert.Equal("box:9092", Told("PLAINTEXT://:9092", new HostNames { ShortName = "box", Complete = _ => "localhost.localdomain" }));
+        var unknown = new HostResolver { ShortName = "box", ResolveFullName = _ => throw new SocketException((int)SocketError.HostNotFound) };
+        Assert.Equal("box:9092", GetAdvertised("PLAINTEXT://:9092", unknown));
+        Assert.Equal("box:9092", GetAdvertised("PLAINTEXT://:9092", new HostResolver { ShortName = "box", ResolveFullName = _ => "localhost.localdomain" }));
     }
 
     [Fact]
     public void Listener_without_a_host_binds_to_loopback_by_default()
     {
-        var listener = ListenerReader.Read(BrokerConfig.Of([new("listeners", "PLAINTEXT://:9092")]), HostNames.System)[0];
+        var listener = ListenerReader.Read(BrokerConfig.FromSettings([new("listeners", "PLAINTEXT://:9092")]), HostResolver.System)[0];
         Assert.Equal(
-            ("127.0.0.1:9092", "localhost:9092", true), (listener.Bind.ToString(), listener.Advertised.ToString(), listener.IsNarrowed));
+            ("127.0.0.1:9092", "localhost:9092", true), (listener.Bind.ToString(), listener.Advertised.ToString(), listener.IsRestrictedToLoopback));
     }
 
     [Theory]
@@ -52,11 +52,11 @@ public sealed class ListenerReaderTests
         Assert.Contains(reason, Assert.Throws<StartupException>(() => Http(listen, allowPublic: false)).Message);
 
     [Fact]
-    public void HTTP_is_disabled_by_default() => Assert.Null(BrokerConfig.Of([]).HttpListen);
+    public void HTTP_is_disabled_by_default() => Assert.Null(BrokerConfig.FromSettings([]).HttpListen);
 
-    private static IPEndPoint? Http(string listen, bool allowPublic) => BrokerConfig.Of(
+    private static IPEndPoint? Http(string listen, bool allowPublic) => BrokerConfig.FromSettings(
         [new("barnabas.http.listen", listen), new(BrokerConfig.AllowPublicKey, allowPublic ? "true" : "false")]).HttpListen;
 
-    private static string Told(string listeners, HostNames names) => ListenerReader.Read(
-        BrokerConfig.Of([new("listeners", listeners), new(BrokerConfig.AllowPublicKey, "true")]), names)[0].Advertised.ToString();
+    private static string GetAdvertised(string listeners, HostResolver names) => ListenerReader.Read(
+        BrokerConfig.FromSettings([new("listeners", listeners), new(BrokerConfig.AllowPublicKey, "true")]), names)[0].Advertised.ToString();
 }

@@ -19,8 +19,8 @@ public sealed class LoginReaderTests
         var login = Read(
             "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256", Jaas + "user_a=b user_c=\"d e\" username=f password=g;", "connections.max.reauth.ms=1",
             "listener.name.sasl_plaintext.connections.max.reauth.ms=2", "listener.name.sasl_plaintext.scram-sha-256.connections.max.reauth.ms=3");
-        Assert.Equal([("PLAIN", 2L), ("SCRAM-SHA-256", 3L)], login.Offered.Select(offered => (offered.Mechanism, offered.SessionMsMax)));
-        Assert.Equal(new Dictionary<string, string> { ["a"] = "b", ["c"] = "d e" }, login.Offered[0].Passwords);
+        Assert.Equal([("PLAIN", 2L), ("SCRAM-SHA-256", 3L)], login.Mechanisms.Select(offered => (offered.Mechanism, offered.MaxSessionMs)));
+        Assert.Equal(new Dictionary<string, string> { ["a"] = "b", ["c"] = "d e" }, login.Mechanisms[0].Passwords);
     }
 
     [Theory]
@@ -53,11 +53,11 @@ public sealed class LoginReaderTests
     public void Token_validation_follows_the_settings_and_unsigned_tokens_are_opt_in()
     {
         var signed = Read("sasl.enabled.mechanisms=OAUTHBEARER", "sasl.oauthbearer.jwks.endpoint.url=file:///keys.json", "sasl.oauthbearer.expected.issuer=x",
-            "sasl.oauthbearer.expected.audience=a,b", "sasl.oauthbearer.clock.skew.seconds=7", "sasl.oauthbearer.sub.claim.name=upn").Offered[0].Bearer!;
-        Assert.Equal(("x", 7000, "upn", "file:///keys.json"), (signed.Rules.Issuer, signed.Rules.SkewMs, signed.Rules.UserClaim, signed.KeysAt!.ToString()));
+            "sasl.oauthbearer.expected.audience=a,b", "sasl.oauthbearer.clock.skew.seconds=7", "sasl.oauthbearer.sub.claim.name=upn").Mechanisms[0].Bearer!;
+        Assert.Equal(("x", 7000, "upn", "file:///keys.json"), (signed.Rules.Issuer, signed.Rules.SkewMs, signed.Rules.UserClaim, signed.JwksUrl!.ToString()));
         Assert.Equal(["a", "b"], signed.Rules.Audiences);
         Assert.Null(Read("sasl.enabled.mechanisms=OAUTHBEARER",
-            $"sasl.server.callback.handler.class={Security}oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler").Offered[0].Bearer!.KeysAt);
+            $"sasl.server.callback.handler.class={Security}oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler").Mechanisms[0].Bearer!.JwksUrl);
     }
 
     [Theory]
@@ -67,7 +67,7 @@ public sealed class LoginReaderTests
     {
         string[] settings = ["sasl.enabled.mechanisms=OAUTHBEARER", "sasl.oauthbearer.jwks.endpoint.url=file:///keys.json", $"sasl.oauthbearer.expected.{other}=x"];
         Assert.Throws<StartupException>(() => Read(settings));
-        Assert.NotNull(Read([.. settings, $"sasl.oauthbearer.allow.unverified.{claim}=true"]).Offered[0].Bearer);
+        Assert.NotNull(Read([.. settings, $"sasl.oauthbearer.allow.unverified.{claim}=true"]).Mechanisms[0].Bearer);
     }
 
     [Fact]
@@ -80,15 +80,15 @@ public sealed class LoginReaderTests
             [new("KAFKA_OPTS", $"-Xmx1G -Djava.security.auth.login.config={folder.At("jaas.conf")} -Dx=y")],
             "sasl.enabled.mechanisms=PLAIN", "listeners=SASL_PLAINTEXT://127.0.0.1:0,OTHER://127.0.0.1:0",
             "listener.security.protocol.map=SASL_PLAINTEXT:SASL_PLAINTEXT,OTHER:SASL_PLAINTEXT");
-        Assert.Equal("d", LoginReader.Read(config, "SASL_PLAINTEXT").Offered[0].Passwords["c"]);
-        Assert.Equal("b", LoginReader.Read(config, "OTHER").Offered[0].Passwords["a"]);
+        Assert.Equal("d", SaslConfigReader.Read(config, "SASL_PLAINTEXT").Mechanisms[0].Passwords["c"]);
+        Assert.Equal("b", SaslConfigReader.Read(config, "OTHER").Mechanisms[0].Passwords["a"]);
     }
 
     [Theory]
     [InlineData("listener.name.plaintext.sasl.enabled.mechanisms", "PLAIN"), InlineData("listener.name.plaintext.plain.sasl.jaas.config", "x required a=s3cret;")]
     public void SASL_key_for_a_listener_without_SASL_is_rejected(string key, string value)
     {
-        var message = Assert.Throws<StartupException>(() => BrokerConfig.Of([new(key, value)])).Message;
+        var message = Assert.Throws<StartupException>(() => BrokerConfig.FromSettings([new(key, value)])).Message;
         Assert.Contains("listener PLAINTEXT does not use SASL", message);
         Assert.DoesNotContain("s3cret", message);
     }
@@ -96,9 +96,9 @@ public sealed class LoginReaderTests
     [Fact]
     public void SASL_listener_may_bind_to_a_public_address()
     {
-        var config = BrokerConfig.Of([new("listeners", "SASL_PLAINTEXT://0.0.0.0:9092")]);
+        var config = BrokerConfig.FromSettings([new("listeners", "SASL_PLAINTEXT://0.0.0.0:9092")]);
         Assert.Equal("0.0.0.0:9092", config.Listeners[0].Bind.ToString());
-        Assert.Throws<StartupException>(() => BrokerConfig.Of([new("listeners", "PLAINTEXT://0.0.0.0:9092")]));
+        Assert.Throws<StartupException>(() => BrokerConfig.FromSettings([new("listeners", "PLAINTEXT://0.0.0.0:9092")]));
     }
 
     [PeerFact(Need.Unix), UnsupportedOSPlatform("windows")]
@@ -107,12 +107,12 @@ public sealed class LoginReaderTests
         using var folder = new TempFolder();
         var file = folder.At("server.properties");
         File.WriteAllText(file, $"listeners=SASL_PLAINTEXT://127.0.0.1:0\n{Jaas}user_a=s3cret;\n");
-        foreach (var isOpen in new[] { true, false })
+        foreach (var isWorldReadable in new[] { true, false })
         {
-            File.SetUnixFileMode(file, UnixFileMode.UserRead | UnixFileMode.UserWrite | (isOpen ? UnixFileMode.OtherRead : 0));
+            File.SetUnixFileMode(file, UnixFileMode.UserRead | UnixFileMode.UserWrite | (isWorldReadable ? UnixFileMode.OtherRead : 0));
             var warnings = new List<string>();
             ConfigLoader.Load(new ConfigInputs { File = file }, warnings.Add);
-            Assert.Equal(isOpen, warnings.Exists(warning => warning.StartsWith($"{file} contains passwords", StringComparison.Ordinal)));
+            Assert.Equal(isWorldReadable, warnings.Exists(warning => warning.StartsWith($"{file} contains passwords", StringComparison.Ordinal)));
         }
     }
 
@@ -140,9 +140,9 @@ public sealed class LoginReaderTests
     [Fact]
     public void Per_listener_SASL_message_size_limit_is_applied() => Assert.Equal(
         1000, Read("sasl.enabled.mechanisms=SCRAM-SHA-256",
-            "listener.name.sasl_plaintext.sasl.server.max.receive.size=1000").FrameBytesMax);
+            "listener.name.sasl_plaintext.sasl.server.max.receive.size=1000").MaxFrameBytes);
 
-    private static ListenerLogin Read(params string[] settings) => LoginReader.Read(Load([], [.. settings, "listeners=SASL_PLAINTEXT://127.0.0.1:0"]), "SASL_PLAINTEXT");
+    private static ListenerSaslConfig Read(params string[] settings) => SaslConfigReader.Read(Load([], [.. settings, "listeners=SASL_PLAINTEXT://127.0.0.1:0"]), "SASL_PLAINTEXT");
 
     private static BrokerConfig Load(KeyValuePair<string, string>[] environment, params string[] settings) => ConfigLoader.Load(new ConfigInputs
     {

@@ -40,13 +40,13 @@ public sealed class PropertiesFileTests : IDisposable
     [InlineData("broker.id=0\nlisteners=PLAINTEXT://localhost:9092\nlog.dirs=/var/lib/kafka\nzookeeper.connect=localhost:2181\n"
         + "zookeeper.connection.timeout.ms=18000\ninter.broker.protocol.version=2.8",
         "zookeeper.connect", "zookeeper.connection.timeout.ms", "inter.broker.protocol.version")]
-    public void Real_file_loads_with_warnings_for_unknown_keys(string text, params string[] strangers)
+    public void Real_file_loads_with_warnings_for_unknown_keys(string text, params string[] unknownKeys)
     {
         File.WriteAllText(_file, text);
         var warnings = new List<string>();
         ConfigLoader.Load(new ConfigInputs { File = _file }, warnings.Add);
-        Assert.Equal(strangers.Length, warnings.Count);
-        Assert.All(strangers, stranger => Assert.Single(warnings, warning => warning.Contains($"'{stranger}'")));
+        Assert.Equal(unknownKeys.Length, warnings.Count);
+        Assert.All(unknownKeys, key => Assert.Single(warnings, warning => warning.Contains($"'{key}'")));
         Assert.All(warnings, warning => Assert.DoesNotContain("did you mean", warning));
     }
 
@@ -75,13 +75,13 @@ public sealed class PropertiesFileTests : IDisposable
     [InlineData("utf-16BE", "is in UTF-16; save it as UTF-8 and start again")]
     [InlineData("utf-8", null)]
     [InlineData("iso-8859-1", null)]
-    public void Unsupported_encoding_is_reported(string encoding, string? sentence)
+    public void Unsupported_encoding_is_reported(string encoding, string? expected)
     {
-        foreach (var hasMark in new[] { true, false })
+        foreach (var hasBom in new[] { true, false })
         {
-            byte[] bytes = [.. hasMark ? Encoding.GetEncoding(encoding).GetPreamble() : [], .. Encoding.GetEncoding(encoding).GetBytes(Single)];
+            byte[] bytes = [.. hasBom ? Encoding.GetEncoding(encoding).GetPreamble() : [], .. Encoding.GetEncoding(encoding).GetBytes(Single)];
             File.WriteAllBytes(_file, bytes);
-            Assert.Equal(sentence is null ? null : $"{_file} {sentence}", FaultOfFile());
+            Assert.Equal(expected is null ? null : $"{_file} {expected}", LoadError());
         }
     }
 
@@ -92,23 +92,23 @@ public sealed class PropertiesFileTests : IDisposable
     [InlineData("# Kafka\nA text about it.\n", "is not a broker properties file: it contains no known key")]
     [InlineData("KAFKA_LOG_DIRS=/a\n", "is not a broker properties file: it contains no known key")]
     [InlineData("# only a comment\n", null)]
-    public void File_that_is_not_a_properties_file_is_reported(string text, string? sentence)
+    public void File_that_is_not_a_properties_file_is_reported(string text, string? expected)
     {
         File.WriteAllText(_file, text, Encoding.Latin1);
-        Assert.Equal(sentence is null, FaultOfFile() is null);
-        Assert.StartsWith($"{_file} {sentence}", FaultOfFile() ?? $"{_file} ");
+        Assert.Equal(expected is null, LoadError() is null);
+        Assert.StartsWith($"{_file} {expected}", LoadError() ?? $"{_file} ");
     }
 
-    private string? FaultOfFile()
+    private string? LoadError()
     {
         try
         {
             ConfigLoader.Load(new ConfigInputs { File = _file });
             return null;
         }
-        catch (StartupException fault)
+        catch (StartupException error)
         {
-            return fault.Message;
+            return error.Message;
         }
     }
 }

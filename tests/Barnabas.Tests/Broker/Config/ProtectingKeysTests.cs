@@ -23,7 +23,7 @@ public sealed class ProtectingKeysTests
     [InlineData("transaction.two.phase.commit.enable", "true")]
     public void Unsupported_protective_setting_fails_startup(string key, string value)
     {
-        var message = FaultOf(key, value);
+        var message = LoadError(key, value);
         Assert.Contains($"{key} has a value that Barnabas does not support", message);
         Assert.DoesNotContain('\n', message);
     }
@@ -39,7 +39,7 @@ public sealed class ProtectingKeysTests
     [InlineData("super.user")]
     [InlineData("listener.name.external.ssl.client.aut")]
     [InlineData("listener.name.external.sasl.jaas.confg")]
-    public void Misspelled_protective_key_fails_startup(string key) => Assert.Contains("resembles the safety-critical key", FaultOf(key, "com.example.Guard"));
+    public void Misspelled_protective_key_fails_startup(string key) => Assert.Contains("resembles the safety-critical key", LoadError(key, "com.example.Guard"));
 
     [Fact]
     public void Misspelled_protective_variable_fails_startup() => Assert.Contains("resembles the safety-critical key authorizer.class.name", Assert.Throws<StartupException>(() =>
@@ -48,12 +48,12 @@ public sealed class ProtectingKeysTests
     [Fact]
     public void Every_protective_key_accepts_its_neutral_value()
     {
-        foreach (var key in ProtectingKeys.All)
+        foreach (var key in SafetyCriticalKeys.Unsupported)
         {
-            var name = key.OnlyOfListener ? "listener.name.a." + key.Name : key.Name;
-            Assert.Null(ProtectingKeys.Problem(name, key.Harmless));
-            Assert.Null(ProtectingKeys.Problem(name, " "));
-            Assert.NotNull(ProtectingKeys.Problem(name, "5"));
+            var name = key.RequiresListenerPrefix ? "listener.name.a." + key.Name : key.Name;
+            Assert.Null(SafetyCriticalKeys.Validate(name, key.Harmless));
+            Assert.Null(SafetyCriticalKeys.Validate(name, " "));
+            Assert.NotNull(SafetyCriticalKeys.Validate(name, "5"));
             Assert.Equal(ConfigTable.Broker.Find(key.Name)?.Default ?? key.Harmless, key.Harmless);
         }
     }
@@ -65,7 +65,7 @@ public sealed class ProtectingKeysTests
     [InlineData("ssl.secure.random.implementation", "NativePRNGNonBlocking"), InlineData("ssl.keystore.type", "pkcs12")]
     public void Value_that_is_equivalent_to_what_Barnabas_does_is_accepted_also_from_a_provider(string key, string value)
     {
-        Assert.Equal(value, BrokerConfig.Of(KeyValuePair.Create(key, value)).Text(key));
+        Assert.Equal(value, BrokerConfig.FromSettings(KeyValuePair.Create(key, value)).Text(key));
         var provided = ConfigLoader.Load(new ConfigInputs
         {
             Environment = [new("VALUE", value)],
@@ -88,17 +88,17 @@ public sealed class ProtectingKeysTests
     [InlineData("ssl.trustmanager.algorithm", "SPIFFE", true)]
     [InlineData("max.connection.creation.rate", "10", false)]
     [InlineData("listener.name.external.ssl.client.auth", "none", false)]
-    public void Unsupported_protective_setting_is_rejected_at_run_time(string key, string value, bool isRefused)
+    public void Unsupported_protective_setting_is_rejected_at_run_time(string key, string value, bool isRejected)
     {
-        var outcome = ConfigEdits.Broker(BrokerConfig.Of(), isForAll: false, [], [new ConfigChange(key, ConfigChangeKind.Set, value)]);
-        Assert.Equal(isRefused, outcome.Message?.Contains($"{key} has a value that Barnabas does not support") == true);
+        var outcome = ConfigEdits.Broker(BrokerConfig.FromSettings(), isClusterWide: false, [], [new ConfigChange(key, ConfigChangeKind.Set, value)]);
+        Assert.Equal(isRejected, outcome.Message?.Contains($"{key} has a value that Barnabas does not support") == true);
     }
 
     /// <summary>Forces the author of a new key to decide whether it is protective.</summary>
     [Fact]
     public void Every_key_with_a_security_related_name_is_classified()
     {
-        string[] sounds = ["authoriz", ".auth", "reauth", "policy", "quota", "acl", "super", "rate", "callback", "allow", "expected"];
+        string[] keywords = ["authoriz", ".auth", "reauth", "policy", "quota", "acl", "super", "rate", "callback", "allow", "expected"];
         string[] harmless =
         [
             // Sizes of measurement windows.
@@ -112,11 +112,11 @@ public sealed class ProtectingKeysTests
             // Replication throttles and explicit opt-outs.
             "replication.throttled.rate", "barnabas.insecure.allow.public", "barnabas.authorizer.shadow", "ssl.allow.", "allow.unverified.",
         ];
-        var undecided = ConfigTable.Broker.Keys.Select(key => key.Name)
-            .Where(name => sounds.Any(name.Contains) && !harmless.Any(name.Contains) && ProtectingKeys.FindAny(name) is null);
-        Assert.Empty(undecided);
+        var unclassified = ConfigTable.Broker.Keys.Select(key => key.Name)
+            .Where(name => keywords.Any(name.Contains) && !harmless.Any(name.Contains) && SafetyCriticalKeys.FindAny(name) is null);
+        Assert.Empty(unclassified);
     }
 
-    private static string FaultOf(string key, string value) =>
+    private static string LoadError(string key, string value) =>
         Assert.Throws<StartupException>(() => ConfigLoader.Load(new ConfigInputs { Flags = [new(key, value)] })).Message;
 }

@@ -13,7 +13,7 @@ public sealed class QuorumServersTests
     /// <summary>
     /// Simulates DNS in a container network: one name resolves to this host, one to another host, and the rest do not resolve.
     /// </summary>
-    private static readonly HostNames Names = new()
+    private static readonly HostResolver Names = new()
     {
         Resolve = host => host switch
         {
@@ -30,7 +30,7 @@ public sealed class QuorumServersTests
     [InlineData("kafka:9093")]
     [InlineData("nowhere:9093")]
     [InlineData("kafka:9093,nowhere:9093")]
-    public void Address_of_the_local_controller_is_excluded(string servers) => Assert.Equal("", OthersOf(servers));
+    public void Address_of_the_local_controller_is_excluded(string servers) => Assert.Equal("", GetOthers(servers));
 
     [Theory]
     [InlineData("other:9093", "other:9093")]
@@ -38,41 +38,41 @@ public sealed class QuorumServersTests
     [InlineData("kafka:9093,other:9093", "other:9093")]
     [InlineData("localhost:9093,localhost:9095,localhost:9097", "localhost:9095,localhost:9097")]
     [InlineData("nowhere1:9093,nowhere2:9093,nowhere3:9093", "nowhere1:9093,nowhere2:9093,nowhere3:9093")]
-    public void Remote_controllers_are_distinguished_from_the_local_one(string servers, string others) => Assert.Equal(others, OthersOf(servers));
+    public void Remote_controllers_are_distinguished_from_the_local_one(string servers, string others) => Assert.Equal(others, GetOthers(servers));
 
     [Fact]
     public void Unresponsive_resolver_does_not_block_startup()
     {
         using var never = new ManualResetEventSlim();
-        var silent = new HostNames
+        var silent = new HostResolver
         {
-            WaitMsMax = 50,
+            TimeoutMs = 50,
             Resolve = _ =>
             {
                 never.Wait(TimeSpan.FromMinutes(1));
                 return [IPAddress.Parse("192.0.2.8")];
             },
         };
-        Assert.Empty(QuorumServers.Others(["slow:9093"], Of("127.0.0.1:9093"), silent));
+        Assert.Empty(QuorumServers.GetOtherControllers(["slow:9093"], CreateConfig("127.0.0.1:9093"), silent));
         never.Set();
     }
 
     [Theory]
     [InlineData("9093"), InlineData(":9093")]
     public void Invalid_address_is_reported(string server) =>
-        Assert.Contains($"'{server}' is not host:port", Assert.Throws<StartupException>(() => OthersOf(server)).Message);
+        Assert.Contains($"'{server}' is not host:port", Assert.Throws<StartupException>(() => GetOthers(server)).Message);
 
     [Fact]
     public void Ephemeral_controller_port_matches_only_one_listed_port()
     {
-        var config = BrokerConfig.Of([new("listeners", "PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0")]);
-        Assert.Empty(QuorumServers.Others(["127.0.0.1:9093", "kafka:9093"], config, Names));
-        Assert.Equal([new HostAndPort("127.0.0.1", 9095)], QuorumServers.Others(["127.0.0.1:9093", "127.0.0.1:9095"], config, Names));
+        var config = BrokerConfig.FromSettings([new("listeners", "PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0")]);
+        Assert.Empty(QuorumServers.GetOtherControllers(["127.0.0.1:9093", "kafka:9093"], config, Names));
+        Assert.Equal([new HostAndPort("127.0.0.1", 9095)], QuorumServers.GetOtherControllers(["127.0.0.1:9093", "127.0.0.1:9095"], config, Names));
     }
 
     [Fact]
     public void Controllers_are_derived_from_the_bootstrap_servers() =>
-        Assert.Equal([new HostAndPort("127.0.0.1", 9095)], Of("127.0.0.1:9093,127.0.0.1:9095").Controllers);
+        Assert.Equal([new HostAndPort("127.0.0.1", 9095)], CreateConfig("127.0.0.1:9093,127.0.0.1:9095").Controllers);
 
     [Fact]
     public void Controller_uses_the_port_from_the_bootstrap_servers_flag()
@@ -85,9 +85,9 @@ public sealed class QuorumServersTests
     }
 
     // The configuration lists only its own address, so loading it does not use the system resolver.
-    private static string OthersOf(string servers) =>
-        string.Join(',', QuorumServers.Others(ConfigRules.Items(servers), Of("127.0.0.1:9093"), Names));
+    private static string GetOthers(string servers) =>
+        string.Join(',', QuorumServers.GetOtherControllers(ConfigRules.Items(servers), CreateConfig("127.0.0.1:9093"), Names));
 
-    private static BrokerConfig Of(string servers) =>
-        BrokerConfig.Of([new("listeners", Listeners), new(QuorumServers.Key, servers)]);
+    private static BrokerConfig CreateConfig(string servers) =>
+        BrokerConfig.FromSettings([new("listeners", Listeners), new(QuorumServers.Key, servers)]);
 }

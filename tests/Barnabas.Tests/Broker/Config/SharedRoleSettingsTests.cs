@@ -26,13 +26,13 @@ public sealed class SharedRoleSettingsTests
     public async Task Controller_still_refuses_client_authentication_for_its_own_plaintext_listener()
     {
         await using var node = Controller("listener.name.controller.ssl.client.auth=required");
-        Assert.Contains("no TLS listener with that name", await node.Refusal());
+        Assert.Contains("no TLS listener with that name", await node.AssertStartupFails());
     }
 
     [Fact]
     public void Broker_accepts_what_only_controllers_use()
     {
-        var config = BrokerConfig.Of(
+        var config = BrokerConfig.FromSettings(
             new("process.roles", "broker"), new("listeners", "PLAINTEXT://127.0.0.1:0"), new("ssl.client.auth", "required"),
             new("advertised.listeners", "PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093"),
             new("listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,CONTROLLER:SSL"),

@@ -19,8 +19,8 @@ public sealed class StorePasswordTests
     public void Store_opens_only_with_its_password(string locationKey, string file, string passwordKey)
     {
         var location = KeyValuePair.Create(locationKey, Checkout.At($"tests/Barnabas.Tests/Protocol/Certificates/Stores/{file}"));
-        void Open(string password) => new TlsSource("links", null, config => TlsSettings.OfLinks(config, "SSL"), OperatorLog.None)
-            .Open(BrokerConfig.Of(location, KeyValuePair.Create(passwordKey, password)), DateTimeOffset.UtcNow);
+        void Open(string password) => new TlsSource("links", null, config => TlsSettings.ForPeerConnections(config, "SSL"), OperatorLog.None)
+            .Open(BrokerConfig.FromSettings(location, KeyValuePair.Create(passwordKey, password)), DateTimeOffset.UtcNow);
 
         Open("s3cret");
         Assert.Contains(file, Assert.Throws<StartupException>(() => Open("wrong")).Message);

@@ -25,21 +25,21 @@ public sealed class StoredConfigTests
         Array.ForEach(["orders", "audit", "plain"], topic => node.CreateTopic(topic));
         await node.Stop();
 
-        Assert.Contains("remote.storage.enable=true: audit, orders. ", await node.Refusal());
+        Assert.Contains("remote.storage.enable=true: audit, orders. ", await node.AssertStartupFails());
         node.Settings.Add(SystemEnable);
-        Assert.Contains("remote.storage.enable=true: audit, orders. ", await node.Refusal());
+        Assert.Contains("remote.storage.enable=true: audit, orders. ", await node.AssertStartupFails());
     }
 
     [Fact]
     public async Task Enabled_tiered_storage_is_refused_with_and_without_data()
     {
         await using var node = TestNode.With(["data"], SystemEnable);
-        Assert.Contains("remote.log.storage.system.enable is true", await node.Refusal());
+        Assert.Contains("remote.log.storage.system.enable is true", await node.AssertStartupFails());
         node.Settings.Remove(SystemEnable);
         await node.Start();
         await node.Stop();
         node.Settings.Add(SystemEnable);
-        Assert.Contains("remote.log.storage.system.enable is true", await node.Refusal());
+        Assert.Contains("remote.log.storage.system.enable is true", await node.AssertStartupFails());
     }
 
     [Theory]
@@ -52,7 +52,7 @@ public sealed class StoredConfigTests
 
         // The first start reads the setting from the quorum, and the second from the local metadata log.
         Assert.Contains(key, (await Assert.ThrowsAsync<StartupException>(node.Start)).Message);
-        Assert.Contains(key, await node.Refusal());
+        Assert.Contains(key, await node.AssertStartupFails());
         node.Settings.Add($"{key}={settled}");
         await node.Start();
     }
@@ -62,11 +62,11 @@ public sealed class StoredConfigTests
     {
         using var folder = new TempFolder();
         var (port, tiered) = (Ports.Take(), (TieredLeader?)null);
-        await using var leader = await BrokerNode.StartAsync(new BrokerNodeSetup
+        await using var leader = await BrokerNode.StartAsync(new BrokerNodeOptions
         {
-            Config = BrokerConfig.Of(new("log.dirs", folder.At("data")),
+            Config = BrokerConfig.FromSettings(new("log.dirs", folder.At("data")),
                 new("listeners", $"PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{port}")),
-            Before = handler => handler.Key == ApiKey.Fetch ? tiered = new TieredLeader() : handler,
+            WrapHandler = handler => handler.Key == ApiKey.Fetch ? tiered = new TieredLeader() : handler,
         });
         await using var follower = TestNode.With(
             ["data"], "process.roles=broker", "node.id=2", "listeners=PLAINTEXT://127.0.0.1:0",
@@ -79,7 +79,7 @@ public sealed class StoredConfigTests
         };
         client.Call<CreateTopicsResponse>(new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [topic] }, 7);
 
-        Patiently.Until(() => tiered!.Rejections >= 3);
+        Polling.Until(() => tiered!.Rejections >= 3);
         var line = Assert.Single(follower.Log.Split('\n'), line =>
             line.Contains("OFFSET_MOVED_TO_TIERED_STORAGE", StringComparison.Ordinal));
         Assert.Contains("orders-0 from broker 1", line);
@@ -92,8 +92,8 @@ public sealed class StoredConfigTests
     private static TestNode Format(params MetadataRecord[] records)
     {
         var node = TestNode.With(["data"]);
-        var config = BrokerConfig.Of(KeyValuePair.Create("log.dirs", node.Data)).BeginningWith(records);
-        NodeFormat.Run(config, config.MetadataLogDir, NodeFormat.NewId().ToString(), [NodeFormat.Alone(config)]);
+        var config = BrokerConfig.FromSettings(KeyValuePair.Create("log.dirs", node.Data)).WithBootstrapUsers(records);
+        StorageFormatter.Run(config, config.MetadataLogDir, StorageFormatter.NewId().ToString(), [StorageFormatter.CreateStandaloneVoter(config)]);
         return node;
     }
 

@@ -19,12 +19,12 @@ public sealed class UnknownKeyTests : IDisposable
         "unknown key 'listener.name.a.ssl.keystore.locaton' has no effect; did you mean 'listener.name.a.ssl.keystore.location'?")]
     [InlineData("retention.ms=5", "'retention.ms' is a topic configuration and has no effect here; set the broker default with log.retention.ms")]
     [InlineData("zookeeper.connect=a", "the key 'zookeeper.connect' does not exist in Kafka 4: KRaft has replaced ZooKeeper; remove the line")]
-    public void Unknown_key_in_a_file_is_a_warning_or_an_error_in_strict_mode(string line, string sentence)
+    public void Unknown_key_in_a_file_is_a_warning_or_an_error_in_strict_mode(string line, string expected)
     {
         var file = Write("node.id=1\n" + line);
-        Assert.Equal([$"{file}, line 2: {sentence}"], Warnings(new ConfigInputs { File = file }));
-        var fault = Assert.Throws<StartupException>(() => ConfigLoader.Load(new ConfigInputs { File = file, IsStrict = true }));
-        Assert.Equal($"{file}, line 2: {sentence}", fault.Message);
+        Assert.Equal([$"{file}, line 2: {expected}"], Warnings(new ConfigInputs { File = file }));
+        var error = Assert.Throws<StartupException>(() => ConfigLoader.Load(new ConfigInputs { File = file, IsStrict = true }));
+        Assert.Equal($"{file}, line 2: {expected}", error.Message);
     }
 
     [Fact]
@@ -71,12 +71,12 @@ public sealed class UnknownKeyTests : IDisposable
     [InlineData("KAFKA_CREATE_TOPICS", "a:1:1", true)]
     [InlineData("KAFKA_PATH", "/opt/kafka", true)]
     [InlineData("KAFKA_", "x", false)]
-    public void Unrelated_variables_never_fail_startup(string variable, string value, bool isNamed)
+    public void Unrelated_variables_never_fail_startup(string variable, string value, bool expectsWarning)
     {
         foreach (var isStrict in new[] { false, true })
         {
             var warnings = Warnings(new ConfigInputs { Environment = [new(variable, value)], IsStrict = isStrict });
-            Assert.Equal(isNamed, warnings.Count == 1);
+            Assert.Equal(expectsWarning, warnings.Count == 1);
             Assert.All(warnings, warning => Assert.Contains(variable, warning));
             Assert.All(warnings, warning => Assert.DoesNotContain("s3cret", warning));
         }
@@ -95,7 +95,7 @@ public sealed class UnknownKeyTests : IDisposable
 
     [Fact]
     public void Underscores_in_variables_map_to_dots_underscores_and_hyphens() =>
-        Assert.Equal("a.b_c-d", KafkaEnvironment.KeyOf("KAFKA_A_B__C___D", ""));
+        Assert.Equal("a.b_c-d", KafkaEnvironment.GetKey("KAFKA_A_B__C___D", ""));
 
     [Fact]
     public void Bitnami_prefix_is_accepted_with_a_warning()

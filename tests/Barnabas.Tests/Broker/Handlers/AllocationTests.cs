@@ -9,9 +9,9 @@ namespace Barnabas.Tests.Broker.Handlers;
 [Trait("Category", "Slow")]
 public sealed class AllocationTests : IAsyncLifetime
 {
-    private const int Warm = 2_000;
-    private const int Measured = 4_000;
-    private const int BytesPerRequestMax = 400;
+    private const int WarmupRequests = 2_000;
+    private const int MeasuredRequests = 4_000;
+    private const int MaxBytesPerRequest = 400;
     private TestNode _node = null!;
     private TestClient _client = null!;
 
@@ -33,7 +33,7 @@ public sealed class AllocationTests : IAsyncLifetime
     public void Produce_allocates_almost_nothing(short acks, int records)
     {
         var request = PartitionServer.Produce(acks, (0, Batch(records)));
-        AssertCheap(ApiKey.Produce, 9, MessageCodec.Encode(request, 9));
+        AssertAllocatesLittle(ApiKey.Produce, 9, MessageCodec.Encode(request, 9));
     }
 
     [Theory]
@@ -50,35 +50,35 @@ public sealed class AllocationTests : IAsyncLifetime
             request.SessionEpoch = 1;
         }
 
-        AssertCheap(ApiKey.Fetch, 12, MessageCodec.Encode(request, 12), sessionEpochAt: sessionEpoch >= 0 ? 21 : -1);
+        AssertAllocatesLittle(ApiKey.Fetch, 12, MessageCodec.Encode(request, 12), sessionEpochOffset: sessionEpoch >= 0 ? 21 : -1);
     }
 
     private static byte[] Batch(int records) => PartitionServer.Batch([.. Enumerable.Repeat("twenty bytes or so..", records)]);
 
-    private void AssertCheap(ApiKey key, short version, byte[] body, int sessionEpochAt = -1)
+    private void AssertAllocatesLittle(ApiKey key, short version, byte[] body, int sessionEpochOffset = -1)
     {
         var frame = TestClient.Frame(key, version, 1, body);
-        var epochAt = frame.Length - body.Length + sessionEpochAt;
+        var epochOffset = frame.Length - body.Length + sessionEpochOffset;
         var reply = new byte[1 << 20];
         var before = 0L;
-        for (var i = 0; i < Warm + Measured; i++)
+        for (var i = 0; i < WarmupRequests + MeasuredRequests; i++)
         {
-            if (i == Warm)
+            if (i == WarmupRequests)
             {
                 before = GC.GetTotalAllocatedBytes(precise: true);
             }
 
-            if (sessionEpochAt >= 0)
+            if (sessionEpochOffset >= 0)
             {
-                System.Buffers.Binary.BinaryPrimitives.WriteInt32BigEndian(frame.AsSpan(epochAt), i + 1);
+                System.Buffers.Binary.BinaryPrimitives.WriteInt32BigEndian(frame.AsSpan(epochOffset), i + 1);
             }
 
             _client.Send(frame);
             Receive(reply);
         }
 
-        var perRequest = (GC.GetTotalAllocatedBytes(precise: true) - before) / (double)Measured;
-        Assert.True(perRequest < BytesPerRequestMax, $"{perRequest:F0} bytes allocated per request");
+        var perRequest = (GC.GetTotalAllocatedBytes(precise: true) - before) / (double)MeasuredRequests;
+        Assert.True(perRequest < MaxBytesPerRequest, $"{perRequest:F0} bytes allocated per request");
     }
 
     private void Receive(byte[] reply)

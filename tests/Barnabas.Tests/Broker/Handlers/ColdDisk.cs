@@ -19,7 +19,7 @@ internal sealed class ColdDisk : IDisk
     public volatile bool Fails;
 
     /// <summary>The threads that read a cold segment or opened a file while the disk was cold.</summary>
-    public ConcurrentBag<string> Waited { get; } = [];
+    public ConcurrentBag<string> BlockedThreads { get; } = [];
 
     /// <summary>The lengths of the uncached reads.</summary>
     public ConcurrentBag<int> ReadUncached { get; } = [];
@@ -34,7 +34,7 @@ internal sealed class ColdDisk : IDisk
             _newest = path;
         }
 
-        Note(path);
+        RecordAccess(path);
         return path.EndsWith(".log", StringComparison.Ordinal) ? new ColdFile(this, _inner.Open(path, mode)) : _inner.Open(path, mode);
     }
 
@@ -54,17 +54,17 @@ internal sealed class ColdDisk : IDisk
 
     public void SyncDirectory(string path) => _inner.SyncDirectory(path);
 
-    public (long FreeBytes, long TotalBytes) Space(string path) => _inner.Space(path);
+    public (long FreeBytes, long TotalBytes) GetSpace(string path) => _inner.GetSpace(path);
 
     public IDisposable? TryLock(string path) => _inner.TryLock(path);
 
-    private bool Waits(string path) => IsCold && path != _newest;
+    private bool WouldBlock(string path) => IsCold && path != _newest;
 
-    private void Note(string path)
+    private void RecordAccess(string path)
     {
-        if (Waits(path))
+        if (WouldBlock(path))
         {
-            Waited.Add(Thread.CurrentThread.Name ?? "");
+            BlockedThreads.Add(Thread.CurrentThread.Name ?? "");
         }
     }
 
@@ -76,18 +76,18 @@ internal sealed class ColdDisk : IDisk
 
         public int Read(Span<byte> buffer, long position)
         {
-            disk.Note(Path);
+            disk.RecordAccess(Path);
             return inner.Read(buffer, position);
         }
 
         int IDiskFile.ReadUncached(Span<byte> buffer, long position)
         {
-            disk.Note(Path);
+            disk.RecordAccess(Path);
             disk.ReadUncached.Add(buffer.Length);
             return disk.Fails ? throw new IOException("no such sector") : inner.Read(buffer, position);
         }
 
-        bool IDiskFile.IsResident(long position, int length) => !disk.Waits(Path);
+        bool IDiskFile.IsResident(long position, int length) => !disk.WouldBlock(Path);
 
         public void Write(ReadOnlySpan<byte> bytes, long position) => inner.Write(bytes, position);
 

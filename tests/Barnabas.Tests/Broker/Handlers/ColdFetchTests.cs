@@ -16,8 +16,8 @@ public sealed class ColdFetchTests
     // Each segment holds only a few records, so most records are in closed segments.
     private static readonly LogConfig Config = LogConfig.Default with { SegmentBytes = 50_000 };
 
-    [Theory, InlineData(WireKind.Epoll), InlineData(WireKind.Sockets)]
-    public async Task Cold_records_are_read_on_background_threads_and_arrive_intact(WireKind kind)
+    [Theory, InlineData(TransportKind.Epoll), InlineData(TransportKind.Sockets)]
+    public async Task Cold_records_are_read_on_background_threads_and_arrive_intact(TransportKind kind)
     {
         var disk = new ColdDisk();
         await using var server = new PartitionServer(kind, 1, Config, disk: disk);
@@ -34,16 +34,16 @@ public sealed class ColdFetchTests
 
         Assert.Equal(Enumerable.Range(0, Records).Select(Value), read);
         Assert.NotEmpty(disk.ReadUncached);
-        Assert.All(disk.Waited, thread => Assert.StartsWith("background", thread));
+        Assert.All(disk.BlockedThreads, thread => Assert.StartsWith("background", thread));
         Assert.Empty(server.NetworkFaults);
-        await TestServer.Until(() => server.Aside.HeldBytes == 0);
+        await TestServer.Until(() => server.ColdReads.HeldBytes == 0);
     }
 
     [Fact]
     public async Task Tail_and_cached_records_are_read_inline()
     {
         var disk = new ColdDisk();
-        await using var server = new PartitionServer(WireKind.Epoll, 1, Config, disk: disk);
+        await using var server = new PartitionServer(TransportKind.Epoll, 1, Config, disk: disk);
         using var client = server.Connect();
         Fill(client);
         Assert.Equal(Value(0), Values(Fetch(client, offset: 0).Records!)[0]);
@@ -56,7 +56,7 @@ public sealed class ColdFetchTests
     public async Task Parked_fetch_returns_new_records_while_older_segments_are_cold()
     {
         var disk = new ColdDisk();
-        await using var server = new PartitionServer(WireKind.Epoll, 1, Config, disk: disk);
+        await using var server = new PartitionServer(TransportKind.Epoll, 1, Config, disk: disk);
         using var client = server.Connect();
         using var producer = server.Connect();
         Fill(producer);
@@ -72,7 +72,7 @@ public sealed class ColdFetchTests
     public async Task Cold_bytes_per_response_are_limited_regardless_of_max_bytes()
     {
         var disk = new ColdDisk();
-        await using var server = new PartitionServer(WireKind.Epoll, 1, LogConfig.Default with { SegmentBytes = 6 << 20 }, disk: disk);
+        await using var server = new PartitionServer(TransportKind.Epoll, 1, LogConfig.Default with { SegmentBytes = 6 << 20 }, disk: disk);
         using var client = server.Connect();
         var value = new string('v', 500_000);
         for (var i = 0; i < 15; i++)
@@ -84,14 +84,14 @@ public sealed class ColdFetchTests
         var request = PartitionServer.Fetch(maxWaitMs: 0, (0, 0));
         request.Topics[0].Partitions[0].PartitionMaxBytes = int.MaxValue;
         var records = client.Call<FetchResponse>(request, 17).Responses[0].Partitions[0].Records!;
-        Assert.InRange(records.Length, 3 << 20, ColdReads.AnswerBytesMax);
+        Assert.InRange(records.Length, 3 << 20, ColdReads.MaxResponseBytes);
     }
 
     [Fact]
     public async Task Read_failure_fails_the_partition_but_not_the_connection()
     {
         var disk = new ColdDisk();
-        await using var server = new PartitionServer(WireKind.Epoll, 2, Config, disk: disk);
+        await using var server = new PartitionServer(TransportKind.Epoll, 2, Config, disk: disk);
         using var client = server.Connect();
         Fill(client);
         disk.IsCold = true;
@@ -100,14 +100,14 @@ public sealed class ColdFetchTests
         await TestServer.Until(() => server.Table.Find("t", 0)!.Failure is not null);
         Assert.Null(server.Table.Find("t", 1)!.Failure);
         Assert.Equal(ErrorCode.KafkaStorageError, Fetch(client, offset: 0).ErrorCode);
-        Assert.Equal(0, server.Aside.HeldBytes);
+        Assert.Equal(0, server.ColdReads.HeldBytes);
     }
 
     [Fact]
     public async Task Disconnect_during_a_cold_read_releases_its_memory()
     {
         var disk = new ColdDisk();
-        await using var server = new PartitionServer(WireKind.Epoll, 1, Config, disk: disk);
+        await using var server = new PartitionServer(TransportKind.Epoll, 1, Config, disk: disk);
         using (var client = server.Connect())
         {
             Fill(client);
@@ -117,17 +117,17 @@ public sealed class ColdFetchTests
 
         using var other = server.Connect();
         Assert.Equal(Value(5), Values(Fetch(other, offset: 5).Records!)[0]);
-        await TestServer.Until(() => server.Aside.HeldBytes == 0);
+        await TestServer.Until(() => server.ColdReads.HeldBytes == 0);
     }
 
     [Fact]
     public async Task Node_with_enough_memory_reads_a_few_old_records_through_the_page_cache()
     {
         var disk = new ColdDisk();
-        await using var node = await ColdNode(disk, TimeProvider.System);
+        await using var node = await StartColdNode(disk, TimeProvider.System);
         using var client = node.Connect();
         Assert.Equal(Value(0), Values(client.Call<FetchResponse>(PartitionServer.Fetch(0, (0, 0)), 12).Responses[0].Partitions[0].Records!)[0]);
-        Assert.NotEmpty(disk.Waited);
+        Assert.NotEmpty(disk.BlockedThreads);
         Assert.Empty(disk.ReadUncached);
     }
 
@@ -136,7 +136,7 @@ public sealed class ColdFetchTests
     public async Task Disk_wait_counts_toward_the_request_quota()
     {
         var time = new ManualTime();
-        await using var node = await ColdNode(new ColdDisk(), time);
+        await using var node = await StartColdNode(new ColdDisk(), time);
         using var client = node.Connect();
         client.Call<AlterClientQuotasResponse>(
             new AlterClientQuotasRequest
@@ -144,14 +144,14 @@ public sealed class ColdFetchTests
                 Entries = [new() { Entity = [new() { EntityType = "client-id", EntityName = "test" }], Ops = [new() { Key = "request_percentage", Value = 0.001 }] }],
             },
             1);
-        var looks = 0;
+        var clockReads = 0;
         time.Ahead = () => TimeSpan.FromMilliseconds(
-            Thread.CurrentThread.Name?.StartsWith("background", StringComparison.Ordinal) == true ? Interlocked.Increment(ref looks) : 0);
+            Thread.CurrentThread.Name?.StartsWith("background", StringComparison.Ordinal) == true ? Interlocked.Increment(ref clockReads) : 0);
         Assert.Equal(0, client.Call<FetchResponse>(PartitionServer.Fetch(0, (0, Records - 1)), 12).ThrottleTimeMs);
         Assert.NotEqual(0, client.Call<FetchResponse>(PartitionServer.Fetch(0, (0, 0)), 12).ThrottleTimeMs);
     }
 
-    private static async Task<TestNode> ColdNode(ColdDisk disk, TimeProvider time)
+    private static async Task<TestNode> StartColdNode(ColdDisk disk, TimeProvider time)
     {
         var node = TestNode.With(["data"]);
         (node.Disk, node.Time) = (disk, time);
@@ -173,8 +173,8 @@ public sealed class ColdFetchTests
     {
         for (var i = 0; i < Records; i++)
         {
-            var answer = client.Call<ProduceResponse>(Produce(1, (0, Batch(Value(i)))), 13);
-            Assert.Equal(ErrorCode.None, answer.Responses[0].PartitionResponses[0].ErrorCode);
+            var response = client.Call<ProduceResponse>(Produce(1, (0, Batch(Value(i)))), 13);
+            Assert.Equal(ErrorCode.None, response.Responses[0].PartitionResponses[0].ErrorCode);
         }
     }
 

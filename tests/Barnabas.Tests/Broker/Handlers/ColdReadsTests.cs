@@ -19,7 +19,7 @@ public sealed class ColdReadsTests
     {
         _file.IsResident = true;
         Assert.Null(_reads.Read(Slice(100)));
-        Assert.Equal((0L, 0, 0L), (_file.CachedBytes, _file.ReadsAside, _reads.HeldBytes));
+        Assert.Equal((0L, 0, 0L), (_file.CachedBytes, _file.UncachedReads, _reads.HeldBytes));
     }
 
     [Fact]
@@ -30,25 +30,25 @@ public sealed class ColdReadsTests
         bytes.Release();
         Assert.Equal(100, _reads.HeldBytes);
         bytes.Release();
-        Assert.Equal((0L, 1), (_reads.HeldBytes, _file.ReadsAside));
+        Assert.Equal((0L, 1), (_reads.HeldBytes, _file.UncachedReads));
     }
 
     [Fact]
     public void Reads_use_the_page_cache_once_the_memory_limit_is_reached()
     {
         var held = new List<ColdBytes>();
-        while (_reads.Read(Slice(ColdReads.AnswerBytesMax)) is { } bytes)
+        while (_reads.Read(Slice(ColdReads.MaxResponseBytes)) is { } bytes)
         {
             held.Add(bytes);
             Assert.True(held.Count < 100, "the held memory is not limited");
         }
 
-        Assert.Equal((16, ColdReads.AnswerBytesMax), (held.Count, _file.CachedBytes));
+        Assert.Equal((16, ColdReads.MaxResponseBytes), (held.Count, _file.CachedBytes));
         Assert.Equal(64L << 20, _reads.HeldBytes);
         held[0].Release();
-        using (var room = new Released(_reads.Read(Slice(ColdReads.AnswerBytesMax))))
+        using (var afterRelease = new Released(_reads.Read(Slice(ColdReads.MaxResponseBytes))))
         {
-            Assert.NotNull(room.Bytes);
+            Assert.NotNull(afterRelease.Bytes);
         }
 
         held[1..].ForEach(bytes => bytes.Release());
@@ -58,26 +58,26 @@ public sealed class ColdReadsTests
     [Fact]
     public void Cold_reads_cache_at_most_a_sixteenth_of_memory_per_minute()
     {
-        const int Piece = 1_000_000;
+        const int ChunkBytes = 1_000_000;
         var clock = new PumpHost();
-        var reads = new ColdReads([], clock, memoryBytes: 16 * 6 * Piece);
-        long CachedOfTen()
+        var reads = new ColdReads([], clock, memoryBytes: 16 * 6 * ChunkBytes);
+        long CachedBytesOfTenReads()
         {
-            var (cached, aside) = (_file.CachedBytes, _file.ReadsAside);
+            var (cached, uncached) = (_file.CachedBytes, _file.UncachedReads);
             for (var i = 0; i < 10; i++)
             {
-                reads.Read(Slice(Piece))?.Release();
+                reads.Read(Slice(ChunkBytes))?.Release();
             }
 
-            Assert.Equal(10, ((_file.CachedBytes - cached) / Piece) + _file.ReadsAside - aside);
+            Assert.Equal(10, ((_file.CachedBytes - cached) / ChunkBytes) + _file.UncachedReads - uncached);
             return _file.CachedBytes - cached;
         }
 
-        Assert.Equal((6 * Piece, 0), (CachedOfTen(), CachedOfTen()));
+        Assert.Equal((6 * ChunkBytes, 0), (CachedBytesOfTenReads(), CachedBytesOfTenReads()));
         clock.WallMs += 30_000;
-        Assert.Equal(3 * Piece, CachedOfTen());
+        Assert.Equal(3 * ChunkBytes, CachedBytesOfTenReads());
         clock.WallMs += 3_600_000;
-        Assert.Equal(6 * Piece, CachedOfTen());
+        Assert.Equal(6 * ChunkBytes, CachedBytesOfTenReads());
     }
 
     [Theory, InlineData(0), InlineData(1 << 30)]
@@ -112,7 +112,7 @@ public sealed class ColdReadsTests
 
         public long CachedBytes { get; private set; }
 
-        public int ReadsAside { get; private set; }
+        public int UncachedReads { get; private set; }
 
         public int Read(Span<byte> buffer, long position)
         {
@@ -123,7 +123,7 @@ public sealed class ColdReadsTests
 
         int IDiskFile.ReadUncached(Span<byte> buffer, long position)
         {
-            ReadsAside++;
+            UncachedReads++;
             return Math.Min(buffer.Length, EndsAfter);
         }
 

@@ -59,9 +59,9 @@ public sealed class FetchWaitTests
             request.IsolationLevel = 1;
             reader.SendMessage(request, 12);
             writer.Call<ProduceResponse>(Produce(1, (1, Batch($"v{round}"))), 9);
-            var got = reader.ReceiveMessage<FetchResponse>(12).Responses[0].Partitions;
-            Assert.Equal((100, ErrorCode.None), (got[0].LastStableOffset, got[0].ErrorCode));
-            Assert.Equal([$"v{round}"], Values(got[1].Records!));
+            var partitions = reader.ReceiveMessage<FetchResponse>(12).Responses[0].Partitions;
+            Assert.Equal((100, ErrorCode.None), (partitions[0].LastStableOffset, partitions[0].ErrorCode));
+            Assert.Equal([$"v{round}"], Values(partitions[1].Records!));
         }
     }
 

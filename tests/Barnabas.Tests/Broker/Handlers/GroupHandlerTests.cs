@@ -19,7 +19,7 @@ public sealed class GroupHandlerTests
         await using (var server = new GroupServer(folder.Path))
         {
             using var client = server.Connect();
-            var first = Until(client, () => GroupFixture.Request("g", sessionMs: 60_000), 9, (JoinGroupResponse r) => r.ErrorCode);
+            var first = CallWhenLoaded(client, () => GroupFixture.Request("g", sessionMs: 60_000), 9, (JoinGroupResponse r) => r.ErrorCode);
             Assert.Equal(ErrorCode.MemberIdRequired, first.ErrorCode);
             member = first.MemberId;
             Assert.StartsWith("test-", member, StringComparison.Ordinal);
@@ -40,9 +40,9 @@ public sealed class GroupHandlerTests
         await using (var server = new GroupServer(folder.Path))
         {
             using var client = server.Connect();
-            var beat = new HeartbeatRequest { GroupId = "g", MemberId = member, GenerationId = 1 };
-            Until(client, () => new ListGroupsRequest(), 5, (ListGroupsResponse r) => r.ErrorCode);
-            Assert.Equal(ErrorCode.None, client.Call<HeartbeatResponse>(beat, 4).ErrorCode);
+            var heartbeat = new HeartbeatRequest { GroupId = "g", MemberId = member, GenerationId = 1 };
+            CallWhenLoaded(client, () => new ListGroupsRequest(), 5, (ListGroupsResponse r) => r.ErrorCode);
+            Assert.Equal(ErrorCode.None, client.Call<HeartbeatResponse>(heartbeat, 4).ErrorCode);
             Assert.Equal(42, Fetch(client, "g", 0));
             Assert.Equal(1_999, Fetch(client, "many4", 1));
             var described = client.Call<DescribeGroupsResponse>(
@@ -60,7 +60,7 @@ public sealed class GroupHandlerTests
         await using var server = new GroupServer(folder.Path);
         using var client = server.Connect();
         using var other = server.Connect();
-        Until(client, () => new ListGroupsRequest(), 5, (ListGroupsResponse r) => r.ErrorCode);
+        CallWhenLoaded(client, () => new ListGroupsRequest(), 5, (ListGroupsResponse r) => r.ErrorCode);
         var a = client.Call<JoinGroupResponse>(GroupFixture.Request("g", sessionMs: 60_000), 3);
         var work = GroupFixture.Assign("g", a.MemberId, 1, (a.MemberId, "x"));
         Assert.Equal(ErrorCode.None, client.Call<SyncGroupResponse>(work, 3).ErrorCode);
@@ -68,9 +68,9 @@ public sealed class GroupHandlerTests
         other.SendMessage(Commit("h", "", -1, (0, 7)), 9, 72);
         await TestServer.Until(() => Fetch(client, "h", 0) == 7);
         client.SendMessage(GroupFixture.Request("g", a.MemberId, sessionMs: 60_000), 3, 73);
-        Assert.Equal(71, TestClient.CorrelationIdOf(other.Receive()));
-        Assert.Equal(72, TestClient.CorrelationIdOf(other.Receive()));
-        Assert.Equal(73, TestClient.CorrelationIdOf(client.Receive()));
+        Assert.Equal(71, TestClient.GetCorrelationId(other.Receive()));
+        Assert.Equal(72, TestClient.GetCorrelationId(other.Receive()));
+        Assert.Equal(73, TestClient.GetCorrelationId(client.Receive()));
     }
 
     [Fact]
@@ -80,7 +80,7 @@ public sealed class GroupHandlerTests
         await using var server = new GroupServer(folder.Path);
         using var client = server.Connect();
         using var other = server.Connect();
-        Until(client, () => new ListGroupsRequest(), 5, (ListGroupsResponse r) => r.ErrorCode);
+        CallWhenLoaded(client, () => new ListGroupsRequest(), 5, (ListGroupsResponse r) => r.ErrorCode);
         var a = client.Call<JoinGroupResponse>(GroupFixture.Request("g", sessionMs: 60_000), 3);
         client.Call<SyncGroupResponse>(GroupFixture.Assign("g", a.MemberId, 1, (a.MemberId, "x")), 3);
         other.SendMessage(GroupFixture.Request("g", sessionMs: 60_000), 3);
@@ -102,8 +102,8 @@ public sealed class GroupHandlerTests
         var many = client.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { CoordinatorKeys = ["a", "b"] }, 6);
         Assert.All(
             many.Coordinators, c => Assert.Equal((ErrorCode.CoordinatorNotAvailable, -1, ""), (c.ErrorCode, c.NodeId, c.ErrorMessage)));
-        var one = client.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { Key = "a" }, 3);
-        Assert.Equal((ErrorCode.CoordinatorNotAvailable, "The coordinator is not available."), (one.ErrorCode, one.ErrorMessage));
+        var single = client.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { Key = "a" }, 3);
+        Assert.Equal((ErrorCode.CoordinatorNotAvailable, "The coordinator is not available."), (single.ErrorCode, single.ErrorMessage));
         Assert.Equal("__consumer_offsets", server.Created[0]);
 
         // Without a coordinator, invalid requests still get their specific error, and the others get NOT_COORDINATOR.
@@ -142,13 +142,13 @@ public sealed class GroupHandlerTests
         using var folder = new TempFolder();
         await using var server = new GroupServer(folder.Path);
         using var client = server.Connect();
-        Until(client, () => new ListGroupsRequest(), 5, (ListGroupsResponse r) => r.ErrorCode);
+        CallWhenLoaded(client, () => new ListGroupsRequest(), 5, (ListGroupsResponse r) => r.ErrorCode);
         var commit = Commit("g", "", -1, (0, 1), (9, 1));
         commit.Topics.Add(new OffsetCommitRequest.OffsetCommitRequestTopic { Name = "nope", Partitions = commit.Topics[0].Partitions });
-        var answer = client.Call<OffsetCommitResponse>(commit, 9);
+        var response = client.Call<OffsetCommitResponse>(commit, 9);
         Assert.Equal(
             ["t 9 UnknownTopicOrPartition", "t 0 None", "nope 0 UnknownTopicOrPartition", "nope 9 UnknownTopicOrPartition"],
-            answer.Topics.SelectMany(t => t.Partitions.Select(p => $"{t.Name} {p.PartitionIndex} {p.ErrorCode}")));
+            response.Topics.SelectMany(t => t.Partitions.Select(p => $"{t.Name} {p.PartitionIndex} {p.ErrorCode}")));
 
         var byId = Commit("g", "", -1, (1, 8));
         byId.Topics[0].TopicId = GroupServer.TopicId;
@@ -185,7 +185,7 @@ public sealed class GroupHandlerTests
         using var folder = new TempFolder();
         await using var server = new GroupServer(folder.Path);
         using var client = server.Connect();
-        Until(client, () => new ListGroupsRequest(), 5, (ListGroupsResponse r) => r.ErrorCode);
+        CallWhenLoaded(client, () => new ListGroupsRequest(), 5, (ListGroupsResponse r) => r.ErrorCode);
         client.Call<OffsetCommitResponse>(Commit("g", "", -1, (0, 5)), 9);
         client.Call<OffsetCommitResponse>(Commit("h", "", -1, (1, 6)), 9);
         server.Publish(GroupServer.Remove(GroupServer.TopicId));
@@ -196,10 +196,10 @@ public sealed class GroupHandlerTests
     }
 
     // The coordinator may still be loading when the first request arrives.
-    private static T Until<T>(TestClient client, Func<IMessage> request, short version, Func<T, ErrorCode> errorOf)
-        where T : IMessage<T> => Patiently.Ask(
+    private static T CallWhenLoaded<T>(TestClient client, Func<IMessage> request, short version, Func<T, ErrorCode> getError)
+        where T : IMessage<T> => Polling.Retry(
             () => client.Call<T>(request(), version),
-            response => errorOf(response) is ErrorCode.CoordinatorLoadInProgress or ErrorCode.NotCoordinator);
+            response => getError(response) is ErrorCode.CoordinatorLoadInProgress or ErrorCode.NotCoordinator);
 
     private static OffsetCommitRequest Commit(string group, string member, int generation, params (int Partition, long Offset)[] offsets)
     {

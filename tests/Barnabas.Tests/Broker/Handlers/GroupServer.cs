@@ -34,16 +34,16 @@ internal sealed class GroupServer : IAsyncDisposable
 
     public GroupServer(string directory, int partitions = 3, bool withOffsetsTopic = true)
     {
-        _group = IoLoopGroup.Acquire(WireKind.Epoll, SystemClock.Instance, ioThreads: 2);
+        _group = IoLoopGroup.Acquire(TransportKind.Epoll, SystemClock.Instance, ioThreads: 2);
         var health = new DirectoryHealth("test", (_, e) => throw e);
         _shards = new ShardSet(_group.Io, SystemClock.Instance, health);
         var background = new Loop("background", _group.BackgroundLoops, SystemClock.Instance);
-        var disk = new UpkeepDisk(health, () => { }, () => { }, () => { }, () => { });
-        _shards.UseUpkeep(new LogUpkeep(background, Table.Snapshot, new UpkeepTimes(), disk));
-        var config = new GroupConfig { InitialRebalanceDelayMs = 0, SessionTimeoutMinMs = 100 };
+        var disk = new MaintenanceDisk(health, () => { }, () => { }, () => { }, () => { });
+        _shards.SetMaintenance(new LogMaintenance(background, Table.Snapshot, new MaintenanceIntervals(), disk));
+        var config = new GroupConfig { InitialRebalanceDelayMs = 0, MinSessionTimeoutMs = 100 };
         Coordinators = new GroupCoordinators(Table, Publisher, config, background, new Randomness(5), Reports.Add);
         Publisher.Subscribe(Coordinators);
-        _server = new TestServer(WireKind.Epoll, TestServer.Table(Handlers()));
+        _server = new TestServer(TransportKind.Epoll, TestServer.Table(Handlers()));
         var offsets = withOffsetsTopic ? Topic("__consumer_offsets", OffsetsId, partitions) : [];
         Publish([Records.Register(1, 1), Unfence(), .. Topic("t", TopicId, 3), .. offsets]);
         for (var partition = 0; withOffsetsTopic && partition < partitions; partition++)
@@ -127,8 +127,8 @@ internal sealed class GroupServer : IAsyncDisposable
         });
         _logs.Add(opened.Log);
         var state = new ReplicaState(1, 0, 0, [1], 1, true, LogConfig.Default);
-        var replica = new Replica(_shards.Of(OffsetsId, partition), OffsetsId, opened.Log, 0, 1, state);
+        var replica = new Replica(_shards.GetShard(OffsetsId, partition), OffsetsId, opened.Log, 0, 1, state);
         Table.Add(replica);
-        Coordinators.OnReplica(replica, isHere: true);
+        Coordinators.OnReplica(replica, isPresent: true);
     }
 }

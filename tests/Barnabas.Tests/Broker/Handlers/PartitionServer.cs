@@ -34,12 +34,12 @@ internal sealed class PartitionServer : IAsyncDisposable
     private readonly List<PartitionLog> _logs = [];
     private readonly ShardSet _shards;
     private readonly IDisk _disk;
-    private readonly LogUpkeep _upkeep;
+    private readonly LogMaintenance _maintenance;
     private readonly ImageBuilder _metadata = new();
     private MetadataImage _image;
 
     public PartitionServer(
-        WireKind kind, int partitions = 3, LogConfig? config = null, bool opensCompressed = false, IDisk? disk = null, NetworkLimits? limits = null)
+        TransportKind kind, int partitions = 3, LogConfig? config = null, bool decompresses = false, IDisk? disk = null, NetworkLimits? limits = null)
     {
         _disk = disk ?? new FileDisk();
         _group = IoLoopGroup.Acquire(kind, SystemClock.Instance, ioThreads: 2);
@@ -50,24 +50,24 @@ internal sealed class PartitionServer : IAsyncDisposable
             Add(i, config ?? LogConfig.Default);
         }
 
-        Elsewhere = partitions;
+        RemotePartition = partitions;
         _image = Apply(
         [
             Records.Register(1, 1), Records.Change(1, 1), Records.Register(2, 2), Records.Change(2, 2), Records.Topic("t", TopicId),
             .. Enumerable.Range(0, partitions + 1).Select(partition => Records.Partition(TopicId, partition)),
-            Records.Change(TopicId, Elsewhere, change => change.Leader = 2),
+            Records.Change(TopicId, RemotePartition, change => change.Leader = 2),
         ]);
         var finder = new PartitionFinder(Table, () => _image);
 
-        var upkeep = new Loop("upkeep", _group.BackgroundLoops, SystemClock.Instance);
-        _upkeep = new LogUpkeep(upkeep, Table.Snapshot, new UpkeepTimes(), new UpkeepDisk(health, () => { }, () => { }, () => { }, () => { }));
-        _shards.UseUpkeep(_upkeep);
-        Slow = new Loop("slow", _group.BackgroundLoops, SystemClock.Instance);
-        Aside = new ColdReads([new Loop("aside", _group.BackgroundLoops, SystemClock.Instance)], SystemClock.Instance, memoryBytes: 0);
+        var maintenanceLoop = new Loop("upkeep", _group.BackgroundLoops, SystemClock.Instance);
+        _maintenance = new LogMaintenance(maintenanceLoop, Table.Snapshot, new MaintenanceIntervals(), new MaintenanceDisk(health, () => { }, () => { }, () => { }, () => { }));
+        _shards.SetMaintenance(_maintenance);
+        SlowBatchLoop = new Loop("slow", _group.BackgroundLoops, SystemClock.Instance);
+        ColdReads = new ColdReads([new Loop("aside", _group.BackgroundLoops, SystemClock.Instance)], SystemClock.Instance, memoryBytes: 0);
         var sessions = new FetchSessionCache(1000, SystemClock.Instance, new Randomness(1));
         _server = new TestServer(kind, TestServer.Table(
-            new ProduceHandler(finder, [Slow], SystemClock.Instance, Verifier, () => opensCompressed),
-            new FetchHandler(finder, sessions, Aside, responseBytesMax: 50 << 20, outside: _ => { })), limits);
+            new ProduceHandler(finder, [SlowBatchLoop], SystemClock.Instance, Verifier, () => decompresses),
+            new FetchHandler(finder, sessions, ColdReads, maxResponseBytes: 50 << 20, onFollowerCaughtUp: _ => { })), limits);
     }
 
     /// <summary>This server has no transaction coordinator.</summary>
@@ -77,12 +77,12 @@ internal sealed class PartitionServer : IAsyncDisposable
     public ReplicaTable Table { get; } = new();
 
     /// <summary>The partition that only node 2 has.</summary>
-    public int Elsewhere { get; }
+    public int RemotePartition { get; }
 
-    public ColdReads Aside { get; }
+    public ColdReads ColdReads { get; }
 
     /// <summary>The loop that decompresses expensive batches.</summary>
-    public Loop Slow { get; }
+    public Loop SlowBatchLoop { get; }
 
     public List<Exception> Faults { get; } = [];
 
@@ -171,11 +171,11 @@ internal sealed class PartitionServer : IAsyncDisposable
     }
 
     /// <summary>Moves a partition's leadership to node 2. This node remains a follower.</summary>
-    public Task LoseLead(int partition)
+    public Task LoseLeadership(int partition)
     {
         _image = Apply([Records.Change(TopicId, partition, change => change.Leader = 2)]);
         return OnShard(partition, replica =>
-            replica.Become(replica.State with { LeaderId = 2, IsLeader = false, LeaderEpoch = 1, PartitionEpoch = 1 }));
+            replica.UpdateState(replica.State with { LeaderId = 2, IsLeader = false, LeaderEpoch = 1, PartitionEpoch = 1 }));
     }
 
     /// <summary>Runs an action on a partition's shard.</summary>
@@ -192,12 +192,12 @@ internal sealed class PartitionServer : IAsyncDisposable
     }
 
     /// <summary>Blocks a partition's shard on a separate thread until the result is disposed.</summary>
-    public async Task<IDisposable> Occupy(int partition)
+    public async Task<IDisposable> BlockShard(int partition)
     {
-        var occupation = new Occupation();
-        new Thread(() => Table.Find("t", partition)!.Shard.Loop.PostOrRun(occupation)).Start();
-        await occupation.Begun.Task.WaitAsync(Patiently.Limit);
-        return occupation;
+        var blocker = new BlockingTask();
+        new Thread(() => Table.Find("t", partition)!.Shard.Loop.PostOrRun(blocker)).Start();
+        await blocker.Begun.Task.WaitAsync(Polling.Limit);
+        return blocker;
     }
 
     public async ValueTask DisposeAsync()
@@ -206,19 +206,19 @@ internal sealed class PartitionServer : IAsyncDisposable
 
         // Otherwise a shard could still flush an abandoned log, or a flush could write into the deleted folder.
         await Task.WhenAll(Table.Snapshot().Select(Retire));
-        await Done(_upkeep.Stop);
+        await RunAsync(_maintenance.Stop);
         _group.Dispose();
         _logs.ForEach(l => l.Abandon());
         _folder.Dispose();
     }
 
-    private static Task Retire(Replica replica) => Done(done => replica.Shard.Loop.Post(new ActionTask(() =>
+    private static Task Retire(Replica replica) => RunAsync(done => replica.Shard.Loop.Post(new ActionTask(() =>
     {
         replica.Fail(new ReplicaFailure(ErrorCode.NotLeaderOrFollower, "the test ends"));
         done();
     })));
 
-    private static Task Done(Action<Action> begin)
+    private static Task RunAsync(Action<Action> begin)
     {
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         begin(done.SetResult);
@@ -243,10 +243,10 @@ internal sealed class PartitionServer : IAsyncDisposable
         });
         _logs.Add(opened.Log);
         var state = new ReplicaState(1, 0, 0, [1], 2, true, config);
-        Table.Add(new Replica(_shards.Of(TopicId, partition), TopicId, opened.Log, 0, 1, state));
+        Table.Add(new Replica(_shards.GetShard(TopicId, partition), TopicId, opened.Log, 0, 1, state));
     }
 
-    private sealed class Occupation : LoopTask, IDisposable
+    private sealed class BlockingTask : LoopTask, IDisposable
     {
         private readonly TaskCompletionSource _ended = new();
 

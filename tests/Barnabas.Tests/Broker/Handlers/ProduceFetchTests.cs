@@ -12,12 +12,12 @@ namespace Barnabas.Tests.Broker.Handlers;
 
 public class ProduceFetchTests
 {
-    public static TheoryData<WireKind> Wires => OperatingSystem.IsLinux() ? [WireKind.Epoll, WireKind.Sockets] : [WireKind.Sockets];
+    public static TheoryData<TransportKind> Transports => OperatingSystem.IsLinux() ? [TransportKind.Epoll, TransportKind.Sockets] : [TransportKind.Sockets];
 
-    public static TheoryData<WireKind, short, short> Versions()
+    public static TheoryData<TransportKind, short, short> Versions()
     {
-        var data = new TheoryData<WireKind, short, short>();
-        foreach (var kind in OperatingSystem.IsLinux() ? new[] { WireKind.Epoll, WireKind.Sockets } : [WireKind.Sockets])
+        var data = new TheoryData<TransportKind, short, short>();
+        foreach (var kind in OperatingSystem.IsLinux() ? new[] { TransportKind.Epoll, TransportKind.Sockets } : [TransportKind.Sockets])
         {
             for (short version = 3; version <= 13; version++)
             {
@@ -29,7 +29,7 @@ public class ProduceFetchTests
     }
 
     [Theory, MemberData(nameof(Versions))]
-    public async Task Produced_records_are_fetched_in_every_version(WireKind kind, short produceVersion, short fetchVersion)
+    public async Task Produced_records_are_fetched_in_every_version(TransportKind kind, short produceVersion, short fetchVersion)
     {
         await using var server = new PartitionServer(kind);
         using var client = server.Connect();
@@ -41,18 +41,18 @@ public class ProduceFetchTests
         Assert.Equal(2, again.Responses[0].PartitionResponses[0].BaseOffset);
 
         var fetched = client.Call<FetchResponse>(Fetch(0, (0, 0), (1, 0), (2, 0)), fetchVersion);
-        var got = fetched.Responses.SelectMany(t => t.Partitions).ToList();
-        Assert.Equal([0, 1, 2], got.Select(p => p.PartitionIndex));
-        Assert.Equal(["a", "b", "d"], Values(got[0].Records!));
-        Assert.Empty(Values(got[1].Records ?? []));
-        Assert.Equal(["c"], Values(got[2].Records!));
-        Assert.Equal(3, got[0].HighWatermark);
+        var partitions = fetched.Responses.SelectMany(t => t.Partitions).ToList();
+        Assert.Equal([0, 1, 2], partitions.Select(p => p.PartitionIndex));
+        Assert.Equal(["a", "b", "d"], Values(partitions[0].Records!));
+        Assert.Empty(Values(partitions[1].Records ?? []));
+        Assert.Equal(["c"], Values(partitions[2].Records!));
+        Assert.Equal(3, partitions[0].HighWatermark);
     }
 
     /// <summary>With this many partitions, the fetch's first pass takes long enough for records to arrive on the other thread.</summary>
-    [Theory, MemberData(nameof(Wires))]
+    [Theory, MemberData(nameof(Transports))]
     [Trait("Category", "Slow")]
-    public async Task Records_appended_while_a_fetch_is_parking_are_not_missed(WireKind kind)
+    public async Task Records_appended_while_a_fetch_is_parking_are_not_missed(TransportKind kind)
     {
         const int Partitions = 200;
         await using var server = new PartitionServer(kind, Partitions);
@@ -69,21 +69,21 @@ public class ProduceFetchTests
         }
     }
 
-    [Theory, MemberData(nameof(Wires))]
-    public async Task Fetch_wakes_and_times_out_while_one_of_its_shards_is_blocked(WireKind kind)
+    [Theory, MemberData(nameof(Transports))]
+    public async Task Fetch_wakes_and_times_out_while_one_of_its_shards_is_blocked(TransportKind kind)
     {
         await using var server = new PartitionServer(kind);
         using var reader = server.Connect();
         using var writer = server.Connect();
-        using var occupation = await server.Occupy(partition: 0);
+        using var blocker = await server.BlockShard(partition: 0);
         Assert.Empty(reader.Call<FetchResponse>(Fetch(10, (0, 0), (1, 0)), 12).Responses[0].Partitions.SelectMany(p => p.Records ?? []));
         reader.SendMessage(Fetch(600_000, (0, 0), (1, 0)), 12);
         writer.Call<ProduceResponse>(Produce(1, (1, Batch("a"))), 12);
         Assert.Equal(["a"], Values(reader.ReceiveMessage<FetchResponse>(12).Responses[0].Partitions[1].Records!));
     }
 
-    [Theory, MemberData(nameof(Wires))]
-    public async Task Parked_fetch_is_woken_by_a_produce(WireKind kind)
+    [Theory, MemberData(nameof(Transports))]
+    public async Task Parked_fetch_is_woken_by_a_produce(TransportKind kind)
     {
         await using var server = new PartitionServer(kind);
         using var reader = server.Connect();
@@ -93,13 +93,13 @@ public class ProduceFetchTests
             reader.SendMessage(Fetch(30_000, (0, round), (1, 0), (2, 0)), 12);
             var value = $"v{round}";
             writer.Call<ProduceResponse>(Produce(round % 2 == 0 ? (short)1 : (short)-1, (0, Batch(value))), 9);
-            var got = reader.ReceiveMessage<FetchResponse>(12).Responses[0].Partitions[0];
-            Assert.Equal([value], Values(got.Records!));
+            var partitions = reader.ReceiveMessage<FetchResponse>(12).Responses[0].Partitions[0];
+            Assert.Equal([value], Values(partitions.Records!));
         }
     }
 
-    [Theory, MemberData(nameof(Wires))]
-    public async Task Fetch_without_new_records_responds_after_max_wait(WireKind kind)
+    [Theory, MemberData(nameof(Transports))]
+    public async Task Fetch_without_new_records_responds_after_max_wait(TransportKind kind)
     {
         await using var server = new PartitionServer(kind);
         using var client = server.Connect();
@@ -107,8 +107,8 @@ public class ProduceFetchTests
         Assert.All(fetched.Responses[0].Partitions, p => Assert.Equal(ErrorCode.None, p.ErrorCode));
     }
 
-    [Theory, MemberData(nameof(Wires))]
-    public async Task Disconnect_while_parked_leaves_no_state(WireKind kind)
+    [Theory, MemberData(nameof(Transports))]
+    public async Task Disconnect_while_parked_leaves_no_state(TransportKind kind)
     {
         await using var server = new PartitionServer(kind);
         for (var round = 0; round < 20; round++)
@@ -126,8 +126,8 @@ public class ProduceFetchTests
         await server.OnShard(0, r => Assert.Equal(20, r.View.LogEndOffset));
     }
 
-    [Theory, MemberData(nameof(Wires))]
-    public async Task Incremental_fetch_returns_only_changed_partitions(WireKind kind)
+    [Theory, MemberData(nameof(Transports))]
+    public async Task Incremental_fetch_returns_only_changed_partitions(TransportKind kind)
     {
         await using var server = new PartitionServer(kind);
         using var client = server.Connect();
@@ -142,8 +142,8 @@ public class ProduceFetchTests
         {
             SessionId = opened.SessionId, SessionEpoch = 1, MaxWaitMs = 30_000, MinBytes = 1, MaxBytes = 1 << 20,
         };
-        var told = client.Call<FetchResponse>(next, 13);
-        Assert.Equal([1], told.Responses.SelectMany(t => t.Partitions).Select(p => p.PartitionIndex));
+        var incremental = client.Call<FetchResponse>(next, 13);
+        Assert.Equal([1], incremental.Responses.SelectMany(t => t.Partitions).Select(p => p.PartitionIndex));
 
         next.SessionEpoch = 7;
         Assert.Equal(ErrorCode.InvalidFetchSessionEpoch, client.Call<FetchResponse>(next, 13).ErrorCode);
@@ -151,18 +151,18 @@ public class ProduceFetchTests
         Assert.Equal(ErrorCode.FetchSessionIdNotFound, client.Call<FetchResponse>(next, 13).ErrorCode);
     }
 
-    [Theory, MemberData(nameof(Wires))]
-    public async Task Invalid_requests_return_their_error(WireKind kind)
+    [Theory, MemberData(nameof(Transports))]
+    public async Task Invalid_requests_return_their_error(TransportKind kind)
     {
         await using var server = new PartitionServer(kind);
         using var client = server.Connect();
-        var strange = Produce(1, (9, Batch("x")));
+        var unknown = Produce(1, (9, Batch("x")));
         Assert.Equal(
-            ErrorCode.UnknownTopicOrPartition, client.Call<ProduceResponse>(strange, 9).Responses[0].PartitionResponses[0].ErrorCode);
+            ErrorCode.UnknownTopicOrPartition, client.Call<ProduceResponse>(unknown, 9).Responses[0].PartitionResponses[0].ErrorCode);
         Assert.Equal(
-            ErrorCode.UnknownTopicOrPartition, client.Call<ProduceResponse>(strange, 13).Responses[0].PartitionResponses[0].ErrorCode);
-        strange.TopicData[0].TopicId = new Uuid(1, 1);
-        Assert.Equal(ErrorCode.UnknownTopicId, client.Call<ProduceResponse>(strange, 13).Responses[0].PartitionResponses[0].ErrorCode);
+            ErrorCode.UnknownTopicOrPartition, client.Call<ProduceResponse>(unknown, 13).Responses[0].PartitionResponses[0].ErrorCode);
+        unknown.TopicData[0].TopicId = new Uuid(1, 1);
+        Assert.Equal(ErrorCode.UnknownTopicId, client.Call<ProduceResponse>(unknown, 13).Responses[0].PartitionResponses[0].ErrorCode);
         Assert.Equal(
             ErrorCode.InvalidRequiredAcks,
             client.Call<ProduceResponse>(Produce(5, (0, Batch("x"))), 9).Responses[0].PartitionResponses[0].ErrorCode);
@@ -181,8 +181,8 @@ public class ProduceFetchTests
         Assert.Equal(ErrorCode.UnknownLeaderEpoch, client.Call<FetchResponse>(stale, 12).Responses[0].Partitions[0].ErrorCode);
     }
 
-    [Theory, MemberData(nameof(Wires))]
-    public async Task Duplicate_idempotent_batch_returns_the_original_offset(WireKind kind)
+    [Theory, MemberData(nameof(Transports))]
+    public async Task Duplicate_idempotent_batch_returns_the_original_offset(TransportKind kind)
     {
         await using var server = new PartitionServer(kind);
         using var client = server.Connect();
@@ -198,15 +198,15 @@ public class ProduceFetchTests
         Assert.Equal(ErrorCode.OutOfOrderSequenceNumber, gap.Responses[0].PartitionResponses[0].ErrorCode);
     }
 
-    [Theory, MemberData(nameof(Wires))]
+    [Theory, MemberData(nameof(Transports))]
     [Trait("Category", "Slow")]
-    public async Task Gigabyte_batch_is_decompressed_in_the_background_without_blocking_others(WireKind kind)
+    public async Task Gigabyte_batch_is_decompressed_in_the_background_without_blocking_others(TransportKind kind)
     {
-        await using var server = new PartitionServer(kind, opensCompressed: true);
+        await using var server = new PartitionServer(kind, decompresses: true);
         using var held = new ManualResetEventSlim();
-        server.Slow.Post(new ActionTask(() => held.Wait(TimeSpan.FromMinutes(2))));
+        server.SlowBatchLoop.Post(new ActionTask(() => held.Wait(TimeSpan.FromMinutes(2))));
         using var sender = server.Connect();
-        sender.SendMessage(Produce(-1, (0, Bomb.Make(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()))), 9);
+        sender.SendMessage(Produce(-1, (0, DecompressionBomb.Create(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()))), 9);
 
         // Use enough connections to reach every I/O loop, each sending its own compressed batches.
         var batch = Batch(new BatchOptions { Compression = CompressionType.Gzip }, "a", "b");
@@ -222,14 +222,14 @@ public class ProduceFetchTests
 
         Assert.Equal(0, sender.Socket.Available);
         held.Set();
-        var answer = sender.ReceiveMessage<ProduceResponse>(9).Responses[0].PartitionResponses[0];
-        Assert.Equal((ErrorCode.None, 0L), (answer.ErrorCode, answer.BaseOffset));
+        var response = sender.ReceiveMessage<ProduceResponse>(9).Responses[0].PartitionResponses[0];
+        Assert.Equal((ErrorCode.None, 0L), (response.ErrorCode, response.BaseOffset));
     }
 
-    [Theory, MemberData(nameof(Wires))]
-    public async Task Compressed_batch_is_stored_compressed_when_validation_decompresses_it(WireKind kind)
+    [Theory, MemberData(nameof(Transports))]
+    public async Task Compressed_batch_is_stored_compressed_when_validation_decompresses_it(TransportKind kind)
     {
-        await using var server = new PartitionServer(kind, opensCompressed: true);
+        await using var server = new PartitionServer(kind, decompresses: true);
         using var client = server.Connect();
         var batch = Batch(new BatchOptions { Compression = CompressionType.Gzip }, "a", "b");
         var part = client.Call<ProduceResponse>(Produce(-1, (0, batch)), 9).Responses[0].PartitionResponses[0];
@@ -239,8 +239,8 @@ public class ProduceFetchTests
         Assert.Equal((2, CompressionType.Gzip), (header.RecordCount, header.Compression));
     }
 
-    [Theory, MemberData(nameof(Wires))]
-    public async Task Acks_all_waits_for_the_flush_with_flush_on_ack(WireKind kind)
+    [Theory, MemberData(nameof(Transports))]
+    public async Task Acks_all_waits_for_the_flush_with_flush_on_ack(TransportKind kind)
     {
         await using var server = new PartitionServer(kind, config: LogConfig.Default with { FlushOnAck = true });
         using var client = server.Connect();
@@ -259,7 +259,7 @@ public class ProduceFetchTests
     [InlineData(3, 1)]
     public async Task Fewer_than_flush_messages_records_are_acknowledged_unflushed(int flushMessages, short acks)
     {
-        await using var server = new PartitionServer(WireKind.Epoll, config: LogConfig.Default with { FlushMessages = flushMessages });
+        await using var server = new PartitionServer(TransportKind.Epoll, config: LogConfig.Default with { FlushMessages = flushMessages });
         using var client = server.Connect();
         for (var i = 0; i < 20; i++)
         {
@@ -271,22 +271,22 @@ public class ProduceFetchTests
         }
     }
 
-    [Theory, MemberData(nameof(Wires))]
-    public async Task Isr_below_the_minimum_rejects_only_acks_all(WireKind kind)
+    [Theory, MemberData(nameof(Transports))]
+    public async Task Isr_below_the_minimum_rejects_only_acks_all(TransportKind kind)
     {
         await using var server = new PartitionServer(kind, config: LogConfig.Default with { MinInsyncReplicas = 2 });
         using var client = server.Connect();
-        var refused = client.Call<ProduceResponse>(Produce(-1, (0, Batch("a"))), 9).Responses[0].PartitionResponses[0];
-        Assert.Equal((ErrorCode.NotEnoughReplicas, -1L), (refused.ErrorCode, refused.BaseOffset));
-        var taken = client.Call<ProduceResponse>(Produce(1, (0, Batch("a"))), 9).Responses[0].PartitionResponses[0];
-        Assert.Equal(ErrorCode.None, taken.ErrorCode);
+        var rejected = client.Call<ProduceResponse>(Produce(-1, (0, Batch("a"))), 9).Responses[0].PartitionResponses[0];
+        Assert.Equal((ErrorCode.NotEnoughReplicas, -1L), (rejected.ErrorCode, rejected.BaseOffset));
+        var accepted = client.Call<ProduceResponse>(Produce(1, (0, Batch("a"))), 9).Responses[0].PartitionResponses[0];
+        Assert.Equal(ErrorCode.None, accepted.ErrorCode);
     }
 
-    [Theory, MemberData(nameof(Wires))]
-    public async Task Acks_all_times_out_when_a_follower_does_not_fetch(WireKind kind)
+    [Theory, MemberData(nameof(Transports))]
+    public async Task Acks_all_times_out_when_a_follower_does_not_fetch(TransportKind kind)
     {
         await using var server = new PartitionServer(kind);
-        await server.OnShard(0, r => r.Become(r.State with { InSyncReplicas = [1, 2], PartitionEpoch = 1 }));
+        await server.OnShard(0, r => r.UpdateState(r.State with { Isr = [1, 2], PartitionEpoch = 1 }));
         using var client = server.Connect();
         var request = Produce(-1, (0, Batch("a")), (1, Batch("b")));
         request.TimeoutMs = 50;

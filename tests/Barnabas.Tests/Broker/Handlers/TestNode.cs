@@ -20,7 +20,7 @@ namespace Barnabas.Tests.Broker.Handlers;
 internal sealed class TestNode : IAsyncDisposable
 {
     private readonly TempFolder _folder = new();
-    private readonly Told _log = new();
+    private readonly LogBuffer _log = new();
     private BrokerNode? _node;
 
     private TestNode(string[] settings) => Settings = [.. settings];
@@ -87,7 +87,7 @@ internal sealed class TestNode : IAsyncDisposable
             Environment = ClusterId is null ? [] : [KeyValuePair.Create("CLUSTER_ID", ClusterId)],
             Flags = Settings.Select(setting => setting.Split('=', 2)).Select(parts => KeyValuePair.Create(parts[0], parts[1])),
         });
-        _node = await BrokerNode.StartAsync(new BrokerNodeSetup
+        _node = await BrokerNode.StartAsync(new BrokerNodeOptions
         {
             Config = config,
             OpensController = OpensController,
@@ -99,12 +99,12 @@ internal sealed class TestNode : IAsyncDisposable
     }
 
     /// <summary>Asserts that the startup fails without changing the node's folder, and returns the error message.</summary>
-    public async Task<string> Refusal()
+    public async Task<string> AssertStartupFails()
     {
-        var before = FolderPicture.Of(_folder.Path);
-        var refused = await Assert.ThrowsAsync<StartupException>(Start);
-        Assert.Equal(before, FolderPicture.Of(_folder.Path));
-        return refused.Message;
+        var before = FolderFingerprint.Compute(_folder.Path);
+        var exception = await Assert.ThrowsAsync<StartupException>(Start);
+        Assert.Equal(before, FolderFingerprint.Compute(_folder.Path));
+        return exception.Message;
     }
 
     /// <summary>Stops the node cleanly and keeps its directories.</summary>
@@ -174,7 +174,7 @@ internal sealed class TestNode : IAsyncDisposable
     }
 
     /// <summary>Collects the log output. Any thread may use it.</summary>
-    private sealed class Told : MemoryStream
+    private sealed class LogBuffer : MemoryStream
     {
         public string Text
         {

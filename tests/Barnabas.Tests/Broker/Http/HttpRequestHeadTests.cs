@@ -15,12 +15,12 @@ public sealed class HttpRequestHeadTests
     [InlineData("GET / HTTP/1.0\r\nConnection: Keep-Alive\r\n\r\n", "GET", "/", true, true)]
     [InlineData("POST / HTTP/1.1\r\nContent-Length: 5\r\n\r\n", "POST", "/", false, false)]
     [InlineData("POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n", "POST", "/", false, false)]
-    public void Request_head_yields_method_path_and_keep_alive(string head, string method, string path, bool isOld, bool keepsOpen)
+    public void Request_head_yields_method_path_and_keep_alive(string head, string method, string path, bool isHttp10, bool keepsOpen)
     {
         var bytes = Encoding.ASCII.GetBytes(head + "more");
-        Assert.Equal(head.Length, HttpRequestHead.LengthOf(bytes));
-        Assert.Equal(new HttpRequestHead(method, path, isOld, keepsOpen), HttpRequestHead.Parse(bytes.AsSpan(0, head.Length)));
-        Assert.All(Enumerable.Range(0, head.Length), length => Assert.Equal(0, HttpRequestHead.LengthOf(bytes.AsSpan(0, length))));
+        Assert.Equal(head.Length, HttpRequestHead.GetLength(bytes));
+        Assert.Equal(new HttpRequestHead(method, path, isHttp10, keepsOpen), HttpRequestHead.Parse(bytes.AsSpan(0, head.Length)));
+        Assert.All(Enumerable.Range(0, head.Length), length => Assert.Equal(0, HttpRequestHead.GetLength(bytes.AsSpan(0, length))));
     }
 
     [Theory]

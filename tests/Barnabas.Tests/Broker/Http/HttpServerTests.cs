@@ -29,35 +29,35 @@ public sealed class HttpServerTests : IAsyncLifetime
             + "HTTP/1.1 200 OK\r\nContent-Type: t\r\nTransfer-Encoding: chunked\r\nConnection: keep-alive\r\n\r\n"
             + "3\r\none\r\nc\r\nand another.\r\n0\r\n\r\n"
             + $"HTTP/1.1 200 OK\r\n{Text}close\r\n\r\ntext\n",
-            Ask("GET /text HTTP/1.1\r\n\r\nHEAD /text HTTP/1.1\r\n\r\nGET /pieces HTTP/1.1\r\n\r\n"
+            Send("GET /text HTTP/1.1\r\n\r\nHEAD /text HTTP/1.1\r\n\r\nGET /pieces HTTP/1.1\r\n\r\n"
                 + "GET /text HTTP/1.1\r\nConnection: close\r\n\r\nGET /text HTTP/1.1\r\n\r\n"));
     }
 
     [Fact]
     public void HTTP_1_0_client_gets_a_streamed_page_without_chunking() => Assert.Equal(
         "HTTP/1.1 200 OK\r\nContent-Type: t\r\nConnection: close\r\n\r\noneand another.",
-        Ask("GET /pieces HTTP/1.0\r\nConnection: keep-alive\r\n\r\n"));
+        Send("GET /pieces HTTP/1.0\r\nConnection: keep-alive\r\n\r\n"));
 
     [Theory]
     [InlineData("GET /nowhere HTTP/1.1\r\n\r\n", "HTTP/1.1 404 Not Found")]
     [InlineData("DELETE /text HTTP/1.1\r\n\r\n", "HTTP/1.1 405 Method Not Allowed")]
     [InlineData("hello\r\n\r\n", "HTTP/1.1 400 Bad Request")]
-    public void Invalid_request_gets_the_matching_status_code(string request, string answer) => Assert.StartsWith(answer, Ask(request));
+    public void Invalid_request_gets_the_matching_status_code(string request, string response) => Assert.StartsWith(response, Send(request));
 
     [Fact]
     public void Unread_body_or_oversized_head_still_gets_a_response()
     {
         var body = new string('b', 200_000);
-        Assert.StartsWith("HTTP/1.1 405", Ask($"POST /text HTTP/1.1\r\nContent-Length: {body.Length}\r\n\r\n{body}"));
-        Assert.StartsWith("HTTP/1.1 431", Ask("GET /text HTTP/1.1\r\nA: " + new string('a', 20_000)));
+        Assert.StartsWith("HTTP/1.1 405", Send($"POST /text HTTP/1.1\r\nContent-Length: {body.Length}\r\n\r\n{body}"));
+        Assert.StartsWith("HTTP/1.1 431", Send("GET /text HTTP/1.1\r\nA: " + new string('a', 20_000)));
     }
 
     [Fact]
     public void Failing_page_aborts_only_its_own_connection()
     {
-        Assert.EndsWith("4\r\nhalf\r\n", Ask("GET /broken HTTP/1.1\r\n\r\n"));
+        Assert.EndsWith("4\r\nhalf\r\n", Send("GET /broken HTTP/1.1\r\n\r\n"));
         Assert.Contains("the reason", Assert.Single(_faults));
-        Assert.StartsWith("HTTP/1.1 200", Ask("GET /text HTTP/1.1\r\n\r\n"));
+        Assert.StartsWith("HTTP/1.1 200", Send("GET /text HTTP/1.1\r\n\r\n"));
     }
 
     [Theory, InlineData(""), InlineData("GET /te")]
@@ -94,20 +94,20 @@ public sealed class HttpServerTests : IAsyncLifetime
         }
     }
 
-    private static Task<HttpAnswer?> Find(string path) => Task.FromResult(path switch
+    private static Task<HttpReply?> Find(string path) => Task.FromResult(path switch
     {
-        "/text" => HttpAnswer.Of(200, "text"),
-        "/pieces" => new HttpAnswer(200, "t", Pieces("one", "", "and another.")),
-        "/broken" => new HttpAnswer(200, "t", Pieces("half", null)),
+        "/text" => HttpReply.FromText(200, "text"),
+        "/pieces" => new HttpReply(200, "t", Chunks("one", "", "and another.")),
+        "/broken" => new HttpReply(200, "t", Chunks("half", null)),
         _ => null,
     });
 
-    private static async IAsyncEnumerable<ReadOnlyMemory<byte>> Pieces(params string?[] pieces)
+    private static async IAsyncEnumerable<ReadOnlyMemory<byte>> Chunks(params string?[] chunks)
     {
-        foreach (var piece in pieces)
+        foreach (var chunk in chunks)
         {
             await Task.Yield();
-            yield return Encoding.ASCII.GetBytes(piece ?? throw new InvalidOperationException("the reason"));
+            yield return Encoding.ASCII.GetBytes(chunk ?? throw new InvalidOperationException("the reason"));
         }
     }
 
@@ -119,18 +119,18 @@ public sealed class HttpServerTests : IAsyncLifetime
     }
 
     // Sends the request, then returns everything received until the server closes the connection.
-    private string Ask(string request)
+    private string Send(string request)
     {
         using var socket = Connect(_server);
         socket.Send(Encoding.ASCII.GetBytes(request));
         socket.Shutdown(SocketShutdown.Send);
-        var answer = new StringBuilder();
+        var response = new StringBuilder();
         var bytes = new byte[1000];
         while (socket.Receive(bytes) is > 0 and var count)
         {
-            answer.Append(Encoding.ASCII.GetString(bytes, 0, count));
+            response.Append(Encoding.ASCII.GetString(bytes, 0, count));
         }
 
-        return answer.ToString();
+        return response.ToString();
     }
 }

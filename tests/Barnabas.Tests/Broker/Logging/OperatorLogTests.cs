@@ -16,7 +16,7 @@ public sealed class OperatorLogTests
         var log = new OperatorLog(_output, isJson: true, LogLevel.Info);
         log.Warn("disk", "a \"slow\" write\nof two lines", new IOException("late"));
         log.Info("program", "ready", json => json.WriteNumber("nodeId", 1));
-        log.Plain("a card for people");
+        log.WritePlain("a card for people");
         var lines = Written.TrimEnd('\n').Split('\n');
         Assert.Equal(2, lines.Length);
         var first = JsonDocument.Parse(lines[0]).RootElement;
@@ -30,7 +30,7 @@ public sealed class OperatorLogTests
     {
         var log = new OperatorLog(_output, isJson: false, LogLevel.Info);
         log.Error("disk", "offline");
-        log.Plain("card\n");
+        log.WritePlain("card\n");
         Assert.Matches(@"^\d\d:\d\d:\d\d\.\d{3} error disk: offline\ncard\n$", Written);
     }
 
@@ -40,7 +40,7 @@ public sealed class OperatorLogTests
         var quiet = new OperatorLog(_output, isJson: false, LogLevel.Warn);
         quiet.Debug("a", "b");
         quiet.Info("a", "b");
-        quiet.Plain("card");
+        quiet.WritePlain("card");
         Assert.Equal("", Written);
         quiet.Warn("a", "b");
         Assert.NotEqual("", Written);

@@ -9,14 +9,14 @@ public sealed class OthersAreWholeTests
     [Fact]
     public void Voting_requires_a_majority_of_the_others_to_be_caught_up_since_the_first_check()
     {
-        var others = new OthersAreWhole(nodeId: 1);
+        var others = new VoterRejoinCheck(nodeId: 1);
 
         // The leader's first report may predate this node's failure.
-        Assert.False(others.Judge(Quorum(epoch: 5, end: 10, fetchedMs: 100)));
-        Assert.False(others.Judge(Quorum(epoch: 5, end: 10, fetchedMs: 100)));
-        Assert.False(others.Judge(Quorum(epoch: 5, end: 9, fetchedMs: 200)));
-        Assert.False(others.Judge(Quorum(epoch: 6, end: 10, fetchedMs: 300)));
-        Assert.True(others.Judge(Quorum(epoch: 6, end: 10, fetchedMs: 400)));
+        Assert.False(others.IsSafe(Quorum(epoch: 5, end: 10, fetchedMs: 100)));
+        Assert.False(others.IsSafe(Quorum(epoch: 5, end: 10, fetchedMs: 100)));
+        Assert.False(others.IsSafe(Quorum(epoch: 5, end: 9, fetchedMs: 200)));
+        Assert.False(others.IsSafe(Quorum(epoch: 6, end: 10, fetchedMs: 300)));
+        Assert.True(others.IsSafe(Quorum(epoch: 6, end: 10, fetchedMs: 400)));
     }
 
     private static DescribeQuorumResponse.PartitionData Quorum(int epoch, long end, long fetchedMs) => new()

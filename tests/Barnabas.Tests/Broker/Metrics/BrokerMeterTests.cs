@@ -51,14 +51,14 @@ public sealed class BrokerMeterTests
                 self.EnableMeasurementEvents(instrument);
             }
         };
-        listener.SetMeasurementEventCallback<long>((instrument, value, tags, _) => values[NameOf(instrument, tags)] = value);
-        listener.SetMeasurementEventCallback<int>((instrument, value, tags, _) => values[NameOf(instrument, tags)] = value);
+        listener.SetMeasurementEventCallback<long>((instrument, value, tags, _) => values[FormatName(instrument, tags)] = value);
+        listener.SetMeasurementEventCallback<int>((instrument, value, tags, _) => values[FormatName(instrument, tags)] = value);
         listener.Start();
         listener.RecordObservableInstruments();
         return values;
     }
 
-    private static string NameOf(Instrument instrument, ReadOnlySpan<KeyValuePair<string, object?>> tags)
+    private static string FormatName(Instrument instrument, ReadOnlySpan<KeyValuePair<string, object?>> tags)
     {
         var name = instrument.Name;
         foreach (var tag in tags)

@@ -16,14 +16,14 @@ public sealed class LatencyWindowTests
         }
 
         counters.Count(ApiKey.Fetch, 10, 20, latencyUs: 1000);
-        Look();
+        Sample();
         Assert.Equal((100, 4, 4, 1024), (window.Count, window.QuantileUs(0.5), window.QuantileUs(0.99), window.QuantileUs(1)));
-        Look();
+        Sample();
         Assert.Equal((0, 0), (window.Count, window.QuantileUs(0.99)));
 
-        void Look()
+        void Sample()
         {
-            Span<long> sums = stackalloc long[RequestCounters.LatencyClasses];
+            Span<long> sums = stackalloc long[RequestCounters.LatencyBuckets];
             counters.AddLatencies((int)ApiKey.Fetch, sums);
             window.Advance(sums);
         }
@@ -36,7 +36,7 @@ public sealed class LatencyWindowTests
         counters.Count(ApiKey.Produce, 1, 2, latencyUs: 0);
         counters.Count(ApiKey.Produce, 1, 2, latencyUs: -1);
         counters.Count(ApiKey.Produce, 1, 2, latencyUs: long.MaxValue);
-        var sums = new long[RequestCounters.LatencyClasses];
+        var sums = new long[RequestCounters.LatencyBuckets];
         counters.AddLatencies((int)ApiKey.Produce, sums);
         Assert.Equal((2, 1), (sums[0], sums[^1]));
         Assert.Equal((3, 3, 6), (counters.Requests((int)ApiKey.Produce), counters.BytesIn, counters.BytesOut));

@@ -17,7 +17,7 @@ public sealed class AllocationTests
         long start = 0;
         long end = 0;
         var seen = 0;
-        var handler = new HandlerOf(ApiKey.Heartbeat, request =>
+        var handler = new DelegateHandler(ApiKey.Heartbeat, request =>
         {
             seen++;
             if (seen == Warm)
@@ -32,7 +32,7 @@ public sealed class AllocationTests
             request.Reply.WriteSpan(request.Body);
             request.Complete();
         });
-        await using var server = new TestServer(WireKind.Epoll, TestServer.Table(handler));
+        await using var server = new TestServer(TransportKind.Epoll, TestServer.Table(handler));
         using var client = server.Connect();
         var frame = TestClient.Frame(ApiKey.Heartbeat, 0, 1, new byte[100]);
         var burst = Enumerable.Repeat(frame, 5).SelectMany(bytes => bytes).ToArray();

@@ -10,28 +10,28 @@ namespace Barnabas.Tests.Broker.Network;
 /// </summary>
 public sealed class BackpressureTests
 {
-    public static TheoryData<WireKind> Kinds => Wires.Kinds;
+    public static TheoryData<TransportKind> Kinds => Transports.Kinds;
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Client_that_does_not_read_responses_is_not_read(WireKind kind)
+    public async Task Client_that_does_not_read_responses_is_not_read(TransportKind kind)
     {
         const int Requests = 2_000;
         var started = 0;
-        var handler = new HandlerOf(ApiKey.Heartbeat, request =>
+        var handler = new DelegateHandler(ApiKey.Heartbeat, request =>
         {
             Interlocked.Increment(ref started);
             request.Reply.Take(100_000).Clear();
             request.Complete();
         });
         await using var server = new TestServer(kind, TestServer.Table(handler, new EchoHandler(ApiKey.Metadata)));
-        using var deaf = server.Connect(receiveBufferBytes: 64 * 1024); // Otherwise the kernel's buffer can grow to hold a third of the data.
+        using var nonReader = server.Connect(receiveBufferBytes: 64 * 1024); // Otherwise the kernel's buffer can grow to hold a third of the data.
         var frame = TestClient.Frame(ApiKey.Heartbeat, 0, 1, new byte[10_000]);
         var sender = Task.Run(() =>
         {
             for (var i = 0; i < Requests; i++)
             {
-                deaf.Send(frame);
+                nonReader.Send(frame);
             }
         });
 
@@ -50,7 +50,7 @@ public sealed class BackpressureTests
         Assert.InRange(Volatile.Read(ref started), 1, 400);
         for (var i = 0; i < Requests; i++)
         {
-            Assert.Equal(100_004, deaf.Receive()!.Length);
+            Assert.Equal(100_004, nonReader.Receive()!.Length);
         }
 
         await sender;
@@ -59,18 +59,18 @@ public sealed class BackpressureTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Parked_requests_are_limited_per_connection(WireKind kind)
+    public async Task Parked_requests_are_limited_per_connection(TransportKind kind)
     {
         var parked = new List<Request>();
-        var handler = new HandlerOf(ApiKey.Heartbeat, request =>
+        var handler = new DelegateHandler(ApiKey.Heartbeat, request =>
         {
-            request.Applied();
+            request.MarkApplied();
             lock (parked)
             {
                 parked.Add(request);
             }
         });
-        var limits = new NetworkLimits { RequestsPerConnectionMax = 10 };
+        var limits = new NetworkLimits { MaxRequestsPerConnection = 10 };
         await using var server = new TestServer(kind, TestServer.Table(handler, new EchoHandler(ApiKey.Metadata)), limits);
         using var client = server.Connect();
         for (var i = 0; i < 25; i++)
@@ -78,32 +78,32 @@ public sealed class BackpressureTests
             client.Send(TestClient.Frame(ApiKey.Heartbeat, 0, i, []));
         }
 
-        for (var answered = 0; answered < 25;)
+        for (var completed = 0; completed < 25;)
         {
-            await TestServer.Until(() => Count(parked) == Math.Min(10, 25 - answered));
-            await Settle(server);
-            Assert.Equal(Math.Min(10, 25 - answered), Count(parked));
+            await TestServer.Until(() => Count(parked) == Math.Min(10, 25 - completed));
+            await DrainLoops(server);
+            Assert.Equal(Math.Min(10, 25 - completed), Count(parked));
             foreach (var request in Take(parked))
             {
                 request.Complete();
-                Assert.Equal(answered++, TestClient.CorrelationIdOf(client.Receive()));
+                Assert.Equal(completed++, TestClient.GetCorrelationId(client.Receive()));
             }
         }
     }
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Unapplied_requests_are_limited_across_connections(WireKind kind)
+    public async Task Unapplied_requests_are_limited_across_connections(TransportKind kind)
     {
         var started = new List<Request>();
-        var handler = new HandlerOf(ApiKey.Heartbeat, request =>
+        var handler = new DelegateHandler(ApiKey.Heartbeat, request =>
         {
             lock (started)
             {
                 started.Add(request);
             }
         });
-        var limits = new NetworkLimits { RequestsQueuedMax = 3 };
+        var limits = new NetworkLimits { MaxQueuedRequests = 3 };
         await using var server = new TestServer(kind, TestServer.Table(handler), limits);
         var clients = Enumerable.Range(0, 8).Select(_ => server.Connect()).ToList();
         foreach (var client in clients)
@@ -111,17 +111,17 @@ public sealed class BackpressureTests
             client.Send(TestClient.Frame(ApiKey.Heartbeat, 0, 1, [1]));
         }
 
-        for (var left = 8; left > 0;)
+        for (var remaining = 8; remaining > 0;)
         {
-            await TestServer.Until(() => Count(started) >= Math.Min(3, left));
-            await Settle(server);
+            await TestServer.Until(() => Count(started) >= Math.Min(3, remaining));
+            await DrainLoops(server);
 
             // Two loops may both take the last free slot.
-            Assert.InRange(Count(started), Math.Min(3, left), 4);
+            Assert.InRange(Count(started), Math.Min(3, remaining), 4);
             foreach (var request in Take(started))
             {
                 request.Complete();
-                left--;
+                remaining--;
             }
         }
 
@@ -135,18 +135,18 @@ public sealed class BackpressureTests
     [Theory]
     [MemberData(nameof(Kinds))]
     [Trait("Category", "Slow")]
-    public async Task Request_bytes_are_limited_and_every_frame_still_completes(WireKind kind)
+    public async Task Request_bytes_are_limited_and_every_frame_still_completes(TransportKind kind)
     {
         const int FrameBytes = 1_000_000;
-        long most = 0;
+        long peakBytes = 0;
         TestServer? running = null;
         BackgroundPool? pool = null;
-        var handler = new HandlerOf(ApiKey.Heartbeat, request =>
+        var handler = new DelegateHandler(ApiKey.Heartbeat, request =>
         {
-            most = Math.Max(most, running!.Server.RequestBytesHeld);
+            peakBytes = Math.Max(peakBytes, running!.Server.RequestBytesHeld);
             pool!.Post(new ActionTask(request.Complete));
         });
-        var limits = new NetworkLimits { RequestBytesHeldMax = 2_500_000 };
+        var limits = new NetworkLimits { MaxQueuedRequestBytes = 2_500_000 };
         await using var server = new TestServer(kind, TestServer.Table(handler), limits);
         running = server;
         pool = server.Background;
@@ -161,18 +161,18 @@ public sealed class BackpressureTests
 
             for (var i = 0; i < 8; i++)
             {
-                Assert.Equal(number, TestClient.CorrelationIdOf(client.Receive()));
+                Assert.Equal(number, TestClient.GetCorrelationId(client.Receive()));
             }
         })));
 
         // Only the privileged frame and bytes that were already read may exceed the limit.
-        Assert.InRange(Volatile.Read(ref most), FrameBytes, limits.RequestBytesHeldMax + (13 * 262_144) + (4 * FrameBytes));
+        Assert.InRange(Volatile.Read(ref peakBytes), FrameBytes, limits.MaxQueuedRequestBytes + (13 * 262_144) + (4 * FrameBytes));
         await TestServer.Until(() => server.Server.RequestBytesHeld == 0);
     }
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Stalled_frames_hold_memory_only_for_the_bytes_received(WireKind kind)
+    public async Task Stalled_frames_hold_memory_only_for_the_bytes_received(TransportKind kind)
     {
         await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)));
         var frame = TestClient.Frame(ApiKey.Heartbeat, 0, 1, new byte[90_000_000]);
@@ -192,7 +192,7 @@ public sealed class BackpressureTests
     }
 
     /// <summary>Waits twice for every loop to drain its queue.</summary>
-    private static async Task Settle(TestServer server)
+    private static async Task DrainLoops(TestServer server)
     {
         for (var round = 0; round < 2; round++)
         {

@@ -8,14 +8,14 @@ namespace Barnabas.Tests.Broker.Network;
 /// <summary>Checks that closing a connection cancels its parked requests, and that late completions are harmless.</summary>
 public sealed class CancelTests
 {
-    public static TheoryData<WireKind> Kinds => Wires.Kinds;
+    public static TheoryData<TransportKind> Kinds => Transports.Kinds;
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Parked_requests_are_canceled_once_and_may_complete_late(WireKind kind)
+    public async Task Parked_requests_are_canceled_once_and_may_complete_late(TransportKind kind)
     {
-        var parking = new Parking();
-        await using var server = new TestServer(kind, TestServer.Table(new HandlerOf(ApiKey.Heartbeat, parking.Park)));
+        var parking = new ParkingHandler();
+        await using var server = new TestServer(kind, TestServer.Table(new DelegateHandler(ApiKey.Heartbeat, parking.Park)));
         using (var client = server.Connect())
         {
             for (var i = 0; i < 5; i++)
@@ -34,7 +34,7 @@ public sealed class CancelTests
         next.Send(TestClient.Frame(ApiKey.Heartbeat, 0, 9, [1]));
         await TestServer.Until(() => parking.Parked == 6);
         parking.CompleteAll();
-        Assert.Equal(9, TestClient.CorrelationIdOf(next.Receive()));
+        Assert.Equal(9, TestClient.GetCorrelationId(next.Receive()));
         Assert.Equal(5, parking.Cancelled);
         await TestServer.Until(() => server.Server.RequestBytesHeld == 0);
     }
@@ -42,14 +42,14 @@ public sealed class CancelTests
     [Theory]
     [MemberData(nameof(Kinds))]
     [Trait("Category", "Slow")]
-    public async Task Completing_during_a_disconnect_is_harmless(WireKind kind)
+    public async Task Completing_during_a_disconnect_is_harmless(TransportKind kind)
     {
         BackgroundPool? pool = null;
         var completed = 0;
-        var handler = new HandlerOf(ApiKey.Heartbeat, request => pool!.Post(new ActionTask(() =>
+        var handler = new DelegateHandler(ApiKey.Heartbeat, request => pool!.Post(new ActionTask(() =>
         {
             request.Reply.WriteSpan(request.Body);
-            request.Applied();
+            request.MarkApplied();
             request.Complete();
             Interlocked.Increment(ref completed);
         })));
@@ -76,10 +76,10 @@ public sealed class CancelTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Handler_can_close_the_connection(WireKind kind)
+    public async Task Handler_can_close_the_connection(TransportKind kind)
     {
         BackgroundPool? pool = null;
-        var handler = new HandlerOf(ApiKey.Heartbeat, request =>
+        var handler = new DelegateHandler(ApiKey.Heartbeat, request =>
         {
             if (request.CorrelationId == 1)
             {
@@ -92,10 +92,10 @@ public sealed class CancelTests
         });
         await using var server = new TestServer(kind, TestServer.Table(handler));
         pool = server.Background;
-        for (var how = 1; how <= 2; how++)
+        for (var mode = 1; mode <= 2; mode++)
         {
             using var client = server.Connect();
-            client.Send(TestClient.Frame(ApiKey.Heartbeat, 0, how, []));
+            client.Send(TestClient.Frame(ApiKey.Heartbeat, 0, mode, []));
             Assert.Null(client.Receive());
         }
 
@@ -104,7 +104,7 @@ public sealed class CancelTests
     }
 
     /// <summary>Parks requests like a long poll. Thread-safe.</summary>
-    private sealed class Parking : ICancelListener
+    private sealed class ParkingHandler : ICancelListener
     {
         private readonly HashSet<Request> _parked = [];
         private int _count;
@@ -116,7 +116,7 @@ public sealed class CancelTests
 
         public void Park(Request request)
         {
-            request.Applied();
+            request.MarkApplied();
             Assert.True(request.TryPark(this));
             lock (_parked)
             {
@@ -125,7 +125,7 @@ public sealed class CancelTests
             }
         }
 
-        void ICancelListener.Cancelled(Request request)
+        void ICancelListener.OnCanceled(Request request)
         {
             Assert.True(request.IsCancelled);
             lock (_parked)

@@ -12,13 +12,13 @@ namespace Barnabas.Tests.Broker.Network;
 /// <summary>Tests connection limits, idle timeouts and listeners.</summary>
 public sealed class ConnectionLimitTests
 {
-    public static TheoryData<WireKind> Kinds => Wires.Kinds;
+    public static TheoryData<TransportKind> Kinds => Transports.Kinds;
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Connections_above_max_connections_wait_for_a_free_slot(WireKind kind)
+    public async Task Connections_above_max_connections_wait_for_a_free_slot(TransportKind kind)
     {
-        var limits = new NetworkLimits { ConnectionsMax = 3 };
+        var limits = new NetworkLimits { MaxConnections = 3 };
         await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)), limits);
         var clients = Enumerable.Range(0, 3).Select(_ => server.Connect()).ToList();
         clients.ForEach(client => AssertServed(client));
@@ -35,12 +35,12 @@ public sealed class ConnectionLimitTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Connection_above_the_per_IP_limit_is_rejected(WireKind kind)
+    public async Task Connection_above_the_per_IP_limit_is_rejected(TransportKind kind)
     {
         var limits = new NetworkLimits
         {
-            ConnectionsPerIpMax = 1,
-            ConnectionsPerIpOverrides = new Dictionary<IPAddress, int> { [IPAddress.Loopback] = 2 },
+            MaxConnectionsPerIp = 1,
+            MaxConnectionsPerIpOverrides = new Dictionary<IPAddress, int> { [IPAddress.Loopback] = 2 },
         };
         await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)), limits);
         using var first = server.Connect();
@@ -53,38 +53,38 @@ public sealed class ConnectionLimitTests
         await TestServer.Until(() => server.Server.ConnectionCount == 1);
         using var fourth = server.Connect();
         AssertServed(fourth);
-        Assert.Equal(1, server.Server.RefusedCount);
+        Assert.Equal(1, server.Server.RejectedCount);
     }
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Idle_connections_are_closed_by_the_broker_clock(WireKind kind)
+    public async Task Idle_connections_are_closed_by_the_broker_clock(TransportKind kind)
     {
         var time = new ManualTime();
         Request? parked = null;
-        var parking = new HandlerOf(ApiKey.Metadata, request =>
+        var parking = new DelegateHandler(ApiKey.Metadata, request =>
         {
-            request.Applied();
+            request.MarkApplied();
             Volatile.Write(ref parked, request);
         });
-        var limits = new NetworkLimits { IdleMsMax = 1_000 };
+        var limits = new NetworkLimits { MaxIdleMs = 1_000 };
         await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat), parking), limits, time);
         using var quiet = server.Connect();
-        using var lively = server.Connect();
-        using var waitedFor = server.Connect();
+        using var active = server.Connect();
+        using var awaitingResponse = server.Connect();
         AssertServed(quiet);
-        AssertServed(lively);
-        waitedFor.Send(TestClient.Frame(ApiKey.Metadata, 0, 1, []));
+        AssertServed(active);
+        awaitingResponse.Send(TestClient.Frame(ApiKey.Metadata, 0, 1, []));
         await TestServer.Until(() => Volatile.Read(ref parked) is not null);
         time.Advance(TimeSpan.FromMilliseconds(600));
-        await server.TurnsBegunNow();
-        AssertServed(lively);
+        await server.WaitForLoopClocks();
+        AssertServed(active);
         time.Advance(TimeSpan.FromMilliseconds(500));
         Assert.Null(quiet.Receive());
-        AssertServed(lively);
+        AssertServed(active);
         await TestServer.Until(() => server.Server.ConnectionCount == 2);
         parked!.Complete();
-        Assert.NotNull(waitedFor.Receive());
+        Assert.NotNull(awaitingResponse.Receive());
     }
 
     /// <summary>
@@ -93,12 +93,12 @@ public sealed class ConnectionLimitTests
     /// </summary>
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Paused_listener_accepts_nothing_until_it_is_resumed(WireKind kind)
+    public async Task Paused_listener_accepts_nothing_until_it_is_resumed(TransportKind kind)
     {
         await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)));
-        IWire wire = kind == WireKind.Epoll ? new EpollWire() : new SocketWire();
+        ITransport transport = kind == TransportKind.Epoll ? new EpollTransport() : new SocketTransport();
         var admitted = new TaskCompletionSource<IPEndPoint>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var listener = wire.Listen(new IPEndPoint(IPAddress.Loopback, 0), 10, server.Loops, new Refusing(admitted), paused: true);
+        var listener = transport.Listen(new IPEndPoint(IPAddress.Loopback, 0), 10, server.Loops, new RejectingAcceptor(admitted), paused: true);
         using var client = new TcpClient(AddressFamily.InterNetwork);
         await client.ConnectAsync(listener.EndPoint);
         for (var turn = 0; turn < 10; turn++)
@@ -117,7 +117,7 @@ public sealed class ConnectionLimitTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Port_in_use_is_named_in_the_error(WireKind kind)
+    public async Task Port_in_use_is_named_in_the_error(TransportKind kind)
     {
         await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)));
         var failure = Assert.Throws<IOException>(() => server.Server.Listen("SECOND", server.Listener.EndPoint, server.Listener.Handlers));
@@ -127,10 +127,10 @@ public sealed class ConnectionLimitTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Listeners_have_separate_names_handlers_and_addresses(WireKind kind)
+    public async Task Listeners_have_separate_names_handlers_and_addresses(TransportKind kind)
     {
-        await using var server = new TestServer(kind, TestServer.Table(Naming()));
-        var controller = new HandlerTable(ApiListeners.Controller).Add(Naming());
+        await using var server = new TestServer(kind, TestServer.Table(CreateNamingHandler()));
+        var controller = new HandlerTable(ApiListeners.Controller).Add(CreateNamingHandler());
         var other = server.Server.Listen("CONTROLLER", new IPEndPoint(IPAddress.IPv6Any, 0), controller);
         using var first = server.Connect();
         using var second = new TestClient(new IPEndPoint(IPAddress.Loopback, other.EndPoint.Port));
@@ -141,7 +141,7 @@ public sealed class ConnectionLimitTests
         }
     }
 
-    private static HandlerOf Naming() => new(ApiKey.DescribeCluster, request =>
+    private static DelegateHandler CreateNamingHandler() => new(ApiKey.DescribeCluster, request =>
     {
         request.Reply.WriteUtf8($"{request.Connection.Listener.Name} {request.Connection.RemoteEndPoint.Address}");
         request.Complete();
@@ -153,15 +153,15 @@ public sealed class ConnectionLimitTests
         {
             client.Send(TestClient.Frame(ApiKey.Heartbeat, 0, 1, [1]));
         }
-        catch (Exception gone) when (gone is SocketException or ObjectDisposedException)
+        catch (Exception exception) when (exception is SocketException or ObjectDisposedException)
         {
-            Assert.Fail(gone.Message);
+            Assert.Fail(exception.Message);
         }
 
         Assert.NotNull(client.Receive());
     }
 
-    private sealed class Refusing(TaskCompletionSource<IPEndPoint> admitted) : IWireAcceptor
+    private sealed class RejectingAcceptor(TaskCompletionSource<IPEndPoint> admitted) : ITransportAcceptor
     {
         public bool Admit(IPEndPoint remote)
         {
@@ -169,9 +169,9 @@ public sealed class ConnectionLimitTests
             return false;
         }
 
-        public IWireEvents? Accepted(IWireSocket socket, Loop loop) => null;
+        public ITransportEvents? OnAccepted(ITransportSocket socket, Loop loop) => null;
 
-        public void Refused(string reason)
+        public void OnAcceptFailed(string reason)
         {
         }
     }

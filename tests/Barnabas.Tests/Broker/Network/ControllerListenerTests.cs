@@ -14,13 +14,13 @@ namespace Barnabas.Tests.Broker.Network;
 /// <summary>Checks that the controller listener is served regardless of client load, and before there is a leader.</summary>
 public sealed class ControllerListenerTests
 {
-    public static TheoryData<WireKind> Kinds => Wires.Kinds;
+    public static TheoryData<TransportKind> Kinds => Transports.Kinds;
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Full_client_request_queue_does_not_block_the_controller(WireKind kind)
+    public async Task Full_client_request_queue_does_not_block_the_controller(TransportKind kind)
     {
-        var port = Peer.FreePort();
+        var port = KafkaServerProcess.TakeFreePort();
         await using var node = Node(kind, port);
         node.Settings.Add("queued.max.requests=1");
         node.Faults = new RequestFaults();
@@ -44,9 +44,9 @@ public sealed class ControllerListenerTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Controller_without_a_leader_serves_ApiVersions_and_rejects_writes(WireKind kind)
+    public async Task Controller_without_a_leader_serves_ApiVersions_and_rejects_writes(TransportKind kind)
     {
-        var port = Peer.FreePort();
+        var port = KafkaServerProcess.TakeFreePort();
         await using var node = Node(kind, port);
         await node.Start();
         await node.Stop();
@@ -56,7 +56,7 @@ public sealed class ControllerListenerTests
         node.Disk = new FaultyDisk(new FileDisk())
         {
             Before = (call, path) => Assert.True(
-                call == "open" || !path.Contains("quorum-state", StringComparison.Ordinal) || mayVote.Wait(Patiently.Limit)),
+                call == "open" || !path.Contains("quorum-state", StringComparison.Ordinal) || mayVote.Wait(Polling.Limit)),
         };
         var start = node.Start();
         using var client = new TestClient(new IPEndPoint(IPAddress.Loopback, port));
@@ -73,10 +73,10 @@ public sealed class ControllerListenerTests
         Assert.Equal(ErrorCode.None, client.Quorum().ErrorCode);
     }
 
-    private static TestNode Node(WireKind kind, int controllerPort)
+    private static TestNode Node(TransportKind kind, int controllerPort)
     {
         var node = TestNode.With(
-            ["data"], $"barnabas.network.transport={(kind == WireKind.Epoll ? "epoll" : "sockets")}",
+            ["data"], $"barnabas.network.transport={(kind == TransportKind.Epoll ? "epoll" : "sockets")}",
             $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{controllerPort}");
         node.OpensController = true;
         return node;

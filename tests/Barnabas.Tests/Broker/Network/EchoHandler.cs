@@ -17,11 +17,11 @@ internal sealed class EchoHandler(ApiKey key) : IRequestHandler
 }
 
 /// <summary>The transports that this platform supports. Stateless.</summary>
-internal static class Wires
+internal static class Transports
 {
-    public static TheoryData<WireKind> Kinds =>
-        OperatingSystem.IsLinux() ? [WireKind.Epoll, WireKind.Sockets] : [WireKind.Sockets];
+    public static TheoryData<TransportKind> Kinds =>
+        OperatingSystem.IsLinux() ? [TransportKind.Epoll, TransportKind.Sockets] : [TransportKind.Sockets];
 
     /// <summary>The fastest available transport.</summary>
-    public static WireKind Any => OperatingSystem.IsLinux() ? WireKind.Epoll : WireKind.Sockets;
+    public static TransportKind Any => OperatingSystem.IsLinux() ? TransportKind.Epoll : TransportKind.Sockets;
 }

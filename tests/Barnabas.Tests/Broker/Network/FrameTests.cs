@@ -10,12 +10,12 @@ namespace Barnabas.Tests.Broker.Network;
 /// </summary>
 public sealed class FrameTests
 {
-    public static TheoryData<WireKind> Kinds => Wires.Kinds;
+    public static TheoryData<TransportKind> Kinds => Transports.Kinds;
 
-    public static TheoryData<WireKind, int> KindsAndSizes()
+    public static TheoryData<TransportKind, int> KindsAndSizes()
     {
-        var data = new TheoryData<WireKind, int>();
-        foreach (var kind in OperatingSystem.IsLinux() ? new[] { WireKind.Epoll, WireKind.Sockets } : [WireKind.Sockets])
+        var data = new TheoryData<TransportKind, int>();
+        foreach (var kind in OperatingSystem.IsLinux() ? new[] { TransportKind.Epoll, TransportKind.Sockets } : [TransportKind.Sockets])
         {
             foreach (var size in new[] { 4_000, 65_536, 262_144, 1_048_576, 6_000_000, 20_000_000 })
             {
@@ -28,7 +28,7 @@ public sealed class FrameTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Frames_sent_byte_by_byte_are_reassembled(WireKind kind)
+    public async Task Frames_sent_byte_by_byte_are_reassembled(TransportKind kind)
     {
         await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)));
         using var client = server.Connect();
@@ -50,11 +50,11 @@ public sealed class FrameTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Unencodable_response_closes_only_its_connection(WireKind kind)
+    public async Task Unencodable_response_closes_only_its_connection(TransportKind kind)
     {
-        var unsayable = new JoinGroupResponse { Leader = new string('l', 40_000) };
-        var answer = new HandlerOf(ApiKey.JoinGroup, request => request.Complete(unsayable));
-        await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat), answer));
+        var unencodable = new JoinGroupResponse { Leader = new string('l', 40_000) };
+        var handler = new DelegateHandler(ApiKey.JoinGroup, request => request.Complete(unencodable));
+        await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat), handler));
         using var bystander = server.Connect();
         using (var client = server.Connect())
         {
@@ -70,7 +70,7 @@ public sealed class FrameTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Randomly_fragmented_frames_are_reassembled(WireKind kind)
+    public async Task Randomly_fragmented_frames_are_reassembled(TransportKind kind)
     {
         await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)));
         using var client = server.Connect();
@@ -97,7 +97,7 @@ public sealed class FrameTests
 
     [Theory]
     [MemberData(nameof(KindsAndSizes))]
-    public async Task Large_frames_are_reassembled(WireKind kind, int size)
+    public async Task Large_frames_are_reassembled(TransportKind kind, int size)
     {
         await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)));
         using var client = server.Connect();
@@ -115,10 +115,10 @@ public sealed class FrameTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Frame_at_the_size_limit_is_accepted_and_a_larger_one_is_rejected(WireKind kind)
+    public async Task Frame_at_the_size_limit_is_accepted_and_a_larger_one_is_rejected(TransportKind kind)
     {
         var seen = 0;
-        var handler = new HandlerOf(ApiKey.Heartbeat, request =>
+        var handler = new DelegateHandler(ApiKey.Heartbeat, request =>
         {
             seen = request.FrameBytes;
             request.Complete();
@@ -126,11 +126,11 @@ public sealed class FrameTests
         var limits = new NetworkLimits();
         await using var server = new TestServer(kind, TestServer.Table(handler), limits);
         using var client = server.Connect();
-        var frame = TestClient.Frame(ApiKey.Heartbeat, 0, 1, new byte[limits.RequestBytesMax - 14]);
+        var frame = TestClient.Frame(ApiKey.Heartbeat, 0, 1, new byte[limits.MaxRequestBytes - 14]);
         client.Send(frame);
         Assert.NotNull(client.Receive());
-        Assert.Equal(limits.RequestBytesMax, seen);
-        BinaryPrimitives.WriteInt32BigEndian(frame, limits.RequestBytesMax + 1);
+        Assert.Equal(limits.MaxRequestBytes, seen);
+        BinaryPrimitives.WriteInt32BigEndian(frame, limits.MaxRequestBytes + 1);
         client.Send(frame.AsSpan(0, 4));
         Assert.Null(client.Receive());
     }
@@ -152,7 +152,7 @@ public sealed class FrameTests
     {
         var table = TestServer.Table(
             new EchoHandler(ApiKey.Heartbeat), new EchoHandler(ApiKey.ApiVersions), new EchoHandler(ApiKey.Metadata));
-        await using var server = new TestServer(WireKind.Sockets, table);
+        await using var server = new TestServer(TransportKind.Sockets, table);
         using var good = server.Connect();
         using var bad = server.Connect();
         good.Send(TestClient.Frame(ApiKey.Heartbeat, 0, 1, [1]));
@@ -172,7 +172,7 @@ public sealed class FrameTests
     [InlineData("00000013 000c 0004 00000007 0000 02 00 01 aa 63 02 bb cc 62", "62")]
     public async Task Unusual_headers_that_Kafka_accepts_are_accepted(string hex, string body)
     {
-        await using var server = new TestServer(WireKind.Sockets, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)));
+        await using var server = new TestServer(TransportKind.Sockets, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)));
         using var client = server.Connect();
         client.Send(Convert.FromHexString(hex.Replace(" ", "")));
         Assert.EndsWith(body, Convert.ToHexStringLower(client.Receive()!));
@@ -180,9 +180,9 @@ public sealed class FrameTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Failing_handler_closes_its_connection_and_is_reported(WireKind kind)
+    public async Task Failing_handler_closes_its_connection_and_is_reported(TransportKind kind)
     {
-        var failing = new HandlerOf(ApiKey.Heartbeat, _ => throw new InvalidOperationException("broken"));
+        var failing = new DelegateHandler(ApiKey.Heartbeat, _ => throw new InvalidOperationException("broken"));
         await using var server = new TestServer(kind, TestServer.Table(failing, new EchoHandler(ApiKey.Metadata)));
         using var client = server.Connect();
         client.Send(TestClient.Frame(ApiKey.Metadata, 0, 1, [1]));

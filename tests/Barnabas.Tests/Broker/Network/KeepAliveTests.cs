@@ -10,21 +10,21 @@ public sealed class KeepAliveTests
 {
     private const string KeepAliveTimer = "02";
 
-    [PeerTheory(Need.Linux), InlineData(WireKind.Epoll), InlineData(WireKind.Sockets)]
-    public async Task Connections_use_TCP_keep_alive(WireKind kind)
+    [PeerTheory(Need.Linux), InlineData(TransportKind.Epoll), InlineData(TransportKind.Sockets)]
+    public async Task Connections_use_TCP_keep_alive(TransportKind kind)
     {
         await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)));
         using var client = server.Connect();
         client.Send(TestClient.Frame(ApiKey.Heartbeat, 0, 1, []));
         client.Receive();
-        var (ours, theirs) = (server.Listener.EndPoint.Port, ((IPEndPoint)client.Socket.LocalEndPoint!).Port);
+        var (serverPort, clientPort) = (server.Listener.EndPoint.Port, ((IPEndPoint)client.Socket.LocalEndPoint!).Port);
 
         // The retransmission timer is shown until the response is acknowledged.
-        await TestServer.Until(() => TimerOf(ours, theirs) == KeepAliveTimer);
+        await TestServer.Until(() => GetKernelTimer(serverPort, clientPort) == KeepAliveTimer);
     }
 
     /// <summary>Returns the kernel's active timer type for a connection.</summary>
-    private static string? TimerOf(int localPort, int remotePort) => File.ReadLines("/proc/net/tcp")
+    private static string? GetKernelTimer(int localPort, int remotePort) => File.ReadLines("/proc/net/tcp")
         .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
         .FirstOrDefault(f => f[1].EndsWith($":{localPort:X4}", StringComparison.Ordinal) && f[2].EndsWith($":{remotePort:X4}", StringComparison.Ordinal))
         ?[5].Split(':')[0];

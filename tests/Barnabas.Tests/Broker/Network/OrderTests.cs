@@ -13,45 +13,45 @@ namespace Barnabas.Tests.Broker.Network;
 /// </summary>
 public sealed class OrderTests
 {
-    public static TheoryData<WireKind> Kinds => Wires.Kinds;
+    public static TheoryData<TransportKind> Kinds => Transports.Kinds;
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Responses_are_sent_in_order_regardless_of_completion_order(WireKind kind)
+    public async Task Responses_are_sent_in_order_regardless_of_completion_order(TransportKind kind)
     {
         const int Requests = 3_000;
         var parked = new BlockingCollection<Request>();
         var completer = new Thread(() => CompleteInRandomOrder(parked, 1));
-        var another = new Thread(() => CompleteInRandomOrder(parked, 2));
-        var handler = new HandlerOf(ApiKey.Heartbeat, request =>
+        var secondCompleter = new Thread(() => CompleteInRandomOrder(parked, 2));
+        var handler = new DelegateHandler(ApiKey.Heartbeat, request =>
         {
             request.Reply.WriteSpan(request.Body);
-            request.Applied();
+            request.MarkApplied();
             parked.Add(request);
         });
         await using (var server = new TestServer(kind, TestServer.Table(handler)))
         {
             completer.Start();
-            another.Start();
+            secondCompleter.Start();
             using var client = server.Connect();
             var sender = Task.Run(() => SendAll(client, ApiKey.Heartbeat, Requests));
             for (var i = 0; i < Requests; i++)
             {
                 var reply = client.Receive();
-                Assert.Equal(i, TestClient.CorrelationIdOf(reply));
+                Assert.Equal(i, TestClient.GetCorrelationId(reply));
                 Assert.Equal(i, BinaryPrimitives.ReadInt32BigEndian(reply.AsSpan(4)));
             }
 
             await sender;
             parked.CompleteAdding();
-            Assert.True(completer.Join(Patiently.Limit));
-            Assert.True(another.Join(Patiently.Limit));
+            Assert.True(completer.Join(Polling.Limit));
+            Assert.True(secondCompleter.Join(Polling.Limit));
         }
     }
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Next_request_starts_only_after_the_previous_one_is_applied(WireKind kind)
+    public async Task Next_request_starts_only_after_the_previous_one_is_applied(TransportKind kind)
     {
         const int Requests = 2_000;
         var inEffect = 0;
@@ -60,7 +60,7 @@ public sealed class OrderTests
         var next = 0;
         var random = new Random(5);
         BackgroundPool? pool = null;
-        var handler = new HandlerOf(ApiKey.Heartbeat, request =>
+        var handler = new DelegateHandler(ApiKey.Heartbeat, request =>
         {
             overlaps += Interlocked.Increment(ref inEffect) == 1 ? 0 : 1;
             wrongOrder += BinaryPrimitives.ReadInt32BigEndian(request.Body) == next++ ? 0 : 1;
@@ -72,7 +72,7 @@ public sealed class OrderTests
                 case 1:
                     Interlocked.Decrement(ref inEffect);
                     request.Reply.WriteSpan(request.Body);
-                    request.Applied();
+                    request.MarkApplied();
                     pool!.Post(new ActionTask(request.Complete));
                     break;
                 case 2:
@@ -83,7 +83,7 @@ public sealed class OrderTests
                     {
                         request.Reply.WriteSpan(request.Body);
                         Interlocked.Decrement(ref inEffect);
-                        request.Applied();
+                        request.MarkApplied();
                         request.Complete();
                     }));
                     break;
@@ -105,9 +105,9 @@ public sealed class OrderTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Request_without_a_response_does_not_block_later_responses(WireKind kind)
+    public async Task Request_without_a_response_does_not_block_later_responses(TransportKind kind)
     {
-        var handler = new HandlerOf(ApiKey.Heartbeat, request =>
+        var handler = new DelegateHandler(ApiKey.Heartbeat, request =>
         {
             if (request.CorrelationId % 3 == 0)
             {
@@ -125,7 +125,7 @@ public sealed class OrderTests
         {
             if (i % 3 != 0)
             {
-                Assert.Equal(i, TestClient.CorrelationIdOf(client.Receive()));
+                Assert.Equal(i, TestClient.GetCorrelationId(client.Receive()));
             }
         }
     }
@@ -133,10 +133,10 @@ public sealed class OrderTests
     [Theory]
     [MemberData(nameof(Kinds))]
     [Trait("Category", "Slow")]
-    public async Task Concurrent_connections_get_their_own_responses(WireKind kind)
+    public async Task Concurrent_connections_get_their_own_responses(TransportKind kind)
     {
         BackgroundPool? pool = null;
-        var handler = new HandlerOf(ApiKey.Heartbeat, request =>
+        var handler = new DelegateHandler(ApiKey.Heartbeat, request =>
         {
             if ((request.CorrelationId & 1) == 0)
             {

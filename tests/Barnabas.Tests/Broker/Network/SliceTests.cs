@@ -13,13 +13,13 @@ public sealed class SliceTests
 {
     private const int FileBytes = 3_000_000;
 
-    public static TheoryData<WireKind, bool> KindsAndReaders()
+    public static TheoryData<TransportKind, bool> KindsAndReaders()
     {
-        var data = new TheoryData<WireKind, bool> { { WireKind.Sockets, false }, { WireKind.Sockets, true } };
+        var data = new TheoryData<TransportKind, bool> { { TransportKind.Sockets, false }, { TransportKind.Sockets, true } };
         if (OperatingSystem.IsLinux())
         {
-            data.Add(WireKind.Epoll, false);
-            data.Add(WireKind.Epoll, true);
+            data.Add(TransportKind.Epoll, false);
+            data.Add(TransportKind.Epoll, true);
         }
 
         return data;
@@ -27,7 +27,7 @@ public sealed class SliceTests
 
     [Theory]
     [MemberData(nameof(KindsAndReaders))]
-    public async Task Responses_with_bytes_and_slices_arrive_intact(WireKind kind, bool slowReader)
+    public async Task Responses_with_bytes_and_slices_arrive_intact(TransportKind kind, bool slowReader)
     {
         using var folder = new TempFolder();
         var content = new byte[FileBytes];
@@ -35,7 +35,7 @@ public sealed class SliceTests
         File.WriteAllBytes(Path.Combine(folder.Path, "log"), content);
         using var file = new FileDisk().Open(Path.Combine(folder.Path, "log"), FileOpen.Read);
         var lease = new CountingLease();
-        var handler = new HandlerOf(ApiKey.Heartbeat, request => AnswerWithSlices(request, file, lease));
+        var handler = new DelegateHandler(ApiKey.Heartbeat, request => RespondWithSlices(request, file, lease));
         await using var server = new TestServer(kind, TestServer.Table(handler));
         using var client = new TestClient(server.Listener.EndPoint, slowReader ? 4096 : 0);
         const int Requests = 20;
@@ -58,13 +58,13 @@ public sealed class SliceTests
 
     [Theory]
     [MemberData(nameof(KindsAndReaders))]
-    public async Task Truncated_file_closes_the_connection(WireKind kind, bool small)
+    public async Task Truncated_file_closes_the_connection(TransportKind kind, bool small)
     {
         using var folder = new TempFolder();
         File.WriteAllBytes(Path.Combine(folder.Path, "log"), new byte[small ? 10 : 100_000]);
         using var file = new FileDisk().Open(Path.Combine(folder.Path, "log"), FileOpen.Read);
         var lease = new CountingLease();
-        var handler = new HandlerOf(ApiKey.Heartbeat, request =>
+        var handler = new DelegateHandler(ApiKey.Heartbeat, request =>
         {
             _ = request.Reply;
             lease.Retain();
@@ -80,13 +80,13 @@ public sealed class SliceTests
 
     [Theory]
     [MemberData(nameof(KindsAndReaders))]
-    public async Task Disconnect_during_a_response_releases_its_slices(WireKind kind, bool reset)
+    public async Task Disconnect_during_a_response_releases_its_slices(TransportKind kind, bool reset)
     {
         using var folder = new TempFolder();
         File.WriteAllBytes(Path.Combine(folder.Path, "log"), new byte[50_000_000]);
         using var file = new FileDisk().Open(Path.Combine(folder.Path, "log"), FileOpen.Read);
         var lease = new CountingLease();
-        var handler = new HandlerOf(ApiKey.Heartbeat, request =>
+        var handler = new DelegateHandler(ApiKey.Heartbeat, request =>
         {
             _ = request.Reply;
             lease.Retain();
@@ -106,7 +106,7 @@ public sealed class SliceTests
 
     [Theory]
     [MemberData(nameof(KindsAndReaders))]
-    public async Task Failed_sendfile_falls_back_to_read_and_send(WireKind kind, bool slowReader)
+    public async Task Failed_sendfile_falls_back_to_read_and_send(TransportKind kind, bool slowReader)
     {
         using var folder = new TempFolder();
         var content = new byte[500_000];
@@ -117,7 +117,7 @@ public sealed class SliceTests
             content.AsSpan((int)position, buffer.Length).CopyTo(buffer);
             return buffer.Length;
         });
-        await using var server = new TestServer(kind, TestServer.Table(HandlerOfSlice(file, content.Length, null)));
+        await using var server = new TestServer(kind, TestServer.Table(CreateSliceHandler(file, content.Length, null)));
         using var client = new TestClient(server.Listener.EndPoint, slowReader ? 4096 : 0);
         client.Send(TestClient.Frame(ApiKey.Heartbeat, 0, 1, []));
         Assert.True(client.Receive().AsSpan(4).SequenceEqual(content));
@@ -125,27 +125,27 @@ public sealed class SliceTests
 
     [Theory]
     [MemberData(nameof(KindsAndReaders))]
-    public async Task Read_error_while_sending_is_reported(WireKind kind, bool small)
+    public async Task Read_error_while_sending_is_reported(TransportKind kind, bool small)
     {
         using var folder = new TempFolder();
         using var handle = File.OpenHandle(Path.Combine(folder.Path, "log"), FileMode.Create, FileAccess.Write);
         var file = new UnsendableFile(handle, (_, _) => throw new IOException("bad sector"));
-        var told = new TaskCompletionSource<IOException>();
-        await using var server = new TestServer(kind, TestServer.Table(HandlerOfSlice(file, small ? 10 : 100_000, told.SetResult)));
+        var reported = new TaskCompletionSource<IOException>();
+        await using var server = new TestServer(kind, TestServer.Table(CreateSliceHandler(file, small ? 10 : 100_000, reported.SetResult)));
         using var client = server.Connect();
         client.Send(TestClient.Frame(ApiKey.Heartbeat, 0, 1, []));
         Assert.Null(client.Receive());
-        Assert.Equal("bad sector", (await told.Task.WaitAsync(TimeSpan.FromSeconds(60))).Message);
+        Assert.Equal("bad sector", (await reported.Task.WaitAsync(TimeSpan.FromSeconds(60))).Message);
         Assert.Empty(server.Faults);
     }
 
-    private static HandlerOf HandlerOfSlice(IByteSource file, int length, Action<IOException>? readFailed) => new(ApiKey.Heartbeat, request =>
+    private static DelegateHandler CreateSliceHandler(IByteSource file, int length, Action<IOException>? readFailed) => new(ApiKey.Heartbeat, request =>
     {
         request.AddSlice(request.Reply.Length, file, 0, length, lease: null, readFailed);
         request.Complete();
     });
 
-    private static void AnswerWithSlices(Request request, IDiskFile file, CountingLease lease)
+    private static void RespondWithSlices(Request request, IDiskFile file, CountingLease lease)
     {
         foreach (var (position, length) in Slices(request.CorrelationId))
         {
@@ -187,10 +187,10 @@ public sealed class SliceTests
         }
     }
 
-    private delegate int Reading(Span<byte> buffer, long position);
+    private delegate int ReadFunc(Span<byte> buffer, long position);
 
     /// <summary>A file that is open only for writing, so that sendfile fails.</summary>
-    private sealed class UnsendableFile(Microsoft.Win32.SafeHandles.SafeFileHandle handle, Reading read) : IByteSource, IKernelFile
+    private sealed class UnsendableFile(Microsoft.Win32.SafeHandles.SafeFileHandle handle, ReadFunc read) : IByteSource, IKernelFile
     {
         public int Descriptor => (int)handle.DangerousGetHandle();
 

@@ -12,19 +12,19 @@ namespace Barnabas.Tests.Broker.Network;
 [Collection(nameof(WholeProcess))]
 public sealed class StopTests
 {
-    public static TheoryData<WireKind> Kinds => Wires.Kinds;
+    public static TheoryData<TransportKind> Kinds => Transports.Kinds;
 
     [PeerTheory(Need.Linux)]
     [MemberData(nameof(Kinds))]
-    public async Task Fifty_restarts_leak_no_thread_descriptor_or_port(WireKind kind)
+    public async Task Fifty_restarts_leak_no_thread_descriptor_or_port(TransportKind kind)
     {
-        await NobodyElseRuns();
-        var endPoint = await StartAskAndStop(kind, new IPEndPoint(IPAddress.Loopback, 0));
+        await AssertNoBrokerThreads();
+        var endPoint = await StartRequestAndStop(kind, new IPEndPoint(IPAddress.Loopback, 0));
         await TestServer.Until(() => Threads() == 0);
         var descriptors = Descriptors();
         for (var i = 0; i < 50; i++)
         {
-            await StartAskAndStop(kind, endPoint);
+            await StartRequestAndStop(kind, endPoint);
         }
 
         await TestServer.Until(() => Threads() == 0);
@@ -37,14 +37,14 @@ public sealed class StopTests
 
     [PeerTheory(Need.Linux)]
     [MemberData(nameof(Kinds))]
-    public async Task Fifty_concurrent_servers_share_their_threads(WireKind kind)
+    public async Task Fifty_concurrent_servers_share_their_threads(TransportKind kind)
     {
-        await NobodyElseRuns();
+        await AssertNoBrokerThreads();
         var table = TestServer.Table(new EchoHandler(ApiKey.Heartbeat));
         var servers = Enumerable.Range(0, 50).Select(_ => new TestServer(kind, table)).ToList();
         foreach (var server in servers)
         {
-            Ask(server.Listener.EndPoint);
+            SendHeartbeat(server.Listener.EndPoint);
         }
 
         // There are two I/O threads, one control thread and three background threads.
@@ -59,13 +59,13 @@ public sealed class StopTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Stop_completes_requests_in_flight_and_starts_no_others(WireKind kind)
+    public async Task Stop_completes_requests_in_flight_and_starts_no_others(TransportKind kind)
     {
         BackgroundPool? pool = null;
         using var gate = new ManualResetEventSlim();
-        var handler = new HandlerOf(ApiKey.Heartbeat, request => pool!.Post(new ActionTask(() =>
+        var handler = new DelegateHandler(ApiKey.Heartbeat, request => pool!.Post(new ActionTask(() =>
         {
-            gate.Wait(Patiently.Limit);
+            gate.Wait(Polling.Limit);
             request.Complete();
         })));
         await using var server = new TestServer(kind, TestServer.Table(handler));
@@ -79,7 +79,7 @@ public sealed class StopTests
         Assert.Null(idle.Receive());
         Assert.False(stop.IsCompleted);
         gate.Set();
-        Assert.Equal(1, TestClient.CorrelationIdOf(busy.Receive()));
+        Assert.Equal(1, TestClient.GetCorrelationId(busy.Receive()));
         Assert.Null(busy.Receive());
         await stop;
         using var late = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
@@ -88,13 +88,13 @@ public sealed class StopTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Parked_requests_do_not_block_the_stop(WireKind kind)
+    public async Task Parked_requests_do_not_block_the_stop(TransportKind kind)
     {
         var listener = new CompleteWhenCancelled();
         var parked = 0;
-        var handler = new HandlerOf(ApiKey.Heartbeat, request =>
+        var handler = new DelegateHandler(ApiKey.Heartbeat, request =>
         {
-            request.Applied();
+            request.MarkApplied();
             Assert.True(request.TryPark(listener));
             Interlocked.Increment(ref parked);
         });
@@ -109,9 +109,9 @@ public sealed class StopTests
     }
 
     /// <summary>Fails early if an earlier test left its broker running.</summary>
-    private static async Task NobodyElseRuns()
+    private static async Task AssertNoBrokerThreads()
     {
-        for (var look = 0; look < 10_000 && Threads() > 0; look++)
+        for (var attempt = 0; attempt < 10_000 && Threads() > 0; attempt++)
         {
             await Task.Yield();
         }
@@ -119,14 +119,14 @@ public sealed class StopTests
         Assert.True(Threads() == 0, "an earlier test left its broker running");
     }
 
-    private static async Task<IPEndPoint> StartAskAndStop(WireKind kind, IPEndPoint endPoint)
+    private static async Task<IPEndPoint> StartRequestAndStop(TransportKind kind, IPEndPoint endPoint)
     {
         await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)), at: endPoint);
-        Ask(server.Listener.EndPoint);
+        SendHeartbeat(server.Listener.EndPoint);
         return server.Listener.EndPoint;
     }
 
-    private static void Ask(IPEndPoint endPoint)
+    private static void SendHeartbeat(IPEndPoint endPoint)
     {
         using var client = new TestClient(endPoint);
         client.Send(TestClient.Frame(ApiKey.Heartbeat, 0, 1, [1]));
@@ -134,9 +134,9 @@ public sealed class StopTests
     }
 
     /// <summary>Counts only the broker's threads, because those of the runtime and the test runner vary.</summary>
-    private static int Threads() => Directory.GetDirectories("/proc/self/task").Count(task => IsOurs(Path.Combine(task, "comm")));
+    private static int Threads() => Directory.GetDirectories("/proc/self/task").Count(task => IsBrokerThread(Path.Combine(task, "comm")));
 
-    private static bool IsOurs(string commPath)
+    private static bool IsBrokerThread(string commPath)
     {
         try
         {
@@ -158,7 +158,7 @@ public sealed class StopTests
 
         public int Count => Volatile.Read(ref _count);
 
-        public void Cancelled(Request request)
+        public void OnCanceled(Request request)
         {
             Interlocked.Increment(ref _count);
             request.Complete();

@@ -15,20 +15,20 @@ namespace Barnabas.Tests.Broker.Network;
 /// <summary>A network server on real sockets, with handlers that the test supplies. Owned by its test.</summary>
 internal sealed class TestServer : IAsyncDisposable
 {
-    private static readonly TimeSpan DrainMax = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(20);
     private readonly IoLoopGroup _group;
     private readonly SystemClock _clock;
 
     public TestServer(
-        WireKind kind, HandlerTable handlers, NetworkLimits? limits = null, TimeProvider? time = null, IPEndPoint? at = null,
+        TransportKind kind, HandlerTable handlers, NetworkLimits? limits = null, TimeProvider? time = null, IPEndPoint? at = null,
         ListenerTls? tls = null)
     {
         _clock = time is null ? SystemClock.Instance : new SystemClock(time);
         _group = IoLoopGroup.Acquire(kind, _clock, ioThreads: 2);
         Background = _group.Background;
         Loops = _group.Io.Select((host, index) => new Loop($"net-{index}", host, _clock)).ToArray();
-        IWire wire = kind == WireKind.Epoll ? new EpollWire() : new SocketWire();
-        Server = new NetworkServer(wire, Loops, limits ?? new NetworkLimits(), new NetworkLog(
+        ITransport transport = kind == TransportKind.Epoll ? new EpollTransport() : new SocketTransport();
+        Server = new NetworkServer(transport, Loops, limits ?? new NetworkLimits(), new NetworkLog(
             (what, fault) => Add(Faults, $"{what}: {fault.Message}"), notice => Add(Notices, notice), warning => Add(Warnings, warning)));
         Listener = Server.Listen("PLAINTEXT", at ?? new IPEndPoint(IPAddress.Loopback, 0), handlers, paused: false, tls);
     }
@@ -68,12 +68,12 @@ internal sealed class TestServer : IAsyncDisposable
 
     /// <summary>Waits until another thread makes the condition true.</summary>
     public static Task Until(Func<bool> condition, [CallerArgumentExpression(nameof(condition))] string what = "") =>
-        Patiently.Until(condition, () => { }, what);
+        Polling.Until(condition, () => { }, what);
 
     /// <summary>
     /// Waits until every loop has read the current time. Until then, a loop may still do work with the time from before an advance.
     /// </summary>
-    public async Task TurnsBegunNow()
+    public async Task WaitForLoopClocks()
     {
         var nowUs = _clock.MonotonicUs;
         foreach (var loop in Loops)
@@ -83,20 +83,20 @@ internal sealed class TestServer : IAsyncDisposable
             {
                 var ran = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
                 loop.Post(new ActionTask(() => ran.SetResult(loop.NowUs >= nowUs)));
-                isNow = await ran.Task.WaitAsync(DrainMax);
+                isNow = await ran.Task.WaitAsync(DrainTimeout);
             }
             while (!isNow);
         }
     }
 
-    public Task Stop() => Stop(DrainMax);
+    public Task Stop() => Stop(DrainTimeout);
 
     /// <summary>Stops the server, and closes the remaining connections after the timeout.</summary>
-    public async Task Stop(TimeSpan drainMax)
+    public async Task Stop(TimeSpan drainTimeout)
     {
         var stopped = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         Server.Stop(stopped.SetResult);
-        await using var cut = new Timer(_ => Server.Cut(), null, drainMax, Timeout.InfiniteTimeSpan);
+        await using var cut = new Timer(_ => Server.AbortConnections(), null, drainTimeout, Timeout.InfiniteTimeSpan);
         await stopped.Task;
     }
 
@@ -167,7 +167,7 @@ internal sealed class TestClient : IDisposable
         return Fill(length) ? FillNew(System.Buffers.Binary.BinaryPrimitives.ReadInt32BigEndian(length)) : null;
     }
 
-    public static int CorrelationIdOf(byte[]? reply) => System.Buffers.Binary.BinaryPrimitives.ReadInt32BigEndian(reply!);
+    public static int GetCorrelationId(byte[]? reply) => System.Buffers.Binary.BinaryPrimitives.ReadInt32BigEndian(reply!);
 
     public void Dispose() => Socket.Dispose();
 

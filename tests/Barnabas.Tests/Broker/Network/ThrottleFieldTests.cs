@@ -36,12 +36,12 @@ public sealed class ThrottleFieldTests
 
                 System.Buffers.Binary.BinaryPrimitives.WriteInt32BigEndian(frame.At(at, sizeof(int)), WaitMs);
                 var reader = new ByteReader(frame.Written[bodyAt..]);
-                var told = ApiTable.ReadResponse(api.Key, ref reader, version);
-                Assert.Equal((api.Name, version, WaitMs), (api.Name, version, told.GetType().GetProperty("ThrottleTimeMs")!.GetValue(told)));
+                var decoded = ApiTable.ReadResponse(api.Key, ref reader, version);
+                Assert.Equal((api.Name, version, WaitMs), (api.Name, version, decoded.GetType().GetProperty("ThrottleTimeMs")!.GetValue(decoded)));
             }
         }
 
-        Assert.Equal(Without, string.Join(", ", without.GroupBy(each => each.Name).Select(versions =>
+        Assert.Equal(Without, string.Join(", ", without.GroupBy(entry => entry.Name).Select(versions =>
             $"{versions.Key} {versions.First().Version}{(versions.Count() > 1 ? $" to {versions.Last().Version}" : "")}")));
     }
 

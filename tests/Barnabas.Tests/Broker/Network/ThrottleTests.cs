@@ -14,11 +14,11 @@ public sealed class ThrottleTests
 {
     private const int ProducedBytes = 20_000;
 
-    public static TheoryData<WireKind> Kinds => Wires.Kinds;
+    public static TheoryData<TransportKind> Kinds => Transports.Kinds;
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Throttled_producer_gets_an_immediate_response_and_is_muted_for_the_throttle_time(WireKind kind)
+    public async Task Throttled_producer_gets_an_immediate_response_and_is_muted_for_the_throttle_time(TransportKind kind)
     {
         var time = new ManualTime();
         await using var server = Start(kind, time);
@@ -28,7 +28,7 @@ public sealed class ThrottleTests
 
         client.SendMessage(new HeartbeatRequest(), 4);
         time.Advance(TimeSpan.FromMilliseconds(9_900));
-        await server.TurnsBegunNow();
+        await server.WaitForLoopClocks();
         Assert.Equal(0, client.Socket.Available);
         time.Advance(TimeSpan.FromMilliseconds(200));
         Assert.Equal(0, client.ReceiveMessage<HeartbeatResponse>(4).ThrottleTimeMs);
@@ -36,7 +36,7 @@ public sealed class ThrottleTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Other_clients_are_served_during_throttling(WireKind kind)
+    public async Task Other_clients_are_served_during_throttling(TransportKind kind)
     {
         await using var server = Start(kind, new ManualTime());
         using var greedy = server.Connect();
@@ -59,7 +59,7 @@ public sealed class ThrottleTests
     public async Task Throttle_time_is_capped_by_the_session_timeout(int sessionMs, int waitMs)
     {
         var time = new ManualTime();
-        await using var server = Start(WireKind.Sockets, time);
+        await using var server = Start(TransportKind.Sockets, time);
         using var client = server.Connect();
         if (sessionMs > 0)
         {
@@ -77,13 +77,13 @@ public sealed class ThrottleTests
     public async Task Muted_connection_is_not_idle_and_can_disconnect()
     {
         var time = new ManualTime();
-        await using var server = Start(WireKind.Sockets, time, new NetworkLimits { IdleMsMax = 3_000 });
+        await using var server = Start(TransportKind.Sockets, time, new NetworkLimits { MaxIdleMs = 3_000 });
         using var client = server.Connect();
         Assert.Equal(10_000, Produce(client, ProducedBytes));
         for (var i = 0; i < 9; i++)
         {
             time.Advance(TimeSpan.FromSeconds(1));
-            await server.TurnsBegunNow();
+            await server.WaitForLoopClocks();
         }
 
         Assert.Equal(1, server.Server.ConnectionCount);
@@ -96,25 +96,25 @@ public sealed class ThrottleTests
     public async Task Client_is_muted_even_without_a_response()
     {
         var time = new ManualTime();
-        await using var server = Start(WireKind.Sockets, time);
+        await using var server = Start(TransportKind.Sockets, time);
         using var client = server.Connect();
         client.Send(TestClient.Frame(ApiKey.Produce, 3, 1, new byte[ProducedBytes]));
         await TestServer.Until(() => server.Server.Counters.Sum(loop => loop.Requests((int)ApiKey.Produce)) == 1);
 
         // The request is counted before its throttle time is computed.
-        await server.TurnsBegunNow();
+        await server.WaitForLoopClocks();
         client.SendMessage(new HeartbeatRequest(), 4);
         time.Advance(TimeSpan.FromSeconds(9));
-        await server.TurnsBegunNow();
+        await server.WaitForLoopClocks();
         Assert.Equal(0, client.Socket.Available);
         time.Advance(TimeSpan.FromSeconds(2));
         client.ReceiveMessage<HeartbeatResponse>(4);
     }
 
     // The Produce handler responds with an empty topic list, except that version 3 gets no response.
-    private static TestServer Start(WireKind kind, ManualTime time, NetworkLimits? limits = null)
+    private static TestServer Start(TransportKind kind, ManualTime time, NetworkLimits? limits = null)
     {
-        var produce = new HandlerOf(ApiKey.Produce, request =>
+        var produce = new DelegateHandler(ApiKey.Produce, request =>
         {
             if (request.ApiVersion == 3)
             {
@@ -123,13 +123,13 @@ public sealed class ThrottleTests
             }
 
             var response = new Barnabas.Messages.Views.ProduceResponseWriter(request.Reply, request.ApiVersion, topicCount: 0);
-            request.ThrottleAt = response.End(throttleMs: 0);
+            request.ThrottleTimeOffset = response.End(throttleMs: 0);
             request.Complete();
         });
-        var heartbeat = new HandlerOf(ApiKey.Heartbeat, request => request.Complete(new HeartbeatResponse()));
-        var join = new HandlerOf(ApiKey.JoinGroup, request =>
+        var heartbeat = new DelegateHandler(ApiKey.Heartbeat, request => request.Complete(new HeartbeatResponse()));
+        var join = new DelegateHandler(ApiKey.JoinGroup, request =>
         {
-            request.Connection.KeepsSession(MessageCodec.Decode<JoinGroupRequest>(request.Body, request.ApiVersion).SessionTimeoutMs);
+            request.Connection.LimitThrottleToSession(MessageCodec.Decode<JoinGroupRequest>(request.Body, request.ApiVersion).SessionTimeoutMs);
             request.Complete(new JoinGroupResponse());
         });
         var server = new TestServer(kind, TestServer.Table(produce, heartbeat, join), limits, time);

@@ -24,7 +24,7 @@ public sealed class ClusterLagTests
         await first.Start();
         using var coordinator = first.Connect();
         var find = new FindCoordinatorRequest { CoordinatorKeys = ["g"] };
-        Patiently.Until(() => coordinator.Call<FindCoordinatorResponse>(find, 6).Coordinators[0].ErrorCode == ErrorCode.None);
+        Polling.Until(() => coordinator.Call<FindCoordinatorResponse>(find, 6).Coordinators[0].ErrorCode == ErrorCode.None);
         await using var second = TestNode.With(["data"], "process.roles=broker", "node.id=2", "listeners=PLAINTEXT://127.0.0.1:0",
             $"controller.quorum.bootstrap.servers=127.0.0.1:{controllerPort}");
         await second.Start();
@@ -39,9 +39,9 @@ public sealed class ClusterLagTests
         // The record at offset N is 5 - N hours old.
         for (var offset = 0; offset < 5; offset++)
         {
-            var batch = KeyBroker.Batch(10, DateTimeOffset.UtcNow.AddHours(offset - 5).ToUnixTimeMilliseconds(), new BatchOptions());
-            Patiently.Until(() => coordinator.Produce("t", 0, batch).ErrorCode == ErrorCode.None);
-            Patiently.Until(() => other.Produce("t", 1, batch).ErrorCode == ErrorCode.None);
+            var batch = ConfiguredBroker.Batch(10, DateTimeOffset.UtcNow.AddHours(offset - 5).ToUnixTimeMilliseconds(), new BatchOptions());
+            Polling.Until(() => coordinator.Produce("t", 0, batch).ErrorCode == ErrorCode.None);
+            Polling.Until(() => other.Produce("t", 1, batch).ErrorCode == ErrorCode.None);
         }
 
         var commit = new OffsetCommitRequest
@@ -49,22 +49,22 @@ public sealed class ClusterLagTests
             GroupId = "g",
             Topics = [new() { Name = "t", Partitions = [new() { PartitionIndex = 0, CommittedOffset = 1 }, new() { PartitionIndex = 1, CommittedOffset = 2 }] }],
         };
-        Patiently.Until(() => coordinator.Call<OffsetCommitResponse>(commit, 9).Topics[0].Partitions.TrueForAll(p => p.ErrorCode == ErrorCode.None));
+        Polling.Until(() => coordinator.Call<OffsetCommitResponse>(commit, 9).Topics[0].Partitions.TrueForAll(p => p.ErrorCode == ErrorCode.None));
 
         // A scrape omits the partitions whose leader does not respond in time.
         double? Sample(string name, string lastLabel) => Http.GetStringAsync(new Uri($"http://127.0.0.1:{httpPort}/metrics")).Result.Split('\n')
             .Where(line => line.StartsWith($"kafka_consumergroup_{name}{{", StringComparison.Ordinal) && line.Contains($"{lastLabel}}} "))
             .Select(line => (double?)double.Parse(line.Split(' ')[^1], CultureInfo.InvariantCulture)).SingleOrDefault();
         const string Remote = "partition=\"1\"";
-        Patiently.Until(() => Sample("lag", Remote) == 3);
-        Patiently.Until(() => Sample("lag_sum", "topic=\"t\"") == 7);
-        Patiently.Until(() => (int?)Sample("group_lag_seconds", Remote) / 3600 == 3);
+        Polling.Until(() => Sample("lag", Remote) == 3);
+        Polling.Until(() => Sample("lag_sum", "topic=\"t\"") == 7);
+        Polling.Until(() => (int?)Sample("group_lag_seconds", Remote) / 3600 == 3);
 
         var trim = new DeleteRecordsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "t", Partitions = [new() { PartitionIndex = 1, Offset = 4 }] }] };
         Assert.Equal(ErrorCode.None, other.Call<DeleteRecordsResponse>(trim, 2).Topics[0].Partitions[0].ErrorCode);
         commit.Topics[0].Partitions[1].CommittedOffset = 3;
         coordinator.Call<OffsetCommitResponse>(commit, 9);
-        Patiently.Until(() => (int?)Sample("group_lag_seconds", Remote) / 3600 == 1);
+        Polling.Until(() => (int?)Sample("group_lag_seconds", Remote) / 3600 == 1);
 
         await second.Stop();
         Assert.Equal((3, null, 4), (Sample("current_offset", Remote), Sample("lag", Remote), Sample("lag_sum", "topic=\"t\"")));

@@ -17,7 +17,7 @@ public sealed class CopiedDirectoryTests
         await node.Stop();
         Copy(node.At("old"), node.At("new"));
         node.SetDirectories(directories.Split(','));
-        Assert.Contains("one is a copy of the other; remove the copy from log.dirs", await node.Refusal(), StringComparison.Ordinal);
+        Assert.Contains("one is a copy of the other; remove the copy from log.dirs", await node.AssertStartupFails(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -26,8 +26,8 @@ public sealed class CopiedDirectoryTests
         await using var node = await StopWithOldMetadata();
         for (var start = 0; start < 3; start++)
         {
-            var refusal = await Assert.ThrowsAsync<StartupException>(node.Start);
-            Assert.Contains("is older than this broker's last shutdown, and lacks 1 of its partitions", refusal.Message, StringComparison.Ordinal);
+            var exception = await Assert.ThrowsAsync<StartupException>(node.Start);
+            Assert.Contains("is older than this broker's last shutdown, and lacks 1 of its partitions", exception.Message, StringComparison.Ordinal);
         }
 
         await AssertRecordsReturnWithNewMetadata(node);
@@ -49,7 +49,7 @@ public sealed class CopiedDirectoryTests
     {
         await using var node = await StopWithOldMetadata();
         Directory.Delete(node.At("metadata"), recursive: true);
-        Assert.Contains("mount or restore that directory", await node.Refusal(), StringComparison.Ordinal);
+        Assert.Contains("mount or restore that directory", await node.AssertStartupFails(), StringComparison.Ordinal);
     }
 
     private static async Task<TestNode> StopWithOldMetadata()

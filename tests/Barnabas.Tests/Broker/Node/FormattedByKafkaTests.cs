@@ -9,14 +9,14 @@ namespace Barnabas.Tests.Broker.Node;
 [Trait("Category", "Slow")]
 public sealed class FormattedByKafkaTests : IAsyncLifetime
 {
-    private readonly int[] _ports = [Peer.FreePort(), Peer.FreePort(), Peer.FreePort()];
+    private readonly int[] _ports = [KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort()];
     private readonly List<TestNode> _nodes = [];
 
     public Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync() => await Task.WhenAll(_nodes.Select(node => node.DisposeAsync().AsTask()));
 
-    [PeerFact(Need.Peer)]
+    [PeerFact(Need.Kafka)]
     public async Task Initial_controllers_start_from_the_formatted_voter_set_and_a_third_joins()
     {
         var voters = $"1@127.0.0.1:{_ports[0]}:CTbQxffvTIC4GmjmVeBCgg,2@127.0.0.1:{_ports[1]}:DTbQxffvTIC4GmjmVeBCgg";
@@ -24,30 +24,30 @@ public sealed class FormattedByKafkaTests : IAsyncLifetime
         Add(2, _ports[1], "--initial-controllers", voters);
         Add(3, _ports[0], "--no-initial-controllers");
         await Task.WhenAll(_nodes.Select(node => node.Start()));
-        Patiently.Until(() => _nodes.Voters().Select(voter => voter.ReplicaId).Order().SequenceEqual([1, 2, 3]));
+        Polling.Until(() => _nodes.Voters().Select(voter => voter.ReplicaId).Order().SequenceEqual([1, 2, 3]));
         Assert.All(_nodes, node => node.CreateTopic($"t{node.Port}"));
     }
 
     /// <summary>
     /// Older guides and images use a static quorum, whose voter is in the configuration but not in the log or the bootstrap snapshot.
     /// </summary>
-    [PeerFact(Need.Peer)]
+    [PeerFact(Need.Kafka)]
     public async Task Single_node_with_a_static_quorum_starts_on_Kafkas_data()
     {
-        var (port, named) = (Peer.FreePort(), $"controller.quorum.voters=1@127.0.0.1:{_ports[0]}");
-        var node = New(1);
+        var (port, votersSetting) = (KafkaServerProcess.TakeFreePort(), $"controller.quorum.voters=1@127.0.0.1:{_ports[0]}");
+        var node = CreateNode(1);
         var properties = node.At("kafka.properties");
-        File.WriteAllLines(properties, node.Settings.Select(setting => setting.Replace("127.0.0.1:0", $"127.0.0.1:{port}")).Append(named));
-        Peer.Run("storage", "format", "--cluster-id", "1P25tydhShOuY3Xde4NhoQ", "--config", properties);
-        using (var kafka = Peer.Start(properties, port))
+        File.WriteAllLines(properties, node.Settings.Select(setting => setting.Replace("127.0.0.1:0", $"127.0.0.1:{port}")).Append(votersSetting));
+        KafkaServerProcess.Run("storage", "format", "--cluster-id", "1P25tydhShOuY3Xde4NhoQ", "--config", properties);
+        using (var kafka = KafkaServerProcess.Start(properties, port))
         {
-            Peer.Run("topics", "--bootstrap-server", kafka.Address, "--create", "--topic", "kept");
+            KafkaServerProcess.Run("topics", "--bootstrap-server", kafka.Address, "--create", "--topic", "kept");
             kafka.Stop();
         }
 
-        node.Settings.Add($"{named},2@127.0.0.1:2");
-        Assert.Contains("consists of the nodes 1, and cannot change until kraft.version is 1", await node.Refusal());
-        foreach (var setting in (string[])[named, "num.partitions=1"])
+        node.Settings.Add($"{votersSetting},2@127.0.0.1:2");
+        Assert.Contains("consists of the nodes 1, and cannot change until kraft.version is 1", await node.AssertStartupFails());
+        foreach (var setting in (string[])[votersSetting, "num.partitions=1"])
         {
             node.Settings[^1] = setting;
             await node.Start();
@@ -64,13 +64,13 @@ public sealed class FormattedByKafkaTests : IAsyncLifetime
     // The node's bootstrap servers list only one controller, which may be itself.
     private void Add(int id, int server, params string[] format)
     {
-        var node = New(id, $"controller.quorum.bootstrap.servers=127.0.0.1:{server}", "controller.quorum.auto.join.enable=true");
+        var node = CreateNode(id, $"controller.quorum.bootstrap.servers=127.0.0.1:{server}", "controller.quorum.auto.join.enable=true");
         var properties = node.At("server.properties");
         File.WriteAllLines(properties, node.Settings);
-        Peer.Run(["storage", "format", "--cluster-id", "1P25tydhShOuY3Xde4NhoQ", "--config", properties, .. format]);
+        KafkaServerProcess.Run(["storage", "format", "--cluster-id", "1P25tydhShOuY3Xde4NhoQ", "--config", properties, .. format]);
     }
 
-    private TestNode New(int id, params string[] settings)
+    private TestNode CreateNode(int id, params string[] settings)
     {
         var node = TestNode.With(
             ["data"],

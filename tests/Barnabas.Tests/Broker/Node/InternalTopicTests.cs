@@ -63,7 +63,7 @@ public sealed class InternalTopicTests : IAsyncLifetime
             _nodes.Add(TestNode.With(["data"], [.. Small, "process.roles=broker", $"node.id={count}", "listeners=PLAINTEXT://127.0.0.1:0",
                 $"controller.quorum.bootstrap.servers=127.0.0.1:{port}"]));
             await _nodes[^1].Start();
-            Patiently.Until(() => Partitions(client).TrueForAll(partition => partition.IsrNodes.Count == count));
+            Polling.Until(() => Partitions(client).TrueForAll(partition => partition.IsrNodes.Count == count));
         }
 
         Assert.Equal("2", Describe(client, TopicResource, Transactions, "min.insync.replicas").Value);
@@ -82,7 +82,7 @@ public sealed class InternalTopicTests : IAsyncLifetime
         foreach (var keyType in (sbyte[])[0, 1])
         {
             var request = new FindCoordinatorRequest { KeyType = keyType, CoordinatorKeys = ["id"] };
-            Patiently.Until(() => client.Call<FindCoordinatorResponse>(request, 6).Coordinators[0].ErrorCode == ErrorCode.None);
+            Polling.Until(() => client.Call<FindCoordinatorResponse>(request, 6).Coordinators[0].ErrorCode == ErrorCode.None);
         }
     }
 

@@ -12,7 +12,7 @@ public sealed class JoiningControllersTests : IAsyncLifetime
 {
     private const string Cluster = "1P25tydhShOuY3Xde4NhoQ";
     private readonly List<TestNode> _nodes = [];
-    private readonly int[] _ports = [Peer.FreePort(), Peer.FreePort(), Peer.FreePort()];
+    private readonly int[] _ports = [KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort()];
 
     public Task InitializeAsync()
     {
@@ -24,7 +24,7 @@ public sealed class JoiningControllersTests : IAsyncLifetime
             node.OpensController = true;
             node.ClusterId = Cluster;
             _nodes.Add(node);
-            Place(id, _ports);
+            SetAddresses(id, _ports);
         }
 
         return Task.CompletedTask;
@@ -36,25 +36,25 @@ public sealed class JoiningControllersTests : IAsyncLifetime
     [ConfigKey("controller.quorum.auto.join.enable")]
     public async Task Controllers_join_change_address_and_rejoin_after_losing_their_disk()
     {
-        Place(1, _ports[0]);
+        SetAddresses(1, _ports[0]);
         await _nodes[0].Start();
         Create("alone", 1);
         await Task.WhenAll(_nodes[1].Start(), _nodes[2].Start());
-        Patiently.Until(() => Voters().Count == 3);
+        Polling.Until(() => Voters().Count == 3);
         var lost = Voters()[3];
 
         // Node 2 restarts on another port.
         await _nodes[1].Stop();
-        _ports[1] = Peer.FreePort();
-        Place(2, _ports);
+        _ports[1] = KafkaServerProcess.TakeFreePort();
+        SetAddresses(2, _ports);
         await _nodes[1].Start();
-        Patiently.Until(() => Voters().GetValueOrDefault(2).Port == _ports[1]);
+        Polling.Until(() => Voters().GetValueOrDefault(2).Port == _ports[1]);
 
         // Node 3 restarts with the same ID and an empty directory.
         await _nodes[2].Stop();
         Directory.Delete(_nodes[2].At("data"), recursive: true);
         await _nodes[2].Start();
-        Patiently.Until(() => Voters() is { Count: 3 } voters && voters[3].Directory != lost.Directory);
+        Polling.Until(() => Voters() is { Count: 3 } voters && voters[3].Directory != lost.Directory);
 
         // The quorum works without the first node, which later finds the others although its configuration does not list them.
         await _nodes[0].Stop();
@@ -70,15 +70,15 @@ public sealed class JoiningControllersTests : IAsyncLifetime
         foreach (var (node, id) in _nodes.Select((node, index) => (node, index + 1)))
         {
             node.Settings[node.Settings.IndexOf("controller.quorum.auto.join.enable=true")] = "controller.quorum.auto.join.enable=false";
-            Place(id, _ports);
+            SetAddresses(id, _ports);
         }
 
         Task[] early = [_nodes[0].Start(), _nodes[2].Start()];
-        Patiently.Until(() => _nodes[0].Log.Contains("a new cluster is bootstrapped once all controllers confirm that they are empty", StringComparison.Ordinal));
+        Polling.Until(() => _nodes[0].Log.Contains("a new cluster is bootstrapped once all controllers confirm that they are empty", StringComparison.Ordinal));
         Assert.All(early, start => Assert.False(start.IsCompleted));
         await _nodes[1].Start();
         await Task.WhenAll(early);
-        Patiently.Until(() => Voters().Count == 3);
+        Polling.Until(() => Voters().Count == 3);
         Assert.All(_nodes, node => Assert.Contains(Cluster, File.ReadAllText(Path.Join(node.At("data"), "meta.properties")), StringComparison.Ordinal));
         Create("together", 3);
 
@@ -86,16 +86,16 @@ public sealed class JoiningControllersTests : IAsyncLifetime
         await Task.WhenAll(_nodes.Select(node => node.Stop()));
         for (var i = 0; i < _ports.Length; i++)
         {
-            _ports[i] = Peer.FreePort();
+            _ports[i] = KafkaServerProcess.TakeFreePort();
         }
 
-        Enumerable.Range(1, _ports.Length).ToList().ForEach(id => Place(id, _ports));
+        Enumerable.Range(1, _ports.Length).ToList().ForEach(id => SetAddresses(id, _ports));
         await Task.WhenAll(_nodes.Select(node => node.Start()));
-        Patiently.Until(() => Voters().Values.Select(voter => voter.Port).Order().SequenceEqual(_ports.Order()));
+        Polling.Until(() => Voters().Values.Select(voter => voter.Port).Order().SequenceEqual(_ports.Order()));
         Create("elsewhere", 3);
     }
 
-    private void Place(int id, params int[] ports)
+    private void SetAddresses(int id, params int[] ports)
     {
         var settings = _nodes[id - 1].Settings;
         settings.RemoveAll(setting => setting.Length == 0 || setting.StartsWith("listeners=") || setting.StartsWith("controller.quorum.bootstrap.servers="));
@@ -110,12 +110,12 @@ public sealed class JoiningControllersTests : IAsyncLifetime
         {
             using var client = node.Connect();
             var request = new DescribeQuorumRequest { Topics = [new() { TopicName = "__cluster_metadata", Partitions = [new()] }] };
-            var answer = client.Call<DescribeQuorumResponse>(request, 2);
-            if (answer.Topics[0].Partitions[0] is { ErrorCode: ErrorCode.None } partition)
+            var response = client.Call<DescribeQuorumResponse>(request, 2);
+            if (response.Topics[0].Partitions[0] is { ErrorCode: ErrorCode.None } partition)
             {
                 return partition.CurrentVoters.ToDictionary(
                     voter => voter.ReplicaId,
-                    voter => (voter.ReplicaDirectoryId, (int)answer.Nodes.Single(at => at.NodeId == voter.ReplicaId).Listeners[0].Port));
+                    voter => (voter.ReplicaDirectoryId, (int)response.Nodes.Single(entry => entry.NodeId == voter.ReplicaId).Listeners[0].Port));
             }
         }
 

@@ -32,7 +32,7 @@ public sealed class NodesWithTokensTests : IAsyncLifetime
     [ConfigKey("sasl.oauthbearer.client.credentials.client.secret")]
     public async Task Three_nodes_elect_and_replicate_while_the_token_provider_is_down()
     {
-        int[] ports = [Peer.FreePort(), Peer.FreePort(), Peer.FreePort()];
+        int[] ports = [KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort()];
         var voters = string.Join(',', ports.Select((port, index) => $"{index + 1}@127.0.0.1:{port}"));
         for (var id = 1; id <= ports.Length; id++)
         {
@@ -45,35 +45,35 @@ public sealed class NodesWithTokensTests : IAsyncLifetime
         Create(_nodes[0], replicas: 3);
         Produce();
 
-        _provider.IsAway = true;
+        _provider.IsUnavailable = true;
         await _nodes[2].Stop();
         var starting = _nodes[2].Start();
-        Patiently.Until(() => _nodes[2].Log.Contains($"has no token to authenticate to other nodes, retrying: {_provider.TokensAt} returned HTTP 503", StringComparison.Ordinal));
+        Polling.Until(() => _nodes[2].Log.Contains($"has no token to authenticate to other nodes, retrying: {_provider.TokenUrl} returned HTTP 503", StringComparison.Ordinal));
         Produce();
         Assert.False(starting.IsCompleted);
 
-        _provider.IsAway = false;
-        await starting.WaitAsync(Patiently.Limit);
-        Patiently.Until(() => InSync() == 3);
+        _provider.IsUnavailable = false;
+        await starting.WaitAsync(Polling.Limit);
+        Polling.Until(() => CountIsr() == 3);
     }
 
     /// <summary>The node gets its inter-broker token with an assertion file, and its controller token with a client secret.</summary>
-    [PeerFact(Need.Peer)]
+    [PeerFact(Need.Kafka)]
     [ConfigKey("sasl.oauthbearer.assertion.file")]
     public async Task Broker_joins_Kafka_and_requests_its_token_as_Kafka_does()
     {
-        var (port, insidePort, controllerPort) = (Peer.FreePort(), Peer.FreePort(), Peer.FreePort());
-        var ours = Add("ours", "process.roles=broker", "node.id=2", "listeners=PLAINTEXT://127.0.0.1:0,INSIDE://127.0.0.1:0", $"controller.quorum.bootstrap.servers=127.0.0.1:{controllerPort}");
-        File.WriteAllText(ours.At("assertion"), TokenServer.Assertion);
-        var assertion = $"listener.name.inside.oauthbearer.sasl.oauthbearer.assertion.file={ours.At("assertion")}";
-        ours.Settings.Add(assertion);
+        var (port, insidePort, controllerPort) = (KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort());
+        var barnabas = Add("ours", "process.roles=broker", "node.id=2", "listeners=PLAINTEXT://127.0.0.1:0,INSIDE://127.0.0.1:0", $"controller.quorum.bootstrap.servers=127.0.0.1:{controllerPort}");
+        File.WriteAllText(barnabas.At("assertion"), TokenServer.Assertion);
+        var assertion = $"listener.name.inside.oauthbearer.sasl.oauthbearer.assertion.file={barnabas.At("assertion")}";
+        barnabas.Settings.Add(assertion);
         const string Handlers = "org.apache.kafka.common.security.oauthbearer.OAuthBearer";
-        var properties = ours.At("kafka.properties");
+        var properties = barnabas.At("kafka.properties");
         File.WriteAllLines(properties,
         [
-            "process.roles=broker,controller", "node.id=1", $"log.dirs={ours.At("kafka")}", $"controller.quorum.bootstrap.servers=127.0.0.1:{controllerPort}",
+            "process.roles=broker,controller", "node.id=1", $"log.dirs={barnabas.At("kafka")}", $"controller.quorum.bootstrap.servers=127.0.0.1:{controllerPort}",
             $"listeners=PLAINTEXT://127.0.0.1:{port},INSIDE://127.0.0.1:{insidePort},CONTROLLER://127.0.0.1:{controllerPort}",
-            .. Common, .. _provider.Checks, .. _provider.Shows("kafka"), assertion,
+            .. Common, .. _provider.ValidationSettings, .. _provider.GetClientSettings("kafka"), assertion,
             // Kafka shares one login between listeners with equal JAAS options, so each listener gets a distinct option.
             .. ((string[])["inside", "controller"]).SelectMany(listener => (string[])
             [
@@ -82,21 +82,21 @@ public sealed class NodesWithTokensTests : IAsyncLifetime
                 $"listener.name.{listener}.oauthbearer.sasl.server.callback.handler.class={Handlers}ValidatorCallbackHandler",
             ]),
         ]);
-        Peer.Run("storage", "format", "--standalone", "--cluster-id", "1P25tydhShOuY3Xde4NhoQ", "--config", properties);
-        using var kafka = Peer.Start(properties, port, environment: new()
+        KafkaServerProcess.Run("storage", "format", "--standalone", "--cluster-id", "1P25tydhShOuY3Xde4NhoQ", "--config", properties);
+        using var kafka = KafkaServerProcess.Start(properties, port, environment: new()
         {
-            ["KAFKA_OPTS"] = $"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={_provider.TokensAt},{_provider.KeysAt} "
-                + $"-Dorg.apache.kafka.sasl.oauthbearer.allowed.files={ours.At("assertion")}",
+            ["KAFKA_OPTS"] = $"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={_provider.TokenUrl},{_provider.JwksUrl} "
+                + $"-Dorg.apache.kafka.sasl.oauthbearer.allowed.files={barnabas.At("assertion")}",
         });
-        await ours.Start();
-        Create(ours, replicas: 2, partitions: 2);
-        Patiently.Until(() => InSync() == 4);
+        await barnabas.Start();
+        Create(barnabas, replicas: 2, partitions: 2);
+        Polling.Until(() => CountIsr() == 4);
         foreach (var name in (string[])["{0}:", "client_id={0}"])
         {
-            var (theirs, own) = (name.Replace("{0}", "kafka", StringComparison.Ordinal), name.Replace("{0}", "ours", StringComparison.Ordinal));
-            var question = _provider.Questions.FirstOrDefault(question => question.Contains(theirs, StringComparison.Ordinal));
-            Assert.True(question is not null, string.Join('\n', _provider.Questions));
-            Patiently.Until(() => _provider.Questions.Contains(question.Replace(theirs, own, StringComparison.Ordinal)));
+            var (kafkaText, barnabasText) = (name.Replace("{0}", "kafka", StringComparison.Ordinal), name.Replace("{0}", "ours", StringComparison.Ordinal));
+            var tokenRequest = _provider.Requests.FirstOrDefault(tokenRequest => tokenRequest.Contains(kafkaText, StringComparison.Ordinal));
+            Assert.True(tokenRequest is not null, string.Join('\n', _provider.Requests));
+            Polling.Until(() => _provider.Requests.Contains(tokenRequest.Replace(kafkaText, barnabasText, StringComparison.Ordinal)));
         }
     }
 
@@ -110,7 +110,7 @@ public sealed class NodesWithTokensTests : IAsyncLifetime
     private TestNode Add(string client, params string[] settings)
     {
         var page = Snippets.With("docs/secure/authentication.md", "sasl.enabled.mechanisms=OAUTHBEARER").Replace("node-1", client).Replace("…", TokenServer.Secret)
-            .Replace($"{TokenServer.Issuer}/keys", _provider.KeysAt).Replace($"{TokenServer.Issuer}/token", _provider.TokensAt);
+            .Replace($"{TokenServer.Issuer}/keys", _provider.JwksUrl).Replace($"{TokenServer.Issuer}/token", _provider.TokenUrl);
         Assert.DoesNotContain("url=https", page);
         var node = TestNode.With(["data"], [.. settings, .. Common, .. Snippets.Commands(page)]);
         node.OpensController = true;
@@ -132,7 +132,7 @@ public sealed class NodesWithTokensTests : IAsyncLifetime
     private void Produce()
     {
         var batch = LogFixture.Batch(3, new BatchOptions());
-        Patiently.Until(() => _nodes.Where(node => node.IsUp).Any(node =>
+        Polling.Until(() => _nodes.Where(node => node.IsUp).Any(node =>
         {
             using var client = node.Connect();
             return client.Produce(Topic, 0, batch).ErrorCode == ErrorCode.None;
@@ -140,7 +140,7 @@ public sealed class NodesWithTokensTests : IAsyncLifetime
     }
 
     /// <summary>Returns the total ISR size of all partitions.</summary>
-    private int InSync()
+    private int CountIsr()
     {
         using var client = _nodes[^1].Connect();
         return client.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = Topic }] }, 12).Topics[0].Partitions.Sum(partition => partition.IsrNodes.Count);

@@ -12,19 +12,19 @@ namespace Barnabas.Tests.Broker.Node;
 [Trait("Category", "Slow")]
 public sealed class OldDirectoryTests : IAsyncLifetime
 {
-    private const string Written = "barnabas-0.1.0-0e2504a-killed";
+    private const string CorpusName = "barnabas-0.1.0-0e2504a-killed";
     private readonly List<TestNode> _nodes = [];
     private readonly TempFolder _folder = new();
 
     public Task InitializeAsync()
     {
-        var ports = Enumerable.Range(0, 3).Select(_ => Peer.FreePort()).ToList();
+        var ports = Enumerable.Range(0, 3).Select(_ => KafkaServerProcess.TakeFreePort()).ToList();
         for (var id = 1; id <= ports.Count; id++)
         {
             var node = TestNode.With(
                 ["data"],
                 [
-                    .. HistorySettings.OfBroker.Select(setting => $"{setting.Key}={setting.Value}"), $"node.id={id}",
+                    .. HistorySettings.BrokerSettings.Select(setting => $"{setting.Key}={setting.Value}"), $"node.id={id}",
                     $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{ports[id - 1]}",
                     $"controller.quorum.bootstrap.servers={(id == 1 ? $"127.0.0.1:{ports[0]}" : string.Join(',', ports.Select(port => $"127.0.0.1:{port}")))}",
                     "controller.quorum.auto.join.enable=true",
@@ -45,14 +45,14 @@ public sealed class OldDirectoryTests : IAsyncLifetime
     [Fact]
     public async Task Topics_groups_and_transactions_are_on_the_new_nodes_when_the_first_stops()
     {
-        var written = Corpus.Unpack(Written, _folder.At("corpus"));
+        var written = Corpus.Unpack(CorpusName, _folder.At("corpus"));
         Directory.Move(written.DataDirectory, _nodes[0].At("data"));
 
         // Start at the recorded time, so that state that expires, such as producers, is still there.
-        var time = new TimeThen(DateTimeOffset.FromUnixTimeMilliseconds(written.NowMs));
+        var time = new ShiftedTime(DateTimeOffset.FromUnixTimeMilliseconds(written.NowMs));
         _nodes.ForEach(node => node.Time = time);
         await _nodes[0].Start();
-        var before = BrokerPicture.Take(_nodes[0].Port);
+        var before = BrokerDump.Capture(_nodes[0].Port);
         await Task.WhenAll(_nodes[1].Start(), _nodes[2].Start());
         using (var client = _nodes[0].Connect())
         {
@@ -74,37 +74,37 @@ public sealed class OldDirectoryTests : IAsyncLifetime
             Assert.Equal(ErrorCode.None, client.Call<AlterPartitionReassignmentsResponse>(request, 1).ErrorCode);
         }
 
-        Patiently.Until(() => Topics(_nodes[0]).TrueForAll(topic => topic.Partitions.TrueForAll(partition => partition.IsrNodes.Count == 3)));
+        Polling.Until(() => Topics(_nodes[0]).TrueForAll(topic => topic.Partitions.TrueForAll(partition => partition.IsrNodes.Count == 3)));
 
         // The first node is needed until there are three voters, because a quorum of two tolerates no failure.
-        Patiently.Until(() => _nodes.Voters().Count == 3);
+        Polling.Until(() => _nodes.Voters().Count == 3);
         await _nodes[0].Stop();
 
         // On a busy host, the third node may have become the leader instead of the second.
-        Patiently.Until(() =>
+        Polling.Until(() =>
         {
             using var client = _nodes[1].Connect();
             client.Call<ElectLeadersResponse>(new ElectLeadersRequest { TopicPartitions = null, TimeoutMs = 30_000 }, 2);
             return Topics(_nodes[1]).TrueForAll(topic => topic.Partitions.TrueForAll(partition => partition.LeaderId == 2));
         });
-        var difference = PictureDifference.AfterRestart(Copied(before), Copied(BrokerPicture.Take(_nodes[1].Port)));
+        var difference = DumpComparison.AfterRestart(WithoutDeletedProducers(before), WithoutDeletedProducers(BrokerDump.Capture(_nodes[1].Port)));
         Assert.True(difference.Length == 0, difference);
     }
 
     // A new replica does not learn of producers whose records were deleted.
-    private static List<string> Copied(List<string> picture)
+    private static List<string> WithoutDeletedProducers(List<string> picture)
     {
-        var cut = picture.Where(line => line.StartsWith("partition ", StringComparison.Ordinal) && !line.Contains(" start=0 ", StringComparison.Ordinal))
+        var trimmedPrefixes = picture.Where(line => line.StartsWith("partition ", StringComparison.Ordinal) && !line.Contains(" start=0 ", StringComparison.Ordinal))
             .Select(line => $"producer {line.Split(' ')[1]} ").ToList();
-        return picture.FindAll(line => !cut.Exists(start => line.StartsWith(start, StringComparison.Ordinal)));
+        return picture.FindAll(line => !trimmedPrefixes.Exists(start => line.StartsWith(start, StringComparison.Ordinal)));
     }
 
     /// <summary>A clock that runs in real time from a given start.</summary>
-    private sealed class TimeThen(DateTimeOffset then) : TimeProvider
+    private sealed class ShiftedTime(DateTimeOffset start) : TimeProvider
     {
-        private readonly long _began = Stopwatch.GetTimestamp();
+        private readonly long _startTimestamp = Stopwatch.GetTimestamp();
 
-        public override DateTimeOffset GetUtcNow() => then + Stopwatch.GetElapsedTime(_began);
+        public override DateTimeOffset GetUtcNow() => start + Stopwatch.GetElapsedTime(_startTimestamp);
     }
 
     private static List<MetadataResponse.MetadataResponseTopic> Topics(TestNode node)

@@ -14,29 +14,29 @@ public sealed class StaticQuorumWithKafkaTests
 
     private string Voters => string.Join(',', _ports.Select((port, index) => $"{index + 1}@127.0.0.1:{port}"));
 
-    [PeerFact(Need.Peer)]
+    [PeerFact(Need.Kafka)]
     public async Task First_start_completes_although_the_Kafka_controller_has_no_majority()
     {
         await using var second = CreateNode(2);
         await using var third = CreateNode(3);
         var properties = WriteKafkaProperties(1, second.At("kafka"));
-        Peer.Run("storage", "format", "--cluster-id", Cluster, "--config", properties);
+        KafkaServerProcess.Run("storage", "format", "--cluster-id", Cluster, "--config", properties);
         var starts = Task.WhenAll(second.Start(), third.Start());
-        using var kafka = Peer.Start(properties, _ports[0]);
-        await starts.WaitAsync(Patiently.Limit);
+        using var kafka = KafkaServerProcess.Start(properties, _ports[0]);
+        await starts.WaitAsync(Polling.Limit);
         second.CreateTopic("orders");
 
         // The restarted voter compares its log with the leader's, and the wiped one rejoins.
         await second.Stop();
-        await second.Start().WaitAsync(Patiently.Limit);
+        await second.Start().WaitAsync(Polling.Limit);
         await third.Stop();
         Directory.Delete(third.At("data"), recursive: true);
-        await third.Start().WaitAsync(Patiently.Limit);
+        await third.Start().WaitAsync(Polling.Limit);
 
         // Kafka opens a directory that has the files which only Barnabas writes.
         await third.Stop();
         Assert.True(File.Exists(third.At("data/__cluster_metadata-0/committed-offset")));
-        using var successor = Peer.Start(WriteKafkaProperties(3, third.At("data")), _ports[2]);
+        using var successor = KafkaServerProcess.Start(WriteKafkaProperties(3, third.At("data")), _ports[2]);
         await second.Stop();
     }
 

@@ -15,7 +15,7 @@ public sealed class ThreeControllersTests : IAsyncLifetime
 
     public Task InitializeAsync()
     {
-        int[] ports = [Peer.FreePort(), Peer.FreePort(), Peer.FreePort()];
+        int[] ports = [KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort()];
         var voters = string.Join(',', ports.Select((port, index) => $"{index + 1}@127.0.0.1:{port}"));
         for (var id = 1; id <= ports.Length; id++)
         {
@@ -38,18 +38,18 @@ public sealed class ThreeControllersTests : IAsyncLifetime
         var topics = new List<string>();
         for (var round = 0; round < 3; round++)
         {
-            var leader = Patiently.Ask(() => _nodes.Find(Leads), node => node is null)!;
+            var leader = Polling.Retry(() => _nodes.Find(IsLeader), node => node is null)!;
             topics.Add($"t{round}");
             Create(_nodes[round], topics[^1]);
             await leader.Stop();
-            var left = _nodes.FindAll(node => node != leader);
+            var remaining = _nodes.FindAll(node => node != leader);
             topics.Add($"u{round}");
-            Create(left[0], topics[^1]);
-            Assert.All(left, node => Patiently.Until(() => !topics.Except(Topics(node)).Any()));
+            Create(remaining[0], topics[^1]);
+            Assert.All(remaining, node => Polling.Until(() => !topics.Except(Topics(node)).Any()));
             await leader.Start();
         }
 
-        Assert.All(_nodes, node => Patiently.Until(() => !topics.Except(Topics(node)).Any()));
+        Assert.All(_nodes, node => Polling.Until(() => !topics.Except(Topics(node)).Any()));
     }
 
     [Fact]
@@ -63,10 +63,10 @@ public sealed class ThreeControllersTests : IAsyncLifetime
             {
                 TimeoutMs = 30_000, FeatureUpdates = [new() { Feature = "kraft.version", MaxVersionLevel = 1, UpgradeType = 1 }],
             };
-            Patiently.Until(() => client.Call<UpdateFeaturesResponse>(update, 2).ErrorCode == ErrorCode.None);
+            Polling.Until(() => client.Call<UpdateFeaturesResponse>(update, 2).ErrorCode == ErrorCode.None);
         }
 
-        var voters = Patiently.Ask(() => _nodes.Voters(), voters => voters.Count == 0);
+        var voters = Polling.Retry(() => _nodes.Voters(), voters => voters.Count == 0);
         Assert.Equal([1, 2, 3], voters.Select(voter => voter.ReplicaId).Order());
         var removed = voters.Single(voter => voter.ReplicaId == 3);
         Assert.NotEqual(Uuid.Zero, removed.ReplicaDirectoryId);
@@ -79,7 +79,7 @@ public sealed class ThreeControllersTests : IAsyncLifetime
         await Task.WhenAll(_nodes.Select(node => node.Stop()));
         _nodes.ForEach(node => node.Settings[2] = Regex.Replace(node.Settings[2].Replace("quorum.voters", "quorum.bootstrap.servers"), @"\d@", ""));
         await Task.WhenAll(_nodes.Select(node => node.Start()));
-        Assert.Equal([1, 2], Patiently.Ask(() => _nodes.Voters(), left => left.Count == 0).Select(voter => voter.ReplicaId).Order());
+        Assert.Equal([1, 2], Polling.Retry(() => _nodes.Voters(), remaining => remaining.Count == 0).Select(voter => voter.ReplicaId).Order());
         Create(_nodes[2], "after");
     }
 
@@ -94,19 +94,19 @@ public sealed class ThreeControllersTests : IAsyncLifetime
         await Task.WhenAll(_nodes.Skip(1).Select(node => node.Stop()));
         Directory.Delete(_nodes[0].At("data"), recursive: true);
         Task[] starts = [_nodes[0].Start(), _nodes[1].Start()];
-        Patiently.Until(() => _nodes[0].Log.Contains("once a majority of the controllers has the complete metadata log without it", StringComparison.Ordinal));
+        Polling.Until(() => _nodes[0].Log.Contains("once a majority of the controllers has the complete metadata log without it", StringComparison.Ordinal));
         Assert.All(starts, start => Assert.False(start.IsCompleted));
         await _nodes[2].Start();
         await Task.WhenAll(starts);
-        Assert.All(_nodes, node => Patiently.Until(() => Topics(node).Contains("kept")));
+        Assert.All(_nodes, node => Polling.Until(() => Topics(node).Contains("kept")));
 
         // Its replicas are restored too, on the empty disk.
         using var client = _nodes[1].Connect();
-        Patiently.Until(() => client.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = "kept" }] }, 12).Topics[0].Partitions
+        Polling.Until(() => client.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = "kept" }] }, 12).Topics[0].Partitions
             .TrueForAll(partition => partition.IsrNodes.Count == 2));
     }
 
-    private bool Leads(TestNode node)
+    private bool IsLeader(TestNode node)
     {
         using var client = node.Connect();
         return client.Quorum().LeaderId == _nodes.IndexOf(node) + 1;

@@ -18,7 +18,7 @@ internal sealed class FaultyDisk(IDisk inner) : IDisk
     public Action<string>? BeforeRead { get; set; }
 
     /// <summary>The number of bytes that a failing write still writes.</summary>
-    public int BytesThrough { get; set; }
+    public int PartialWriteBytes { get; set; }
 
     /// <summary>Overrides the reported free space.</summary>
     public Func<string, long>? Free { get; set; }
@@ -27,7 +27,7 @@ internal sealed class FaultyDisk(IDisk inner) : IDisk
 
     public IDiskFile Open(string path, FileOpen mode)
     {
-        Ask(mode == FileOpen.Read ? "open" : "create", path);
+        Intercept(mode == FileOpen.Read ? "open" : "create", path);
         return new FaultyFile(this, inner.Open(path, mode));
     }
 
@@ -37,54 +37,54 @@ internal sealed class FaultyDisk(IDisk inner) : IDisk
 
     public void CreateDirectory(string path)
     {
-        Ask("mkdir", path);
+        Intercept("mkdir", path);
         inner.CreateDirectory(path);
     }
 
     public IReadOnlyList<DiskEntry> List(string path)
     {
-        Ask("list", path);
+        Intercept("list", path);
         return inner.List(path);
     }
 
     public void Rename(string from, string to)
     {
-        Ask("rename", from);
+        Intercept("rename", from);
         inner.Rename(from, to);
     }
 
     public string RealPath(string path) => inner.RealPath(path);
 
-    public string IdentityOf(string path) => inner.IdentityOf(path);
+    public string GetIdentity(string path) => inner.GetIdentity(path);
 
     public void Delete(string path)
     {
-        Ask("delete", path);
+        Intercept("delete", path);
         inner.Delete(path);
     }
 
     public void DeleteDirectory(string path)
     {
-        Ask("delete", path);
+        Intercept("delete", path);
         inner.DeleteDirectory(path);
     }
 
     public void SyncDirectory(string path)
     {
-        Ask("sync-directory", path);
+        Intercept("sync-directory", path);
         inner.SyncDirectory(path);
     }
 
-    public (long FreeBytes, long TotalBytes) Space(string path)
+    public (long FreeBytes, long TotalBytes) GetSpace(string path)
     {
-        Ask("space", path);
-        var (free, total) = inner.Space(path);
+        Intercept("space", path);
+        var (free, total) = inner.GetSpace(path);
         return (Free?.Invoke(path) ?? free, total);
     }
 
     public IDisposable? TryLock(string path) => inner.TryLock(path);
 
-    private void Ask(string call, string path)
+    private void Intercept(string call, string path)
     {
         Calls.Enqueue((call, path));
         Before?.Invoke(call, path);
@@ -116,11 +116,11 @@ internal sealed class FaultyDisk(IDisk inner) : IDisk
         {
             try
             {
-                disk.Ask("write", Path);
+                disk.Intercept("write", Path);
             }
             catch (IOException)
             {
-                file.Write(pieces[0].Span[..Math.Min(disk.BytesThrough, pieces[0].Length)], position);
+                file.Write(pieces[0].Span[..Math.Min(disk.PartialWriteBytes, pieces[0].Length)], position);
                 throw;
             }
 
@@ -129,19 +129,19 @@ internal sealed class FaultyDisk(IDisk inner) : IDisk
 
         public void Truncate(long length)
         {
-            disk.Ask("cut", Path);
+            disk.Intercept("cut", Path);
             file.Truncate(length);
         }
 
         public void Reserve(long length)
         {
-            disk.Ask("reserve", Path);
+            disk.Intercept("reserve", Path);
             file.Reserve(length);
         }
 
         public void Sync()
         {
-            disk.Ask("sync", Path);
+            disk.Intercept("sync", Path);
             file.Sync();
         }
 

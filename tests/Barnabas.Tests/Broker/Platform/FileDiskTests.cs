@@ -91,7 +91,7 @@ public sealed unsafe class FileDiskTests : IDisposable
         disk.DeleteDirectory(_folder.At("d"));
         disk.DeleteDirectory(_folder.At("d"));
         Assert.False(disk.DirectoryExists(_folder.At("d")));
-        Assert.InRange(disk.Space(_folder.Path).FreeBytes, 1, disk.Space(_folder.Path).TotalBytes);
+        Assert.InRange(disk.GetSpace(_folder.Path).FreeBytes, 1, disk.GetSpace(_folder.Path).TotalBytes);
     }
 
     [Theory, InlineData(false), InlineData(true)]
@@ -120,7 +120,7 @@ public sealed unsafe class FileDiskTests : IDisposable
         disk.Open(_folder.At("closed/records"), FileOpen.OpenOrCreate).Dispose();
         _folder.SetMode("", 0x1ED);
         _folder.SetMode("closed", 0);
-        Stranger.Run(() =>
+        UnprivilegedUser.Run(() =>
         {
             Assert.Contains(closed, Assert.ThrowsAny<IOException>(() => disk.List(closed)).Message);
             Assert.Contains(closed, Assert.ThrowsAny<IOException>(() => disk.FileExists(_folder.At("closed/records"))).Message);
@@ -136,7 +136,7 @@ public sealed unsafe class FileDiskTests : IDisposable
         File.WriteAllText(_folder.At("records"), "a");
         _folder.SetMode("", 0x1ED);
         _folder.SetMode("records", 0x1B6);
-        Stranger.Run(() =>
+        UnprivilegedUser.Run(() =>
         {
             using var file = new FileDisk().Open(_folder.At("records"), FileOpen.ReadWrite);
             file.Write("b"u8, 1);
@@ -205,10 +205,10 @@ public sealed unsafe class FileDiskTests : IDisposable
     public void Unlinked_open_file_has_no_name()
     {
         using var file = (FileDiskFile)new FileDisk().Open(_folder.At("a"), FileOpen.OpenOrCreate);
-        Assert.True(FilePlace.HasName(file.Descriptor));
+        Assert.True(FileLocation.HasName(file.Descriptor));
         File.Delete(_folder.At("a"));
         File.WriteAllText(_folder.At("a"), "another");
-        Assert.False(FilePlace.HasName(file.Descriptor));
+        Assert.False(FileLocation.HasName(file.Descriptor));
     }
 
     [PeerFact(Need.Linux)]
@@ -219,9 +219,9 @@ public sealed unsafe class FileDiskTests : IDisposable
         File.CreateSymbolicLink(_folder.At("link"), _folder.At("d"));
         Assert.Equal(disk.RealPath(_folder.At("d/e")), disk.RealPath(_folder.At("link/e")));
         Assert.Equal(disk.RealPath(_folder.At("d/none/x")), disk.RealPath(_folder.At("link/none/x")));
-        Assert.Equal(disk.IdentityOf(_folder.At("d/none/x")), disk.IdentityOf(_folder.At("link/none/x")));
+        Assert.Equal(disk.GetIdentity(_folder.At("d/none/x")), disk.GetIdentity(_folder.At("link/none/x")));
         string[] places = [_folder.At("d"), _folder.At("d/e"), _folder.At("d/none"), _folder.At("none"), _folder.Path, "/"];
-        Assert.Equal(places.Length, places.Select(disk.IdentityOf).Distinct().Count());
+        Assert.Equal(places.Length, places.Select(disk.GetIdentity).Distinct().Count());
     }
 
     /// <summary>Simulates the macOS calls and their error numbers.</summary>
@@ -231,8 +231,8 @@ public sealed unsafe class FileDiskTests : IDisposable
     public void Full_sync_falls_back_to_fsync_only_if_it_is_unsupported(
         int fullError, int error, bool isSynced, int syncs)
     {
-        var (asked, interrupted) = (0, false);
-        Assert.Equal(isSynced, PortableSync.ReachDisk(
+        var (syncCalls, interrupted) = (0, false);
+        Assert.Equal(isSynced, PortableSync.FullSyncOrFallBack(
             () =>
             {
                 // The first call fails with EINTR, and must be retried.
@@ -241,10 +241,10 @@ public sealed unsafe class FileDiskTests : IDisposable
             },
             () =>
             {
-                asked++;
+                syncCalls++;
                 return Fail(error);
             }));
-        Assert.Equal(syncs, asked);
+        Assert.Equal(syncs, syncCalls);
 
         static int Fail(int error)
         {

@@ -36,15 +36,15 @@ public sealed unsafe partial class PageCacheTests : IDisposable
     [PeerFact(Need.Linux)]
     public void Residency_matches_mincore()
     {
-        CheckSame(0, FileBytes);
+        AssertMatchesMincore(0, FileBytes);
         DropAll();
-        CheckSame(4 << 20, 1);
-        CheckSame(0, FileBytes);
+        AssertMatchesMincore(4 << 20, 1);
+        AssertMatchesMincore(0, FileBytes);
         Assert.Equal(1 << 20, _file.Read(new byte[1 << 20], 0));
-        CheckSame(0, FileBytes);
+        AssertMatchesMincore(0, FileBytes);
         Assert.Equal(FileBytes, _file.Read(new byte[FileBytes], 0));
-        CheckSame(0, FileBytes);
-        CheckSame((1 << 20) + 1, 2 << 20);
+        AssertMatchesMincore(0, FileBytes);
+        AssertMatchesMincore((1 << 20) + 1, 2 << 20);
         Assert.True(_file.IsResident(0, 0));
     }
 
@@ -63,9 +63,9 @@ public sealed unsafe partial class PageCacheTests : IDisposable
     [PeerFact(Need.Linux)]
     public void Failed_residency_query_counts_as_resident_and_does_not_disable_later_queries()
     {
-        Assert.True(PageCache.Holds(-1, 0, 1));
+        Assert.True(PageCache.IsResident(-1, 0, 1));
         DropAll();
-        CheckSame(0, FileBytes);
+        AssertMatchesMincore(0, FileBytes);
     }
 
     /// <summary>An in-memory file does not support uncached reads.</summary>
@@ -84,17 +84,17 @@ public sealed unsafe partial class PageCacheTests : IDisposable
     [PeerFact(Need.Linux)]
     public void Uncached_read_leaves_the_cache_unchanged_if_the_system_supports_it()
     {
-        var (least, most) = (long.MaxValue, 0L);
+        var (minPages, maxPages) = (long.MaxValue, 0L);
         for (var round = 0; round < 5; round++)
         {
             var (bySystem, byFile) = (PagesAfter(ReadUncachedBySystem), PagesAfter(() => _file.ReadUncached(new byte[FileBytes], 0)));
-            most = Math.Max(most, bySystem);
-            least = Math.Min(least, byFile);
+            maxPages = Math.Max(maxPages, bySystem);
+            minPages = Math.Min(minPages, byFile);
         }
 
         // Without system support, both reads leave all pages cached. With it, read-ahead may still cache some.
-        most = Math.Max(most, FileBytes / Environment.SystemPageSize / 2);
-        Assert.True(least <= most, $"{least} pages remain cached, compared with {most} after a direct system call");
+        maxPages = Math.Max(maxPages, FileBytes / Environment.SystemPageSize / 2);
+        Assert.True(minPages <= maxPages, $"{minPages} pages remain cached, compared with {maxPages} after a direct system call");
     }
 
     [LibraryImport("libc", EntryPoint = "posix_fadvise")]
@@ -124,7 +124,7 @@ public sealed unsafe partial class PageCacheTests : IDisposable
     {
         DropAll();
         read();
-        return Pages(0, FileBytes);
+        return CountResidentPages(0, FileBytes);
     }
 
     private void ReadUncachedBySystem()
@@ -140,23 +140,23 @@ public sealed unsafe partial class PageCacheTests : IDisposable
     }
 
     /// <summary>Asserts that the reported residency matches mincore, and retries if it changes during the check.</summary>
-    private void CheckSame(long position, int length)
+    private void AssertMatchesMincore(long position, int length)
     {
         var first = position / Environment.SystemPageSize;
-        var wanted = ((position + length - 1) / Environment.SystemPageSize) - first + 1;
-        bool before, said, after;
+        var pageCount = ((position + length - 1) / Environment.SystemPageSize) - first + 1;
+        bool before, reported, after;
         do
         {
-            before = Pages(position, length) == wanted;
-            said = _file.IsResident(position, length);
-            after = Pages(position, length) == wanted;
+            before = CountResidentPages(position, length) == pageCount;
+            reported = _file.IsResident(position, length);
+            after = CountResidentPages(position, length) == pageCount;
         }
         while (before != after);
-        Assert.Equal(before || !CanTell() || !PageCache.CanTell(AppContext.BaseDirectory), said);
+        Assert.Equal(before || !SupportsCacheStat() || !PageCache.ReportsResidency(AppContext.BaseDirectory), reported);
     }
 
     /// <summary>Returns how many pages of the range mincore reports as resident.</summary>
-    private long Pages(long position, int length)
+    private long CountResidentPages(long position, int length)
     {
         var address = Map(0, FileBytes, 1, 1, Descriptor, 0);
         Assert.NotEqual(-1, address);
@@ -179,7 +179,7 @@ public sealed unsafe partial class PageCacheTests : IDisposable
     }
 
     /// <summary>Returns whether the kernel supports cachestat. Without it, everything counts as resident.</summary>
-    private bool CanTell()
+    private bool SupportsCacheStat()
     {
         var range = stackalloc ulong[2] { 0, FileBytes };
         var pages = stackalloc ulong[5];

@@ -28,18 +28,18 @@ public sealed class WebDocumentTests : IDisposable
     [Fact]
     public async Task Redirects_are_not_followed()
     {
-        var (document, problem) = await Fetch("302 Found", $"Location: http://{_elsewhere.LocalEndpoint}/keys\r\nContent-Length: 0", "");
+        var (document, error) = await Fetch("302 Found", $"Location: http://{_elsewhere.LocalEndpoint}/keys\r\nContent-Length: 0", "");
         Assert.Null(document);
-        Assert.EndsWith("returned HTTP 302", problem);
+        Assert.EndsWith("returned HTTP 302", error);
         Assert.False(_elsewhere.Pending());
     }
 
     [Fact]
     public async Task Document_over_one_mebibyte_is_rejected()
     {
-        var (document, problem) = await Fetch("200 OK", "Connection: close", new string('x', (1 << 20) + 1));
+        var (document, error) = await Fetch("200 OK", "Connection: close", new string('x', (1 << 20) + 1));
         Assert.Null(document);
-        Assert.NotNull(problem);
+        Assert.NotNull(error);
     }
 
     /// <summary>Internal identity providers use certificates from a private CA.</summary>
@@ -47,17 +47,17 @@ public sealed class WebDocumentTests : IDisposable
     public async Task Server_certificate_must_be_issued_by_the_configured_CA()
     {
         using var folder = new TempFolder();
-        var (authority, other) = (new TestAuthority(), new TestAuthority("other"));
+        var (authority, other) = (new TestCertificateAuthority(), new TestCertificateAuthority("other"));
         File.WriteAllText(folder.At("authority.pem"), authority.Pem);
-        var question = new WebQuestion(new Uri($"https://{_server.LocalEndpoint}/keys")) { Authorities = new AuthorityFile(folder.At("authority.pem"), null) };
-        Assert.Equal(("keys", null), await Fetch("200 OK", "Content-Length: 4", "keys", question, authority.Issue()));
-        var (document, problem) = await Fetch("200 OK", "Content-Length: 4", "keys", question, other.Issue());
+        var request = new WebDocumentRequest(new Uri($"https://{_server.LocalEndpoint}/keys")) { TrustedCas = new TruststoreFile(folder.At("authority.pem"), null) };
+        Assert.Equal(("keys", null), await Fetch("200 OK", "Content-Length: 4", "keys", request, authority.Issue()));
+        var (document, error) = await Fetch("200 OK", "Content-Length: 4", "keys", request, other.Issue());
         Assert.Null(document);
-        Assert.Contains("certificate", problem);
+        Assert.Contains("certificate", error);
         File.WriteAllText(folder.At("authority.pem"), "nothing");
         var done = new TaskCompletionSource<string?>(TaskCreationOptions.RunContinuationsAsynchronously);
-        WebDocument.Fetch(question, (_, problem) => done.SetResult(problem));
-        Assert.Contains("authority.pem", await done.Task.WaitAsync(Patiently.Limit));
+        WebDocument.Fetch(request, (_, error) => done.SetResult(error));
+        Assert.Contains("authority.pem", await done.Task.WaitAsync(Polling.Limit));
     }
 
     [Theory]
@@ -66,24 +66,24 @@ public sealed class WebDocumentTests : IDisposable
     public async Task Any_certificate_of_the_truststore_anchors_a_chain_that_is_otherwise_valid(string kind, bool isAccepted)
     {
         using var folder = new TempFolder();
-        var root = new TestAuthority("root");
-        var intermediate = new TestAuthority("intermediate", root);
+        var root = new TestCertificateAuthority("root");
+        var intermediate = new TestCertificateAuthority("intermediate", root);
         var certificate = kind switch
         {
-            "sibling" => new TestAuthority("sibling", root).Issue(),
-            "same name" => new TestAuthority("intermediate", root).Issue(),
-            "expired" => intermediate.Issue(new TestCertificate { Lasts = TimeSpan.FromDays(-1) }),
-            "other host" => intermediate.Issue(new TestCertificate { Host = null }),
-            "client only" => intermediate.Issue(new TestCertificate { Usages = ["1.3.6.1.5.5.7.3.2"] }),
+            "sibling" => new TestCertificateAuthority("sibling", root).Issue(),
+            "same name" => new TestCertificateAuthority("intermediate", root).Issue(),
+            "expired" => intermediate.Issue(new TestCertificateOptions { Validity = TimeSpan.FromDays(-1) }),
+            "other host" => intermediate.Issue(new TestCertificateOptions { Host = null }),
+            "client only" => intermediate.Issue(new TestCertificateOptions { Usages = ["1.3.6.1.5.5.7.3.2"] }),
             _ => intermediate.Issue(),
         };
         File.WriteAllText(folder.At("trusted.pem"), kind == "server" ? certificate.ExportCertificatePem() : intermediate.Pem);
-        var question = new WebQuestion(new Uri($"https://{_server.LocalEndpoint}/keys"))
+        var request = new WebDocumentRequest(new Uri($"https://{_server.LocalEndpoint}/keys"))
         {
-            Authorities = new AuthorityFile(folder.At("trusted.pem"), null),
+            TrustedCas = new TruststoreFile(folder.At("trusted.pem"), null),
         };
-        var (document, problem) = await Fetch("200 OK", "Content-Length: 4", "keys", question, certificate);
-        Assert.True(isAccepted ? document == "keys" : problem?.Contains("certificate") == true, problem);
+        var (document, error) = await Fetch("200 OK", "Content-Length: 4", "keys", request, certificate);
+        Assert.True(isAccepted ? document == "keys" : error?.Contains("certificate") == true, error);
     }
 
     /// <summary>Only the OAuth error code of a response is quoted.</summary>
@@ -91,7 +91,7 @@ public sealed class WebDocumentTests : IDisposable
     [InlineData("""{"error":"invalid_client","error_description":"x"}""", "returned HTTP 401: invalid_client"), InlineData("""{"error":"a\nb"}""", "returned HTTP 401")]
     [InlineData("<html>", "returned HTTP 401")]
     public async Task Error_includes_only_a_valid_OAuth_error_code(string body, string end) =>
-        Assert.EndsWith(end, (await Fetch("401 Unauthorized", $"Content-Length: {body.Length}", body)).Problem);
+        Assert.EndsWith(end, (await Fetch("401 Unauthorized", $"Content-Length: {body.Length}", body)).Error);
 
     public void Dispose()
     {
@@ -99,14 +99,14 @@ public sealed class WebDocumentTests : IDisposable
         _elsewhere.Dispose();
     }
 
-    private async Task<(string? Document, string? Problem)> Fetch(
-        string status, string headers, string body, WebQuestion? asked = null, X509Certificate2? certificate = null)
+    private async Task<(string? Document, string? Error)> Fetch(
+        string status, string headers, string body, WebDocumentRequest? customRequest = null, X509Certificate2? certificate = null)
     {
         var fetched = new TaskCompletionSource<(string?, string?)>(TaskCreationOptions.RunContinuationsAsynchronously);
-        WebDocument.Fetch(asked ?? new WebQuestion(new Uri($"http://{_server.LocalEndpoint}/keys")), (bytes, problem) => fetched.SetResult((bytes is null ? null : Encoding.ASCII.GetString(bytes), problem)));
-        using var asker = await _server.AcceptTcpClientAsync();
-        await using Stream stream = certificate is null ? asker.GetStream() : new SslStream(asker.GetStream());
-        var question = new byte[4096];
+        WebDocument.Fetch(customRequest ?? new WebDocumentRequest(new Uri($"http://{_server.LocalEndpoint}/keys")), (bytes, error) => fetched.SetResult((bytes is null ? null : Encoding.ASCII.GetString(bytes), error)));
+        using var connection = await _server.AcceptTcpClientAsync();
+        await using Stream stream = certificate is null ? connection.GetStream() : new SslStream(connection.GetStream());
+        var request = new byte[4096];
         try
         {
             if (stream is SslStream secure)
@@ -114,19 +114,19 @@ public sealed class WebDocumentTests : IDisposable
                 await secure.AuthenticateAsServerAsync(certificate!);
             }
 
-            for (var (length, read) = (0, 1); read > 0 && !question.AsSpan(0, length).EndsWith("\r\n\r\n"u8); length += read)
+            for (var (length, read) = (0, 1); read > 0 && !request.AsSpan(0, length).EndsWith("\r\n\r\n"u8); length += read)
             {
-                read = await stream.ReadAsync(question.AsMemory(length));
+                read = await stream.ReadAsync(request.AsMemory(length));
             }
 
             await stream.WriteAsync(Encoding.ASCII.GetBytes($"HTTP/1.1 {status}\r\n{headers}\r\n\r\n{body}"));
         }
-        catch (Exception fault) when (fault is IOException or AuthenticationException)
+        catch (Exception exception) when (exception is IOException or AuthenticationException)
         {
             // The client closed the connection early.
         }
 
-        asker.Close();
+        connection.Close();
         return await fetched.Task.WaitAsync(TimeSpan.FromSeconds(60));
     }
 }

@@ -13,7 +13,7 @@ namespace Barnabas.Tests.Broker.Raft;
 /// <summary>Compares a single voter's responses to Vote, BeginQuorumEpoch and EndQuorumEpoch with Kafka's.</summary>
 public sealed class ElectionRequestTests : IDisposable
 {
-    private const string Answers = """
+    private const string Expected = """
         vote of another cluster: 104
         vote without a topic: 42
         vote on another topic: 42
@@ -43,7 +43,7 @@ public sealed class ElectionRequestTests : IDisposable
         """;
 
     // Kafka closes the connection for these requests.
-    private const string OwnAnswers = """
+    private const string BarnabasOnlyExpected = """
         begin of another leader: 42 1@0
         end of another leader: 42 1@0
 
@@ -63,74 +63,74 @@ public sealed class ElectionRequestTests : IDisposable
     [Fact]
     public async Task Invalid_election_requests_are_rejected_and_the_leader_stays()
     {
-        var port = Peer.FreePort();
+        var port = KafkaServerProcess.TakeFreePort();
         await using var node = TestNode.With(["data"], $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{port}");
         node.OpensController = true;
         await node.Start();
-        Assert.Equal(Answers + OwnAnswers, Ask(port, isKafka: false));
+        Assert.Equal(Expected + BarnabasOnlyExpected, SendAll(port, isKafka: false));
     }
 
-    [PeerFact(Need.Peer)]
+    [PeerFact(Need.Kafka)]
     [Trait("Category", "Slow")]
     public void Kafka_returns_the_same_responses()
     {
-        var (port, controllerPort) = (Peer.FreePort(), Peer.FreePort());
-        var properties = Peer.Properties(_root, port, controllerPort);
-        Peer.Run("storage", "format", "--standalone", "--cluster-id", "1P25tydhShOuY3Xde4NhoQ", "--config", properties);
-        using var kafka = Peer.Start(properties, port);
-        Assert.Equal(Answers, Ask(controllerPort, isKafka: true));
+        var (port, controllerPort) = (KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort());
+        var properties = KafkaServerProcess.WriteProperties(_root, port, controllerPort);
+        KafkaServerProcess.Run("storage", "format", "--standalone", "--cluster-id", "1P25tydhShOuY3Xde4NhoQ", "--config", properties);
+        using var kafka = KafkaServerProcess.Start(properties, port);
+        Assert.Equal(Expected, SendAll(controllerPort, isKafka: true));
         kafka.Stop();
     }
 
-    private string Ask(int port, bool isKafka)
+    private string SendAll(int port, bool isKafka)
     {
         _client = new TestClient(new IPEndPoint(IPAddress.Loopback, port));
         _cluster = _client.Call<DescribeClusterResponse>(new DescribeClusterRequest { EndpointType = 2 }, 1).ClusterId;
-        var answers = new StringBuilder();
+        var results = new StringBuilder();
         _epoch = Vote(_ => { }).Topics[0].Partitions[0].LeaderEpoch;
-        void Voted(string what, Action<VoteRequest> change)
+        void SendVote(string label, Action<VoteRequest> change)
         {
             var response = Vote(change);
-            var answer = response.Topics.SingleOrDefault()?.Partitions[0];
-            Assert.NotEqual(true, answer?.VoteGranted);
-            answers.Append(Line(what, response.ErrorCode, answer?.ErrorCode, answer?.LeaderId, answer?.LeaderEpoch));
+            var partition = response.Topics.SingleOrDefault()?.Partitions[0];
+            Assert.NotEqual(true, partition?.VoteGranted);
+            results.Append(FormatLine(label, response.ErrorCode, partition?.ErrorCode, partition?.LeaderId, partition?.LeaderEpoch));
         }
 
-        Voted("vote of another cluster", vote => vote.ClusterId = "AAAAAAAAAAAAAAAAAAAAAQ");
-        Voted("vote without a topic", vote => vote.Topics = []);
-        Voted("vote on another topic", vote => vote.Topics[0].TopicName = "a");
-        Voted("vote on another partition", vote => Wish(vote).PartitionIndex = 1);
-        Voted("vote for another node", vote => (vote.VoterId, Wish(vote).ReplicaEpoch) = (7, _epoch));
-        Voted("vote for another directory", vote => (Wish(vote).VoterDirectoryId, Wish(vote).ReplicaEpoch) = (new Uuid(9, 9), _epoch));
-        Voted("vote of an older epoch", _ => { });
-        Voted("vote of an older epoch for another node", vote => vote.VoterId = 7);
-        Voted("vote without a node ID", vote => (Wish(vote).ReplicaId, Wish(vote).ReplicaEpoch) = (-1, _epoch));
-        Voted("vote with a log of its own epoch", vote =>
-            (Wish(vote).PreVote, Wish(vote).LastOffsetEpoch, Wish(vote).ReplicaEpoch) = (false, _epoch, _epoch));
-        Voted("vote with a negative end offset", vote => (Wish(vote).LastOffset, Wish(vote).ReplicaEpoch) = (-1, _epoch));
-        Voted("vote with an impossible log of an older epoch", vote => Wish(vote).LastOffset = -1);
-        Voted("pre-vote", vote => (Wish(vote).LastOffsetEpoch, Wish(vote).ReplicaEpoch) = (_epoch, _epoch));
-        Voted("pre-vote with a log of a future epoch", vote => (Wish(vote).LastOffsetEpoch, Wish(vote).ReplicaEpoch) = (_epoch + 1, _epoch));
-        Begun("begin of another cluster", begin => begin.ClusterId = "AAAAAAAAAAAAAAAAAAAAAQ");
-        Begun("begin without a topic", begin => begin.Topics = []);
-        Begun("begin for another node", begin => begin.VoterId = 7);
-        Begun("begin of an older epoch", begin => begin.Topics[0].Partitions[0].LeaderEpoch = _epoch - 1);
-        Begun("begin without a node ID", begin => begin.Topics[0].Partitions[0].LeaderId = -1);
-        Begun("begin of itself", _ => { });
-        Ended("end of another cluster", end => end.ClusterId = "AAAAAAAAAAAAAAAAAAAAAQ");
-        Ended("end without a topic", end => end.Topics = []);
-        Ended("end of an older epoch", end => end.Topics[0].Partitions[0].LeaderEpoch = _epoch - 1);
-        Ended("end without a node ID", end => end.Topics[0].Partitions[0].LeaderId = -1);
-        Ended("end of itself", _ => { });
+        SendVote("vote of another cluster", vote => vote.ClusterId = "AAAAAAAAAAAAAAAAAAAAAQ");
+        SendVote("vote without a topic", vote => vote.Topics = []);
+        SendVote("vote on another topic", vote => vote.Topics[0].TopicName = "a");
+        SendVote("vote on another partition", vote => GetPartition(vote).PartitionIndex = 1);
+        SendVote("vote for another node", vote => (vote.VoterId, GetPartition(vote).ReplicaEpoch) = (7, _epoch));
+        SendVote("vote for another directory", vote => (GetPartition(vote).VoterDirectoryId, GetPartition(vote).ReplicaEpoch) = (new Uuid(9, 9), _epoch));
+        SendVote("vote of an older epoch", _ => { });
+        SendVote("vote of an older epoch for another node", vote => vote.VoterId = 7);
+        SendVote("vote without a node ID", vote => (GetPartition(vote).ReplicaId, GetPartition(vote).ReplicaEpoch) = (-1, _epoch));
+        SendVote("vote with a log of its own epoch", vote =>
+            (GetPartition(vote).PreVote, GetPartition(vote).LastOffsetEpoch, GetPartition(vote).ReplicaEpoch) = (false, _epoch, _epoch));
+        SendVote("vote with a negative end offset", vote => (GetPartition(vote).LastOffset, GetPartition(vote).ReplicaEpoch) = (-1, _epoch));
+        SendVote("vote with an impossible log of an older epoch", vote => GetPartition(vote).LastOffset = -1);
+        SendVote("pre-vote", vote => (GetPartition(vote).LastOffsetEpoch, GetPartition(vote).ReplicaEpoch) = (_epoch, _epoch));
+        SendVote("pre-vote with a log of a future epoch", vote => (GetPartition(vote).LastOffsetEpoch, GetPartition(vote).ReplicaEpoch) = (_epoch + 1, _epoch));
+        SendBegin("begin of another cluster", begin => begin.ClusterId = "AAAAAAAAAAAAAAAAAAAAAQ");
+        SendBegin("begin without a topic", begin => begin.Topics = []);
+        SendBegin("begin for another node", begin => begin.VoterId = 7);
+        SendBegin("begin of an older epoch", begin => begin.Topics[0].Partitions[0].LeaderEpoch = _epoch - 1);
+        SendBegin("begin without a node ID", begin => begin.Topics[0].Partitions[0].LeaderId = -1);
+        SendBegin("begin of itself", _ => { });
+        SendEnd("end of another cluster", end => end.ClusterId = "AAAAAAAAAAAAAAAAAAAAAQ");
+        SendEnd("end without a topic", end => end.Topics = []);
+        SendEnd("end of an older epoch", end => end.Topics[0].Partitions[0].LeaderEpoch = _epoch - 1);
+        SendEnd("end without a node ID", end => end.Topics[0].Partitions[0].LeaderId = -1);
+        SendEnd("end of itself", _ => { });
         if (!isKafka)
         {
-            Begun("begin of another leader", begin => begin.Topics[0].Partitions[0].LeaderId = 2);
-            Ended("end of another leader", end => end.Topics[0].Partitions[0].LeaderId = 2);
+            SendBegin("begin of another leader", begin => begin.Topics[0].Partitions[0].LeaderId = 2);
+            SendEnd("end of another leader", end => end.Topics[0].Partitions[0].LeaderId = 2);
         }
 
-        return answers.ToString();
+        return results.ToString();
 
-        void Begun(string what, Action<BeginQuorumEpochRequest> change)
+        void SendBegin(string label, Action<BeginQuorumEpochRequest> change)
         {
             var request = new BeginQuorumEpochRequest
             {
@@ -141,11 +141,11 @@ public sealed class ElectionRequestTests : IDisposable
             };
             change(request);
             var response = _client.Call<BeginQuorumEpochResponse>(request, 1);
-            var answer = response.Topics.SingleOrDefault()?.Partitions[0];
-            answers.Append(Line(what, response.ErrorCode, answer?.ErrorCode, answer?.LeaderId, answer?.LeaderEpoch));
+            var partition = response.Topics.SingleOrDefault()?.Partitions[0];
+            results.Append(FormatLine(label, response.ErrorCode, partition?.ErrorCode, partition?.LeaderId, partition?.LeaderEpoch));
         }
 
-        void Ended(string what, Action<EndQuorumEpochRequest> change)
+        void SendEnd(string label, Action<EndQuorumEpochRequest> change)
         {
             var request = new EndQuorumEpochRequest
             {
@@ -155,12 +155,12 @@ public sealed class ElectionRequestTests : IDisposable
             };
             change(request);
             var response = _client.Call<EndQuorumEpochResponse>(request, 1);
-            var answer = response.Topics.SingleOrDefault()?.Partitions[0];
-            answers.Append(Line(what, response.ErrorCode, answer?.ErrorCode, answer?.LeaderId, answer?.LeaderEpoch));
+            var partition = response.Topics.SingleOrDefault()?.Partitions[0];
+            results.Append(FormatLine(label, response.ErrorCode, partition?.ErrorCode, partition?.LeaderId, partition?.LeaderEpoch));
         }
     }
 
-    private static VoteRequest.PartitionData Wish(VoteRequest vote) => vote.Topics[0].Partitions[0];
+    private static VoteRequest.PartitionData GetPartition(VoteRequest vote) => vote.Topics[0].Partitions[0];
 
     // The default request has an old epoch, so it cannot change the leader.
     private VoteResponse Vote(Action<VoteRequest> change)
@@ -183,6 +183,6 @@ public sealed class ElectionRequestTests : IDisposable
     }
 
     // Formats a response with its leader, and its epoch relative to the current one.
-    private string Line(string what, ErrorCode top, ErrorCode? error, int? leader, int? epoch) =>
-        error is null ? $"{what}: {(int)top}\n" : $"{what}: {(int)error} {leader}@{epoch - _epoch}\n";
+    private string FormatLine(string label, ErrorCode top, ErrorCode? error, int? leader, int? epoch) =>
+        error is null ? $"{label}: {(int)top}\n" : $"{label}: {(int)error} {leader}@{epoch - _epoch}\n";
 }

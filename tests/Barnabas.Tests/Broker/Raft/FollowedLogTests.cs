@@ -21,14 +21,14 @@ public sealed class FollowedLogTests
         var seen = new Dictionary<string, int>();
         for (var seed = 1UL; seed <= 40; seed++)
         {
-            using var world = new World(seed, seen);
+            using var scenario = new Scenario(seed, seen);
             try
             {
-                world.Run();
+                scenario.Run();
             }
-            catch (Exception fault)
+            catch (Exception exception)
             {
-                throw new InvalidOperationException($"seed {seed}: {fault.Message}", fault);
+                throw new InvalidOperationException($"seed {seed}: {exception.Message}", exception);
             }
         }
 
@@ -40,9 +40,9 @@ public sealed class FollowedLogTests
     }
 
     /// <summary>One run, determined by its seed. Truncating below the high watermark fails an assertion in the replica.</summary>
-    private sealed class World : IDisposable
+    private sealed class Scenario : IDisposable
     {
-        private const string Place = "/follower";
+        private const string FollowerRoot = "/follower";
         private readonly Randomness _random;
         private readonly Dictionary<string, int> _seen;
         private readonly QuorumFixture _leader;
@@ -52,7 +52,7 @@ public sealed class FollowedLogTests
         private MetadataReplica _replica;
         private int _epoch, _topics;
 
-        public World(ulong seed, Dictionary<string, int> seen)
+        public Scenario(ulong seed, Dictionary<string, int> seen)
         {
             (_random, _seen) = (new Randomness(seed), seen);
             var config = new MetadataLogConfig(SegmentBytes: 2000, SnapshotAfterBytes: 1500, RetentionBytes: 4000);
@@ -61,11 +61,11 @@ public sealed class FollowedLogTests
             disk.CreateDirectory(_leader.Root);
             _leader.Format().Start().Register();
             _synced = disk.Copy();
-            _disk.CreateDirectory(Place);
+            _disk.CreateDirectory(FollowerRoot);
             _replica = Load();
         }
 
-        private string Directory => Path.Join(Place, MetadataLog.DirectoryName);
+        private string Directory => Path.Join(FollowerRoot, MetadataLog.DirectoryName);
 
         public void Run()
         {
@@ -98,7 +98,7 @@ public sealed class FollowedLogTests
                     break;
                 case < 11:
                     // This change is appended but not synced before the next step.
-                    _leader.Begin<CreateTopicsResponse>(QuorumFixture.Creation($"t{_topics++}"), (_, _) => { });
+                    _leader.BeginSend<CreateTopicsResponse>(QuorumFixture.CreateTopicRequest($"t{_topics++}"), (_, _) => { });
                     _leader.Host.Run(_leader.Driver.Loop);
                     return;
                 default:
@@ -119,53 +119,53 @@ public sealed class FollowedLogTests
             }
 
             Assert.Equal(_leader.Fingerprint(), QuorumFixture.Fingerprint(_publisher.Image));
-            var (log, copy) = (Log(_leader.Disk, _leader.MetadataDirectory), Log(_disk, Directory));
+            var (log, copy) = (ReadLog(_leader.Disk, _leader.MetadataDirectory), ReadLog(_disk, Directory));
 
             // Either log may start after a newer snapshot.
             var common = Math.Min(log.Length, copy.Length);
             Assert.True(log.AsSpan(^common..).SequenceEqual(copy.AsSpan(^common..)), "the logs differ");
         }
 
-        private static byte[] Log(IDisk disk, string directory) =>
+        private static byte[] ReadLog(IDisk disk, string directory) =>
         [
             .. disk.List(directory).Where(entry => entry.Name.EndsWith(".log", StringComparison.Ordinal))
                 .SelectMany(entry => ((MemoryDisk)disk).Get(Path.Join(directory, entry.Name))),
         ];
 
         private MetadataReplica Load() =>
-            MetadataLoad.Run(new MetadataPlace(_disk, Place, new MetadataLogConfig(), Assert.Fail), _publisher, 1).Replica;
+            MetadataLoader.Load(new MetadataLocation(_disk, FollowerRoot, new MetadataLogConfig(), Assert.Fail), _publisher, 1).Replica;
 
         private void Fetch()
         {
-            var answer = Ask();
-            if (answer.Error != ErrorCode.None)
+            var result = FetchFromLeader();
+            if (result.Error != ErrorCode.None)
             {
-                Assert.Equal(ErrorCode.FencedLeaderEpoch, answer.Error);
-                _epoch = answer.Status.LeaderEpoch;
-                Note("other epoch");
+                Assert.Equal(ErrorCode.FencedLeaderEpoch, result.Error);
+                _epoch = result.Status.LeaderEpoch;
+                Count("other epoch");
             }
-            else if (answer.Verdict.Snapshot is { } id)
+            else if (result.Validation.Snapshot is { } id)
             {
                 Download(id);
-                _replica.StartOver(id, new VoterHistory(), 1);
+                _replica.ResetToSnapshot(id, new VoterHistory(), 1);
                 _replica.Commit(id.EndOffset);
-                Note("snapshot");
+                Count("snapshot");
             }
-            else if (answer.Verdict.Diverging is { } end)
+            else if (result.Validation.Diverging is { } end)
             {
-                var own = _replica.Log.View.Epochs.EndOffsetFor(end.Epoch, _replica.Log.EndOffset);
-                _replica.TruncateTo(Math.Min(own.StartOffset, end.StartOffset));
-                Note("cut");
+                var local = _replica.Log.View.Epochs.GetEndOffset(end.Epoch, _replica.Log.EndOffset);
+                _replica.TruncateTo(Math.Min(local.StartOffset, end.StartOffset));
+                Count("cut");
             }
             else
             {
-                if (answer.Records.Length > 0)
+                if (result.Records.Length > 0)
                 {
-                    _replica.Append(answer.Records, null, 1);
-                    Note("records");
+                    _replica.Append(result.Records, null, 1);
+                    Count("records");
                 }
 
-                var committed = Math.Min(answer.Status.HighWatermark, _replica.Log.EndOffset);
+                var committed = Math.Min(result.Status.HighWatermark, _replica.Log.EndOffset);
                 if (committed > _replica.Log.HighWatermark)
                 {
                     _replica.Commit(committed);
@@ -174,23 +174,23 @@ public sealed class FollowedLogTests
         }
 
         // Fetches without running the loop that syncs.
-        private LogFetchAnswer Ask()
+        private MetadataFetchResult FetchFromLeader()
         {
-            LogFetchAnswer? answer = null;
-            _leader.Driver.Fetches.Ask(new LogFetchCall
+            MetadataFetchResult? result = null;
+            _leader.Driver.Fetches.Submit(new MetadataFetchCall
             {
                 From = new ReplicaKey(2, new Uuid(8, 8)),
-                Asked = new LogFetch(_epoch, _replica.Log.EndOffset, _replica.LastEpoch),
+                Request = new LogFetch(_epoch, _replica.Log.EndOffset, _replica.LastEpoch),
                 HighWatermark = _replica.Log.HighWatermark,
                 MaxWaitMs = 0,
-                BytesMax = _random.Next(3000),
-                Done = given => answer = given,
+                MaxBytes = _random.Next(3000),
+                Done = response => result = response,
             });
             _leader.Host.Run(_leader.Driver.Loop);
-            _leader.Host.Run(_leader.Driver.Reading);
+            _leader.Host.Run(_leader.Driver.ReadLoop);
             _leader.Host.Run(_leader.Driver.Loop);
-            Assert.NotNull(answer);
-            return answer;
+            Assert.NotNull(result);
+            return result;
         }
 
         private void Download(SnapshotId id)
@@ -200,7 +200,7 @@ public sealed class FollowedLogTests
             while (!download.IsDone)
             {
                 var (from, to) = ((int)download.Position, (int)Math.Min(file.Length, download.Position + 700));
-                download.Take(new()
+                download.WriteChunk(new()
                 {
                     SnapshotId = new() { EndOffset = id.EndOffset, Epoch = id.Epoch },
                     Size = file.Length,
@@ -210,6 +210,6 @@ public sealed class FollowedLogTests
             }
         }
 
-        private void Note(string kind) => _seen[kind] = _seen.GetValueOrDefault(kind) + 1;
+        private void Count(string kind) => _seen[kind] = _seen.GetValueOrDefault(kind) + 1;
     }
 }

@@ -15,39 +15,39 @@ public sealed class JoinedPeerTests(ITestOutputHelper output)
 {
     private const string Cluster = "1P25tydhShOuY3Xde4NhoQ";
 
-    [PeerFact(Need.Peer)]
+    [PeerFact(Need.Kafka)]
     public async Task Kafka_and_Barnabas_join_each_others_quorum()
     {
-        var (port, peerPort) = (Peer.FreePort(), Peer.FreePort());
+        var (port, peerPort) = (KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort());
         var listeners = $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{port}";
         await using var node = TestNode.With(["data"], listeners);
         (node.OpensController, node.ClusterId) = (true, Cluster);
         await node.Start();
         node.CreateTopic("first");
 
-        var (ours, theirs) = (Properties(node, 1, port, port, "data"), Properties(node, 2, peerPort, port, "kafka"));
-        Peer.Run("storage", "format", "--no-initial-controllers", "--cluster-id", Cluster, "--config", theirs);
-        using var peer = Peer.Start(theirs, peerPort, "Kafka Server started");
-        var tools = $"127.0.0.1:{port}";
-        Patiently.Until(() => Describe(tools).Contains("\"id\": 2", StringComparison.Ordinal));
-        Peer.Run("metadata-quorum", "--command-config", theirs, "--bootstrap-controller", tools, "add-controller");
-        Assert.Matches("CurrentVoters:.*\"id\": 1,.*\"id\": 2", Describe(tools));
+        var (barnabasProperties, kafkaProperties) = (Properties(node, 1, port, port, "data"), Properties(node, 2, peerPort, port, "kafka"));
+        KafkaServerProcess.Run("storage", "format", "--no-initial-controllers", "--cluster-id", Cluster, "--config", kafkaProperties);
+        using var peer = KafkaServerProcess.Start(kafkaProperties, peerPort, "Kafka Server started");
+        var controllerAddress = $"127.0.0.1:{port}";
+        Polling.Until(() => Describe(controllerAddress).Contains("\"id\": 2", StringComparison.Ordinal));
+        KafkaServerProcess.Run("metadata-quorum", "--command-config", kafkaProperties, "--bootstrap-controller", controllerAddress, "add-controller");
+        Assert.Matches("CurrentVoters:.*\"id\": 1,.*\"id\": 2", Describe(controllerAddress));
         node.CreateTopic("second");
 
         // This request goes through the broker, which forwards it to the controller.
-        Peer.Run("metadata-quorum", "--bootstrap-server", $"127.0.0.1:{node.Port}", "remove-controller", "--controller-id", "1",
-            "--controller-directory-id", DirectoryOf(node.At("data")));
-        tools = WhenLeads(2, peerPort);
-        Patiently.Until(() => Describe(tools) is var status && status.Contains("LeaderId:               2", StringComparison.Ordinal)
+        KafkaServerProcess.Run("metadata-quorum", "--bootstrap-server", $"127.0.0.1:{node.Port}", "remove-controller", "--controller-id", "1",
+            "--controller-directory-id", ReadDirectoryId(node.At("data")));
+        controllerAddress = AwaitLeader(2, peerPort);
+        Polling.Until(() => Describe(controllerAddress) is var status && status.Contains("LeaderId:               2", StringComparison.Ordinal)
             && status.Contains("CurrentObservers:       [{\"id\": 1,", StringComparison.Ordinal));
-        Assert.DoesNotMatch("CurrentVoters:.*\"id\": 1,", Describe(tools));
+        Assert.DoesNotMatch("CurrentVoters:.*\"id\": 1,", Describe(controllerAddress));
         node.CreateTopic("third");
 
-        Peer.Run("metadata-quorum", "--command-config", ours, "--bootstrap-controller", tools, "add-controller");
-        Peer.Run("metadata-quorum", "--bootstrap-controller", tools, "remove-controller", "--controller-id", "2",
-            "--controller-directory-id", DirectoryOf(node.At("kafka")));
-        tools = WhenLeads(1, port);
-        Assert.Contains("LeaderId:               1", Describe(tools), StringComparison.Ordinal);
+        KafkaServerProcess.Run("metadata-quorum", "--command-config", barnabasProperties, "--bootstrap-controller", controllerAddress, "add-controller");
+        KafkaServerProcess.Run("metadata-quorum", "--bootstrap-controller", controllerAddress, "remove-controller", "--controller-id", "2",
+            "--controller-directory-id", ReadDirectoryId(node.At("kafka")));
+        controllerAddress = AwaitLeader(1, port);
+        Assert.Contains("LeaderId:               1", Describe(controllerAddress), StringComparison.Ordinal);
         peer.Stop();
         node.CreateTopic("fourth");
         using var client = node.Connect();
@@ -59,21 +59,21 @@ public sealed class JoinedPeerTests(ITestOutputHelper output)
     /// <summary>
     /// Waits until a controller is the leader and returns its address. Kafka's tool hangs for a minute if it is called during an election.
     /// </summary>
-    private static string WhenLeads(int id, int port)
+    private static string AwaitLeader(int id, int port)
     {
         using var controller = new TestClient(new IPEndPoint(IPAddress.Loopback, port));
-        Patiently.Until(() => controller.Quorum() is { ErrorCode: ErrorCode.None } quorum && quorum.LeaderId == id);
+        Polling.Until(() => controller.Quorum() is { ErrorCode: ErrorCode.None } quorum && quorum.LeaderId == id);
         return $"127.0.0.1:{port}";
     }
 
     private string Describe(string controller)
     {
-        var status = Peer.Run("metadata-quorum", "--bootstrap-controller", controller, "describe", "--status");
+        var status = KafkaServerProcess.Run("metadata-quorum", "--bootstrap-controller", controller, "describe", "--status");
         output.WriteLine(status);
         return status;
     }
 
-    private static string DirectoryOf(string data) =>
+    private static string ReadDirectoryId(string data) =>
         File.ReadAllLines(Path.Join(data, "meta.properties")).Single(line => line.StartsWith("directory.id=")).Split('=')[1];
 
     private static string Properties(TestNode node, int id, int port, int server, string data)

@@ -12,24 +12,24 @@ public sealed class LogFollowerPeerTests : IDisposable
 
     public void Dispose() => Directory.Delete(_root, recursive: true);
 
-    [PeerFact(Need.Peer)]
+    [PeerFact(Need.Kafka)]
     public async Task Observer_replicates_a_Kafka_controllers_log_byte_for_byte()
     {
-        var (port, controllerPort) = (Peer.FreePort(), Peer.FreePort());
-        var properties = Peer.Properties(_root, port, controllerPort);
-        Peer.Run("storage", "format", "--standalone", "--cluster-id", Cluster, "--config", properties);
-        using var kafka = Peer.Start(properties, port);
-        Peer.Run("topics", "--bootstrap-server", kafka.Address, "--create", "--topic", "first", "--partitions", "3");
+        var (port, controllerPort) = (KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort());
+        var properties = KafkaServerProcess.WriteProperties(_root, port, controllerPort);
+        KafkaServerProcess.Run("storage", "format", "--standalone", "--cluster-id", Cluster, "--config", properties);
+        using var kafka = KafkaServerProcess.Start(properties, port);
+        KafkaServerProcess.Run("topics", "--bootstrap-server", kafka.Address, "--create", "--topic", "first", "--partitions", "3");
         using var observer = new Observer(Path.Join(_root, "observer"), Cluster, controllerPort);
         await observer.CatchUp();
         Assert.Equal(3, observer.Image.Topics.Find("first")!.Partitions.Length);
         Assert.Equal(1, observer.Driver.Status.LeaderId);
-        Peer.Run("topics", "--bootstrap-server", kafka.Address, "--create", "--topic", "second");
-        Patiently.Until(() => observer.Image.Topics.Find("second") is not null);
+        KafkaServerProcess.Run("topics", "--bootstrap-server", kafka.Address, "--create", "--topic", "second");
+        Polling.Until(() => observer.Image.Topics.Find("second") is not null);
         await observer.Stop();
         kafka.Stop();
         var ours = observer.Log;
         Assert.True(ours.Length > 1000);
-        Assert.Equal(Observer.LogOf(Path.Join(_root, "data"))[..ours.Length], ours);
+        Assert.Equal(Observer.ReadLog(Path.Join(_root, "data"))[..ours.Length], ours);
     }
 }

@@ -21,7 +21,7 @@ public sealed class MixedQuorumTests(ITestOutputHelper output) : IAsyncLifetime
     [
         .. Enumerable.Range(1, 3).Select(id => new Voter(
             new ReplicaKey(id, new Uuid(0x4000, 0x8000_0000_0000_0000UL + (ulong)id)),
-            [new VoterEndpoint("CONTROLLER", "127.0.0.1", (ushort)Peer.FreePort())],
+            [new VoterEndpoint("CONTROLLER", "127.0.0.1", (ushort)KafkaServerProcess.TakeFreePort())],
             0,
             1)),
     ]);
@@ -48,41 +48,41 @@ public sealed class MixedQuorumTests(ITestOutputHelper output) : IAsyncLifetime
         {
             var leader = Set($"g{round}");
             await Stop(leader);
-            var next = LeaderButNot(leader);
-            Patiently.Until(() => Enumerable.Range(0, round + 1).All(group => _nodes[next].Has($"g{group}")));
+            var next = AwaitOtherLeader(leader);
+            Polling.Until(() => Enumerable.Range(0, round + 1).All(group => _nodes[next].Has($"g{group}")));
             Start(leader);
         }
 
-        Patiently.Until(() => _nodes.Values.All(node => node.Has("g2")));
+        Polling.Until(() => _nodes.Values.All(node => node.Has("g2")));
     }
 
-    [PeerFact(Need.Peer)]
+    [PeerFact(Need.Kafka)]
     public async Task Kafka_controller_follows_leads_and_fails_in_a_Barnabas_quorum()
     {
         Start(2, 3);
         Set("first");
         var properties = Format();
-        using (Peer.Start(properties, _voters.Voters[0].Endpoints[0].Port, "Kafka Server started"))
+        using (KafkaServerProcess.Start(properties, _voters.Voters[0].Endpoints[0].Port, "Kafka Server started"))
         {
             for (var stops = 0; Set($"second{stops}") is var leader && leader != 1; stops++)
             {
                 Assert.True(stops < 10, "Kafka did not become the leader");
                 await Stop(leader);
-                LeaderButNot(leader);
+                AwaitOtherLeader(leader);
                 Start(leader);
             }
 
-            Patiently.Until(() => _nodes.Values.All(node => node.Has("first") && node.Has("second0")));
+            Polling.Until(() => _nodes.Values.All(node => node.Has("first") && node.Has("second0")));
         }
 
         // Kafka was killed, not stopped cleanly.
-        LeaderButNot(1);
+        AwaitOtherLeader(1);
         Set("third");
-        Patiently.Until(() => _nodes.Values.All(node => node.Has("second0") && node.Has("third")));
-        using var again = Peer.Start(properties, _voters.Voters[0].Endpoints[0].Port, "Kafka Server started");
-        var replicas = Peer.Run("metadata-quorum", "--bootstrap-controller", Address(2), "describe", "--replication");
+        Polling.Until(() => _nodes.Values.All(node => node.Has("second0") && node.Has("third")));
+        using var restarted = KafkaServerProcess.Start(properties, _voters.Voters[0].Endpoints[0].Port, "Kafka Server started");
+        var replicas = KafkaServerProcess.Run("metadata-quorum", "--bootstrap-controller", Address(2), "describe", "--replication");
         output.WriteLine(replicas);
-        again.Stop();
+        restarted.Stop();
     }
 
     private void Start(params int[] ids)
@@ -102,9 +102,9 @@ public sealed class MixedQuorumTests(ITestOutputHelper output) : IAsyncLifetime
     private string Address(int id) => $"127.0.0.1:{_voters.Voters[id - 1].Endpoints[0].Port}";
 
     // Waits until all nodes agree on a leader other than the given one, and returns it.
-    private int LeaderButNot(int former)
+    private int AwaitOtherLeader(int former)
     {
-        Patiently.Until(() => _nodes.Values.Select(node => node.Leader).Distinct().ToList() is [var id] && id >= 0 && id != former);
+        Polling.Until(() => _nodes.Values.Select(node => node.Leader).Distinct().ToList() is [var id] && id >= 0 && id != former);
         return _nodes.Values.First().Leader;
     }
 
@@ -112,15 +112,15 @@ public sealed class MixedQuorumTests(ITestOutputHelper output) : IAsyncLifetime
     private int Set(string group)
     {
         var (leader, error) = (-1, ErrorCode.None);
-        Patiently.Until(() =>
+        Polling.Until(() =>
         {
-            leader = LeaderButNot(-1);
+            leader = AwaitOtherLeader(-1);
             using var client = new TestClient(new IPEndPoint(IPAddress.Loopback, _voters.Voters[leader - 1].Endpoints[0].Port));
-            var answer = client.Call<IncrementalAlterConfigsResponse>(Request(group), 1).Responses[0];
-            if (answer.ErrorCode != error)
+            var response = client.Call<IncrementalAlterConfigsResponse>(Request(group), 1).Responses[0];
+            if (response.ErrorCode != error)
             {
-                error = answer.ErrorCode;
-                output.WriteLine($"{leader} returned {error} {answer.ErrorMessage}");
+                error = response.ErrorCode;
+                output.WriteLine($"{leader} returned {error} {response.ErrorMessage}");
             }
 
             return error == ErrorCode.None;
@@ -155,7 +155,7 @@ public sealed class MixedQuorumTests(ITestOutputHelper output) : IAsyncLifetime
             log.dirs={Path.Join(_root, "kafka")}
             """);
         var voters = string.Join(',', _voters.Voters.Select(voter => $"{voter.Key.Id}@{Address(voter.Key.Id)}:{voter.Key.DirectoryId}"));
-        Peer.Run("storage", "format", "--cluster-id", Cluster, "--initial-controllers", voters, "--config", properties);
+        KafkaServerProcess.Run("storage", "format", "--cluster-id", Cluster, "--initial-controllers", voters, "--config", properties);
         return properties;
     }
 }

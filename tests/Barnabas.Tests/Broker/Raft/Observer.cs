@@ -25,12 +25,12 @@ internal sealed class Observer : IDisposable
     {
         Directory = directory;
         using var settings = new QuorumFixture();
-        Driver = new QuorumDriver(new QuorumDriverSetup(
-            new MetadataNodeSetup
+        Driver = new QuorumDriver(new QuorumDriverDependencies(
+            new MetadataNodeDependencies
             {
                 Disk = new FileDisk(),
                 LogDirectory = directory,
-                Raft = new RaftSetup(new Voter(new ReplicaKey(2, new Uuid(7, 7)), [], 0, 1), VoterSet.Empty),
+                Raft = new RaftSettings(new Voter(new ReplicaKey(2, new Uuid(7, 7)), [], 0, 1), VoterSet.Empty),
                 Controller = settings.Settings,
                 HasPeers = true,
             },
@@ -40,7 +40,7 @@ internal sealed class Observer : IDisposable
             _failed.SetResult)
         {
             Peers = new QuorumPeers(
-                _group.Kind == WireKind.Epoll ? new EpollWire() : new SocketWire(),
+                _group.Kind == TransportKind.Epoll ? new EpollTransport() : new SocketTransport(),
                 new Randomness(1),
                 clusterId,
                 [.. ports.Select(port => new HostAndPort("127.0.0.1", port))],
@@ -58,18 +58,18 @@ internal sealed class Observer : IDisposable
     public MetadataImage Image => Driver.Publisher.Image;
 
     /// <summary>The bytes of the first log segment on disk.</summary>
-    public byte[] Log => LogOf(Directory);
+    public byte[] Log => ReadLog(Directory);
 
     /// <summary>Completes with the observer's fatal failure.</summary>
-    public Task<Exception> Failed => _failed.Task.WaitAsync(Patiently.Limit);
+    public Task<Exception> Failed => _failed.Task.WaitAsync(Polling.Limit);
 
-    public static byte[] LogOf(string directory) =>
+    public static byte[] ReadLog(string directory) =>
         File.ReadAllBytes(Path.Join(directory, MetadataLog.DirectoryName, "00000000000000000000.log"));
 
     /// <summary>Waits until the observer has everything that was committed when it started.</summary>
     public async Task CatchUp()
     {
-        await Task.WhenAny(_ready.Task, _failed.Task).WaitAsync(Patiently.Limit);
+        await Task.WhenAny(_ready.Task, _failed.Task).WaitAsync(Polling.Limit);
         Assert.False(_failed.Task.IsCompleted, _failed.Task.IsCompleted ? _failed.Task.Result.ToString() : "");
     }
 
@@ -77,7 +77,7 @@ internal sealed class Observer : IDisposable
     {
         var stopped = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         Driver.Stop(stopped.SetResult);
-        await stopped.Task.WaitAsync(Patiently.Limit);
+        await stopped.Task.WaitAsync(Polling.Limit);
     }
 
     public void Dispose() => _group.Dispose();

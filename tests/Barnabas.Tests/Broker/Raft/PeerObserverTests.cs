@@ -16,63 +16,63 @@ public sealed class PeerObserverTests
 {
     private const int ObserverId = 5;
 
-    [PeerTheory(Need.Peer)]
+    [PeerTheory(Need.Kafka)]
     [InlineData(false)]
     [InlineData(true)]
     public async Task Kafka_replicates_the_log_across_changes_and_a_restart(bool hasSnapshot)
     {
-        var (controllerPort, port) = (Peer.FreePort(), Peer.FreePort());
+        var (controllerPort, port) = (KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort());
         await using var node = TestNode.With(
             ["data"], $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{controllerPort}",
             $"metadata.log.max.record.bytes.between.snapshots={(hasSnapshot ? 1 : 1 << 20)}");
         node.OpensController = true;
         await node.Start();
         node.CreateTopic("before", 20);
-        var (ours, theirs) = (Metadata(node.At("data")), Metadata(node.At("kafka")));
+        var (leaderDirectory, observerDirectory) = (Metadata(node.At("data")), Metadata(node.At("kafka")));
         if (hasSnapshot)
         {
-            Patiently.Until(() => Snapshots(ours).Length > 1);
+            Polling.Until(() => Snapshots(leaderDirectory).Length > 1);
         }
 
-        using var peer = Peer.Start(Properties(node, controllerPort, port), port, "Completed transition to FollowerState");
-        Patiently.Until(() => hasSnapshot ? Snapshots(theirs).Length > 0 : AreSame(ours, theirs));
+        using var peer = KafkaServerProcess.Start(Properties(node, controllerPort, port), port, "Completed transition to FollowerState");
+        Polling.Until(() => hasSnapshot ? Snapshots(observerDirectory).Length > 0 : AreSame(leaderDirectory, observerDirectory));
         node.CreateTopic("after", 20);
-        Patiently.Until(() => AreSame(ours, theirs));
+        Polling.Until(() => AreSame(leaderDirectory, observerDirectory));
         await node.Stop();
         await node.Start();
         node.CreateTopic("later", 20);
-        Patiently.Until(() => AreSame(ours, theirs));
+        Polling.Until(() => AreSame(leaderDirectory, observerDirectory));
 
-        Assert.Equal(hasSnapshot ? 1 : 0, Snapshots(theirs).Length);
-        Assert.All(Snapshots(theirs), file =>
-            Assert.Equal(File.ReadAllBytes(Path.Join(ours, Path.GetFileName(file))), File.ReadAllBytes(file)));
+        Assert.Equal(hasSnapshot ? 1 : 0, Snapshots(observerDirectory).Length);
+        Assert.All(Snapshots(observerDirectory), file =>
+            Assert.Equal(File.ReadAllBytes(Path.Join(leaderDirectory, Path.GetFileName(file))), File.ReadAllBytes(file)));
         if (!hasSnapshot)
         {
             // The leader learns the observer's progress only from its next fetch.
             var withoutLag = new Regex($@"(?m)^{ObserverId}\s+\S+\s+\d+\s+0\s+\d+\s+\d+\s+Observer");
-            Assert.Matches(withoutLag, Patiently.Ask(
-                () => Peer.Run("metadata-quorum", "--bootstrap-controller", $"127.0.0.1:{controllerPort}", "describe", "--replication"),
+            Assert.Matches(withoutLag, Polling.Retry(
+                () => KafkaServerProcess.Run("metadata-quorum", "--bootstrap-controller", $"127.0.0.1:{controllerPort}", "describe", "--replication"),
                 replicas => !withoutLag.IsMatch(replicas)));
         }
     }
 
-    [PeerFact(Need.Peer)]
+    [PeerFact(Need.Kafka)]
     public async Task Kafka_broker_joins_leads_partitions_and_leaves()
     {
-        var (controllerPort, port) = (Peer.FreePort(), Peer.FreePort());
+        var (controllerPort, port) = (KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort());
         await using var node = TestNode.With(["data"], $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{controllerPort}");
         node.OpensController = true;
         await node.Start();
-        using var peer = Peer.Start(Properties(node, controllerPort, port), port);
+        using var peer = KafkaServerProcess.Start(Properties(node, controllerPort, port), port);
         node.CreateTopic("both", 2);
         using var client = node.Connect();
         var leaders = Leaders(client);
         Assert.Equal([1, ObserverId], leaders.Order());
 
-        using var kafkas = new TestClient(new IPEndPoint(IPAddress.Loopback, port));
-        var produced = Patiently.Ask(
-            () => kafkas.Produce("both", leaders.IndexOf(ObserverId), new RawBatch { Records = [new()] }.ToArray()),
-            answer => answer.ErrorCode is ErrorCode.UnknownTopicOrPartition or ErrorCode.NotLeaderOrFollower);
+        using var kafkaClient = new TestClient(new IPEndPoint(IPAddress.Loopback, port));
+        var produced = Polling.Retry(
+            () => kafkaClient.Produce("both", leaders.IndexOf(ObserverId), new RawBatch { Records = [new()] }.ToArray()),
+            response => response.ErrorCode is ErrorCode.UnknownTopicOrPartition or ErrorCode.NotLeaderOrFollower);
         Assert.Equal((ErrorCode.None, 0), (produced.ErrorCode, produced.BaseOffset));
         peer.Stop();
         Assert.Equal([-1, 1], Leaders(client).Order());
@@ -89,10 +89,10 @@ public sealed class PeerObserverTests
     private static string[] Snapshots(string directory) => Directory.GetFiles(directory, "*.checkpoint");
 
     // An observer that starts from a snapshot has only the end of the log.
-    private static bool AreSame(string ours, string theirs)
+    private static bool AreSame(string leaderDirectory, string observerDirectory)
     {
-        var (log, copy) = (Log(ours), Log(theirs));
-        return copy.Length > 0 && log.AsSpan().EndsWith(copy) && (copy.Length == log.Length || Snapshots(theirs).Length > 0);
+        var (log, copy) = (Log(leaderDirectory), Log(observerDirectory));
+        return copy.Length > 0 && log.AsSpan().EndsWith(copy) && (copy.Length == log.Length || Snapshots(observerDirectory).Length > 0);
     }
 
     private static byte[] Log(string directory) =>

@@ -33,7 +33,7 @@ public sealed class QuorumDriverTests : IDisposable
     public void Feature_levels_in_a_Kafka_4_4_bootstrap_snapshot_are_used()
     {
         File.Delete(Path.Join(_fixture.Root, "bootstrap.checkpoint"));
-        MetadataRecord[] levels = [ImageRecords.Level("metadata.version", 33), ImageRecords.Level("share.version", 2)];
+        MetadataRecord[] levels = [ImageRecords.CreateFeatureLevel("metadata.version", 33), ImageRecords.CreateFeatureLevel("share.version", 2)];
         var head = new SnapshotHead(1, 1, new VoterSet([_fixture.Self]));
         SnapshotWriter.Write(_fixture.Disk, _fixture.MetadataDirectory, SnapshotId.Bootstrap, head, levels);
         for (var start = 0; start < 2; start++)
@@ -65,17 +65,17 @@ public sealed class QuorumDriverTests : IDisposable
     {
         _fixture.Start();
         _fixture.Register();
-        var answered = false;
-        _fixture.Begin<CreateTopicsResponse>(Request("a"), (_, _) =>
+        var hasResponded = false;
+        _fixture.BeginSend<CreateTopicsResponse>(Request("a"), (_, _) =>
         {
-            answered = true;
+            hasResponded = true;
             Assert.NotNull(_fixture.Image.Topics.Find("a"));
         });
         Assert.True(_fixture.Host.Step());
-        Assert.False(answered);
+        Assert.False(hasResponded);
         Assert.Null(_fixture.Image.Topics.Find("a"));
         _fixture.Host.Pump();
-        Assert.True(answered);
+        Assert.True(hasResponded);
     }
 
     [Fact]
@@ -83,25 +83,25 @@ public sealed class QuorumDriverTests : IDisposable
     {
         _fixture.Start();
         _fixture.Register();
-        var ends = new List<ErrorCode>();
-        _fixture.Begin<CreateTopicsResponse>(Request("a"), (error, _) => ends.Add(error), timeoutMs: 100);
+        var results = new List<ErrorCode>();
+        _fixture.BeginSend<CreateTopicsResponse>(Request("a"), (error, _) => results.Add(error), timeoutMs: 100);
         Assert.True(_fixture.Host.Step());
         _fixture.Host.WallMs += 99;
         _fixture.Driver.Loop.Tick();
         RunMetadataOnly();
-        Assert.Empty(ends);
+        Assert.Empty(results);
         _fixture.Host.WallMs += 1;
         _fixture.Driver.Loop.Tick();
         RunMetadataOnly();
-        Assert.Equal([ErrorCode.RequestTimedOut], ends);
+        Assert.Equal([ErrorCode.RequestTimedOut], results);
         _fixture.Host.Pump();
         Assert.NotNull(_fixture.Image.Topics.Find("a"));
-        _fixture.Begin<CreateTopicsResponse>(Request("b"), (error, _) => ends.Add(error), timeoutMs: 100);
+        _fixture.BeginSend<CreateTopicsResponse>(Request("b"), (error, _) => results.Add(error), timeoutMs: 100);
         _fixture.Host.Pump();
         _fixture.Host.Advance(100);
-        _fixture.Begin<CreateTopicsResponse>(Request("c"), (error, _) => ends.Add(error), timeoutMs: 0);
+        _fixture.BeginSend<CreateTopicsResponse>(Request("c"), (error, _) => results.Add(error), timeoutMs: 0);
         _fixture.Host.Pump();
-        Assert.Equal([ErrorCode.RequestTimedOut, ErrorCode.None, ErrorCode.RequestTimedOut], ends);
+        Assert.Equal([ErrorCode.RequestTimedOut, ErrorCode.None, ErrorCode.RequestTimedOut], results);
         Assert.Null(_fixture.Image.Topics.Find("c"));
 
         void RunMetadataOnly() => _fixture.Host.Run(_fixture.Driver.Loop);
@@ -151,14 +151,14 @@ public sealed class QuorumDriverTests : IDisposable
     {
         _fixture.Start();
         _fixture.Register();
-        var ends = new List<ErrorCode>();
-        _fixture.Begin<CreateTopicsResponse>(Request("a"), (error, _) => ends.Add(error));
+        var results = new List<ErrorCode>();
+        _fixture.BeginSend<CreateTopicsResponse>(Request("a"), (error, _) => results.Add(error));
         _fixture.Host.Step();
         _fixture.Driver.Post(() => throw new IOException("no disk"));
         _fixture.Host.Pump();
-        _fixture.Begin<CreateTopicsResponse>(Request("b"), (error, _) => ends.Add(error));
+        _fixture.BeginSend<CreateTopicsResponse>(Request("b"), (error, _) => results.Add(error));
         _fixture.Host.Pump();
-        Assert.Equal([ErrorCode.NotController, ErrorCode.NotController], ends);
+        Assert.Equal([ErrorCode.NotController, ErrorCode.NotController], results);
         Assert.Equal("no disk", Assert.Single(_fixture.Failures).Message);
     }
 
@@ -168,12 +168,12 @@ public sealed class QuorumDriverTests : IDisposable
         _fixture.Start();
         _fixture.Register();
         _fixture.Create("a");
-        var ends = new List<ErrorCode>();
-        _fixture.Begin<CreateTopicsResponse>(Request("b"), (error, _) => ends.Add(error));
-        _fixture.Driver.Post(() => _fixture.Driver.Node.Raft.EpochSeen(7, -1, 0));
-        _fixture.Begin<CreateTopicsResponse>(Request("c"), (error, _) => ends.Add(error));
+        var results = new List<ErrorCode>();
+        _fixture.BeginSend<CreateTopicsResponse>(Request("b"), (error, _) => results.Add(error));
+        _fixture.Driver.Post(() => _fixture.Driver.Node.Raft.OnEpochSeen(7, -1, 0));
+        _fixture.BeginSend<CreateTopicsResponse>(Request("c"), (error, _) => results.Add(error));
         _fixture.Host.Pump();
-        Assert.Equal([ErrorCode.NotController, ErrorCode.NotController], ends.Order());
+        Assert.Equal([ErrorCode.NotController, ErrorCode.NotController], results.Order());
         Assert.Equal((1, 8), (_fixture.Driver.Status.LeaderId, _fixture.Driver.Status.LeaderEpoch));
         Assert.Equal(ErrorCode.None, _fixture.Create("d").ErrorCode);
         Assert.Equal(["a", "b", "d"], _fixture.Image.Topics.All.Select(topic => topic.Name));
@@ -189,7 +189,7 @@ public sealed class QuorumDriverTests : IDisposable
         _fixture.Register();
         var node = _fixture.Driver.Node;
         var end = node.Raft.EndOffset;
-        _fixture.Begin<CreateTopicsResponse>(Request("a"), (_, _) => { });
+        _fixture.BeginSend<CreateTopicsResponse>(Request("a"), (_, _) => { });
         _fixture.Host.Run(_fixture.Driver.Loop);
         Assert.True(node.Raft.EndOffset > end);
         _fixture.Driver.Post(() =>

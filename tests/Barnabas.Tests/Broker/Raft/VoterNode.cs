@@ -38,25 +38,25 @@ internal sealed class VoterNode : IAsyncDisposable
             QuorumFormat.Run(disk, directory, voters, SystemClock.Instance.WallMs);
         }
 
-        IWire wire = _group.Kind == WireKind.Epoll ? new EpollWire() : new SocketWire();
-        var config = BrokerConfig.Of([KeyValuePair.Create("node.id", $"{id}")]);
+        ITransport transport = _group.Kind == TransportKind.Epoll ? new EpollTransport() : new SocketTransport();
+        var config = BrokerConfig.FromSettings([KeyValuePair.Create("node.id", $"{id}")]);
         var live = new LiveConfig(config);
-        Driver = new QuorumDriver(new QuorumDriverSetup(
-            new MetadataNodeSetup
+        Driver = new QuorumDriver(new QuorumDriverDependencies(
+            new MetadataNodeDependencies
             {
                 Disk = disk,
                 LogDirectory = directory,
-                Raft = new RaftSetup(self, VoterSet.Empty) { Seed = (ulong)id },
-                Controller = NodeController.Settings(config, live, new Randomness((ulong)id), clusterId, new Uuid(1, (ulong)id)),
+                Raft = new RaftSettings(self, VoterSet.Empty) { Seed = (ulong)id },
+                Controller = ControllerSettingsFactory.Create(config, live, new Randomness((ulong)id), clusterId, new Uuid(1, (ulong)id)),
                 HasPeers = true,
             },
             _group.Control,
             _group.BackgroundLoops,
             SystemClock.Instance,
-            fault => _failed.TrySetResult(fault))
+            exception => _failed.TrySetResult(exception))
         {
             Peers = new QuorumPeers(
-                wire,
+                transport,
                 new Randomness((ulong)id),
                 clusterId,
                 [.. voters.Voters.Where(voter => voter != self).Select(voter => new HostAndPort("127.0.0.1", voter.Endpoints[0].Port))],
@@ -65,10 +65,10 @@ internal sealed class VoterNode : IAsyncDisposable
         });
         Driver.Load();
         var apis = new HandlerTable(ApiListeners.Controller);
-        ApiHandlers.Serve(apis, new AdminContext(
-            id, clusterId, Driver, ControllerChannel.Here(Driver), () => live.Broker, (_, applied) => applied()));
+        ApiHandlers.Register(apis, new AdminContext(
+            id, clusterId, Driver, ControllerChannel.Local(Driver), () => live.Broker, (_, applied) => applied()));
         var loop = new Loop("network-control", _group.Control, SystemClock.Instance);
-        _server = new NetworkServer(wire, [loop], new NetworkLimits(), new NetworkLog((_, fault) => _failed.TrySetResult(fault)));
+        _server = new NetworkServer(transport, [loop], new NetworkLimits(), new NetworkLog((_, exception) => _failed.TrySetResult(exception)));
         _server.Listen("CONTROLLER", new IPEndPoint(IPAddress.Loopback, self.Endpoints[0].Port), apis);
         Driver.Start(() => { });
     }
@@ -93,11 +93,11 @@ internal sealed class VoterNode : IAsyncDisposable
     {
         var stopped = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         Driver.Stop(stopped.SetResult);
-        await stopped.Task.WaitAsync(Patiently.Limit);
+        await stopped.Task.WaitAsync(Polling.Limit);
         var closed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _server.Stop(closed.SetResult);
-        _server.Cut();
-        await closed.Task.WaitAsync(Patiently.Limit);
+        _server.AbortConnections();
+        await closed.Task.WaitAsync(Polling.Limit);
         _group.Dispose();
     }
 }

@@ -13,7 +13,7 @@ namespace Barnabas.Tests.Broker.Raft;
 /// <summary>Compares a single voter's responses to AddRaftVoter, RemoveRaftVoter and UpdateRaftVoter with Kafka's.</summary>
 public sealed class VoterRequestTests : IDisposable
 {
-    private const string Answers = """
+    private const string Expected = """
         add in another cluster: 104
         add at an unused port: 7
         add a node that is not fetching: 7
@@ -42,7 +42,7 @@ public sealed class VoterRequestTests : IDisposable
         """;
 
     // Kafka closes the connection for this request.
-    private const string OwnAnswers = """
+    private const string BarnabasOnlyExpected = """
         update the voter: 0 1
 
         """;
@@ -55,12 +55,12 @@ public sealed class VoterRequestTests : IDisposable
     [Fact]
     public async Task Invalid_voter_changes_are_rejected()
     {
-        var port = Peer.FreePort();
+        var port = KafkaServerProcess.TakeFreePort();
         await using var node = TestNode.With(
             ["data"], $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{port}");
         node.OpensController = true;
         await node.Start();
-        Assert.Equal(Answers + OwnAnswers, Ask(port, isKafka: false));
+        Assert.Equal(Expected + BarnabasOnlyExpected, SendAll(port, isKafka: false));
     }
 
     [Fact]
@@ -69,7 +69,7 @@ public sealed class VoterRequestTests : IDisposable
     {
         using var silent = new TcpListener(IPAddress.Loopback, 0);
         silent.Start();
-        var port = Peer.FreePort();
+        var port = KafkaServerProcess.TakeFreePort();
         await using var node = TestNode.With(["data"], $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{port}");
         node.OpensController = true;
         await node.Start();
@@ -91,25 +91,25 @@ public sealed class VoterRequestTests : IDisposable
         }
     }
 
-    [PeerFact(Need.Peer)]
+    [PeerFact(Need.Kafka)]
     [Trait("Category", "Slow")]
     public void Kafka_returns_the_same_responses()
     {
-        var (port, controllerPort) = (Peer.FreePort(), Peer.FreePort());
-        var properties = Peer.Properties(_root, port, controllerPort);
-        Peer.Run("storage", "format", "--standalone", "--cluster-id", "1P25tydhShOuY3Xde4NhoQ", "--config", properties);
-        using var kafka = Peer.Start(properties, port);
-        Assert.Equal(Answers, Ask(controllerPort, isKafka: true));
+        var (port, controllerPort) = (KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort());
+        var properties = KafkaServerProcess.WriteProperties(_root, port, controllerPort);
+        KafkaServerProcess.Run("storage", "format", "--standalone", "--cluster-id", "1P25tydhShOuY3Xde4NhoQ", "--config", properties);
+        using var kafka = KafkaServerProcess.Start(properties, port);
+        Assert.Equal(Expected, SendAll(controllerPort, isKafka: true));
         kafka.Stop();
     }
 
-    private static string Ask(int port, bool isKafka)
+    private static string SendAll(int port, bool isKafka)
     {
         using var client = new TestClient(new IPEndPoint(IPAddress.Loopback, port));
         var quorum = client.Quorum();
         var (self, epoch) = (quorum.CurrentVoters.Single().ReplicaDirectoryId, quorum.LeaderEpoch);
-        var free = (ushort)Peer.FreePort();
-        var answers = new StringBuilder();
+        var unusedPort = (ushort)KafkaServerProcess.TakeFreePort();
+        var results = new StringBuilder();
         Add("in another cluster", add => add.ClusterId = "AAAAAAAAAAAAAAAAAAAAAQ");
         Add("at an unused port", _ => { });
         Add("a node that is not fetching", add => (add.VoterId, add.Listeners[0].Port) = (3, (ushort)port));
@@ -139,9 +139,9 @@ public sealed class VoterRequestTests : IDisposable
             Update("the voter", _ => { });
         }
 
-        return answers.ToString();
+        return results.ToString();
 
-        void Add(string what, Action<AddRaftVoterRequest> change)
+        void Add(string label, Action<AddRaftVoterRequest> change)
         {
             var request = new AddRaftVoterRequest
             {
@@ -149,20 +149,20 @@ public sealed class VoterRequestTests : IDisposable
                 TimeoutMs = 1000,
                 VoterId = 2,
                 VoterDirectoryId = Other,
-                Listeners = [new() { Name = "CONTROLLER", Host = "127.0.0.1", Port = free }],
+                Listeners = [new() { Name = "CONTROLLER", Host = "127.0.0.1", Port = unusedPort }],
             };
             change(request);
-            answers.Append($"add {what}: {(int)client.Call<AddRaftVoterResponse>(request, 1).ErrorCode}\n");
+            results.Append($"add {label}: {(int)client.Call<AddRaftVoterResponse>(request, 1).ErrorCode}\n");
         }
 
-        void Remove(string what, Action<RemoveRaftVoterRequest> change)
+        void Remove(string label, Action<RemoveRaftVoterRequest> change)
         {
             var request = new RemoveRaftVoterRequest { ClusterId = null, VoterId = 2, VoterDirectoryId = Other };
             change(request);
-            answers.Append($"remove {what}: {(int)client.Call<RemoveRaftVoterResponse>(request, 0).ErrorCode}\n");
+            results.Append($"remove {label}: {(int)client.Call<RemoveRaftVoterResponse>(request, 0).ErrorCode}\n");
         }
 
-        void Update(string what, Action<UpdateRaftVoterRequest> change)
+        void Update(string label, Action<UpdateRaftVoterRequest> change)
         {
             var request = new UpdateRaftVoterRequest
             {
@@ -174,9 +174,9 @@ public sealed class VoterRequestTests : IDisposable
                 KRaftVersionFeature = { MaxSupportedVersion = 1 },
             };
             change(request);
-            var answer = client.Call<UpdateRaftVoterResponse>(request, 0);
-            Assert.Equal((epoch, port), (answer.CurrentLeader.LeaderEpoch, answer.CurrentLeader.Port));
-            answers.Append($"update {what}: {(int)answer.ErrorCode} {answer.CurrentLeader.LeaderId}\n");
+            var response = client.Call<UpdateRaftVoterResponse>(request, 0);
+            Assert.Equal((epoch, port), (response.CurrentLeader.LeaderEpoch, response.CurrentLeader.Port));
+            results.Append($"update {label}: {(int)response.ErrorCode} {response.CurrentLeader.LeaderId}\n");
         }
     }
 }

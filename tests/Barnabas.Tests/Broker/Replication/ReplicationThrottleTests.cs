@@ -9,7 +9,7 @@ namespace Barnabas.Tests.Broker.Replication;
 public sealed class ReplicationThrottleTests : IDisposable
 {
     private const long Second = 1_000_000;
-    private readonly ReplicaFixture _fixture = new(inSync: [1, 2]);
+    private readonly ReplicaFixture _fixture = new(isr: [1, 2]);
     private long? _rate = 1000;
 
     public void Dispose() => _fixture.Dispose();
@@ -21,10 +21,10 @@ public sealed class ReplicationThrottleTests : IDisposable
         var (copied, nowUs) = (0, 0L);
         while (nowUs < 100 * Second)
         {
-            var pauseUs = throttle.PauseUs(_fixture.Replica, 3, nowUs);
+            var pauseUs = throttle.GetPauseUs(_fixture.Replica, 3, nowUs);
             nowUs += pauseUs;
             copied += pauseUs == 0 ? 300 : 0;
-            throttle.Count(_fixture.Replica, 3, pauseUs == 0 ? 300 : 0, nowUs);
+            throttle.RecordBytes(_fixture.Replica, 3, pauseUs == 0 ? 300 : 0, nowUs);
         }
 
         Assert.InRange(copied, 99_000, 102_000);
@@ -32,11 +32,11 @@ public sealed class ReplicationThrottleTests : IDisposable
 
     [Theory]
     [InlineData("*", 3, true), InlineData("5:1, 0:1", 3, true), InlineData("0:1", 2, false), InlineData("0:11,10:1,1:1", 3, false), InlineData("", 3, false)]
-    public void Only_listed_replicas_outside_the_ISR_are_throttled(string replicas, int follower, bool isHeld)
+    public void Only_listed_replicas_outside_the_ISR_are_throttled(string replicas, int follower, bool isThrottled)
     {
         var throttle = Throttle(replicas);
-        throttle.Count(_fixture.Replica, follower, 5000, 0);
-        Assert.Equal(isHeld ? 4 * Second : 0, throttle.PauseUs(_fixture.Replica, follower, 0));
+        throttle.RecordBytes(_fixture.Replica, follower, 5000, 0);
+        Assert.Equal(isThrottled ? 4 * Second : 0, throttle.GetPauseUs(_fixture.Replica, follower, 0));
     }
 
     [Theory]
@@ -44,9 +44,9 @@ public sealed class ReplicationThrottleTests : IDisposable
     public void Rate_change_takes_effect_immediately(long? rate)
     {
         var throttle = Throttle("*");
-        throttle.Count(_fixture.Replica, 3, 5000, 0);
+        throttle.RecordBytes(_fixture.Replica, 3, 5000, 0);
         _rate = rate;
-        Assert.Equal(0, throttle.PauseUs(_fixture.Replica, 3, 0));
+        Assert.Equal(0, throttle.GetPauseUs(_fixture.Replica, 3, 0));
     }
 
     private ReplicationThrottle Throttle(string replicas)

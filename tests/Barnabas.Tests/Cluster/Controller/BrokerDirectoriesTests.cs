@@ -29,13 +29,13 @@ public sealed class BrokerDirectoriesTests : IDisposable
     [Fact]
     public void AssignReplicasToDirs_records_the_directory_of_a_replica()
     {
-        Assert.Equal(DirectoryIds.Unassigned, Partition(0).DirectoryOf(1));
-        var answer = Assign(B, 0, 7);
-        Assert.Equal([ErrorCode.None, ErrorCode.UnknownTopicOrPartition], Errors(answer));
+        Assert.Equal(DirectoryIds.Unassigned, Partition(0).GetDirectory(1));
+        var response = Assign(B, 0, 7);
+        Assert.Equal([ErrorCode.None, ErrorCode.UnknownTopicOrPartition], GetErrors(response));
         var partition = Partition(0);
-        Assert.Equal((B, 1, 0, 1), (partition.DirectoryOf(1), partition.Leader, partition.LeaderEpoch, partition.PartitionEpoch));
+        Assert.Equal((B, 1, 0, 1), (partition.GetDirectory(1), partition.Leader, partition.LeaderEpoch, partition.PartitionEpoch));
         var before = _fixture.Image.EndOffset;
-        Assert.Equal([ErrorCode.None], Errors(Assign(B, 0)));
+        Assert.Equal([ErrorCode.None], GetErrors(Assign(B, 0)));
         Assert.Equal(before, _fixture.Image.EndOffset);
     }
 
@@ -44,7 +44,7 @@ public sealed class BrokerDirectoriesTests : IDisposable
     {
         _epoch--;
         Assert.Equal(ErrorCode.StaleBrokerEpoch, Assign(B, 0).ErrorCode);
-        Assert.Equal(ErrorCode.StaleBrokerEpoch, Report([B], []).ErrorCode);
+        Assert.Equal(ErrorCode.StaleBrokerEpoch, ReportDirectories([B], []).ErrorCode);
     }
 
     [Fact]
@@ -52,7 +52,7 @@ public sealed class BrokerDirectoriesTests : IDisposable
     {
         Assign(A, 0);
         Assign(B, 1, 2);
-        Report([B], null);
+        ReportDirectories([B], null);
         Assert.Equal([1, -1, -1], Leaders());
         Assert.Equal([0, 1, 1], Partitions().Select(p => p.LeaderEpoch));
         Assert.Equal(A, Assert.Single(_fixture.Image.Brokers.Find(1)!.Directories));
@@ -77,20 +77,20 @@ public sealed class BrokerDirectoriesTests : IDisposable
     [Fact]
     public void Broker_with_all_directories_cordoned_gets_no_new_replicas()
     {
-        Report([], [B]);
+        ReportDirectories([], [B]);
         Assert.Equal(B, Assert.Single(_fixture.Image.Brokers.Find(1)!.CordonedDirectories));
         Assert.Equal(ErrorCode.None, _fixture.Create("u").ErrorCode);
-        Report([], [B, A]);
+        ReportDirectories([], [B, A]);
         Assert.Equal(ErrorCode.InvalidReplicationFactor, _fixture.Create("v").ErrorCode);
         var before = _fixture.Image.EndOffset;
-        Report([], [B, A]);
+        ReportDirectories([], [B, A]);
         Assert.Equal(before, _fixture.Image.EndOffset);
-        Report([], []);
+        ReportDirectories([], []);
         Assert.Equal(ErrorCode.None, _fixture.Create("v").ErrorCode);
     }
 
-    private static List<ErrorCode> Errors(AssignReplicasToDirsResponse answer) =>
-        [.. answer.Directories.SelectMany(d => d.Topics).SelectMany(t => t.Partitions).Select(p => p.ErrorCode)];
+    private static List<ErrorCode> GetErrors(AssignReplicasToDirsResponse response) =>
+        [.. response.Directories.SelectMany(d => d.Topics).SelectMany(t => t.Partitions).Select(p => p.ErrorCode)];
 
     private PartitionImage Partition(int index) => _fixture.Image.Topics.Find("t")!.Partitions[index];
 
@@ -100,10 +100,10 @@ public sealed class BrokerDirectoriesTests : IDisposable
 
     private void Register(params Uuid[] directories)
     {
-        var request = _fixture.Registration();
+        var request = _fixture.CreateRegistration();
         request.LogDirs = [.. directories];
-        _epoch = _fixture.Ask<BrokerRegistrationResponse>(request).BrokerEpoch;
-        _fixture.Beat(_epoch);
+        _epoch = _fixture.Send<BrokerRegistrationResponse>(request).BrokerEpoch;
+        _fixture.SendHeartbeat(_epoch);
     }
 
     private AssignReplicasToDirsResponse Assign(Uuid directory, params int[] partitions)
@@ -117,9 +117,9 @@ public sealed class BrokerDirectoriesTests : IDisposable
         {
             BrokerId = 1, BrokerEpoch = _epoch, Directories = [new() { Id = directory, Topics = [topic] }],
         };
-        return _fixture.Ask<AssignReplicasToDirsResponse>(request);
+        return _fixture.Send<AssignReplicasToDirsResponse>(request);
     }
 
-    private BrokerHeartbeatResponse Report(List<Uuid> offline, List<Uuid>? cordoned) =>
-        _fixture.Beat(_epoch, beat => (beat.OfflineLogDirs, beat.CordonedLogDirs) = (offline, cordoned));
+    private BrokerHeartbeatResponse ReportDirectories(List<Uuid> offline, List<Uuid>? cordoned) =>
+        _fixture.SendHeartbeat(_epoch, heartbeat => (heartbeat.OfflineLogDirs, heartbeat.CordonedLogDirs) = (offline, cordoned));
 }

@@ -25,12 +25,12 @@ public sealed class BrokerHeartbeatTests : IDisposable
     public void Broker_is_unfenced_only_when_caught_up_and_not_requesting_fencing()
     {
         var epoch = Register();
-        AssertAnswer(_fixture.Beat(epoch, beat => beat.WantFence = true), isCaughtUp: true, isFenced: true);
-        AssertAnswer(_fixture.Beat(epoch, beat => beat.CurrentMetadataOffset = epoch - 1), isCaughtUp: false, isFenced: true);
+        AssertResponse(_fixture.SendHeartbeat(epoch, heartbeat => heartbeat.WantFence = true), isCaughtUp: true, isFenced: true);
+        AssertResponse(_fixture.SendHeartbeat(epoch, heartbeat => heartbeat.CurrentMetadataOffset = epoch - 1), isCaughtUp: false, isFenced: true);
         Assert.True(Broker.IsFenced);
-        AssertAnswer(_fixture.Beat(epoch), isCaughtUp: true, isFenced: false);
+        AssertResponse(_fixture.SendHeartbeat(epoch), isCaughtUp: true, isFenced: false);
         Assert.False(Broker.IsFenced);
-        AssertAnswer(_fixture.Beat(epoch, beat => beat.WantFence = true), isCaughtUp: true, isFenced: true);
+        AssertResponse(_fixture.SendHeartbeat(epoch, heartbeat => heartbeat.WantFence = true), isCaughtUp: true, isFenced: true);
         Assert.True(Broker.IsFenced);
     }
 
@@ -39,19 +39,19 @@ public sealed class BrokerHeartbeatTests : IDisposable
     {
         var epoch = _fixture.Register();
         var end = _fixture.Image.EndOffset;
-        AssertAnswer(_fixture.Beat(epoch), isCaughtUp: true, isFenced: false);
+        AssertResponse(_fixture.SendHeartbeat(epoch), isCaughtUp: true, isFenced: false);
         Assert.Equal(end, _fixture.Image.EndOffset);
     }
 
     [Fact]
     public void Directory_report_does_not_unfence_a_starting_or_stopping_broker()
     {
-        var lifecycle = new BrokerLifecycle(QuorumFixture.NodeId, ControllerChannel.Here(_fixture.Driver), _fixture.Driver);
-        var request = _fixture.Registration();
+        var lifecycle = new BrokerLifecycle(QuorumFixture.NodeId, ControllerChannel.Local(_fixture.Driver), _fixture.Driver);
+        var request = _fixture.CreateRegistration();
         request.LogDirs = [A, B, new Uuid(7, 7)];
-        lifecycle.Register(request, leftMs: 0, (_, _) => { });
+        lifecycle.Register(request, remainingMs: 0, (_, _) => { });
         _fixture.Host.Pump();
-        lifecycle.TellOffline(B);
+        lifecycle.ReportOffline(B);
         _fixture.Host.Pump();
         Assert.Equal((true, 2), (Broker.IsFenced, Broker.Directories.Length));
 
@@ -60,8 +60,8 @@ public sealed class BrokerHeartbeatTests : IDisposable
         Assert.False(Broker.IsFenced);
 
         lifecycle.ShutDown((_, response) => Assert.True(response!.ShouldShutDown));
-        lifecycle.TellOffline(A);
-        lifecycle.TellCordoned([new Uuid(7, 7)]);
+        lifecycle.ReportOffline(A);
+        lifecycle.ReportCordoned([new Uuid(7, 7)]);
         _fixture.Host.Pump();
         Assert.Equal((true, new Uuid(7, 7), new Uuid(7, 7)), (Broker.IsFenced, Broker.Directories.Single(), Broker.CordonedDirectories.Single()));
     }
@@ -69,11 +69,11 @@ public sealed class BrokerHeartbeatTests : IDisposable
     [Fact]
     public void Directory_failure_before_registration_is_reported_when_unfencing()
     {
-        var lifecycle = new BrokerLifecycle(QuorumFixture.NodeId, ControllerChannel.Here(_fixture.Driver), _fixture.Driver);
-        var request = _fixture.Registration();
+        var lifecycle = new BrokerLifecycle(QuorumFixture.NodeId, ControllerChannel.Local(_fixture.Driver), _fixture.Driver);
+        var request = _fixture.CreateRegistration();
         request.LogDirs = [A, B];
-        lifecycle.TellOffline(B);
-        lifecycle.Register(request, leftMs: 0, (_, _) => { });
+        lifecycle.ReportOffline(B);
+        lifecycle.Register(request, remainingMs: 0, (_, _) => { });
         _fixture.Host.Pump();
         lifecycle.Unfence((_, _) => { });
         _fixture.Host.Pump();
@@ -84,25 +84,25 @@ public sealed class BrokerHeartbeatTests : IDisposable
     public void Broker_detects_that_its_session_expired()
     {
         var lifecycle = new BrokerLifecycle(
-            QuorumFixture.NodeId, ControllerChannel.Here(_fixture.Driver), _fixture.Driver, intervalMs: 2000, isAlone: false, sessionMs: 9000);
-        lifecycle.Register(_fixture.Registration(), leftMs: 0, (_, _) => { });
+            QuorumFixture.NodeId, ControllerChannel.Local(_fixture.Driver), _fixture.Driver, intervalMs: 2000, isSingleNode: false, sessionTimeoutMs: 9000);
+        lifecycle.Register(_fixture.CreateRegistration(), remainingMs: 0, (_, _) => { });
         _fixture.Host.Pump();
-        Assert.False(lifecycle.HoldsSession);
+        Assert.False(lifecycle.HasValidSession);
         lifecycle.Unfence((_, _) => { });
         _fixture.Host.Pump();
-        Assert.True(lifecycle.HoldsSession);
+        Assert.True(lifecycle.HasValidSession);
 
         // The process hangs, and then resumes.
         _fixture.Host.Advance(8999, pumps: false);
-        Assert.True(lifecycle.HoldsSession);
+        Assert.True(lifecycle.HasValidSession);
         _fixture.Host.Advance(1, pumps: false);
-        Assert.False(lifecycle.HoldsSession);
+        Assert.False(lifecycle.HasValidSession);
         _fixture.Host.Pump();
-        Assert.True(lifecycle.HoldsSession);
+        Assert.True(lifecycle.HasValidSession);
     }
 
-    private long Register() => _fixture.Ask<BrokerRegistrationResponse>(_fixture.Registration()).BrokerEpoch;
+    private long Register() => _fixture.Send<BrokerRegistrationResponse>(_fixture.CreateRegistration()).BrokerEpoch;
 
-    private static void AssertAnswer(BrokerHeartbeatResponse answer, bool isCaughtUp, bool isFenced) =>
-        Assert.Equal((ErrorCode.None, isCaughtUp, isFenced, false), (answer.ErrorCode, answer.IsCaughtUp, answer.IsFenced, answer.ShouldShutDown));
+    private static void AssertResponse(BrokerHeartbeatResponse response, bool isCaughtUp, bool isFenced) =>
+        Assert.Equal((ErrorCode.None, isCaughtUp, isFenced, false), (response.ErrorCode, response.IsCaughtUp, response.IsFenced, response.ShouldShutDown));
 }

@@ -9,9 +9,9 @@ namespace Barnabas.Tests.Cluster.Controller;
 public sealed class BrokerSessionTests : IDisposable
 {
     private readonly QuorumFixture _fixture = new QuorumFixture().Format().Start();
-    private readonly OtherBrokers _others;
+    private readonly SimulatedBrokers _brokers;
 
-    public BrokerSessionTests() => _others = new OtherBrokers(_fixture);
+    public BrokerSessionTests() => _brokers = new SimulatedBrokers(_fixture);
 
     public void Dispose()
     {
@@ -22,53 +22,53 @@ public sealed class BrokerSessionTests : IDisposable
     [Fact]
     public void Broker_is_fenced_and_loses_leadership_when_its_session_expires()
     {
-        _others.Start(2, 3);
-        _others.Create("t", [2, 3], [3, 2]);
-        _others.Pass(8, alive: 3);
-        Assert.False(_others.Find(2)!.IsFenced);
-        _others.Pass(3, alive: 3);
-        Assert.Equal((true, false), (_others.Find(2)!.IsFenced, _others.Find(3)!.IsFenced));
-        Assert.Equal("leader 3 epoch 1 isr 3", _others.Partition("t"));
-        Assert.Equal("leader 3 epoch 0 isr 3", _others.Partition("t", 1));
+        _brokers.Start(2, 3);
+        _brokers.Create("t", [2, 3], [3, 2]);
+        _brokers.AdvanceSeconds(8, alive: 3);
+        Assert.False(_brokers.Find(2)!.IsFenced);
+        _brokers.AdvanceSeconds(3, alive: 3);
+        Assert.Equal((true, false), (_brokers.Find(2)!.IsFenced, _brokers.Find(3)!.IsFenced));
+        Assert.Equal("leader 3 epoch 1 isr 3", _brokers.DescribePartition("t"));
+        Assert.Equal("leader 3 epoch 0 isr 3", _brokers.DescribePartition("t", 1));
 
         // A fenced broker is not fenced again.
         var end = _fixture.Image.EndOffset;
-        _others.Pass(30, alive: 3);
+        _brokers.AdvanceSeconds(30, alive: 3);
         Assert.Equal(end, _fixture.Image.EndOffset);
     }
 
     [Fact]
     public void Brokers_that_expire_together_do_not_take_over_from_each_other()
     {
-        _others.Start(2, 3, 4);
-        _others.Create("t", [2, 3, 4]);
-        _others.Pass(12, alive: 4);
-        Assert.Equal("leader 4 epoch 1 isr 4", _others.Partition("t"));
+        _brokers.Start(2, 3, 4);
+        _brokers.Create("t", [2, 3, 4]);
+        _brokers.AdvanceSeconds(12, alive: 4);
+        Assert.Equal("leader 4 epoch 1 isr 4", _brokers.DescribePartition("t"));
     }
 
     [Fact]
     public void Paused_controller_processes_pending_heartbeats_before_fencing()
     {
-        _others.Start(2, 3);
+        _brokers.Start(2, 3);
         _fixture.Host.Advance(60_000);
-        Assert.Equal((false, false), (_others.Find(2)!.IsFenced, _others.Find(3)!.IsFenced));
-        _others.Beat(3);
+        Assert.Equal((false, false), (_brokers.Find(2)!.IsFenced, _brokers.Find(3)!.IsFenced));
+        _brokers.SendHeartbeat(3);
         _fixture.Host.Advance(1000);
-        Assert.Equal((true, false), (_others.Find(2)!.IsFenced, _others.Find(3)!.IsFenced));
+        Assert.Equal((true, false), (_brokers.Find(2)!.IsFenced, _brokers.Find(3)!.IsFenced));
     }
 
     [Fact]
     public void New_active_controller_gives_every_broker_a_full_session()
     {
-        _others.Start(2, 3);
-        _others.Pass(8);
+        _brokers.Start(2, 3);
+        _brokers.AdvanceSeconds(8);
         _fixture.Stop();
         _fixture.Start();
-        Assert.Equal(ErrorCode.DuplicateBrokerRegistration, _others.Register(_others.Registration(2)));
-        _others.Pass(8, alive: 3);
-        Assert.False(_others.Find(2)!.IsFenced);
-        _others.Pass(3, alive: 3);
-        Assert.Equal((true, false), (_others.Find(2)!.IsFenced, _others.Find(3)!.IsFenced));
+        Assert.Equal(ErrorCode.DuplicateBrokerRegistration, _brokers.Register(_brokers.CreateRegistration(2)));
+        _brokers.AdvanceSeconds(8, alive: 3);
+        Assert.False(_brokers.Find(2)!.IsFenced);
+        _brokers.AdvanceSeconds(3, alive: 3);
+        Assert.Equal((true, false), (_brokers.Find(2)!.IsFenced, _brokers.Find(3)!.IsFenced));
     }
 
     [Fact]
@@ -88,67 +88,67 @@ public sealed class BrokerSessionTests : IDisposable
     [Fact]
     public void Broker_ID_can_be_reused_after_its_session_expires()
     {
-        _others.Start(2);
-        Assert.Equal(ErrorCode.DuplicateBrokerRegistration, _others.Register(_others.Registration(2)));
-        _others.Pass(8);
-        Assert.Equal(ErrorCode.DuplicateBrokerRegistration, _others.Register(_others.Registration(2)));
-        _others.Pass(1);
-        Assert.Equal(ErrorCode.None, _others.Register(_others.Registration(2)));
+        _brokers.Start(2);
+        Assert.Equal(ErrorCode.DuplicateBrokerRegistration, _brokers.Register(_brokers.CreateRegistration(2)));
+        _brokers.AdvanceSeconds(8);
+        Assert.Equal(ErrorCode.DuplicateBrokerRegistration, _brokers.Register(_brokers.CreateRegistration(2)));
+        _brokers.AdvanceSeconds(1);
+        Assert.Equal(ErrorCode.None, _brokers.Register(_brokers.CreateRegistration(2)));
 
         // The new incarnation has not sent a heartbeat yet.
-        Assert.Equal(ErrorCode.None, _others.Register(_others.Registration(2)));
-        _others.Beat(2, beat => beat.WantFence = true);
-        Assert.Equal(ErrorCode.DuplicateBrokerRegistration, _others.Register(_others.Registration(2)));
+        Assert.Equal(ErrorCode.None, _brokers.Register(_brokers.CreateRegistration(2)));
+        _brokers.SendHeartbeat(2, heartbeat => heartbeat.WantFence = true);
+        Assert.Equal(ErrorCode.DuplicateBrokerRegistration, _brokers.Register(_brokers.CreateRegistration(2)));
     }
 
     [Fact]
     public void Broker_can_register_immediately_after_a_clean_shutdown()
     {
-        _others.Start(2);
-        Assert.True(_others.Beat(2, beat => beat.WantShutDown = true).ShouldShutDown);
-        Assert.Equal(ErrorCode.None, _others.Register(_others.Registration(2, isClean: true)));
+        _brokers.Start(2);
+        Assert.True(_brokers.SendHeartbeat(2, heartbeat => heartbeat.WantShutDown = true).ShouldShutDown);
+        Assert.Equal(ErrorCode.None, _brokers.Register(_brokers.CreateRegistration(2, isClean: true)));
     }
 
     [Fact]
     public void ID_of_the_colocated_broker_cannot_be_taken()
     {
         _fixture.Register();
-        _others.Pass(60);
-        Assert.Equal(ErrorCode.DuplicateBrokerRegistration, _others.Register(_others.Registration(QuorumFixture.NodeId)));
+        _brokers.AdvanceSeconds(60);
+        Assert.Equal(ErrorCode.DuplicateBrokerRegistration, _brokers.Register(_brokers.CreateRegistration(QuorumFixture.NodeId)));
     }
 
     [Fact]
     public void Repeated_registration_keeps_the_broker_epoch_and_state()
     {
-        var request = _others.Registration(2);
-        _others.Register(request);
-        _others.Beat(2);
-        var epoch = _others.EpochOf(2);
+        var request = _brokers.CreateRegistration(2);
+        _brokers.Register(request);
+        _brokers.SendHeartbeat(2);
+        var epoch = _brokers.GetEpoch(2);
         request.Listeners[0].Port = 7777;
-        Assert.Equal(ErrorCode.None, _others.Register(request));
-        Assert.Equal((epoch, epoch, false, (ushort)7777), (_others.EpochOf(2), _others.Find(2)!.Epoch, _others.Find(2)!.IsFenced, _others.Find(2)!.Endpoints[0].Port));
+        Assert.Equal(ErrorCode.None, _brokers.Register(request));
+        Assert.Equal((epoch, epoch, false, (ushort)7777), (_brokers.GetEpoch(2), _brokers.Find(2)!.Epoch, _brokers.Find(2)!.IsFenced, _brokers.Find(2)!.Endpoints[0].Port));
     }
 
     [Fact]
     public void Registration_errors_have_the_same_precedence_as_in_Kafka()
     {
-        _others.Start(2);
-        var request = _others.Registration(2);
+        _brokers.Start(2);
+        var request = _brokers.CreateRegistration(2);
         (request.ClusterId, request.IsMigratingZkBroker, request.LogDirs) = ("another", true, []);
         request.Features.RemoveAll(feature => feature.Name == SupportedFeatures.GroupVersion);
-        AssertRefused(ErrorCode.InconsistentClusterId);
+        AssertRegistrationError(ErrorCode.InconsistentClusterId);
         request.ClusterId = QuorumFixture.ClusterId;
-        AssertRefused(ErrorCode.DuplicateBrokerRegistration);
+        AssertRegistrationError(ErrorCode.DuplicateBrokerRegistration);
         request.BrokerId = 3;
-        AssertRefused(ErrorCode.BrokerIdNotRegistered);
+        AssertRegistrationError(ErrorCode.BrokerIdNotRegistered);
         request.IsMigratingZkBroker = false;
-        AssertRefused(ErrorCode.InvalidRegistration);
+        AssertRegistrationError(ErrorCode.InvalidRegistration);
         request.LogDirs = [new Uuid(77, 3)];
-        AssertRefused(ErrorCode.UnsupportedVersion);
+        AssertRegistrationError(ErrorCode.UnsupportedVersion);
         request.Features.Add(new() { Name = SupportedFeatures.GroupVersion, MinSupportedVersion = 0, MaxSupportedVersion = 1 });
-        AssertRefused(ErrorCode.None);
+        AssertRegistrationError(ErrorCode.None);
 
-        void AssertRefused(ErrorCode expected) => Assert.Equal(expected, _others.Register(request));
+        void AssertRegistrationError(ErrorCode expected) => Assert.Equal(expected, _brokers.Register(request));
     }
 
     [Theory]
@@ -161,17 +161,17 @@ public sealed class BrokerSessionTests : IDisposable
     [InlineData("unheard.of", 1, 2, ErrorCode.UnsupportedVersion)]
     public void Registration_requires_support_for_every_finalized_feature_level(string feature, short lowest, short highest, ErrorCode expected)
     {
-        var request = _others.Registration(2);
+        var request = _brokers.CreateRegistration(2);
         request.Features.RemoveAll(range => range.Name == feature);
         request.Features.Add(new() { Name = feature, MinSupportedVersion = lowest, MaxSupportedVersion = highest });
-        Assert.Equal(expected, _others.Register(request));
+        Assert.Equal(expected, _brokers.Register(request));
     }
 
     [Fact]
     public void Registration_without_metadata_version_is_rejected()
     {
-        var request = _others.Registration(2);
+        var request = _brokers.CreateRegistration(2);
         request.Features.RemoveAll(range => range.Name is "metadata.version" or "group.version");
-        Assert.Equal(ErrorCode.InvalidRegistration, _others.Register(request));
+        Assert.Equal(ErrorCode.InvalidRegistration, _brokers.Register(request));
     }
 }

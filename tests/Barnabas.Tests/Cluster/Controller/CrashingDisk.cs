@@ -8,7 +8,7 @@ namespace Barnabas.Tests.Cluster.Controller;
 /// </summary>
 internal sealed class CrashingDisk(IDisk disk, int operationsUntilCrash = int.MaxValue) : IDisk
 {
-    private int _left = operationsUntilCrash;
+    private int _remainingOperations = operationsUntilCrash;
 
     public bool HasCrashed { get; private set; }
 
@@ -16,7 +16,7 @@ internal sealed class CrashingDisk(IDisk disk, int operationsUntilCrash = int.Ma
     {
         if (mode is FileOpen.CreateOrTruncate or FileOpen.OpenOrCreate)
         {
-            Pass();
+            CountOperation();
         }
 
         return new CrashingFile(this, disk.Open(path, mode));
@@ -26,33 +26,33 @@ internal sealed class CrashingDisk(IDisk disk, int operationsUntilCrash = int.Ma
 
     public bool DirectoryExists(string path) => disk.DirectoryExists(path);
 
-    public void CreateDirectory(string path) => Do(() => disk.CreateDirectory(path));
+    public void CreateDirectory(string path) => RunOperation(() => disk.CreateDirectory(path));
 
     public IReadOnlyList<DiskEntry> List(string path) => disk.List(path);
 
-    public void Rename(string from, string to) => Do(() => disk.Rename(from, to));
+    public void Rename(string from, string to) => RunOperation(() => disk.Rename(from, to));
 
-    public void Delete(string path) => Do(() => disk.Delete(path));
+    public void Delete(string path) => RunOperation(() => disk.Delete(path));
 
-    public void DeleteDirectory(string path) => Do(() => disk.DeleteDirectory(path));
+    public void DeleteDirectory(string path) => RunOperation(() => disk.DeleteDirectory(path));
 
-    public void SyncDirectory(string path) => Pass();
+    public void SyncDirectory(string path) => CountOperation();
 
-    public void SetReadOnly(string path) => Do(() => disk.SetReadOnly(path));
+    public void SetReadOnly(string path) => RunOperation(() => disk.SetReadOnly(path));
 
-    public (long FreeBytes, long TotalBytes) Space(string path) => disk.Space(path);
+    public (long FreeBytes, long TotalBytes) GetSpace(string path) => disk.GetSpace(path);
 
     public IDisposable? TryLock(string path) => disk.TryLock(path);
 
-    private void Do(Action action)
+    private void RunOperation(Action action)
     {
-        Pass();
+        CountOperation();
         action();
     }
 
-    private void Pass()
+    private void CountOperation()
     {
-        if (HasCrashed || _left-- <= 0)
+        if (HasCrashed || _remainingOperations-- <= 0)
         {
             HasCrashed = true;
             throw new IOException("the process was killed here");
@@ -69,7 +69,7 @@ internal sealed class CrashingDisk(IDisk disk, int operationsUntilCrash = int.Ma
 
         public void Write(ReadOnlySpan<byte> bytes, long position)
         {
-            Tear(bytes, position);
+            TearWriteOnCrash(bytes, position);
             file.Write(bytes, position);
         }
 
@@ -77,29 +77,29 @@ internal sealed class CrashingDisk(IDisk disk, int operationsUntilCrash = int.Ma
         {
             if (pieces.Length > 0)
             {
-                Tear(pieces[0].Span, position);
+                TearWriteOnCrash(pieces[0].Span, position);
             }
 
             file.Write(pieces, position);
         }
 
-        public void Truncate(long length) => disk.Do(() => file.Truncate(length));
+        public void Truncate(long length) => disk.RunOperation(() => file.Truncate(length));
 
         public void Reserve(long length) => file.Reserve(length);
 
-        public void Sync() => disk.Pass();
+        public void Sync() => disk.CountOperation();
 
         public void Dispose() => file.Dispose();
 
         // An interrupted write leaves its first half on disk.
-        private void Tear(ReadOnlySpan<byte> bytes, long position)
+        private void TearWriteOnCrash(ReadOnlySpan<byte> bytes, long position)
         {
-            if (disk is { HasCrashed: false, _left: 0 })
+            if (disk is { HasCrashed: false, _remainingOperations: 0 })
             {
                 file.Write(bytes[..(bytes.Length / 2)], position);
             }
 
-            disk.Pass();
+            disk.CountOperation();
         }
     }
 }

@@ -8,9 +8,9 @@ public sealed class FeatureUpdateTests : IDisposable
 {
     private const string Share = "share.version";
     private readonly QuorumFixture _fixture = new QuorumFixture().Format().Start();
-    private readonly OtherBrokers _others;
+    private readonly SimulatedBrokers _brokers;
 
-    public FeatureUpdateTests() => _others = new OtherBrokers(_fixture);
+    public FeatureUpdateTests() => _brokers = new SimulatedBrokers(_fixture);
 
     public void Dispose()
     {
@@ -22,37 +22,37 @@ public sealed class FeatureUpdateTests : IDisposable
     [InlineData(0, 0, 1, "Broker 5 does not support this feature.")]
     [InlineData(0, 1, 2, "Broker 5 only supports versions 0-1")]
     [InlineData(0, 1, 1, null)]
-    public void Upgrade_is_rejected_while_a_broker_lacks_the_level(short lowest, short highest, short level, string? problem)
+    public void Upgrade_is_rejected_while_a_broker_lacks_the_level(short lowest, short highest, short level, string? expectedError)
     {
-        var request = _others.Registration(5);
+        var request = _brokers.CreateRegistration(5);
         request.Features.RemoveAll(feature => feature.Name == Share);
         request.Features.Add(new() { Name = Share, MinSupportedVersion = lowest, MaxSupportedVersion = highest });
-        Assert.Equal(ErrorCode.None, _others.Register(request));
-        AssertRaised(level, problem);
-        _fixture.Ask<UnregisterBrokerResponse>(new UnregisterBrokerRequest { BrokerId = 5 });
-        AssertRaised(level, null);
+        Assert.Equal(ErrorCode.None, _brokers.Register(request));
+        AssertUpgradeResult(level, expectedError);
+        _fixture.Send<UnregisterBrokerResponse>(new UnregisterBrokerRequest { BrokerId = 5 });
+        AssertUpgradeResult(level, null);
     }
 
     [Fact]
     public void Upgrade_is_rejected_while_a_controller_lacks_the_level()
     {
-        var self = new ControllerRegistrationRequest { ControllerId = 200, IncarnationId = new Uuid(3, 3) };
-        _fixture.Ask<ControllerRegistrationResponse>(self);
-        AssertRaised(1, "Controller 200 does not support this feature.");
-        self.Features.Add(new() { Name = Share, MinSupportedVersion = 0, MaxSupportedVersion = 1 });
-        _fixture.Ask<ControllerRegistrationResponse>(self);
-        AssertRaised(1, null);
+        var registration = new ControllerRegistrationRequest { ControllerId = 200, IncarnationId = new Uuid(3, 3) };
+        _fixture.Send<ControllerRegistrationResponse>(registration);
+        AssertUpgradeResult(1, "Controller 200 does not support this feature.");
+        registration.Features.Add(new() { Name = Share, MinSupportedVersion = 0, MaxSupportedVersion = 1 });
+        _fixture.Send<ControllerRegistrationResponse>(registration);
+        AssertUpgradeResult(1, null);
     }
 
-    private void AssertRaised(short level, string? problem)
+    private void AssertUpgradeResult(short level, string? expectedError)
     {
         var update = new UpdateFeaturesRequest.FeatureUpdateKey { Feature = Share, MaxVersionLevel = level, UpgradeType = 1 };
-        var answer = _fixture.Ask<UpdateFeaturesResponse>(new UpdateFeaturesRequest { FeatureUpdates = [update] });
-        Assert.Equal(problem is null ? ErrorCode.None : ErrorCode.InvalidUpdateVersion, answer.ErrorCode);
+        var response = _fixture.Send<UpdateFeaturesResponse>(new UpdateFeaturesRequest { FeatureUpdates = [update] });
+        Assert.Equal(expectedError is null ? ErrorCode.None : ErrorCode.InvalidUpdateVersion, response.ErrorCode);
         Assert.Equal(
-            problem is null ? null
+            expectedError is null ? null
                 : "The update failed for all features since the following feature had an error: "
-                    + $"Invalid update version {level} for feature {Share}. {problem}",
-            answer.ErrorMessage);
+                    + $"Invalid update version {level} for feature {Share}. {expectedError}",
+            response.ErrorMessage);
     }
 }

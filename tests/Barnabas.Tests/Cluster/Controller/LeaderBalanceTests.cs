@@ -10,9 +10,9 @@ namespace Barnabas.Tests.Cluster.Controller;
 public sealed class LeaderBalanceTests : IDisposable
 {
     private readonly QuorumFixture _fixture = new();
-    private readonly OtherBrokers _others;
+    private readonly SimulatedBrokers _brokers;
 
-    public LeaderBalanceTests() => _others = new OtherBrokers(_fixture);
+    public LeaderBalanceTests() => _brokers = new SimulatedBrokers(_fixture);
 
     public void Dispose()
     {
@@ -27,16 +27,16 @@ public sealed class LeaderBalanceTests : IDisposable
     public void Preferred_replica_regains_leadership_once_it_is_in_the_ISR(bool isEnabled, string expected)
     {
         Start(isEnabled);
-        _others.Create("t", [2, 3], [2, 3]);
-        _others.Beat(2, beat => beat.WantFence = true);
-        _others.Beat(2);
-        _others.SayIsr("t", 0, [3, 2]);
-        _others.Pass(11, 2, 3);
-        Assert.Equal(expected, _others.Partition("t"));
-        Assert.Equal("leader 3 epoch 1 isr 3", _others.Partition("t", 1));
+        _brokers.Create("t", [2, 3], [2, 3]);
+        _brokers.SendHeartbeat(2, heartbeat => heartbeat.WantFence = true);
+        _brokers.SendHeartbeat(2);
+        _brokers.AlterIsr("t", 0, [3, 2]);
+        _brokers.AdvanceSeconds(11, 2, 3);
+        Assert.Equal(expected, _brokers.DescribePartition("t"));
+        Assert.Equal("leader 3 epoch 1 isr 3", _brokers.DescribePartition("t", 1));
 
         var end = _fixture.Image.EndOffset;
-        _others.Pass(30, 2, 3);
+        _brokers.AdvanceSeconds(30, 2, 3);
         Assert.Equal(end, _fixture.Image.EndOffset);
     }
 
@@ -45,26 +45,26 @@ public sealed class LeaderBalanceTests : IDisposable
     public void Leaderless_partition_gets_a_leader_after_unclean_election_is_enabled()
     {
         Start(isEnabled: true);
-        _others.Create("t", [2, 3]);
-        _others.Beat(3, beat => beat.WantFence = true);
-        _others.Beat(2, beat => beat.WantFence = true);
-        _others.Beat(3);
-        _fixture.Ask<IncrementalAlterConfigsResponse>(new IncrementalAlterConfigsRequest
+        _brokers.Create("t", [2, 3]);
+        _brokers.SendHeartbeat(3, heartbeat => heartbeat.WantFence = true);
+        _brokers.SendHeartbeat(2, heartbeat => heartbeat.WantFence = true);
+        _brokers.SendHeartbeat(3);
+        _fixture.Send<IncrementalAlterConfigsResponse>(new IncrementalAlterConfigsRequest
         {
             Resources = [new() { ResourceType = 2, ResourceName = "t", Configs = [new() { Name = "unclean.leader.election.enable", Value = "true" }] }],
         });
-        Assert.Equal("leader -1 epoch 1 isr ", _others.Partition("t"));
-        _others.Pass(11, 3);
-        Assert.Equal("leader 3 epoch 2 isr 3", _others.Partition("t"));
+        Assert.Equal("leader -1 epoch 1 isr ", _brokers.DescribePartition("t"));
+        _brokers.AdvanceSeconds(11, 3);
+        Assert.Equal("leader 3 epoch 2 isr 3", _brokers.DescribePartition("t"));
     }
 
     private void Start(bool isEnabled)
     {
-        var config = BrokerConfig.Of(
+        var config = BrokerConfig.FromSettings(
             KeyValuePair.Create("auto.leader.rebalance.enable", isEnabled ? "true" : "false"), KeyValuePair.Create("leader.imbalance.check.interval.seconds", "10"));
-        var read = NodeController.Settings(config, new LiveConfig(config), _fixture.Settings.Random, "", default);
-        _fixture.Settings = _fixture.Settings with { BalancesLeaders = read.BalancesLeaders, LeaderCheckMs = read.LeaderCheckMs };
+        var configured = ControllerSettingsFactory.Create(config, new LiveConfig(config), _fixture.Settings.Random, "", default);
+        _fixture.Settings = _fixture.Settings with { AutoLeaderRebalanceEnabled = configured.AutoLeaderRebalanceEnabled, LeaderImbalanceCheckIntervalMs = configured.LeaderImbalanceCheckIntervalMs };
         _fixture.Format().Start();
-        _others.Start(2, 3);
+        _brokers.Start(2, 3);
     }
 }

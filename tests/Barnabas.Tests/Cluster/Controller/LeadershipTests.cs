@@ -11,7 +11,7 @@ public sealed class LeadershipTests : IDisposable
 
     private PartitionImage Partition => _fixture.Image.Topics.Find("t")!.Partitions[0];
 
-    private (int Leader, int[] Isr, int[] Eligible, int[] LastKnown, bool IsRecovering) Seen =>
+    private (int Leader, int[] Isr, int[] Eligible, int[] LastKnown, bool IsRecovering) State =>
         (Partition.Leader, [.. Partition.Isr], [.. Partition.EligibleLeaderReplicas], [.. Partition.LastKnownElr], Partition.IsRecovering);
 
     public void Dispose() => _fixture.Dispose();
@@ -19,18 +19,18 @@ public sealed class LeadershipTests : IDisposable
     [Fact]
     public void Stopped_or_starting_broker_leads_no_partition()
     {
-        _fixture.KeepEligible(false);
+        _fixture.SetEligibleLeaderReplicas(false);
         var epoch = _fixture.Register();
         _fixture.Create("t");
         Fence(epoch);
-        AssertSeen(-1, [1], [], []);
+        AssertState(-1, [1], [], []);
         epoch = _fixture.Register();
-        AssertSeen(1, [1], [], []);
+        AssertState(1, [1], [], []);
         Assert.Equal(2, Partition.LeaderEpoch);
 
         // After a crash, the new registration first removes the broker's leadership.
         _fixture.Start();
-        _fixture.Ask<BrokerRegistrationResponse>(_fixture.Registration());
+        _fixture.Send<BrokerRegistrationResponse>(_fixture.CreateRegistration());
         Assert.Equal((-1, 3), (Partition.Leader, Partition.LeaderEpoch));
     }
 
@@ -40,11 +40,11 @@ public sealed class LeadershipTests : IDisposable
         var epoch = _fixture.Register();
         _fixture.Create("t");
         Fence(epoch);
-        AssertSeen(-1, [], [1], [1]);
+        AssertState(-1, [], [1], [1]);
         _fixture.Start();
-        AssertSeen(-1, [], [1], [1]);
+        AssertState(-1, [], [1], [1]);
         _fixture.Register(previousEpoch: epoch);
-        AssertSeen(1, [1], [], []);
+        AssertState(1, [1], [], []);
     }
 
     [Fact]
@@ -53,10 +53,10 @@ public sealed class LeadershipTests : IDisposable
         _fixture.Register();
         _fixture.Create("t");
         _fixture.Start();
-        _fixture.Ask<BrokerRegistrationResponse>(_fixture.Registration());
-        AssertSeen(-1, [], [], [1]);
+        _fixture.Send<BrokerRegistrationResponse>(_fixture.CreateRegistration());
+        AssertState(-1, [], [], [1]);
         _fixture.Register();
-        AssertSeen(1, [1], [], [], isRecovering: true);
+        AssertState(1, [1], [], [], isRecovering: true);
     }
 
     [Fact]
@@ -71,18 +71,18 @@ public sealed class LeadershipTests : IDisposable
         {
             TopicId = machine.Image.Topics.Find("t")!.Id, PartitionId = 0, EligibleLeaderReplicas = [],
         })));
-        AssertSeen(-1, [], [], [1]);
+        AssertState(-1, [], [], [1]);
         _fixture.Register();
-        AssertSeen(1, [1], [], [], isRecovering: true);
+        AssertState(1, [1], [], [], isRecovering: true);
     }
 
-    private void Fence(long epoch) => _fixture.Beat(epoch, beat => beat.WantShutDown = true);
+    private void Fence(long epoch) => _fixture.SendHeartbeat(epoch, heartbeat => heartbeat.WantShutDown = true);
 
-    private void AssertSeen(int leader, int[] isr, int[] eligible, int[] lastKnown, bool isRecovering = false)
+    private void AssertState(int leader, int[] isr, int[] eligible, int[] lastKnown, bool isRecovering = false)
     {
-        Assert.Equal((leader, isRecovering), (Seen.Leader, Seen.IsRecovering));
-        Assert.Equal(isr, Seen.Isr);
-        Assert.Equal(eligible, Seen.Eligible);
-        Assert.Equal(lastKnown, Seen.LastKnown);
+        Assert.Equal((leader, isRecovering), (State.Leader, State.IsRecovering));
+        Assert.Equal(isr, State.Isr);
+        Assert.Equal(eligible, State.Eligible);
+        Assert.Equal(lastKnown, State.LastKnown);
     }
 }

@@ -14,21 +14,21 @@ public sealed class PartitionReassignmentTests
     public void Reassignments_match_the_recorded_Kafka_results(string moves, short eligibleLevel)
     {
         using var fixture = new QuorumFixture().Format().Start();
-        fixture.KeepEligible(eligibleLevel > 0);
+        fixture.SetEligibleLeaderReplicas(eligibleLevel > 0);
 
         var lines = Lines(moves);
-        Assert.Equal(lines, new ControllerScript(fixture).Play(lines));
+        Assert.Equal(lines, new ControllerScript(fixture).Run(lines));
         fixture.Stop();
     }
 
-    [PeerTheory(Need.Peer)]
+    [PeerTheory(Need.Kafka)]
     [Trait("Category", "Slow")]
     [InlineData("in-sync", 0), InlineData("eligible", 1)]
     public void Kafka_still_produces_the_recorded_results(string moves, short eligibleLevel)
     {
         using var kafka = new KafkaController($"eligible.leader.replicas.version={eligibleLevel}", "share.version=0", "streams.version=0");
         var lines = Lines(moves);
-        Assert.Equal(lines, new ControllerScript(kafka).Play(lines));
+        Assert.Equal(lines, new ControllerScript(kafka).Run(lines));
     }
 
     /// <summary>
@@ -45,7 +45,7 @@ public sealed class PartitionReassignmentTests
         var isr = replicas == "1,2,3" ? (string[])["isr t-0 1"] : [];
         var script = new[] { "start 1", "start 2", "start 3", "start 4", "start 5", $"create t {replicas}" }
             .Concat(isr).Append($"reassign t-0 {first}").Concat(next.Split('|').Select(target => $"reassign t-0 {target}"));
-        Assert.Equal($"  t-0 {expected} eligible -", new ControllerScript(fixture).Play(script)[^1]);
+        Assert.Equal($"  t-0 {expected} eligible -", new ControllerScript(fixture).Run(script)[^1]);
         fixture.Stop();
     }
 

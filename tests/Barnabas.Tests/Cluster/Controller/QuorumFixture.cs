@@ -14,12 +14,12 @@ using Xunit;
 namespace Barnabas.Tests.Cluster.Controller;
 
 /// <summary>A single-voter controller on a real directory, driven by the test's thread.</summary>
-internal sealed class QuorumFixture : IPlayedController, IDisposable
+internal sealed class QuorumFixture : IScriptedController, IDisposable
 {
     public const int NodeId = 1;
     public const string ClusterId = "AAAAAAAAAAAAAAAAAAAAAQ";
     public static readonly Uuid DirectoryId = new(0x1234, 0x5678);
-    private static long _starts;
+    private static long _incarnations;
 
     public QuorumFixture(string? root = null, MetadataLogConfig? log = null, ushort port = 9093, ulong seed = 1)
     {
@@ -28,7 +28,7 @@ internal sealed class QuorumFixture : IPlayedController, IDisposable
         Self = new Voter(new ReplicaKey(NodeId, DirectoryId), [new VoterEndpoint("CONTROLLER", "127.0.0.1", port)], 0, 1);
         Settings = new ControllerSettings
         {
-            NodeId = NodeId, IncarnationId = Uuid.Zero, ClusterId = ClusterId, JudgeConfig = Judge, Features = SupportedFeatures.All, Random = new Randomness(seed),
+            NodeId = NodeId, IncarnationId = Uuid.Zero, ClusterId = ClusterId, ValidateConfig = ValidateConfig, Features = SupportedFeatures.All, Random = new Randomness(seed),
         };
     }
 
@@ -68,11 +68,11 @@ internal sealed class QuorumFixture : IPlayedController, IDisposable
     {
         IsReady = false;
         Host = new PumpHost();
-        Settings = Settings with { IncarnationId = new Uuid(9, (ulong)Interlocked.Increment(ref _starts)) };
-        Driver = new QuorumDriver(new QuorumDriverSetup(
-            new MetadataNodeSetup
+        Settings = Settings with { IncarnationId = new Uuid(9, (ulong)Interlocked.Increment(ref _incarnations)) };
+        Driver = new QuorumDriver(new QuorumDriverDependencies(
+            new MetadataNodeDependencies
             {
-                Disk = Disk, LogDirectory = Root, Raft = new RaftSetup(Self, VoterSet.Empty), Controller = Settings, Log = Log,
+                Disk = Disk, LogDirectory = Root, Raft = new RaftSettings(Self, VoterSet.Empty), Controller = Settings, Log = Log,
                 Report = Reports.Add,
             },
             Host,
@@ -97,24 +97,24 @@ internal sealed class QuorumFixture : IPlayedController, IDisposable
     }
 
     /// <summary>Sends a request to the controller, and pumps until it responds.</summary>
-    public TResponse Ask<TResponse>(IMessage request)
+    public TResponse Send<TResponse>(IMessage request)
         where TResponse : class, IMessage<TResponse>
     {
-        TResponse? answer = null;
+        TResponse? result = null;
         var error = ErrorCode.UnknownServerError;
-        Begin<TResponse>(request, (code, response) => (error, answer) = (code, response));
+        BeginSend<TResponse>(request, (code, response) => (error, result) = (code, response));
         Host.Pump();
         Assert.Equal(ErrorCode.None, error);
-        return answer!;
+        return result!;
     }
 
     /// <summary>Sends a request to the controller without pumping.</summary>
-    public void Begin<TResponse>(IMessage request, Action<ErrorCode, TResponse?> done, long timeoutMs = long.MaxValue)
+    public void BeginSend<TResponse>(IMessage request, Action<ErrorCode, TResponse?> done, long timeoutMs = long.MaxValue)
         where TResponse : class, IMessage<TResponse> =>
-        ControllerChannel.Here(Driver).Ask(request, request.Schema.Versions.Highest, timeoutMs, done);
+        ControllerChannel.Local(Driver).Send(request, request.Schema.Versions.Highest, timeoutMs, done);
 
     /// <summary>Applies a change to the controller that no request can cause.</summary>
-    public void Change(Action<ControllerMachine, Decision<MetadataRecord>> change)
+    public void Change(Action<ControllerStateMachine, Decision<MetadataRecord>> change)
     {
         Driver.Post(() => Driver.Decide(new ControllerOperation<object>(
             (machine, decision) =>
@@ -129,36 +129,36 @@ internal sealed class QuorumFixture : IPlayedController, IDisposable
     /// <summary>Registers and unfences the local broker.</summary>
     public long Register(long previousEpoch = -1)
     {
-        var request = Registration(previousEpoch);
+        var request = CreateRegistration(previousEpoch);
         request.LogDirs = [Self.Key.DirectoryId];
-        var epoch = Ask<BrokerRegistrationResponse>(request).BrokerEpoch;
-        Beat(epoch);
+        var epoch = Send<BrokerRegistrationResponse>(request).BrokerEpoch;
+        SendHeartbeat(epoch);
         return epoch;
     }
 
     /// <summary>Enables or disables eligible leader replicas. Clusters created before Kafka 4.1 have them disabled.</summary>
-    public void KeepEligible(bool isOn)
+    public void SetEligibleLeaderReplicas(bool isEnabled)
     {
         var level = new UpdateFeaturesRequest.FeatureUpdateKey
         {
-            Feature = SupportedFeatures.EligibleLeaderReplicas, MaxVersionLevel = (short)(isOn ? 1 : 0), UpgradeType = (sbyte)(isOn ? 1 : 2),
+            Feature = SupportedFeatures.EligibleLeaderReplicas, MaxVersionLevel = (short)(isEnabled ? 1 : 0), UpgradeType = (sbyte)(isEnabled ? 1 : 2),
         };
-        Assert.Equal(ErrorCode.None, Ask<UpdateFeaturesResponse>(new UpdateFeaturesRequest { FeatureUpdates = [level] }).ErrorCode);
+        Assert.Equal(ErrorCode.None, Send<UpdateFeaturesResponse>(new UpdateFeaturesRequest { FeatureUpdates = [level] }).ErrorCode);
     }
 
     /// <summary>Sends the heartbeat of a caught-up broker. By default, it requests to be unfenced.</summary>
-    public BrokerHeartbeatResponse Beat(long epoch, Action<BrokerHeartbeatRequest>? change = null)
+    public BrokerHeartbeatResponse SendHeartbeat(long epoch, Action<BrokerHeartbeatRequest>? change = null)
     {
-        var beat = new BrokerHeartbeatRequest { BrokerId = NodeId, BrokerEpoch = epoch, CurrentMetadataOffset = Image.EndOffset - 1 };
-        change?.Invoke(beat);
-        return Ask<BrokerHeartbeatResponse>(beat);
+        var heartbeat = new BrokerHeartbeatRequest { BrokerId = NodeId, BrokerEpoch = epoch, CurrentMetadataOffset = Image.EndOffset - 1 };
+        change?.Invoke(heartbeat);
+        return Send<BrokerHeartbeatResponse>(heartbeat);
     }
 
     public CreateTopicsResponse.CreatableTopicResult Create(string name, int partitions = 1, params (string Key, string Value)[] configs) =>
-        Ask<CreateTopicsResponse>(Creation(name, partitions, configs)).Topics[0];
+        Send<CreateTopicsResponse>(CreateTopicRequest(name, partitions, configs)).Topics[0];
 
     /// <summary>Creates the registration request of the local broker.</summary>
-    public BrokerRegistrationRequest Registration(long previousEpoch = -1) => new()
+    public BrokerRegistrationRequest CreateRegistration(long previousEpoch = -1) => new()
     {
         BrokerId = NodeId,
         ClusterId = ClusterId,
@@ -172,7 +172,7 @@ internal sealed class QuorumFixture : IPlayedController, IDisposable
         })],
     };
 
-    public static CreateTopicsRequest Creation(string name, int partitions = 1, params (string Key, string Value)[] configs) => new()
+    public static CreateTopicsRequest CreateTopicRequest(string name, int partitions = 1, params (string Key, string Value)[] configs) => new()
     {
         Topics =
         [
@@ -188,14 +188,14 @@ internal sealed class QuorumFixture : IPlayedController, IDisposable
     public string Fingerprint() => Fingerprint(Image);
 
     public static string Fingerprint(MetadataImage image) =>
-        string.Join("\n", ImageRecords.Of(image).Select(r => Convert.ToHexString(MessageCodec.Encode(r.Message, r.Version))));
+        string.Join("\n", ImageRecords.FromImage(image).Select(r => Convert.ToHexString(MessageCodec.Encode(r.Message, r.Version))));
 
     public void Dispose()
     {
         System.IO.Directory.Delete(Root, recursive: true);
     }
 
-    private static ConfigOutcome Judge(ConfigResource resource, PersistentMap<string, string> current, IReadOnlyList<ConfigChange> changes)
+    private static ConfigOutcome ValidateConfig(ConfigResource resource, PersistentMap<string, string> current, IReadOnlyList<ConfigChange> changes)
     {
         var values = current.Entries.ToDictionary(entry => entry.Key, entry => entry.Value);
         foreach (var change in changes)

@@ -78,7 +78,7 @@ public sealed class RandomAdminTests
                 default:
                     Extend(fixture, name, random.Next(6));
                     var request = new AllocateProducerIdsRequest { BrokerId = QuorumFixture.NodeId, BrokerEpoch = epoch };
-                    var block = fixture.Ask<AllocateProducerIdsResponse>(request);
+                    var block = fixture.Send<AllocateProducerIdsResponse>(request);
                     Assert.Equal((_producerIds, 1000), (block.ProducerIdStart, block.ProducerIdLen));
                     _producerIds += 1000;
                     break;
@@ -112,7 +112,7 @@ public sealed class RandomAdminTests
         private void Delete(QuorumFixture fixture, string name)
         {
             var request = new DeleteTopicsRequest { Topics = [new() { Name = name }] };
-            var response = fixture.Ask<DeleteTopicsResponse>(request);
+            var response = fixture.Send<DeleteTopicsResponse>(request);
             Assert.Equal(_topics.Remove(name) ? ErrorCode.None : ErrorCode.UnknownTopicOrPartition, response.Responses[0].ErrorCode);
             foreach (var gone in _configs.Keys.Where(config => config.Topic == name).ToList())
             {
@@ -133,7 +133,7 @@ public sealed class RandomAdminTests
                     },
                 ],
             };
-            var response = fixture.Ask<IncrementalAlterConfigsResponse>(request);
+            var response = fixture.Send<IncrementalAlterConfigsResponse>(request);
             var exists = _topics.ContainsKey(name);
             Assert.Equal(exists ? ErrorCode.None : ErrorCode.UnknownTopicOrPartition, response.Responses[0].ErrorCode);
             if (exists && value is not null)
@@ -149,7 +149,7 @@ public sealed class RandomAdminTests
         private void Extend(QuorumFixture fixture, string name, int count)
         {
             var request = new CreatePartitionsRequest { Topics = [new() { Name = name, Count = count, Assignments = null }] };
-            var response = fixture.Ask<CreatePartitionsResponse>(request);
+            var response = fixture.Send<CreatePartitionsResponse>(request);
             var expected = !_topics.TryGetValue(name, out var now) ? ErrorCode.UnknownTopicOrPartition
                 : count <= now ? ErrorCode.InvalidPartitions : ErrorCode.None;
             Assert.Equal(expected, response.Results[0].ErrorCode);

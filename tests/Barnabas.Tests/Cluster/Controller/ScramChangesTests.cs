@@ -18,18 +18,18 @@ public sealed class ScramChangesTests
         foreach (var text in File.ReadLines(Checkout.At("tests/Barnabas.Tests/Cluster/Controller/kafka-4.3.1.scram.jsonl")))
         {
             var line = JsonDocument.Parse(text).RootElement;
-            var answer = fixture.Ask<AlterUserScramCredentialsResponse>(
+            var response = fixture.Send<AlterUserScramCredentialsResponse>(
                 MessageJson.Decode<AlterUserScramCredentialsRequest>(line.GetProperty("request"), 0));
-            answer.Results.Sort((a, b) => string.CompareOrdinal(a.User, b.User));
+            response.Results.Sort((a, b) => string.CompareOrdinal(a.User, b.User));
             var expected = MessageJson.Decode<AlterUserScramCredentialsResponse>(line.GetProperty("response"), 0);
             expected.Results.Sort((a, b) => string.CompareOrdinal(a.User, b.User));
-            if (MessageJson.Text(answer, 0) != MessageJson.Text(expected, 0))
+            if (MessageJson.ToJson(response, 0) != MessageJson.ToJson(expected, 0))
             {
-                differences.Add($"{text}\n    Barnabas {MessageJson.Text(answer, 0)}");
+                differences.Add($"{text}\n    Barnabas {MessageJson.ToJson(response, 0)}");
             }
         }
 
         Assert.True(differences.Count == 0, string.Join('\n', differences));
-        Assert.Equal(["a", "b"], fixture.Image.Kept.ScramCredentials.Select(credential => credential.Name).Distinct());
+        Assert.Equal(["a", "b"], fixture.Image.Security.ScramCredentials.Select(credential => credential.Name).Distinct());
     }
 }

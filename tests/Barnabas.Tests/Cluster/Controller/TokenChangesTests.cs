@@ -17,69 +17,69 @@ public sealed class TokenChangesTests : IDisposable
 
     public TokenChangesTests()
     {
-        _fixture.Settings = _fixture.Settings with { Tokens = new TokenSettings(new TokenKeys("k"), 100_000, 10_000) { CheckMs = 7000 } };
+        _fixture.Settings = _fixture.Settings with { Tokens = new TokenSettings(new TokenKeys("k"), 100_000, 10_000) { ExpiryCheckIntervalMs = 7000 } };
         _fixture.Format().Start();
     }
 
     /// <summary>A lifetime of 2^63 - 1 must not overflow into an expiry before the issue time.</summary>
     [Theory]
     [InlineData(long.MaxValue, 100_000), InlineData(-1, 100_000), InlineData(0, 100_000), InlineData(5000, 5000)]
-    public void Token_lifetime_is_capped(long askedMs, long givenMs)
+    public void Token_lifetime_is_capped(long requestedMs, long grantedMs)
     {
-        var made = Create(Alice, askedMs);
+        var token = Create(Alice, requestedMs);
         Assert.Equal(
-            (ErrorCode.None, givenMs, Math.Min(givenMs, 10_000)),
-            (made.ErrorCode, made.MaxTimestampMs - made.IssueTimestampMs, made.ExpiryTimestampMs - made.IssueTimestampMs));
+            (ErrorCode.None, grantedMs, Math.Min(grantedMs, 10_000)),
+            (token.ErrorCode, token.MaxTimestampMs - token.IssueTimestampMs, token.ExpiryTimestampMs - token.IssueTimestampMs));
     }
 
     [Fact]
     public void Only_the_owner_and_renewers_can_renew_or_expire_a_token()
     {
-        var made = Create(Alice);
-        Assert.Equal(ErrorCode.DelegationTokenOwnerMismatch, Renew(Carol, made.Hmac).ErrorCode);
+        var token = Create(Alice);
+        Assert.Equal(ErrorCode.DelegationTokenOwnerMismatch, Renew(Carol, token.Hmac).ErrorCode);
         Assert.Equal(ErrorCode.DelegationTokenNotFound, Renew(Alice, [1, 2, 3]).ErrorCode);
         _fixture.Host.Advance(8000);
-        var renewed = Renew(Bob, made.Hmac, long.MaxValue);
-        Assert.Equal((ErrorCode.None, made.ExpiryTimestampMs + 8000), (renewed.ErrorCode, renewed.ExpiryTimestampMs));
-        Assert.Equal(ErrorCode.DelegationTokenOwnerMismatch, Expire(Carol, made.Hmac, -1).ErrorCode);
-        Assert.Equal(ErrorCode.None, Expire(Alice, made.Hmac, -1).ErrorCode);
-        Assert.False(_fixture.Image.Kept.HasTokens);
+        var renewed = Renew(Bob, token.Hmac, long.MaxValue);
+        Assert.Equal((ErrorCode.None, token.ExpiryTimestampMs + 8000), (renewed.ErrorCode, renewed.ExpiryTimestampMs));
+        Assert.Equal(ErrorCode.DelegationTokenOwnerMismatch, Expire(Carol, token.Hmac, -1).ErrorCode);
+        Assert.Equal(ErrorCode.None, Expire(Alice, token.Hmac, -1).ErrorCode);
+        Assert.False(_fixture.Image.Security.HasTokens);
     }
 
     [Fact]
     public void Expired_token_cannot_be_renewed_and_is_removed()
     {
-        var (made, other) = (Create(Alice), Create(Bob, 100_000));
+        var (token, other) = (Create(Alice), Create(Bob, 100_000));
         Expire(Bob, other.Hmac, long.MaxValue);
         _fixture.Host.Advance(8000);
         _fixture.Host.Advance(2001);
-        Assert.Equal(ErrorCode.DelegationTokenExpired, Renew(Alice, made.Hmac).ErrorCode);
+        Assert.Equal(ErrorCode.DelegationTokenExpired, Renew(Alice, token.Hmac).ErrorCode);
         _fixture.Host.Advance(7000);
-        Assert.Equal(other.TokenId, Assert.Single(_fixture.Image.Kept.DelegationTokens).TokenId);
+        Assert.Equal(other.TokenId, Assert.Single(_fixture.Image.Security.DelegationTokens).TokenId);
     }
 
     [Fact]
     public void Renewer_must_be_a_user_principal()
     {
         var request = new CreateDelegationTokenRequest { Renewers = [new() { PrincipalType = "Group", PrincipalName = "x" }] };
-        Assert.Equal(ErrorCode.InvalidPrincipalType, Ask((machine, decision) => TokenChanges.Decide(machine, request, Alice, decision)).ErrorCode);
+        Assert.Equal(ErrorCode.InvalidPrincipalType, Decide((machine, decision) => TokenChanges.Decide(machine, request, Alice, decision)).ErrorCode);
     }
 
     public void Dispose() => _fixture.Dispose();
 
-    private CreateDelegationTokenResponse Create(Principal who, long lifetimeMs = -1) => Ask((machine, decision) => TokenChanges.Decide(
-        machine, new CreateDelegationTokenRequest { Renewers = [new() { PrincipalType = "User", PrincipalName = "bob" }], MaxLifetimeMs = lifetimeMs }, who, decision));
+    private CreateDelegationTokenResponse Create(Principal principal, long lifetimeMs = -1) => Decide((machine, decision) => TokenChanges.Decide(
+        machine, new CreateDelegationTokenRequest { Renewers = [new() { PrincipalType = "User", PrincipalName = "bob" }], MaxLifetimeMs = lifetimeMs }, principal, decision));
 
-    private RenewDelegationTokenResponse Renew(Principal who, byte[] key, long periodMs = -1) => Ask((machine, decision) =>
-        TokenChanges.Decide(machine, new RenewDelegationTokenRequest { Hmac = key, RenewPeriodMs = periodMs }, who, decision));
+    private RenewDelegationTokenResponse Renew(Principal principal, byte[] key, long periodMs = -1) => Decide((machine, decision) =>
+        TokenChanges.Decide(machine, new RenewDelegationTokenRequest { Hmac = key, RenewPeriodMs = periodMs }, principal, decision));
 
-    private ExpireDelegationTokenResponse Expire(Principal who, byte[] key, long periodMs) => Ask((machine, decision) =>
-        TokenChanges.Decide(machine, new ExpireDelegationTokenRequest { Hmac = key, ExpiryTimePeriodMs = periodMs }, who, decision));
+    private ExpireDelegationTokenResponse Expire(Principal principal, byte[] key, long periodMs) => Decide((machine, decision) =>
+        TokenChanges.Decide(machine, new ExpireDelegationTokenRequest { Hmac = key, ExpiryTimePeriodMs = periodMs }, principal, decision));
 
-    private T Ask<T>(Func<ControllerMachine, Decision<MetadataRecord>, T> decide)
+    private T Decide<T>(Func<ControllerStateMachine, Decision<MetadataRecord>, T> decide)
     {
-        T? answer = default;
-        _fixture.Change((machine, decision) => answer = decide(machine, decision));
-        return answer!;
+        T? response = default;
+        _fixture.Change((machine, decision) => response = decide(machine, decision));
+        return response!;
     }
 }

@@ -23,12 +23,12 @@ public sealed class UnregisterBrokerTests
     public void Unregistering_an_unknown_broker_fails()
     {
         using var fixture = new QuorumFixture().Format().Start();
-        var answer = Unregister(fixture, 77);
-        Assert.Equal(ErrorCode.BrokerIdNotRegistered, answer.ErrorCode);
-        Assert.Equal("Broker ID 77 is not currently registered", answer.ErrorMessage);
+        var response = Unregister(fixture, 77);
+        Assert.Equal(ErrorCode.BrokerIdNotRegistered, response.ErrorCode);
+        Assert.Equal("Broker ID 77 is not currently registered", response.ErrorMessage);
         fixture.Stop();
     }
 
     private static UnregisterBrokerResponse Unregister(QuorumFixture fixture, int id) =>
-        fixture.Ask<UnregisterBrokerResponse>(new UnregisterBrokerRequest { BrokerId = id });
+        fixture.Send<UnregisterBrokerResponse>(new UnregisterBrokerRequest { BrokerId = id });
 }

@@ -40,46 +40,46 @@ internal static class ConsumerFixture
     };
 
     /// <summary>Joins the group with a subscription by topic names.</summary>
-    public static ConsumerGroupHeartbeatResponse Enter(
+    public static ConsumerGroupHeartbeatResponse JoinConsumerGroup(
         this GroupFixture fixture, string group, string member, params string[] topics) =>
-        fixture.Beat(new ConsumerGroupHeartbeatRequest
+        fixture.ConsumerHeartbeat(new ConsumerGroupHeartbeatRequest
         {
             GroupId = group, MemberId = member, RebalanceTimeoutMs = 5_000, TopicPartitions = [], SubscribedTopicNames = [.. topics],
         });
 
     /// <summary>Sends a heartbeat with the member's owned partitions, or without that field if they are null.</summary>
-    public static ConsumerGroupHeartbeatResponse Beat(
+    public static ConsumerGroupHeartbeatResponse ConsumerHeartbeat(
         this GroupFixture fixture, string group, string member, int epoch, params (string Topic, int[] Partitions)[]? owned) =>
-        fixture.Beat(new ConsumerGroupHeartbeatRequest
+        fixture.ConsumerHeartbeat(new ConsumerGroupHeartbeatRequest
         {
             GroupId = group, MemberId = member, MemberEpoch = epoch, TopicPartitions = owned is null ? null : Owned(owned),
         });
 
-    public static ConsumerGroupHeartbeatResponse Beat(this GroupFixture fixture, ConsumerGroupHeartbeatRequest request, short version = 1) =>
-        fixture.Ask<ConsumerGroupHeartbeatResponse>(
-            reply => new ConsumerHeartbeatOperation(request, new GroupCaller("cl", "/127.0.0.1", version), reply)).Now;
+    public static ConsumerGroupHeartbeatResponse ConsumerHeartbeat(this GroupFixture fixture, ConsumerGroupHeartbeatRequest request, short version = 1) =>
+        fixture.Send<ConsumerGroupHeartbeatResponse>(
+            reply => new ConsumerHeartbeatOperation(request, new GroupCaller("cl", "/127.0.0.1", version), reply)).Result;
 
-    public static ConsumerGroupDescribeResponse.DescribedGroup Look(this GroupFixture fixture, string group) =>
-        fixture.Ask<ConsumerGroupDescribeResponse.DescribedGroup>(reply => new DescribeConsumerGroupOperation(group, reply)).Now;
+    public static ConsumerGroupDescribeResponse.DescribedGroup DescribeConsumerGroup(this GroupFixture fixture, string group) =>
+        fixture.Send<ConsumerGroupDescribeResponse.DescribedGroup>(reply => new DescribeConsumerGroupOperation(group, reply)).Result;
 
     public static List<OwnedTopic> Owned(params (string Topic, int[] Partitions)[] owned) =>
-        [.. owned.Select(each => new OwnedTopic { TopicId = GroupFixture.TopicId(each.Topic), Partitions = [.. each.Partitions] })];
+        [.. owned.Select(entry => new OwnedTopic { TopicId = GroupFixture.TopicId(entry.Topic), Partitions = [.. entry.Partitions] })];
 
     /// <summary>Formats the response as its error, or as its epoch and any assignment.</summary>
-    public static string Short(this ConsumerGroupHeartbeatResponse answer, params string[] topics)
+    public static string Summarize(this ConsumerGroupHeartbeatResponse response, params string[] topics)
     {
-        if (answer.ErrorCode != ErrorCode.None)
+        if (response.ErrorCode != ErrorCode.None)
         {
-            return $"{answer.ErrorCode}: {answer.ErrorMessage}";
+            return $"{response.ErrorCode}: {response.ErrorMessage}";
         }
 
-        return answer.Assignment is { } assignment
-            ? $"{answer.MemberEpoch} [{Text(assignment.TopicPartitions.Select(t => (t.TopicId, t.Partitions)), topics)}]"
-            : answer.MemberEpoch.ToString(CultureInfo.InvariantCulture);
+        return response.Assignment is { } assignment
+            ? $"{response.MemberEpoch} [{FormatAssignment(assignment.TopicPartitions.Select(t => (t.TopicId, t.Partitions)), topics)}]"
+            : response.MemberEpoch.ToString(CultureInfo.InvariantCulture);
     }
 
     /// <summary>Formats the replicated state of all consumer groups.</summary>
-    public static string ReplicatedText(this GroupCoordinator coordinator)
+    public static string FormatReplicatedState(this GroupCoordinator coordinator)
     {
         var text = new StringBuilder();
         foreach (var group in coordinator.Groups.OfType<ConsumerGroup>().OrderBy(g => g.Id, StringComparer.Ordinal))
@@ -89,12 +89,12 @@ internal static class ConsumerFixture
             foreach (var member in group.Members)
             {
                 text.AppendLine(CultureInfo.InvariantCulture, $" {member.Id}");
-                text.AppendLine(Convert.ToHexString(MessageCodec.Encode(MemberRecords.Description(group.Id, member).Value!, 0)));
-                text.AppendLine(Convert.ToHexString(MessageCodec.Encode(MemberRecords.Assignment(group.Id, member).Value!, 0)));
-                text.AppendLine(string.Join(' ', group.TargetOf(member.Id) ?? []));
+                text.AppendLine(Convert.ToHexString(MessageCodec.Encode(MemberRecords.CreateMetadataRecord(group.Id, member).Value!, 0)));
+                text.AppendLine(Convert.ToHexString(MessageCodec.Encode(MemberRecords.CreateAssignmentRecord(group.Id, member).Value!, 0)));
+                text.AppendLine(string.Join(' ', group.GetTarget(member.Id) ?? []));
                 foreach (var held in member.Assigned.Concat(member.Revoking))
                 {
-                    Assert.False(group.IsFree(held.At));
+                    Assert.False(group.IsFree(held.Partition));
                 }
             }
 
@@ -111,11 +111,11 @@ internal static class ConsumerFixture
         return text.ToString();
     }
 
-    private static string Text(IEnumerable<(Uuid Id, List<int> Partitions)> topics, string[] names) => string.Join(
-        "; ", topics.OrderBy(t => NameOf(t.Id, names), StringComparer.Ordinal)
-            .Select(t => $"{NameOf(t.Id, names)} {string.Join(' ', t.Partitions)}"));
+    private static string FormatAssignment(IEnumerable<(Uuid Id, List<int> Partitions)> topics, string[] names) => string.Join(
+        "; ", topics.OrderBy(t => GetTopicName(t.Id, names), StringComparer.Ordinal)
+            .Select(t => $"{GetTopicName(t.Id, names)} {string.Join(' ', t.Partitions)}"));
 
-    private static string NameOf(Uuid id, string[] names) => names.FirstOrDefault(name => GroupFixture.TopicId(name) == id) ?? "?";
+    private static string GetTopicName(Uuid id, string[] names) => names.FirstOrDefault(name => GroupFixture.TopicId(name) == id) ?? "?";
 
     private static PartitionImage Partition(int broker) => new()
     {

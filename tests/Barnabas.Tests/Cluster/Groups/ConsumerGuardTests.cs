@@ -19,24 +19,24 @@ public sealed class ConsumerGuardTests
     [Fact]
     public void Member_two_epochs_behind_is_fenced_regardless_of_its_partitions()
     {
-        _fixture.Enter("g", "m1", "a");
+        _fixture.JoinConsumerGroup("g", "m1", "a");
         _fixture.Advance(1_000);
-        _fixture.Enter("g", "m2", "a");
-        _fixture.Beat("g", "m1", 2, null);
-        Assert.Equal("3", _fixture.Beat("g", "m1", 2, ("a", [0, 1])).Short());
+        _fixture.JoinConsumerGroup("g", "m2", "a");
+        _fixture.ConsumerHeartbeat("g", "m1", 2, null);
+        Assert.Equal("3", _fixture.ConsumerHeartbeat("g", "m1", 2, ("a", [0, 1])).Summarize());
         _fixture.Advance(1_000);
-        _fixture.Beat("g", "m2", -1, null);
-        Assert.Equal("4 [a 0 1 2 3]", _fixture.Beat("g", "m1", 3, null).Short("a"));
-        Assert.StartsWith("FencedMemberEpoch", _fixture.Beat("g", "m1", 2, ("a", [0, 1])).Short());
+        _fixture.ConsumerHeartbeat("g", "m2", -1, null);
+        Assert.Equal("4 [a 0 1 2 3]", _fixture.ConsumerHeartbeat("g", "m1", 3, null).Summarize("a"));
+        Assert.StartsWith("FencedMemberEpoch", _fixture.ConsumerHeartbeat("g", "m1", 2, ("a", [0, 1])).Summarize());
     }
 
     [Fact]
     public void Leave_with_the_instance_id_of_another_member_is_fenced()
     {
-        Static("m1", 0);
-        Assert.StartsWith("FencedInstanceId", Static("m2", -1).Short());
-        Assert.StartsWith("FencedInstanceId", Static("m2", -2).Short());
-        Assert.Equal("2", _fixture.Beat("g", "m1", 2, null).Short());
+        StaticHeartbeat("m1", 0);
+        Assert.StartsWith("FencedInstanceId", StaticHeartbeat("m2", -1).Summarize());
+        Assert.StartsWith("FencedInstanceId", StaticHeartbeat("m2", -2).Summarize());
+        Assert.Equal("2", _fixture.ConsumerHeartbeat("g", "m1", 2, null).Summarize());
     }
 
     [Theory]
@@ -44,15 +44,15 @@ public sealed class ConsumerGuardTests
     [InlineData(null, "(", "InvalidRegularExpression")]
     public void Rejected_member_does_not_convert_a_classic_group(string? instance, string? pattern, string error)
     {
-        var (a, generation) = _fixture.Stable(
+        var (a, generation) = _fixture.CreateStableGroup(
             "g", GroupFixture.Request("g", instance: "i1", protocols: ("range", GroupFixture.Topics("a"))));
         var records = _fixture.Log.Records.Count;
-        var answer = _fixture.Beat(new ConsumerGroupHeartbeatRequest
+        var response = _fixture.ConsumerHeartbeat(new ConsumerGroupHeartbeatRequest
         {
             GroupId = "g", MemberId = "m", InstanceId = instance, RebalanceTimeoutMs = 5_000, TopicPartitions = [],
             SubscribedTopicNames = pattern is null ? ["a"] : null, SubscribedTopicRegex = pattern,
         });
-        Assert.StartsWith(error, answer.Short());
+        Assert.StartsWith(error, response.Summarize());
         Assert.Equal(records, _fixture.Log.Records.Count);
         Assert.Equal(ErrorCode.None, _fixture.Heartbeat("g", a, generation, "i1"));
     }
@@ -61,69 +61,69 @@ public sealed class ConsumerGuardTests
     public void Offsets_only_group_is_converted_without_a_tombstone()
     {
         _fixture.CommitOffset("g", "a", 0, 1);
-        _fixture.Enter("g", "m1", "a");
+        _fixture.JoinConsumerGroup("g", "m1", "a");
         Assert.DoesNotContain(_fixture.Log.Records, record => record is GroupMetadataRecord);
     }
 
     [Fact]
     public void Further_revocation_restarts_the_revocation_timeout()
     {
-        _fixture.Enter("g", "m1", "a", "bb");
+        _fixture.JoinConsumerGroup("g", "m1", "a", "bb");
         _fixture.Advance(1_000);
-        _fixture.Enter("g", "m2", "a");
-        _fixture.Beat("g", "m1", 2, null);
-        Assert.Equal("Reconciling", _fixture.Look("g").GroupState);
+        _fixture.JoinConsumerGroup("g", "m2", "a");
+        _fixture.ConsumerHeartbeat("g", "m1", 2, null);
+        Assert.Equal("Reconciling", _fixture.DescribeConsumerGroup("g").GroupState);
         _fixture.Advance(3_000);
-        var less = _fixture.Beat(new ConsumerGroupHeartbeatRequest
+        var reduced = _fixture.ConsumerHeartbeat(new ConsumerGroupHeartbeatRequest
         {
             GroupId = "g", MemberId = "m1", MemberEpoch = 2, RebalanceTimeoutMs = 5_000, SubscribedTopicNames = ["a"],
             TopicPartitions = Owned(("a", [0, 1, 2, 3]), ("bb", [0, 1])),
         });
-        Assert.All(less.Assignment!.TopicPartitions, topic => Assert.Equal(GroupFixture.TopicId("a"), topic.TopicId));
+        Assert.All(reduced.Assignment!.TopicPartitions, topic => Assert.Equal(GroupFixture.TopicId("a"), topic.TopicId));
         _fixture.Advance(3_000);
-        Assert.Equal(2, _fixture.Look("g").Members.Count);
+        Assert.Equal(2, _fixture.DescribeConsumerGroup("g").Members.Count);
         _fixture.Advance(3_000);
-        Assert.Equal("m2", _fixture.Look("g").Members.Single().MemberId);
+        Assert.Equal("m2", _fixture.DescribeConsumerGroup("g").Members.Single().MemberId);
     }
 
     [Fact]
     public void Backward_clock_jump_does_not_delay_assignment()
     {
-        _fixture.Enter("g", "m1", "a");
+        _fixture.JoinConsumerGroup("g", "m1", "a");
         var fixture = new GroupFixture(log: _fixture.Log, wallMs: _fixture.WallMs - 3_600_000) { Image = _fixture.Image };
-        Assert.Equal("3 []", fixture.Enter("g", "m2", "a").Short());
+        Assert.Equal("3 []", fixture.JoinConsumerGroup("g", "m2", "a").Summarize());
     }
 
     [Fact]
     public void New_coordinator_starts_session_and_revocation_timers()
     {
-        _fixture.Enter("g", "m1", "a");
+        _fixture.JoinConsumerGroup("g", "m1", "a");
         _fixture.Advance(1_000);
-        _fixture.Enter("g", "m2", "a");
-        _fixture.Beat("g", "m1", 2, null);
+        _fixture.JoinConsumerGroup("g", "m2", "a");
+        _fixture.ConsumerHeartbeat("g", "m1", 2, null);
         Reload();
         _fixture.Advance(4_000);
-        Assert.Equal(2, _fixture.Look("g").Members.Count);
+        Assert.Equal(2, _fixture.DescribeConsumerGroup("g").Members.Count);
         _fixture.Advance(2_000);
-        Assert.Equal("m2", _fixture.Look("g").Members.Single().MemberId);
+        Assert.Equal("m2", _fixture.DescribeConsumerGroup("g").Members.Single().MemberId);
         Reload();
         _fixture.Advance(44_000);
-        Assert.Single(_fixture.Look("g").Members);
+        Assert.Single(_fixture.DescribeConsumerGroup("g").Members);
         _fixture.Advance(2_000);
-        Assert.Empty(_fixture.Look("g").Members);
+        Assert.Empty(_fixture.DescribeConsumerGroup("g").Members);
     }
 
     [Fact]
     public void Tombstone_of_an_unknown_member_creates_no_group()
     {
-        Find(new ConsumerMemberRecord("g", "m", null));
+        ReloadWith(new ConsumerMemberRecord("g", "m", null));
         Assert.Empty(_fixture.List());
     }
 
     [Fact]
     public void Group_tombstone_does_not_delete_a_group_of_another_type()
     {
-        Find(
+        ReloadWith(
             new GroupMetadataRecord("g", new() { ProtocolType = "consumer", Generation = 3 }), new ConsumerEpochRecord("g", null),
             new ForeignRecord("f", ForeignKind.Streams, null, IsTombstone: false),
             new ForeignRecord("f", ForeignKind.Share, null, IsTombstone: true));
@@ -133,10 +133,10 @@ public sealed class ConsumerGuardTests
     [Fact]
     public void Static_member_keeps_its_instance_id_after_a_late_tombstone_of_its_predecessor()
     {
-        Static("m1", 0);
+        StaticHeartbeat("m1", 0);
         var before = _fixture.Log.Records.OfType<ConsumerMemberRecord>().Single();
-        Find(before with { MemberId = "m2" }, new ConsumerMemberRecord("g", "m1", null));
-        Assert.StartsWith("FencedInstanceId: Static member m3 with instance id i1 was fenced by member m2", Static("m3", -1).Short());
+        ReloadWith(before with { MemberId = "m2" }, new ConsumerMemberRecord("g", "m1", null));
+        Assert.StartsWith("FencedInstanceId: Static member m3 with instance id i1 was fenced by member m2", StaticHeartbeat("m3", -1).Summarize());
     }
 
     [Fact]
@@ -144,13 +144,13 @@ public sealed class ConsumerGuardTests
     {
         foreach (var member in new[] { "m1", "m2" })
         {
-            _fixture.Beat(new ConsumerGroupHeartbeatRequest
+            _fixture.ConsumerHeartbeat(new ConsumerGroupHeartbeatRequest
             {
                 GroupId = "g", MemberId = member, RebalanceTimeoutMs = 5_000, TopicPartitions = [], SubscribedTopicRegex = "a",
             });
         }
 
-        _fixture.Beat("g", "m2", -1, null);
+        _fixture.ConsumerHeartbeat("g", "m2", -1, null);
         Assert.DoesNotContain(_fixture.Log.Records, record => record is ConsumerPatternRecord { IsTombstone: true });
     }
 
@@ -162,33 +162,33 @@ public sealed class ConsumerGuardTests
     [InlineData("mX", 2, ErrorCode.UnknownMemberId)]
     public void Offset_fetch_validates_member_id_and_epoch(string? member, int epoch, ErrorCode expected)
     {
-        _fixture.Enter("g", "m1", "a");
+        _fixture.JoinConsumerGroup("g", "m1", "a");
         var request = new OffsetFetchRequest.OffsetFetchRequestGroup { GroupId = "g", MemberId = member, MemberEpoch = epoch };
-        Assert.Equal(expected, _fixture.Ask<OffsetFetchResponse.OffsetFetchResponseGroup>(
-            reply => new FetchOffsetsOperation(request, false, reply)).Now.ErrorCode);
+        Assert.Equal(expected, _fixture.Send<OffsetFetchResponse.OffsetFetchResponseGroup>(
+            reply => new FetchOffsetsOperation(request, false, reply)).Result.ErrorCode);
     }
 
     [Fact]
     public void Join_with_invalid_or_missing_fields_is_rejected()
     {
-        Assert.Equal("InvalidRequest: TopicPartitions must be empty when (re-)joining.", Join(["a"], owned: 1).Short());
+        Assert.Equal("InvalidRequest: TopicPartitions must be empty when (re-)joining.", Join(["a"], owned: 1).Summarize());
         Assert.Equal(
-            "InvalidRequest: Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.", Join(null).Short());
+            "InvalidRequest: Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.", Join(null).Summarize());
         Assert.Equal(
             "UnsupportedAssignor: ServerAssignor mine is not supported. Supported assignors: uniform, range.",
-            Join(["a"], assignor: "mine").Short());
+            Join(["a"], assignor: "mine").Summarize());
         Assert.Empty(_fixture.List());
     }
 
     private ConsumerGroupHeartbeatResponse Join(List<string>? topics, int owned = 0, string? assignor = null) =>
-        _fixture.Beat(new ConsumerGroupHeartbeatRequest
+        _fixture.ConsumerHeartbeat(new ConsumerGroupHeartbeatRequest
         {
             GroupId = "g", MemberId = "m", RebalanceTimeoutMs = 5_000, SubscribedTopicNames = topics, ServerAssignor = assignor,
             TopicPartitions = owned == 0 ? [] : Owned(("a", [0])),
         });
 
-    private ConsumerGroupHeartbeatResponse Static(string member, int epoch) =>
-        _fixture.Beat(new ConsumerGroupHeartbeatRequest
+    private ConsumerGroupHeartbeatResponse StaticHeartbeat(string member, int epoch) =>
+        _fixture.ConsumerHeartbeat(new ConsumerGroupHeartbeatRequest
         {
             GroupId = "g", MemberId = member, MemberEpoch = epoch, InstanceId = "i1", RebalanceTimeoutMs = epoch == 0 ? 5_000 : -1,
             TopicPartitions = epoch == 0 ? [] : null, SubscribedTopicNames = epoch == 0 ? ["a"] : null,
@@ -200,7 +200,7 @@ public sealed class ConsumerGuardTests
         _fixture.Load();
     }
 
-    private void Find(params GroupRecord[] records)
+    private void ReloadWith(params GroupRecord[] records)
     {
         _fixture.Unload(ErrorCode.NotCoordinator);
         _fixture.Log.Records.AddRange(records);

@@ -25,9 +25,9 @@ public sealed class ConsumerModelTests
         {
             try
             {
-                var world = new World((ulong)seed);
-                world.Play(150);
-                epochs += world.Epoch;
+                var scenario = new Scenario((ulong)seed);
+                scenario.Run(150);
+                epochs += scenario.Epoch;
             }
             catch (Exception e)
             {
@@ -50,14 +50,14 @@ public sealed class ConsumerModelTests
 
         public HashSet<TopicIdPartition> Owned { get; } = [];
 
-        public HashSet<TopicIdPartition>? Wanted { get; set; }
+        public HashSet<TopicIdPartition>? PendingAssignment { get; set; }
 
         public List<string> Topics { get; set; } = [];
 
         public string? Pattern { get; set; }
     }
 
-    private sealed class World(ulong seed)
+    private sealed class Scenario(ulong seed)
     {
         private readonly Randomness _random = new(seed);
         private readonly List<Consumer> _consumers = [];
@@ -66,23 +66,23 @@ public sealed class ConsumerModelTests
             {
                 Consumer = new ConsumerGroupConfig
                 {
-                    GroupSizeMax = 5, SessionTimeoutMs = 6_000, AssignmentIntervalMs = (int)(seed % 3) * 700,
+                    MaxGroupSize = 5, SessionTimeoutMs = 6_000, AssignmentIntervalMs = (int)(seed % 3) * 700,
                     Assignors = seed % 2 == 0 ? ["uniform", "range"] : ["range", "uniform"],
                 },
             },
             seed: seed) { Image = ConsumerFixture.Topics(("a", 3), ("bb", 2)) };
 
-        private int _made;
+        private int _createdCount;
 
         public int Epoch { get; private set; }
 
-        public void Play(int steps)
+        public void Run(int steps)
         {
             for (var step = 0; step < steps; step++)
             {
                 Step();
-                ReplayGivesTheSame();
-                HasOneOwnerEach();
+                AssertReplayMatches();
+                AssertSingleOwners();
             }
         }
 
@@ -93,9 +93,9 @@ public sealed class ConsumerModelTests
             {
                 case 0 or 1 when _consumers.Count < 6:
                     var instance = _random.Chance(0.3) ? "i" + _random.Next(2) : null;
-                    _consumers.Add(new Consumer($"m{_made++}", instance)
+                    _consumers.Add(new Consumer($"m{_createdCount++}", instance)
                     {
-                        Topics = Draw(), Pattern = _random.Chance(0.2) ? "[ab].*" : null,
+                        Topics = PickTopics(), Pattern = _random.Chance(0.2) ? "[ab].*" : null,
                     });
                     break;
                 case 2:
@@ -113,108 +113,108 @@ public sealed class ConsumerModelTests
                     break;
                 case 6 when consumer is not null && _random.Chance(0.5):
                     _fixture.Log.Fails = new(ErrorCode.NotEnoughReplicas, -1);
-                    Beat(consumer, isWhole: false);
+                    SendHeartbeat(consumer, isFull: false);
                     _fixture.Log.Fails = null;
                     break;
                 case 7 when _random.Chance(0.5):
                     ChangeTopics();
                     break;
                 case 8 when consumer is { Epoch: > 0 }:
-                    consumer.Topics = Draw();
-                    Beat(consumer, isWhole: true);
+                    consumer.Topics = PickTopics();
+                    SendHeartbeat(consumer, isFull: true);
                     break;
                 default:
                     if (consumer is not null)
                     {
-                        Beat(consumer, isWhole: _random.Chance(0.2));
+                        SendHeartbeat(consumer, isFull: _random.Chance(0.2));
                     }
 
                     break;
             }
         }
 
-        private List<string> Draw() => [.. Names.Where(_ => _random.Chance(0.5))];
+        private List<string> PickTopics() => [.. Names.Where(_ => _random.Chance(0.5))];
 
         private void ChangeTopics()
         {
             var name = Names[_random.Next(Names.Length)];
-            var there = _fixture.Image.Topics.Find(name)?.Partitions.Length ?? 0;
-            _fixture.Image = there > 0 && _random.Chance(0.3) ? _fixture.Image.Without(name) : _fixture.Image.With(name, there + 1);
+            var partitionCount = _fixture.Image.Topics.Find(name)?.Partitions.Length ?? 0;
+            _fixture.Image = partitionCount > 0 && _random.Chance(0.3) ? _fixture.Image.Without(name) : _fixture.Image.With(name, partitionCount + 1);
         }
 
         private void Leave(Consumer consumer, int epoch)
         {
             _consumers.Remove(consumer);
-            var answer = _fixture.Beat(new ConsumerGroupHeartbeatRequest
+            var response = _fixture.ConsumerHeartbeat(new ConsumerGroupHeartbeatRequest
             {
                 GroupId = "g", MemberId = consumer.Id, InstanceId = consumer.Instance, MemberEpoch = epoch,
             });
-            Assert.NotEqual(ErrorCode.UnknownServerError, answer.ErrorCode);
+            Assert.NotEqual(ErrorCode.UnknownServerError, response.ErrorCode);
         }
 
-        private void Beat(Consumer consumer, bool isWhole)
+        private void SendHeartbeat(Consumer consumer, bool isFull)
         {
             // The consumer applies its pending assignment now or at a later heartbeat.
-            if (consumer.Wanted is { } wanted && _random.Chance(0.6))
+            if (consumer.PendingAssignment is { } pending && _random.Chance(0.6))
             {
                 consumer.Owned.Clear();
-                consumer.Owned.UnionWith(wanted);
-                consumer.Wanted = null;
+                consumer.Owned.UnionWith(pending);
+                consumer.PendingAssignment = null;
             }
 
             var joins = consumer.Epoch == 0;
-            var answer = _fixture.Beat(new ConsumerGroupHeartbeatRequest
+            var response = _fixture.ConsumerHeartbeat(new ConsumerGroupHeartbeatRequest
             {
                 GroupId = "g",
                 MemberId = consumer.Id,
                 InstanceId = consumer.Instance,
                 MemberEpoch = consumer.Epoch,
-                RebalanceTimeoutMs = joins || isWhole ? 4_000 : -1,
-                SubscribedTopicNames = joins || isWhole ? consumer.Topics : null,
-                SubscribedTopicRegex = joins || isWhole ? consumer.Pattern : null,
-                TopicPartitions = joins ? [] : isWhole || _random.Chance(0.7) ? Say(consumer.Owned) : null,
+                RebalanceTimeoutMs = joins || isFull ? 4_000 : -1,
+                SubscribedTopicNames = joins || isFull ? consumer.Topics : null,
+                SubscribedTopicRegex = joins || isFull ? consumer.Pattern : null,
+                TopicPartitions = joins ? [] : isFull || _random.Chance(0.7) ? ToTopicPartitions(consumer.Owned) : null,
             });
-            Heed(consumer, answer);
+            HandleResponse(consumer, response);
         }
 
-        private void Heed(Consumer consumer, ConsumerGroupHeartbeatResponse answer)
+        private void HandleResponse(Consumer consumer, ConsumerGroupHeartbeatResponse response)
         {
-            switch (answer.ErrorCode)
+            switch (response.ErrorCode)
             {
                 case ErrorCode.None:
-                    Assert.True(answer.MemberEpoch >= consumer.Epoch);
-                    consumer.Epoch = answer.MemberEpoch;
-                    Epoch = Math.Max(Epoch, answer.MemberEpoch);
-                    if (answer.Assignment is { } assignment)
+                    Assert.True(response.MemberEpoch >= consumer.Epoch);
+                    consumer.Epoch = response.MemberEpoch;
+                    Epoch = Math.Max(Epoch, response.MemberEpoch);
+                    if (response.Assignment is { } assignment)
                     {
-                        consumer.Wanted =
+                        consumer.PendingAssignment =
                             [.. assignment.TopicPartitions.SelectMany(t => t.Partitions.Select(p => new TopicIdPartition(t.TopicId, p)))];
 
                         // New partitions are owned immediately, but revoked ones are released later.
-                        consumer.Owned.UnionWith(consumer.Wanted);
+                        consumer.Owned.UnionWith(consumer.PendingAssignment);
                     }
 
                     break;
                 case ErrorCode.FencedMemberEpoch or ErrorCode.UnknownMemberId or ErrorCode.GroupIdNotFound or ErrorCode.FencedInstanceId:
                     consumer.Epoch = 0;
                     consumer.Owned.Clear();
-                    consumer.Wanted = null;
+                    consumer.PendingAssignment = null;
                     break;
                 case ErrorCode.UnreleasedInstanceId or ErrorCode.GroupMaxSizeReached or ErrorCode.CoordinatorNotAvailable:
                     break;
                 default:
-                    Assert.Fail($"{answer.ErrorCode} {answer.ErrorMessage}");
+                    Assert.Fail($"{response.ErrorCode} {response.ErrorMessage}");
                     break;
             }
         }
 
-        private static List<ConsumerGroupHeartbeatRequest.TopicPartitionsData> Say(HashSet<TopicIdPartition> owned) =>
+        private static List<ConsumerGroupHeartbeatRequest.TopicPartitionsData> ToTopicPartitions(HashSet<TopicIdPartition> owned) =>
             [.. owned.GroupBy(at => at.TopicId).Select(topic => new ConsumerGroupHeartbeatRequest.TopicPartitionsData
             {
                 TopicId = topic.Key, Partitions = [.. topic.Select(at => at.Partition)],
             })];
 
-        private void HasOneOwnerEach()
+        private void AssertSingleOwners()
         {
             if (_fixture.Coordinator.Find("g") is not ConsumerGroup group)
             {
@@ -224,17 +224,17 @@ public sealed class ConsumerModelTests
             // Only consumers whose epoch the coordinator still accepts count as owners.
             var owned = _consumers.Where(c => c.Epoch > 0 && group.Find(c.Id)?.Epoch == c.Epoch).SelectMany(c => c.Owned).ToList();
             Assert.Equal(owned.Distinct().Count(), owned.Count);
-            var held = group.Members.SelectMany(m => m.Assigned.Concat(m.Revoking)).Select(h => h.At).ToList();
+            var held = group.Members.SelectMany(m => m.Assigned.Concat(m.Revoking)).Select(h => h.Partition).ToList();
             Assert.Equal(held.Distinct().Count(), held.Count);
         }
 
-        private void ReplayGivesTheSame()
+        private void AssertReplayMatches()
         {
-            var fresh = GroupFixture.NewLog();
-            fresh.Records.AddRange(_fixture.Log.Records);
-            fresh.HighWatermark = fresh.EndOffset;
-            var copy = new GroupFixture(log: fresh);
-            Assert.Equal(_fixture.Coordinator.ReplicatedText(), copy.Coordinator.ReplicatedText());
+            var log = GroupFixture.NewLog();
+            log.Records.AddRange(_fixture.Log.Records);
+            log.HighWatermark = log.EndOffset;
+            var copy = new GroupFixture(log: log);
+            Assert.Equal(_fixture.Coordinator.FormatReplicatedState(), copy.Coordinator.FormatReplicatedState());
         }
     }
 }

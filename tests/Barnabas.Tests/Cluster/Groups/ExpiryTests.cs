@@ -11,8 +11,8 @@ public sealed class ExpiryTests
 {
     private static readonly GroupConfig Config = new()
     {
-        InitialRebalanceDelayMs = 0, SessionTimeoutMinMs = 1_000, OffsetsRetentionMs = 2_000, OffsetsRetentionCheckIntervalMs = 5_000,
-        RecordsPerDecisionMax = 4,
+        InitialRebalanceDelayMs = 0, MinSessionTimeoutMs = 1_000, OffsetsRetentionMs = 2_000, OffsetsRetentionCheckIntervalMs = 5_000,
+        MaxRecordsPerDecision = 4,
     };
 
     private readonly GroupFixture _fixture = new(Config) { Image = ConsumerFixture.Topics(("t", 1)) };
@@ -20,7 +20,7 @@ public sealed class ExpiryTests
     [Fact]
     public void Offsets_do_not_expire_during_a_rebalance()
     {
-        var (a, generation) = _fixture.Stable("g", Request("g", sessionMs: 100_000, rebalanceMs: 60_000));
+        var (a, generation) = _fixture.CreateStableGroup("g", Request("g", sessionMs: 100_000, rebalanceMs: 60_000));
         _fixture.CommitOffset("g", "left", 0, 5, a, generation);
         _fixture.Join(Request("g", sessionMs: 100_000, rebalanceMs: 60_000), version: 3);
         _fixture.Advance(20_000);
@@ -31,7 +31,7 @@ public sealed class ExpiryTests
     [Fact]
     public void Offsets_do_not_expire_if_subscriptions_are_unknown()
     {
-        var (a, generation) = _fixture.Stable("g", Request("g", type: "connect", sessionMs: 100_000));
+        var (a, generation) = _fixture.CreateStableGroup("g", Request("g", type: "connect", sessionMs: 100_000));
         _fixture.CommitOffset("g", "t", 0, 5, a, generation);
         _fixture.Advance(20_000);
         Assert.Equal(5, _fixture.Fetch("g", "t", 0).CommittedOffset);
@@ -40,7 +40,7 @@ public sealed class ExpiryTests
     [Fact]
     public void Only_unsubscribed_offsets_of_a_consumer_group_expire()
     {
-        _fixture.Enter("g", "m", "t");
+        _fixture.JoinConsumerGroup("g", "m", "t");
         _fixture.CommitOffset("g", "t", 0, 5, "m", 2);
         _fixture.CommitOffset("g", "left", 0, 5, "m", 2);
         _fixture.Advance(20_000);
@@ -50,8 +50,8 @@ public sealed class ExpiryTests
     [Fact]
     public void Group_with_members_but_no_offsets_does_not_expire()
     {
-        _fixture.Stable("g", Request("g", sessionMs: 100_000));
-        _fixture.Enter("c", "m", "t");
+        _fixture.CreateStableGroup("g", Request("g", sessionMs: 100_000));
+        _fixture.JoinConsumerGroup("c", "m", "t");
         _fixture.Advance(20_000);
         Assert.Equal(["c", "g"], _fixture.List().Select(group => group.GroupId));
     }
@@ -97,11 +97,11 @@ public sealed class ExpiryTests
             _fixture.CommitOffset("g", "t", i, 1);
         }
 
-        _fixture.Run(() => _fixture.Coordinator.ForgetTopic("t", TopicId("t")));
-        Assert.Empty(_fixture.FetchAll("g").Now.Topics);
+        _fixture.Run(() => _fixture.Coordinator.OnTopicDeleted("t", TopicId("t")));
+        Assert.Empty(_fixture.FetchAll("g").Result.Topics);
 
         // The group's tombstone is written together with its last offsets.
-        Assert.InRange(_fixture.Log.AppendMax, 4, 5);
+        Assert.InRange(_fixture.Log.MaxAppendCount, 4, 5);
     }
 
     [Fact]

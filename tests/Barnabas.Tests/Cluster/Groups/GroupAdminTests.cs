@@ -16,38 +16,38 @@ public sealed class GroupAdminTests
     [Fact]
     public void Last_member_leaving_empties_the_group_in_a_new_generation()
     {
-        var (a, _) = _fixture.Stable("g");
+        var (a, _) = _fixture.CreateStableGroup("g");
         Assert.Equal(
             [ErrorCode.None, ErrorCode.UnknownMemberId], _fixture.Leave("g", (a, null), ("q", null)).Members.Select(m => m.ErrorCode));
         Assert.Equal(("Empty", "consumer"), (_fixture.Describe("g").GroupState, _fixture.Describe("g").ProtocolType));
         Assert.Equal(ErrorCode.UnknownMemberId, _fixture.Leave("g", (a, null)).Members[0].ErrorCode);
         var joined = _fixture.Join(Request("g", type: "connect"), version: 3);
         _fixture.Advance(1);
-        Assert.Equal(3, joined.Now.GenerationId);
+        Assert.Equal(3, joined.Result.GenerationId);
     }
 
     [Fact]
     public void Leaving_fails_the_pending_join_or_sync_of_the_member()
     {
-        var (a, _) = _fixture.Stable("g");
+        var (a, _) = _fixture.CreateStableGroup("g");
         var b = _fixture.Join(Request("g"), version: 3, clientId: "b");
         var id = _fixture.Describe("g").Members.Single(m => m.MemberId != a).MemberId;
         Assert.Equal(ErrorCode.None, _fixture.Leave("g", (id, null)).Members[0].ErrorCode);
-        Assert.Equal(ErrorCode.UnknownMemberId, b.Now.ErrorCode);
-        Assert.True(_fixture.Join(Request("g", a)).IsThere);
+        Assert.Equal(ErrorCode.UnknownMemberId, b.Result.ErrorCode);
+        Assert.True(_fixture.Join(Request("g", a)).HasValue);
         var sync = _fixture.Join(Request("g"), version: 3);
         _fixture.Join(Request("g", a));
-        var waits = _fixture.Sync(Assign("g", sync.Now.MemberId, sync.Now.GenerationId));
-        _fixture.Leave("g", (sync.Now.MemberId, null));
-        Assert.Equal(ErrorCode.UnknownMemberId, waits.Now.ErrorCode);
+        var pendingSync = _fixture.Sync(Assign("g", sync.Result.MemberId, sync.Result.GenerationId));
+        _fixture.Leave("g", (sync.Result.MemberId, null));
+        Assert.Equal(ErrorCode.UnknownMemberId, pendingSync.Result.ErrorCode);
     }
 
     [Fact]
     public void Pending_member_can_leave_before_joining()
     {
-        var id = _fixture.Join(Request("g")).Now.MemberId;
+        var id = _fixture.Join(Request("g")).Result.MemberId;
         Assert.Equal(ErrorCode.None, _fixture.Leave("g", (id, null)).Members[0].ErrorCode);
-        Assert.Equal(ErrorCode.UnknownMemberId, _fixture.Join(Request("g", id)).Now.ErrorCode);
+        Assert.Equal(ErrorCode.UnknownMemberId, _fixture.Join(Request("g", id)).Result.ErrorCode);
     }
 
     [Fact]
@@ -61,7 +61,7 @@ public sealed class GroupAdminTests
     [Fact]
     public void State_and_type_filters_are_case_insensitive()
     {
-        _fixture.Stable("b");
+        _fixture.CreateStableGroup("b");
         _fixture.CommitOffset("a", "t", 0, 1);
         Assert.Equal(["a", "b"], _fixture.List().Select(g => g.GroupId));
         var stable = Assert.Single(_fixture.List(["stable"], ["CLASSIC"]));
@@ -83,8 +83,8 @@ public sealed class GroupAdminTests
     [Fact]
     public void Only_empty_groups_are_deleted_along_with_their_offsets()
     {
-        var fixture = new GroupFixture(new GroupConfig { InitialRebalanceDelayMs = 0, RecordsPerDecisionMax = 3 });
-        var (a, generation) = fixture.Stable("g");
+        var fixture = new GroupFixture(new GroupConfig { InitialRebalanceDelayMs = 0, MaxRecordsPerDecision = 3 });
+        var (a, generation) = fixture.CreateStableGroup("g");
         for (var partition = 0; partition < 10; partition++)
         {
             fixture.CommitOffset("g", "t", partition, 1, a, generation);
@@ -95,7 +95,7 @@ public sealed class GroupAdminTests
         fixture.Leave("g", (a, null));
         Assert.Equal(ErrorCode.None, fixture.Delete("g"));
         Assert.Equal("Dead", fixture.Describe("g").GroupState);
-        Assert.Empty(fixture.FetchAll("g").Now.Topics);
+        Assert.Empty(fixture.FetchAll("g").Result.Topics);
         Assert.Equal(new GroupMetadataRecord("g", null), fixture.Log.Records[^1]);
         fixture.Unload(ErrorCode.NotCoordinator);
         fixture.Load();
@@ -115,10 +115,10 @@ public sealed class GroupAdminTests
         log.HighWatermark = log.EndOffset;
         var fixture = new GroupFixture(log: log);
         Assert.Equal(["c share Stable", "s share Empty"], fixture.List().Select(g => $"{g.GroupId} {g.GroupType} {g.GroupState}"));
-        Assert.Equal(ErrorCode.InconsistentGroupProtocol, fixture.Join(Request("c")).Now.ErrorCode);
+        Assert.Equal(ErrorCode.InconsistentGroupProtocol, fixture.Join(Request("c")).Result.ErrorCode);
         Assert.Equal(ErrorCode.UnknownMemberId, fixture.Heartbeat("c", "m1", 1));
         Assert.Equal(ErrorCode.NonEmptyGroup, fixture.Delete("c"));
-        Assert.Equal(ErrorCode.UnknownMemberId, ErrorOf(fixture.CommitOffset("c", "t", 0, 9)));
+        Assert.Equal(ErrorCode.UnknownMemberId, GetError(fixture.CommitOffset("c", "t", 0, 9)));
         Assert.Equal("Group c is not a classic group.", fixture.Describe("c").ErrorMessage);
         Assert.Equal(5, fixture.Fetch("c", "t", 0).CommittedOffset);
         fixture.Advance(1_000_000_000);
@@ -132,5 +132,5 @@ public sealed class GroupAdminTests
     [InlineData("off417409", 6)]
     [InlineData("sub417409", 29)]
     public void Group_maps_to_the_same_partition_as_in_Kafka(string group, int partition) =>
-        Assert.Equal(partition, CoordinatorPartition.Of(group, 50));
+        Assert.Equal(partition, CoordinatorPartition.GetPartition(group, 50));
 }

@@ -13,11 +13,11 @@ using Barnabas.Tests.Cluster.StateMachines;
 namespace Barnabas.Tests.Cluster.Groups;
 
 /// <summary>A group coordinator that the test drives, with helpers for its requests.</summary>
-internal sealed class GroupFixture : MachineFixture<GroupCoordinator, GroupRecord>
+internal sealed class GroupFixture : StateMachineFixture<GroupCoordinator, GroupRecord>
 {
     public GroupFixture(GroupConfig? config = null, MemoryLog<GroupRecord>? log = null, ulong seed = 1, long wallMs = 1_000_000_000)
         : base(log ?? NewLog(), wallMs, fixture => new GroupCoordinator(
-            config ?? new GroupConfig { InitialRebalanceDelayMs = 0, SessionTimeoutMinMs = 1_000 }, fixture.Loop, new Randomness(seed),
+            config ?? new GroupConfig { InitialRebalanceDelayMs = 0, MinSessionTimeoutMs = 1_000 }, fixture.Loop, new Randomness(seed),
             () => ((GroupFixture)fixture).Image))
     {
         Coordinator.Attach(operation => Host.Submit(operation, Loop.NowWallMs));
@@ -30,7 +30,7 @@ internal sealed class GroupFixture : MachineFixture<GroupCoordinator, GroupRecor
     public static MemoryLog<GroupRecord> NewLog() => new(new GroupRecordCodec());
 
     public Awaited<JoinGroupResponse> Join(JoinGroupRequest request, short version = 9, string clientId = "cl") =>
-        Ask<JoinGroupResponse>(reply => new JoinGroupOperation(request, new GroupCaller(clientId, "/127.0.0.1", version), reply));
+        Send<JoinGroupResponse>(reply => new JoinGroupOperation(request, new GroupCaller(clientId, "/127.0.0.1", version), reply));
 
     public Awaited<SyncGroupResponse> Sync(SyncGroupRequest request, short version = 5, string type = "consumer")
     {
@@ -40,13 +40,13 @@ internal sealed class GroupFixture : MachineFixture<GroupCoordinator, GroupRecor
             request.ProtocolName ??= "range";
         }
 
-        return Ask<SyncGroupResponse>(reply => new SyncGroupOperation(request, new GroupCaller("cl", "/127.0.0.1", version), reply));
+        return Send<SyncGroupResponse>(reply => new SyncGroupOperation(request, new GroupCaller("cl", "/127.0.0.1", version), reply));
     }
 
-    public ErrorCode Heartbeat(string group, string member, int generation, string? instance = null) => Ask<HeartbeatResponse>(
+    public ErrorCode Heartbeat(string group, string member, int generation, string? instance = null) => Send<HeartbeatResponse>(
         reply => new HeartbeatOperation(
             new HeartbeatRequest { GroupId = group, MemberId = member, GenerationId = generation, GroupInstanceId = instance }, reply))
-        .Now.ErrorCode;
+        .Result.ErrorCode;
 
     public LeaveGroupResponse Leave(string group, params (string Member, string? Instance)[] members)
     {
@@ -56,18 +56,18 @@ internal sealed class GroupFixture : MachineFixture<GroupCoordinator, GroupRecor
             request.Members.Add(new LeaveGroupRequest.MemberIdentity { MemberId = member, GroupInstanceId = instance });
         }
 
-        return Ask<LeaveGroupResponse>(reply => new LeaveGroupOperation(request, new GroupCaller("cl", "/127.0.0.1", 5), reply)).Now;
+        return Send<LeaveGroupResponse>(reply => new LeaveGroupOperation(request, new GroupCaller("cl", "/127.0.0.1", 5), reply)).Result;
     }
 
-    public DescribeGroupsResponse.DescribedGroup Describe(string group, short version = 6) => Ask<DescribeGroupsResponse.DescribedGroup>(
-        reply => new DescribeGroupOperation(group, new GroupCaller("cl", "/127.0.0.1", version), reply)).Now;
+    public DescribeGroupsResponse.DescribedGroup Describe(string group, short version = 6) => Send<DescribeGroupsResponse.DescribedGroup>(
+        reply => new DescribeGroupOperation(group, new GroupCaller("cl", "/127.0.0.1", version), reply)).Result;
 
-    public List<ListGroupsResponse.ListedGroup> List(string[]? states = null, string[]? types = null) => Ask<ListGroupsResponse>(
+    public List<ListGroupsResponse.ListedGroup> List(string[]? states = null, string[]? types = null) => Send<ListGroupsResponse>(
         reply => new ListGroupsOperation(new ListGroupsRequest { StatesFilter = [.. states ?? []], TypesFilter = [.. types ?? []] }, reply))
-        .Now.Groups;
+        .Result.Groups;
 
     public ErrorCode Delete(string group) =>
-        Ask<DeleteGroupsResponse.DeletableGroupResult>(reply => new DeleteGroupOperation(group, reply)).Now.ErrorCode;
+        Send<DeleteGroupsResponse.DeletableGroupResult>(reply => new DeleteGroupOperation(group, reply)).Result.ErrorCode;
 
     public Awaited<OffsetCommitResponse> CommitOffset(
         string group, string topic, int partition, long offset, string member = "", int generation = -1, string? metadata = null,
@@ -81,16 +81,16 @@ internal sealed class GroupFixture : MachineFixture<GroupCoordinator, GroupRecor
             GroupInstanceId = instance,
             RetentionTimeMs = retentionMs,
         };
-        var asked = new OffsetCommitRequest.OffsetCommitRequestTopic { Name = topic, TopicId = TopicId(topic) };
-        asked.Partitions.Add(new OffsetCommitRequest.OffsetCommitRequestPartition
+        var requestTopic = new OffsetCommitRequest.OffsetCommitRequestTopic { Name = topic, TopicId = TopicId(topic) };
+        requestTopic.Partitions.Add(new OffsetCommitRequest.OffsetCommitRequestPartition
         {
             PartitionIndex = partition, CommittedOffset = offset, CommittedMetadata = metadata,
         });
-        request.Topics.Add(asked);
-        return Ask<OffsetCommitResponse>(reply => new CommitOffsetsOperation(request, new GroupCaller("cl", "/127.0.0.1", version), reply));
+        request.Topics.Add(requestTopic);
+        return Send<OffsetCommitResponse>(reply => new CommitOffsetsOperation(request, new GroupCaller("cl", "/127.0.0.1", version), reply));
     }
 
-    public static ErrorCode ErrorOf(Awaited<OffsetCommitResponse> response) => response.Now.Topics[0].Partitions[0].ErrorCode;
+    public static ErrorCode GetError(Awaited<OffsetCommitResponse> response) => response.Result.Topics[0].Partitions[0].ErrorCode;
 
     public OffsetFetchResponse.OffsetFetchResponsePartitions Fetch(
         string group, string topic, int partition, bool stable = false, Uuid? topicId = null)
@@ -100,42 +100,42 @@ internal sealed class GroupFixture : MachineFixture<GroupCoordinator, GroupRecor
         {
             Name = topic, TopicId = topicId ?? Uuid.Zero, PartitionIndexes = [partition],
         });
-        return Ask<OffsetFetchResponse.OffsetFetchResponseGroup>(reply => new FetchOffsetsOperation(request, stable, reply))
-            .Now.Topics[0].Partitions[0];
+        return Send<OffsetFetchResponse.OffsetFetchResponseGroup>(reply => new FetchOffsetsOperation(request, stable, reply))
+            .Result.Topics[0].Partitions[0];
     }
 
     public Awaited<OffsetFetchResponse.OffsetFetchResponseGroup> FetchAll(string group, bool stable = false) =>
-        Ask<OffsetFetchResponse.OffsetFetchResponseGroup>(reply => new FetchOffsetsOperation(
+        Send<OffsetFetchResponse.OffsetFetchResponseGroup>(reply => new FetchOffsetsOperation(
             new OffsetFetchRequest.OffsetFetchRequestGroup { GroupId = group, Topics = null }, stable, reply));
 
     public OffsetDeleteResponse DeleteOffset(string group, string topic, int partition)
     {
         var request = new OffsetDeleteRequest { GroupId = group };
-        var asked = new OffsetDeleteRequest.OffsetDeleteRequestTopic { Name = topic };
-        asked.Partitions.Add(new OffsetDeleteRequest.OffsetDeleteRequestPartition { PartitionIndex = partition });
-        request.Topics.Add(asked);
-        return Ask<OffsetDeleteResponse>(reply => new DeleteOffsetsOperation(request, reply)).Now;
+        var requestTopic = new OffsetDeleteRequest.OffsetDeleteRequestTopic { Name = topic };
+        requestTopic.Partitions.Add(new OffsetDeleteRequest.OffsetDeleteRequestPartition { PartitionIndex = partition });
+        request.Topics.Add(requestTopic);
+        return Send<OffsetDeleteResponse>(reply => new DeleteOffsetsOperation(request, reply)).Result;
     }
 
     /// <summary>Creates a stable group with one dynamic member.</summary>
-    public (string Member, int Generation) Stable(string group, JoinGroupRequest? request = null)
+    public (string Member, int Generation) CreateStableGroup(string group, JoinGroupRequest? request = null)
     {
         request ??= Request(group);
         var joined = Join(request, version: 3);
         Advance(1);
-        var member = joined.Now.MemberId;
-        var synced = Sync(Assign(group, member, joined.Now.GenerationId, (member, "all")), type: request.ProtocolType);
-        Xunit.Assert.Equal(ErrorCode.None, synced.Now.ErrorCode);
-        return (member, joined.Now.GenerationId);
+        var member = joined.Result.MemberId;
+        var synced = Sync(Assign(group, member, joined.Result.GenerationId, (member, "all")), type: request.ProtocolType);
+        Xunit.Assert.Equal(ErrorCode.None, synced.Result.ErrorCode);
+        return (member, joined.Result.GenerationId);
     }
 
     /// <summary>Creates group "g" with two dynamic members in generation 2, and optionally syncs them.</summary>
-    public (string A, string B) Pair(bool syncs = true)
+    public (string A, string B) CreateTwoMemberGroup(bool syncs = true)
     {
-        var (a, _) = Stable("g");
+        var (a, _) = CreateStableGroup("g");
         var joined = Join(Request("g"), version: 3);
         Join(Request("g", a));
-        var b = joined.Now.MemberId;
+        var b = joined.Result.MemberId;
         if (syncs)
         {
             Sync(Assign("g", a, 2, (a, "A"), (b, "B")));
@@ -168,10 +168,10 @@ internal sealed class GroupFixture : MachineFixture<GroupCoordinator, GroupRecor
         return request;
     }
 
-    public static SyncGroupRequest Assign(string group, string member, int generation, params (string Member, string Work)[] work)
+    public static SyncGroupRequest Assign(string group, string member, int generation, params (string Member, string Assignment)[] assignments)
     {
         var request = new SyncGroupRequest { GroupId = group, MemberId = member, GenerationId = generation };
-        foreach (var (name, text) in work)
+        foreach (var (name, text) in assignments)
         {
             request.Assignments.Add(new SyncGroupRequest.SyncGroupRequestAssignment
             {
@@ -191,14 +191,14 @@ internal sealed class GroupFixture : MachineFixture<GroupCoordinator, GroupRecor
         return writer.Written.ToArray();
     }
 
-    public Awaited<T> Ask<T>(Func<Action<T>, GroupRequest<T>> make)
+    public Awaited<T> Send<T>(Func<Action<T>, GroupRequest<T>> createOperation)
         where T : class
     {
         var awaited = new Awaited<T>();
-        var operation = make(awaited.Set);
-        if (operation.Precheck(Coordinator.Config) is var mistake and not ErrorCode.None)
+        var operation = createOperation(awaited.Set);
+        if (operation.Precheck(Coordinator.Config) is var error and not ErrorCode.None)
         {
-            operation.Finish(mistake);
+            operation.Finish(error);
         }
         else
         {

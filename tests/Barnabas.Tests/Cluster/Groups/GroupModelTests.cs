@@ -28,10 +28,10 @@ public sealed class GroupModelTests
         {
             try
             {
-                var world = new World((ulong)seed);
-                world.Play(400);
-                commits += world.Commits;
-                generations += world.Generation;
+                var scenario = new Scenario((ulong)seed);
+                scenario.Run(400);
+                commits += scenario.Commits;
+                generations += scenario.Generation;
             }
             catch (Exception e)
             {
@@ -60,7 +60,7 @@ public sealed class GroupModelTests
 
         public bool IsAlive { get; set; } = true;
 
-        public void Forget()
+        public void Reset()
         {
             Id = "";
             Generation = -1;
@@ -70,11 +70,11 @@ public sealed class GroupModelTests
         }
     }
 
-    private sealed class World(ulong seed)
+    private sealed class Scenario(ulong seed)
     {
         private readonly Randomness _random = new(seed);
         private readonly GroupFixture _fixture = new(
-            new GroupConfig { InitialRebalanceDelayMs = (int)(seed % 3) * 500, SessionTimeoutMinMs = 1_000, GroupSizeMax = 6 }, seed: seed);
+            new GroupConfig { InitialRebalanceDelayMs = (int)(seed % 3) * 500, MinSessionTimeoutMs = 1_000, MaxGroupSize = 6 }, seed: seed);
 
         private readonly List<Consumer> _consumers = [];
         private readonly long[] _committed = new long[Partitions];
@@ -84,20 +84,20 @@ public sealed class GroupModelTests
 
         public int Commits { get; private set; }
 
-        public void Play(int steps)
+        public void Run(int steps)
         {
             for (var step = 0; step < steps; step++)
             {
                 Step();
                 foreach (var consumer in _consumers)
                 {
-                    Take(consumer);
+                    ProcessResponses(consumer);
                 }
 
-                HoldsWhatIsPromised();
+                AssertInvariants();
                 if (step % 20 == 19)
                 {
-                    ReplayGivesTheSame();
+                    AssertReplayMatches();
                 }
             }
         }
@@ -115,11 +115,11 @@ public sealed class GroupModelTests
                     break;
                 case 2 when _random.Chance(0.3) && consumer is { Id.Length: > 0 }:
                     _fixture.Leave("g", (consumer.Id, consumer.Instance));
-                    consumer.Forget();
+                    consumer.Reset();
                     break;
                 case 3 when _random.Chance(0.2) && consumer is not null:
                     consumer.IsAlive = false;
-                    consumer.Forget();
+                    consumer.Reset();
                     _consumers.Remove(consumer);
                     break;
                 case 4 when _random.Chance(0.15):
@@ -158,7 +158,7 @@ public sealed class GroupModelTests
             }
             else
             {
-                Heed(consumer, _fixture.Heartbeat("g", consumer.Id, consumer.Generation, consumer.Instance));
+                HandleError(consumer, _fixture.Heartbeat("g", consumer.Id, consumer.Generation, consumer.Instance));
             }
         }
 
@@ -167,7 +167,7 @@ public sealed class GroupModelTests
             foreach (var partition in consumer.Owned)
             {
                 _committed[partition]++;
-                var error = ErrorOf(_fixture.CommitOffset(
+                var error = GetError(_fixture.CommitOffset(
                     "g", "t", partition, _committed[partition], consumer.Id, consumer.Generation, instance: consumer.Instance));
                 if (error == ErrorCode.None)
                 {
@@ -178,37 +178,37 @@ public sealed class GroupModelTests
                 else
                 {
                     _committed[partition] = _acknowledged[partition];
-                    Heed(consumer, error);
+                    HandleError(consumer, error);
                     return;
                 }
             }
         }
 
-        private void Take(Consumer consumer)
+        private void ProcessResponses(Consumer consumer)
         {
-            if (consumer.Joining is { IsThere: true } joining)
+            if (consumer.Joining is { HasValue: true } joining)
             {
                 consumer.Joining = null;
-                Joined(consumer, joining.Now);
+                OnJoined(consumer, joining.Result);
             }
 
-            if (consumer.Syncing is { IsThere: true } syncing)
+            if (consumer.Syncing is { HasValue: true } syncing)
             {
                 consumer.Syncing = null;
-                if (syncing.Now.ErrorCode != ErrorCode.None)
+                if (syncing.Result.ErrorCode != ErrorCode.None)
                 {
-                    Heed(consumer, syncing.Now.ErrorCode);
+                    HandleError(consumer, syncing.Result.ErrorCode);
                     return;
                 }
 
-                foreach (var partition in syncing.Now.Assignment)
+                foreach (var partition in syncing.Result.Assignment)
                 {
                     consumer.Owned.Add(partition);
                 }
             }
         }
 
-        private void Joined(Consumer consumer, JoinGroupResponse joined)
+        private void OnJoined(Consumer consumer, JoinGroupResponse joined)
         {
             if (joined.ErrorCode == ErrorCode.MemberIdRequired)
             {
@@ -218,7 +218,7 @@ public sealed class GroupModelTests
 
             if (joined.ErrorCode != ErrorCode.None)
             {
-                Heed(consumer, joined.ErrorCode);
+                HandleError(consumer, joined.ErrorCode);
                 return;
             }
 
@@ -246,7 +246,7 @@ public sealed class GroupModelTests
         }
 
         // Like a client library, the consumer rejoins with its member ID or as a new member.
-        private static void Heed(Consumer consumer, ErrorCode error)
+        private static void HandleError(Consumer consumer, ErrorCode error)
         {
             switch (error)
             {
@@ -260,26 +260,26 @@ public sealed class GroupModelTests
                     consumer.Owned.Clear();
                     break;
                 default:
-                    consumer.Forget();
+                    consumer.Reset();
                     break;
             }
         }
 
-        private void HoldsWhatIsPromised()
+        private void AssertInvariants()
         {
             // Each partition has at most one owner among the members whose commits the coordinator would accept.
-            var entitled = _consumers
-                .Where(c => c.Generation >= 0 && c.Syncing is null && c.Owned.Count > 0 && IsEntitled(c))
+            var owned = _consumers
+                .Where(c => c.Generation >= 0 && c.Syncing is null && c.Owned.Count > 0 && CanCommit(c))
                 .SelectMany(c => c.Owned).ToList();
-            Assert.Equal(entitled.Distinct().Count(), entitled.Count);
+            Assert.Equal(owned.Distinct().Count(), owned.Count);
             for (var partition = 0; partition < Partitions; partition++)
             {
-                var there = _fixture.Fetch("g", "t", partition).CommittedOffset;
-                Assert.Equal(_acknowledged[partition] == 0 ? -1 : _acknowledged[partition], there);
+                var fetched = _fixture.Fetch("g", "t", partition).CommittedOffset;
+                Assert.Equal(_acknowledged[partition] == 0 ? -1 : _acknowledged[partition], fetched);
             }
         }
 
-        private bool IsEntitled(Consumer consumer)
+        private bool CanCommit(Consumer consumer)
         {
             var described = _fixture.Describe("g");
             var group = _fixture.Coordinator.FindClassic("g")!;
@@ -287,24 +287,24 @@ public sealed class GroupModelTests
                 && group.Find(consumer.Id) is { } member && member.InstanceId == consumer.Instance;
         }
 
-        private void ReplayGivesTheSame()
+        private void AssertReplayMatches()
         {
-            var fresh = GroupFixture.NewLog();
-            fresh.Records.AddRange(_fixture.Log.Records);
-            fresh.HighWatermark = fresh.EndOffset;
-            var copy = new GroupFixture(log: fresh);
-            Assert.Equal(Image(_fixture.Coordinator), Image(copy.Coordinator));
+            var log = GroupFixture.NewLog();
+            log.Records.AddRange(_fixture.Log.Records);
+            log.HighWatermark = log.EndOffset;
+            var copy = new GroupFixture(log: log);
+            Assert.Equal(FormatReplicatedState(_fixture.Coordinator), FormatReplicatedState(copy.Coordinator));
         }
 
         // Formats the replicated state.
-        private static string Image(GroupCoordinator coordinator)
+        private static string FormatReplicatedState(GroupCoordinator coordinator)
         {
             var text = new StringBuilder();
             foreach (var group in coordinator.Groups.OrderBy(g => g.Id, StringComparer.Ordinal))
             {
                 var recorded = coordinator.FindClassic(group.Id)!.Recorded;
                 text.Append(group.Id).Append(recorded is null ? "-" : Convert.ToHexString(MessageCodec.Encode(recorded, 3))).Append('\n');
-                foreach (var (topic, partitions) in coordinator.Offsets.Of(group.Id)?.Topics ?? [])
+                foreach (var (topic, partitions) in coordinator.Offsets.Find(group.Id)?.Topics ?? [])
                 {
                     foreach (var (partition, stored) in partitions)
                     {

@@ -13,15 +13,15 @@ namespace Barnabas.Tests.Cluster.Groups;
 /// </summary>
 public sealed class KafkaOffsetsLogTests
 {
-    private static readonly TransactionEndRecord Nothing = new(-2, false);
+    private static readonly TransactionEndRecord Placeholder = new(-2, false);
 
     [Fact]
     public void Groups_written_by_Kafka_are_loaded_and_usable()
     {
         var log = GroupFixture.NewLog();
-        Each((record, header, type) => log.Records.Add(type is { } end
+        ForEachRecord((record, header, type) => log.Records.Add(type is { } end
             ? new GroupRecordCodec().ReadTransactionEnd(header.ProducerId, end == ControlRecordType.Commit)
-            : new GroupRecordCodec().Read(record, header) ?? Nothing));
+            : new GroupRecordCodec().Read(record, header) ?? Placeholder));
         Assert.Equal(27, log.EndOffset);
         log.HighWatermark = log.EndOffset;
         var fixture = new GroupFixture(log: log, wallMs: 1_795_260_000_000);
@@ -49,7 +49,7 @@ public sealed class KafkaOffsetsLogTests
     public void Records_are_rewritten_byte_for_byte_as_Kafka_wrote_them()
     {
         var compared = 0;
-        Each((record, header, type) =>
+        ForEachRecord((record, header, type) =>
         {
             var codec = new GroupRecordCodec();
             var known = type is null && !header.IsTransactional ? codec.Read(record, header) : null;
@@ -65,9 +65,9 @@ public sealed class KafkaOffsetsLogTests
             batch.End();
             Assert.True(RecordBatchHeader.TryRead(bytes.Written, out var written));
             var reader = new RecordReader(bytes.Written, written);
-            Assert.True(reader.TryRead(out var again));
-            Assert.Equal(Hex(record.Key), Hex(again.Key));
-            Assert.Equal(Hex(record.Value), Hex(again.Value));
+            Assert.True(reader.TryRead(out var rewritten));
+            Assert.Equal(Hex(record.Key), Hex(rewritten.Key));
+            Assert.Equal(Hex(record.Value), Hex(rewritten.Value));
             compared++;
         });
         Assert.Equal(9, compared);
@@ -75,7 +75,7 @@ public sealed class KafkaOffsetsLogTests
 
     private static string Hex(OptionalBytes bytes) => bytes.HasValue ? Convert.ToHexString(bytes.Span) : "null";
 
-    private static void Each(RecordAction action)
+    private static void ForEachRecord(RecordAction action)
     {
         using var stream = typeof(KafkaOffsetsLogTests).Assembly.GetManifestResourceStream("kafka-4.3.1.offsets.log")!;
         var log = new byte[stream.Length];

@@ -21,20 +21,20 @@ public sealed class LostCoordinatorTests
         var (acknowledged, lost) = (0, 0);
         for (var seed = first; seed < first + 100; seed++)
         {
-            var world = new World((ulong)seed);
+            var scenario = new Scenario((ulong)seed);
             for (var step = 0; step < 300; step++)
             {
-                world.Step();
+                scenario.Step();
             }
 
-            acknowledged += world.Acknowledgements;
-            lost += world.LostRecords;
+            acknowledged += scenario.Acknowledgements;
+            lost += scenario.LostRecords;
         }
 
         Assert.True(acknowledged > 1_000 && lost > 100, $"{acknowledged} acknowledged, {lost} lost");
     }
 
-    private sealed class World(ulong seed)
+    private sealed class Scenario(ulong seed)
     {
         private const int Groups = 3;
         private readonly Randomness _random = new(seed);
@@ -42,7 +42,7 @@ public sealed class LostCoordinatorTests
         private readonly List<(int Group, long Offset, Awaited<OffsetCommitResponse> Reply)> _commits = [];
         private readonly List<(int Group, long Floor, Awaited<OffsetFetchResponse.OffsetFetchResponseGroup> Reply)> _fetches = [];
         private readonly long[] _acknowledged = [-1, -1, -1];
-        private readonly long[] _shown = [-1, -1, -1];
+        private readonly long[] _fetched = [-1, -1, -1];
         private long _next;
 
         public int Acknowledgements { get; private set; }
@@ -61,14 +61,14 @@ public sealed class LostCoordinatorTests
                     LoseCoordinator();
                     break;
                 case 2 or 3:
-                    _fetches.Add((group, Math.Max(_acknowledged[group], _shown[group]), _fixture.FetchAll("g" + group)));
+                    _fetches.Add((group, Math.Max(_acknowledged[group], _fetched[group]), _fixture.FetchAll("g" + group)));
                     break;
                 default:
                     _commits.Add((group, _next, _fixture.CommitOffset("g" + group, "t", 0, _next++)));
                     break;
             }
 
-            Take();
+            ProcessResponses();
         }
 
         private void Replicate()
@@ -92,30 +92,30 @@ public sealed class LostCoordinatorTests
         }
 
         // Responses arrive in any order, and each is binding from the moment that it arrives.
-        private void Take()
+        private void ProcessResponses()
         {
-            foreach (var (group, offset, reply) in _commits.Where(c => c.Reply.IsThere))
+            foreach (var (group, offset, reply) in _commits.Where(c => c.Reply.HasValue))
             {
-                if (ErrorOf(reply) == ErrorCode.None)
+                if (GetError(reply) == ErrorCode.None)
                 {
                     _acknowledged[group] = Math.Max(_acknowledged[group], offset);
                     Acknowledgements++;
                 }
                 else
                 {
-                    Assert.Equal(ErrorCode.NotCoordinator, ErrorOf(reply));
+                    Assert.Equal(ErrorCode.NotCoordinator, GetError(reply));
                 }
             }
 
-            _commits.RemoveAll(c => c.Reply.IsThere);
-            foreach (var (group, floor, reply) in _fetches.Where(f => f.Reply.IsThere && f.Reply.Now.ErrorCode == ErrorCode.None))
+            _commits.RemoveAll(c => c.Reply.HasValue);
+            foreach (var (group, floor, reply) in _fetches.Where(f => f.Reply.HasValue && f.Reply.Result.ErrorCode == ErrorCode.None))
             {
-                var offset = reply.Now.Topics.Count == 0 ? -1 : reply.Now.Topics[0].Partitions[0].CommittedOffset;
+                var offset = reply.Result.Topics.Count == 0 ? -1 : reply.Result.Topics[0].Partitions[0].CommittedOffset;
                 Assert.True(offset >= floor, $"seed {seed}: g{group} shows {offset} after {floor}");
-                _shown[group] = Math.Max(_shown[group], offset);
+                _fetched[group] = Math.Max(_fetched[group], offset);
             }
 
-            _fetches.RemoveAll(f => f.Reply.IsThere);
+            _fetches.RemoveAll(f => f.Reply.HasValue);
         }
     }
 }

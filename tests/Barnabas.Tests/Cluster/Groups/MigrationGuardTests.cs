@@ -20,9 +20,9 @@ public sealed class MigrationGuardTests
     [InlineData("consumer", true)]
     public void Group_with_unparsable_subscriptions_is_not_upgraded(string type, bool isGarbage)
     {
-        var (m, _) = _fixture.Stable(
+        var (m, _) = _fixture.CreateStableGroup(
             "g", GroupFixture.Request("g", type: type, protocols: ("range", isGarbage ? [0xFF] : GroupFixture.Topics("a"))));
-        Assert.StartsWith("GroupIdNotFound", _fixture.Enter("g", "c1", "a").Short());
+        Assert.StartsWith("GroupIdNotFound", _fixture.JoinConsumerGroup("g", "c1", "a").Summarize());
         Assert.Equal(ErrorCode.None, _fixture.Heartbeat("g", m, 1));
     }
 
@@ -31,32 +31,32 @@ public sealed class MigrationGuardTests
     {
         var config = new GroupConfig
         {
-            InitialRebalanceDelayMs = 0, SessionTimeoutMinMs = 1_000, Consumer = new ConsumerGroupConfig { GroupSizeMax = 1 },
+            InitialRebalanceDelayMs = 0, MinSessionTimeoutMs = 1_000, Consumer = new ConsumerGroupConfig { MaxGroupSize = 1 },
         };
         var fixture = new GroupFixture(config) { Image = _fixture.Image };
-        fixture.Stable("g");
-        Assert.StartsWith("GroupIdNotFound", fixture.Enter("g", "c1", "a").Short());
-        fixture.Enter("full", "c1", "a");
-        Assert.Equal(ErrorCode.GroupMaxSizeReached, fixture.Join(Subscribe("full", "")).Now.ErrorCode);
+        fixture.CreateStableGroup("g");
+        Assert.StartsWith("GroupIdNotFound", fixture.JoinConsumerGroup("g", "c1", "a").Summarize());
+        fixture.JoinConsumerGroup("full", "c1", "a");
+        Assert.Equal(ErrorCode.GroupMaxSizeReached, fixture.Join(Subscribe("full", "")).Result.ErrorCode);
     }
 
     [Fact]
     public void Upgrade_fails_pending_joins_and_syncs_and_cancels_classic_timers()
     {
-        var (a, _) = _fixture.Stable("g", Subscribe("g", ""));
+        var (a, _) = _fixture.CreateStableGroup("g", Subscribe("g", ""));
         var joining = _fixture.Join(Subscribe("g", ""), version: 3);
-        Assert.False(joining.IsThere);
+        Assert.False(joining.HasValue);
         _fixture.Join(Subscribe("g", "")); // This creates a pending member.
-        _fixture.Enter("g", "c1", "a");
-        Assert.Equal(ErrorCode.RebalanceInProgress, joining.Now.ErrorCode);
+        _fixture.JoinConsumerGroup("g", "c1", "a");
+        Assert.Equal(ErrorCode.RebalanceInProgress, joining.Result.ErrorCode);
 
-        var (b, _) = _fixture.Stable("h", Subscribe("h", ""));
+        var (b, _) = _fixture.CreateStableGroup("h", Subscribe("h", ""));
         var joined = _fixture.Join(Subscribe("h", ""), version: 3);
         _fixture.Join(Subscribe("h", b));
-        var syncing = _fixture.Sync(GroupFixture.Assign("h", joined.Now.MemberId, 2));
-        Assert.False(syncing.IsThere);
-        _fixture.Enter("h", "c1", "a");
-        Assert.Equal(ErrorCode.RebalanceInProgress, syncing.Now.ErrorCode);
+        var syncing = _fixture.Sync(GroupFixture.Assign("h", joined.Result.MemberId, 2));
+        Assert.False(syncing.HasValue);
+        _fixture.JoinConsumerGroup("h", "c1", "a");
+        Assert.Equal(ErrorCode.RebalanceInProgress, syncing.Result.ErrorCode);
 
         // There is one offset expiry timer, and each group has three members.
         var timers = _fixture.Loop.Timers.Count;
@@ -64,7 +64,7 @@ public sealed class MigrationGuardTests
         for (var i = 0; i < 7; i++)
         {
             _fixture.Advance(5_000);
-            _fixture.Beat("g", "c1", _fixture.Look("g").Members.Single(m => m.MemberId == "c1").MemberEpoch, null);
+            _fixture.ConsumerHeartbeat("g", "c1", _fixture.DescribeConsumerGroup("g").Members.Single(m => m.MemberId == "c1").MemberEpoch, null);
         }
 
         Assert.All(_fixture.List().Where(group => group.GroupId == "g"), group => Assert.Equal("consumer", group.GroupType));
@@ -76,42 +76,42 @@ public sealed class MigrationGuardTests
     {
         var joined = _fixture.Join(Subscribe("g", ""), version: 3);
         _fixture.Advance(1);
-        var m = joined.Now.MemberId;
-        _fixture.Sync(Everything(m));
+        var m = joined.Result.MemberId;
+        _fixture.Sync(CreateFullAssignment(m));
         _fixture.Join(Subscribe("g", ""), version: 3);
         _fixture.Join(Subscribe("g", m));
         Assert.Equal("CompletingRebalance", _fixture.Describe("g").GroupState);
-        _fixture.Enter("g", "c1", "a");
-        Assert.NotEmpty(_fixture.Look("g").Members.Single(member => member.MemberId == m).Assignment.TopicPartitions);
+        _fixture.JoinConsumerGroup("g", "c1", "a");
+        Assert.NotEmpty(_fixture.DescribeConsumerGroup("g").Members.Single(member => member.MemberId == m).Assignment.TopicPartitions);
     }
 
     [Fact]
     public void Silent_classic_member_expires_after_an_upgrade()
     {
-        var (m, _) = _fixture.Stable("g", Subscribe("g", ""));
-        _fixture.Enter("g", "c1", "a");
+        var (m, _) = _fixture.CreateStableGroup("g", Subscribe("g", ""));
+        _fixture.JoinConsumerGroup("g", "c1", "a");
         _fixture.Advance(9_000);
-        Assert.Equal(2, _fixture.Look("g").Members.Count);
+        Assert.Equal(2, _fixture.DescribeConsumerGroup("g").Members.Count);
         _fixture.Advance(2_000);
-        Assert.Equal("c1", _fixture.Look("g").Members.Single().MemberId);
+        Assert.Equal("c1", _fixture.DescribeConsumerGroup("g").Members.Single().MemberId);
         Assert.Equal(ErrorCode.UnknownMemberId, _fixture.Heartbeat("g", m, 1));
     }
 
     [Fact]
     public void New_coordinator_uses_the_session_timeout_of_a_classic_member()
     {
-        Mixed();
+        CreateMixedGroup();
         _fixture.Unload(ErrorCode.NotCoordinator);
         _fixture.Load();
         _fixture.Advance(11_000);
-        Assert.Equal("c1", _fixture.Look("g").Members.Single().MemberId);
+        Assert.Equal("c1", _fixture.DescribeConsumerGroup("g").Members.Single().MemberId);
     }
 
     [Fact]
     public void Downgrade_starts_session_timers()
     {
-        Mixed();
-        _fixture.Beat("g", "c1", -1, null);
+        CreateMixedGroup();
+        _fixture.ConsumerHeartbeat("g", "c1", -1, null);
         Assert.Equal("PreparingRebalance", _fixture.Describe("g").GroupState);
         _fixture.Advance(11_000);
         Assert.Equal("Empty", _fixture.Describe("g").GroupState);
@@ -120,15 +120,15 @@ public sealed class MigrationGuardTests
     [Fact]
     public void Rejoin_timeout_applies_only_to_a_member_that_must_rejoin_in_that_epoch()
     {
-        var m = Mixed();
-        var epoch = _fixture.Look("g").Members.Single(each => each.MemberId == m).MemberEpoch;
+        var m = CreateMixedGroup();
+        var epoch = _fixture.DescribeConsumerGroup("g").Members.Single(entry => entry.MemberId == m).MemberEpoch;
         Settle(m, epoch);
         _fixture.Submit(new ExpireRejoinChore("g", m, epoch));
         _fixture.Advance(1_000);
-        _fixture.Enter("g", "c2", "a");
+        _fixture.JoinConsumerGroup("g", "c2", "a");
         Assert.Equal(ErrorCode.RebalanceInProgress, _fixture.Heartbeat("g", m, epoch));
         _fixture.Submit(new ExpireRejoinChore("g", m, epoch - 1));
-        Assert.Equal(3, _fixture.Look("g").Members.Count);
+        Assert.Equal(3, _fixture.DescribeConsumerGroup("g").Members.Count);
 
         // The member is asked to rejoin again, which restarts its timeout.
         Assert.Equal(ErrorCode.RebalanceInProgress, _fixture.Heartbeat("g", m, epoch));
@@ -139,11 +139,11 @@ public sealed class MigrationGuardTests
     public void Rejoin_timer_is_canceled_when_the_member_leaves_or_the_coordinator_unloads(bool isMember)
     {
         var idle = _fixture.Loop.Timers.Count;
-        var m = Mixed();
-        var epoch = _fixture.Look("g").Members.Single(each => each.MemberId == m).MemberEpoch;
+        var m = CreateMixedGroup();
+        var epoch = _fixture.DescribeConsumerGroup("g").Members.Single(entry => entry.MemberId == m).MemberEpoch;
         Settle(m, epoch);
         _fixture.Advance(1_000);
-        _fixture.Enter("g", "c2", "a");
+        _fixture.JoinConsumerGroup("g", "c2", "a");
         Assert.Equal(ErrorCode.RebalanceInProgress, _fixture.Heartbeat("g", m, epoch));
         Assert.Equal(idle + 3 + 1, _fixture.Loop.Timers.Count);
         if (isMember)
@@ -161,17 +161,17 @@ public sealed class MigrationGuardTests
     [Fact]
     public void Failed_removal_after_a_rejoin_timeout_is_retried()
     {
-        var m = Mixed();
-        var epoch = _fixture.Look("g").Members.Single(each => each.MemberId == m).MemberEpoch;
+        var m = CreateMixedGroup();
+        var epoch = _fixture.DescribeConsumerGroup("g").Members.Single(entry => entry.MemberId == m).MemberEpoch;
         Settle(m, epoch);
         _fixture.Advance(1_000);
-        _fixture.Enter("g", "c2", "a");
-        Keep(m, epoch, seconds: 28);
+        _fixture.JoinConsumerGroup("g", "c2", "a");
+        KeepAlive(m, epoch, seconds: 28);
         _fixture.Log.Fails = new JournalAppend(ErrorCode.NotEnoughReplicas, -1);
-        Keep(m, epoch, seconds: 4);
+        KeepAlive(m, epoch, seconds: 4);
         _fixture.Log.Fails = null;
-        Keep(m, epoch, seconds: 2);
-        Assert.DoesNotContain(_fixture.Look("g").Members, each => each.MemberId == m);
+        KeepAlive(m, epoch, seconds: 2);
+        Assert.DoesNotContain(_fixture.DescribeConsumerGroup("g").Members, entry => entry.MemberId == m);
     }
 
     [Fact]
@@ -179,73 +179,73 @@ public sealed class MigrationGuardTests
     {
         var joined = _fixture.Join(Subscribe("g", ""), version: 3);
         _fixture.Advance(1);
-        var m = joined.Now.MemberId;
-        _fixture.Sync(Everything(m));
-        _fixture.Enter("g", "c1", "a");
-        Keep(m, 1, seconds: 20);
-        Assert.Equal(1, _fixture.Join(Subscribe("g", m, 0, 1, 2, 3)).Now.GenerationId);
-        Keep(m, 1, seconds: 20);
-        Assert.Contains(_fixture.Look("g").Members, each => each.MemberId == m);
+        var m = joined.Result.MemberId;
+        _fixture.Sync(CreateFullAssignment(m));
+        _fixture.JoinConsumerGroup("g", "c1", "a");
+        KeepAlive(m, 1, seconds: 20);
+        Assert.Equal(1, _fixture.Join(Subscribe("g", m, 0, 1, 2, 3)).Result.GenerationId);
+        KeepAlive(m, 1, seconds: 20);
+        Assert.Contains(_fixture.DescribeConsumerGroup("g").Members, entry => entry.MemberId == m);
     }
 
     [Fact]
     public void Classic_requests_require_the_matching_classic_member_and_protocol()
     {
-        _fixture.Enter("g", "c1", "a");
+        _fixture.JoinConsumerGroup("g", "c1", "a");
         _fixture.Join(Subscribe("g", "", instance: "i1"));
-        var m = _fixture.Look("g").Members.Single(each => each.InstanceId == "i1").MemberId;
-        var epoch = _fixture.Look("g").Members.Single(each => each.InstanceId == "i1").MemberEpoch;
+        var m = _fixture.DescribeConsumerGroup("g").Members.Single(entry => entry.InstanceId == "i1").MemberId;
+        var epoch = _fixture.DescribeConsumerGroup("g").Members.Single(entry => entry.InstanceId == "i1").MemberEpoch;
         Assert.Equal(ErrorCode.FencedInstanceId, _fixture.Heartbeat("g", "c1", 2, "i1"));
-        Assert.Equal(ErrorCode.FencedInstanceId, _fixture.Join(Subscribe("g", "c1", instance: "i1")).Now.ErrorCode);
-        Assert.Equal(ErrorCode.UnknownMemberId, _fixture.Join(Subscribe("g", "c1", instance: "i2")).Now.ErrorCode);
+        Assert.Equal(ErrorCode.FencedInstanceId, _fixture.Join(Subscribe("g", "c1", instance: "i1")).Result.ErrorCode);
+        Assert.Equal(ErrorCode.UnknownMemberId, _fixture.Join(Subscribe("g", "c1", instance: "i2")).Result.ErrorCode);
         Assert.Equal(ErrorCode.FencedInstanceId, _fixture.Leave("g", ("c1", "i1")).Members[0].ErrorCode);
         Assert.Equal(
-            ErrorCode.InconsistentGroupProtocol, _fixture.Join(Subscribe("g", "x", protocol: "other")).Now.ErrorCode);
+            ErrorCode.InconsistentGroupProtocol, _fixture.Join(Subscribe("g", "x", protocol: "other")).Result.ErrorCode);
         Assert.Equal(ErrorCode.InconsistentGroupProtocol, Sync(m, epoch, "connect", "range"));
         Assert.Equal(ErrorCode.InconsistentGroupProtocol, Sync(m, epoch, "consumer", "other"));
         Assert.Equal(ErrorCode.None, Sync(m, epoch, "consumer", "range"));
-        Assert.Equal(2, _fixture.Look("g").Members.Count);
+        Assert.Equal(2, _fixture.DescribeConsumerGroup("g").Members.Count);
     }
 
     [Fact]
     public void Sync_restarts_the_session()
     {
-        var m = Mixed();
-        var epoch = _fixture.Look("g").Members.Single(each => each.MemberId == m).MemberEpoch;
+        var m = CreateMixedGroup();
+        var epoch = _fixture.DescribeConsumerGroup("g").Members.Single(entry => entry.MemberId == m).MemberEpoch;
         _fixture.Advance(6_000);
         Assert.Equal(ErrorCode.None, Sync(m, epoch, "consumer", "range"));
         _fixture.Advance(6_000);
-        Assert.Contains(_fixture.Look("g").Members, each => each.MemberId == m);
+        Assert.Contains(_fixture.DescribeConsumerGroup("g").Members, entry => entry.MemberId == m);
     }
 
     private ErrorCode Sync(string member, int generation, string type, string protocol)
     {
         var request = GroupFixture.Assign("g", member, generation);
         (request.ProtocolType, request.ProtocolName) = (type, protocol);
-        return _fixture.Sync(request).Now.ErrorCode;
+        return _fixture.Sync(request).Result.ErrorCode;
     }
 
     /// <summary>Creates a group with consumer protocol member c1 and one classic member, and returns the classic member's ID.</summary>
-    private string Mixed()
+    private string CreateMixedGroup()
     {
-        _fixture.Enter("g", "c1", "a");
+        _fixture.JoinConsumerGroup("g", "c1", "a");
         _fixture.Advance(1_000);
-        var m = _fixture.Join(Subscribe("g", "")).Now.MemberId;
-        Assert.Equal(ErrorCode.None, _fixture.Join(Subscribe("g", m)).Now.ErrorCode);
+        var m = _fixture.Join(Subscribe("g", "")).Result.MemberId;
+        Assert.Equal(ErrorCode.None, _fixture.Join(Subscribe("g", m)).Result.ErrorCode);
         return m;
     }
 
     /// <summary>Completes the reconciliation of all members.</summary>
     private void Settle(string m, int epoch)
     {
-        _fixture.Beat("g", "c1", 2, null);
-        _fixture.Beat("g", "c1", 2, ("a", [0, 1]));
+        _fixture.ConsumerHeartbeat("g", "c1", 2, null);
+        _fixture.ConsumerHeartbeat("g", "c1", 2, ("a", [0, 1]));
         Assert.Equal(ErrorCode.RebalanceInProgress, _fixture.Heartbeat("g", m, epoch));
         _fixture.Join(Subscribe("g", m));
         Assert.Equal(ErrorCode.None, _fixture.Heartbeat("g", m, epoch));
     }
 
-    private void Keep(string m, int epoch, int seconds)
+    private void KeepAlive(string m, int epoch, int seconds)
     {
         for (var i = 0; i < seconds; i++)
         {
@@ -254,7 +254,7 @@ public sealed class MigrationGuardTests
         }
     }
 
-    private static SyncGroupRequest Everything(string member)
+    private static SyncGroupRequest CreateFullAssignment(string member)
     {
         using var writer = new ByteWriter();
         writer.WriteInt16(3);

@@ -17,13 +17,13 @@ public sealed class OffsetTests
     public void Commit_without_membership_creates_a_simple_group()
     {
         Assert.Equal(-1, _fixture.Fetch("g", "t", 0).CommittedOffset);
-        Assert.Equal(ErrorCode.None, ErrorOf(_fixture.CommitOffset("g", "t", 0, 5, metadata: "meta")));
+        Assert.Equal(ErrorCode.None, GetError(_fixture.CommitOffset("g", "t", 0, 5, metadata: "meta")));
         var fetched = _fixture.Fetch("g", "t", 0);
         Assert.Equal((5, "meta", ErrorCode.None), (fetched.CommittedOffset, fetched.Metadata, fetched.ErrorCode));
         Assert.Equal(("Empty", ""), (_fixture.Describe("g").GroupState, _fixture.Describe("g").ProtocolType));
         Assert.Equal(("", -1), (_fixture.Fetch("g", "t", 1).Metadata, _fixture.Fetch("g", "t", 1).CommittedOffset));
-        Assert.Equal(["t"], _fixture.FetchAll("g").Now.Topics.Select(t => t.Name));
-        Assert.Empty(_fixture.FetchAll("h").Now.Topics);
+        Assert.Equal(["t"], _fixture.FetchAll("g").Result.Topics.Select(t => t.Name));
+        Assert.Empty(_fixture.FetchAll("h").Result.Topics);
     }
 
     [Theory]
@@ -41,29 +41,29 @@ public sealed class OffsetTests
     public void Commit_validates_member_id_and_generation(string group, string member, int generation, short version, ErrorCode expected)
     {
         _fixture.CommitOffset("empty", "t", 0, 1);
-        var (a, _) = _fixture.Stable("g");
+        var (a, _) = _fixture.CreateStableGroup("g");
         member = member == "$" ? a : member;
-        Assert.Equal(expected, ErrorOf(_fixture.CommitOffset(group, "t", 0, 1, member, generation, version: version)));
+        Assert.Equal(expected, GetError(_fixture.CommitOffset(group, "t", 0, 1, member, generation, version: version)));
     }
 
     [Fact]
     public void Commit_is_allowed_while_preparing_but_not_while_completing_a_rebalance()
     {
-        var (a, _) = _fixture.Stable("g");
+        var (a, _) = _fixture.CreateStableGroup("g");
         var b = _fixture.Join(Request("g"), version: 3);
-        Assert.Equal(ErrorCode.None, ErrorOf(_fixture.CommitOffset("g", "t", 0, 1, a, 1)));
+        Assert.Equal(ErrorCode.None, GetError(_fixture.CommitOffset("g", "t", 0, 1, a, 1)));
         _fixture.Join(Request("g", a));
-        Assert.Equal(ErrorCode.RebalanceInProgress, ErrorOf(_fixture.CommitOffset("g", "t", 0, 1, b.Now.MemberId, 2)));
-        Assert.Equal(ErrorCode.IllegalGeneration, ErrorOf(_fixture.CommitOffset("g", "t", 0, 1, a, 1)));
+        Assert.Equal(ErrorCode.RebalanceInProgress, GetError(_fixture.CommitOffset("g", "t", 0, 1, b.Result.MemberId, 2)));
+        Assert.Equal(ErrorCode.IllegalGeneration, GetError(_fixture.CommitOffset("g", "t", 0, 1, a, 1)));
     }
 
     [Fact]
     public void Commit_validates_the_instance_id_of_static_members()
     {
-        var (a, _) = _fixture.Stable("g", Request("g", instance: "i1"));
-        Assert.Equal(ErrorCode.FencedInstanceId, ErrorOf(_fixture.CommitOffset("g", "t", 0, 1, "x", 1, instance: "i1")));
-        Assert.Equal(ErrorCode.UnknownMemberId, ErrorOf(_fixture.CommitOffset("g", "t", 0, 1, a, 1, instance: "i2")));
-        Assert.Equal(ErrorCode.None, ErrorOf(_fixture.CommitOffset("g", "t", 0, 1, a, 1, instance: "i1")));
+        var (a, _) = _fixture.CreateStableGroup("g", Request("g", instance: "i1"));
+        Assert.Equal(ErrorCode.FencedInstanceId, GetError(_fixture.CommitOffset("g", "t", 0, 1, "x", 1, instance: "i1")));
+        Assert.Equal(ErrorCode.UnknownMemberId, GetError(_fixture.CommitOffset("g", "t", 0, 1, a, 1, instance: "i2")));
+        Assert.Equal(ErrorCode.None, GetError(_fixture.CommitOffset("g", "t", 0, 1, a, 1, instance: "i1")));
     }
 
     [Fact]
@@ -72,9 +72,9 @@ public sealed class OffsetTests
         _fixture.AutoCommit = false;
         var commit = _fixture.CommitOffset("g", "t", 0, 5);
         var fetch = _fixture.FetchAll("g");
-        Assert.False(commit.IsThere || fetch.IsThere);
+        Assert.False(commit.HasValue || fetch.HasValue);
         _fixture.Commit();
-        Assert.Equal(5, fetch.Now.Topics[0].Partitions[0].CommittedOffset);
+        Assert.Equal(5, fetch.Result.Topics[0].Partitions[0].CommittedOffset);
     }
 
     [Theory]
@@ -82,10 +82,10 @@ public sealed class OffsetTests
     [InlineData(ErrorCode.NotEnoughReplicas, ErrorCode.CoordinatorNotAvailable)]
     [InlineData(ErrorCode.NotLeaderOrFollower, ErrorCode.NotCoordinator)]
     [InlineData(ErrorCode.KafkaStorageError, ErrorCode.NotCoordinator)]
-    public void Log_errors_are_mapped_to_coordinator_errors(ErrorCode log, ErrorCode told)
+    public void Log_errors_are_mapped_to_coordinator_errors(ErrorCode log, ErrorCode expected)
     {
         _fixture.Log.Fails = new(log, -1);
-        Assert.Equal(told, ErrorOf(_fixture.CommitOffset("g", "t", 0, 5)));
+        Assert.Equal(expected, GetError(_fixture.CommitOffset("g", "t", 0, 5)));
         _fixture.Log.Fails = null;
         Assert.Equal(-1, _fixture.Fetch("g", "t", 0).CommittedOffset);
     }
@@ -93,8 +93,8 @@ public sealed class OffsetTests
     [Fact]
     public void Oversized_offset_metadata_is_rejected()
     {
-        Assert.Equal(ErrorCode.OffsetMetadataTooLarge, ErrorOf(_fixture.CommitOffset("g", "t", 0, 5, metadata: new string('x', 4_097))));
-        Assert.Equal(ErrorCode.None, ErrorOf(_fixture.CommitOffset("g", "t", 0, 5, metadata: new string('x', 4_096))));
+        Assert.Equal(ErrorCode.OffsetMetadataTooLarge, GetError(_fixture.CommitOffset("g", "t", 0, 5, metadata: new string('x', 4_097))));
+        Assert.Equal(ErrorCode.None, GetError(_fixture.CommitOffset("g", "t", 0, 5, metadata: new string('x', 4_096))));
     }
 
     [Fact]
@@ -104,9 +104,9 @@ public sealed class OffsetTests
         Assert.Equal(5, _fixture.Fetch("g", "t", 0, topicId: TopicId("t")).CommittedOffset);
         Assert.Equal(-1, _fixture.Fetch("g", "t", 0, topicId: new Uuid(1, 1)).CommittedOffset);
         _fixture.CommitOffset("h", "t", 0, 6);
-        _fixture.Run(() => _fixture.Coordinator.ForgetTopic("t", new Uuid(1, 1)));
+        _fixture.Run(() => _fixture.Coordinator.OnTopicDeleted("t", new Uuid(1, 1)));
         Assert.Equal(5, _fixture.Fetch("g", "t", 0).CommittedOffset);
-        _fixture.Run(() => _fixture.Coordinator.ForgetTopic("t", TopicId("t")));
+        _fixture.Run(() => _fixture.Coordinator.OnTopicDeleted("t", TopicId("t")));
         Assert.Equal(-1, _fixture.Fetch("g", "t", 0).CommittedOffset);
         Assert.Equal(-1, _fixture.Fetch("h", "t", 0).CommittedOffset);
     }
@@ -114,33 +114,33 @@ public sealed class OffsetTests
     [Fact]
     public void Offsets_of_a_deleted_topic_are_removed_in_batches()
     {
-        var fixture = new GroupFixture(new GroupConfig { RecordsPerDecisionMax = 4 });
+        var fixture = new GroupFixture(new GroupConfig { MaxRecordsPerDecision = 4 });
         for (var i = 0; i < 10; i++)
         {
             fixture.CommitOffset("g" + (i % 3), "t", i, 1);
         }
 
-        fixture.Run(() => fixture.Coordinator.ForgetTopic("t", TopicId("t")));
+        fixture.Run(() => fixture.Coordinator.OnTopicDeleted("t", TopicId("t")));
         Assert.Equal(20, fixture.Log.EndOffset);
-        Assert.Empty(fixture.FetchAll("g0").Now.Topics);
+        Assert.Empty(fixture.FetchAll("g0").Result.Topics);
     }
 
     [Fact]
     public void Offsets_of_subscribed_topics_cannot_be_deleted()
     {
-        var (a, generation) = _fixture.Stable("g");
+        var (a, generation) = _fixture.CreateStableGroup("g");
         _fixture.CommitOffset("g", "t", 0, 5, a, generation);
         _fixture.CommitOffset("g", "other", 0, 5, a, generation);
-        Assert.Equal(ErrorCode.GroupSubscribedToTopic, Deleted("g", "t"));
-        Assert.Equal(ErrorCode.None, Deleted("g", "other"));
+        Assert.Equal(ErrorCode.GroupSubscribedToTopic, DeleteOffset("g", "t"));
+        Assert.Equal(ErrorCode.None, DeleteOffset("g", "other"));
         Assert.Equal(-1, _fixture.Fetch("g", "other", 0).CommittedOffset);
         _fixture.Leave("g", (a, null));
-        Assert.Equal(ErrorCode.None, Deleted("g", "t"));
+        Assert.Equal(ErrorCode.None, DeleteOffset("g", "t"));
         Assert.Equal(-1, _fixture.Fetch("g", "t", 0).CommittedOffset);
 
-        _fixture.Stable("odd", Request("odd", protocols: ("range", [0xFF])));
-        Assert.Equal(ErrorCode.GroupSubscribedToTopic, Deleted("odd", "t"));
-        _fixture.Stable("connect", Request("connect", type: "connect"));
+        _fixture.CreateStableGroup("odd", Request("odd", protocols: ("range", [0xFF])));
+        Assert.Equal(ErrorCode.GroupSubscribedToTopic, DeleteOffset("odd", "t"));
+        _fixture.CreateStableGroup("connect", Request("connect", type: "connect"));
         Assert.Equal(ErrorCode.NonEmptyGroup, _fixture.DeleteOffset("connect", "t", 0).ErrorCode);
         Assert.Equal(ErrorCode.GroupIdNotFound, _fixture.DeleteOffset("none", "t", 0).ErrorCode);
         Assert.Equal(ErrorCode.InvalidGroupId, _fixture.DeleteOffset("", "t", 0).ErrorCode);
@@ -150,17 +150,17 @@ public sealed class OffsetTests
     public void Unused_offsets_expire_and_then_their_group()
     {
         _fixture.CommitOffset("simple", "t", 0, 5);
-        var (a, generation) = _fixture.Stable("live", Request("live", sessionMs: 1_800_000, protocols: ("range", Topics("t"))));
+        var (a, generation) = _fixture.CreateStableGroup("live", Request("live", sessionMs: 1_800_000, protocols: ("range", Topics("t"))));
         _fixture.CommitOffset("live", "t", 0, 5, a, generation);
         _fixture.CommitOffset("live", "left", 0, 5, a, generation);
-        Keep(a, 4 * DayMs);
+        KeepAlive(a, 4 * DayMs);
         _fixture.CommitOffset("simple", "t", 1, 5);
-        Keep(a, (3 * DayMs) + (DayMs / 24));
+        KeepAlive(a, (3 * DayMs) + (DayMs / 24));
         Assert.Equal(-1, _fixture.Fetch("simple", "t", 0).CommittedOffset);
         Assert.Equal(5, _fixture.Fetch("simple", "t", 1).CommittedOffset);
         Assert.Equal(5, _fixture.Fetch("live", "t", 0).CommittedOffset);
         Assert.Equal(-1, _fixture.Fetch("live", "left", 0).CommittedOffset);
-        Keep(a, 5 * DayMs);
+        KeepAlive(a, 5 * DayMs);
         Assert.Equal("Dead", _fixture.Describe("simple").GroupState);
 
         // Retention counts from when the group became empty, not from the commit.
@@ -188,7 +188,7 @@ public sealed class OffsetTests
     [Fact]
     public void Expiry_runs_in_batches_and_repeats_at_the_next_interval()
     {
-        var fixture = new GroupFixture(new GroupConfig { RecordsPerDecisionMax = 7, OffsetsRetentionMs = 1000 });
+        var fixture = new GroupFixture(new GroupConfig { MaxRecordsPerDecision = 7, OffsetsRetentionMs = 1000 });
         for (var i = 0; i < 1_200; i++)
         {
             fixture.CommitOffset("g" + i, "t", i % 2, 1);
@@ -234,9 +234,9 @@ public sealed class OffsetTests
     private static OffsetRecord Offset(string group, int partition, long offset, long producer = -1) =>
         new(group, "t", partition, new(offset, -1, "", 1_000_000_000, -1, Uuid.Zero), producer);
 
-    private ErrorCode Deleted(string group, string topic) => _fixture.DeleteOffset(group, topic, 0).Topics[0].Partitions[0].ErrorCode;
+    private ErrorCode DeleteOffset(string group, string topic) => _fixture.DeleteOffset(group, topic, 0).Topics[0].Partitions[0].ErrorCode;
 
-    private void Keep(string member, long ms)
+    private void KeepAlive(string member, long ms)
     {
         for (long passed = 0; passed < ms; passed += 1_000_000)
         {

@@ -15,7 +15,7 @@ public sealed class SessionTests
     [Fact]
     public void Heartbeat_fails_for_another_generation_but_succeeds_while_loading()
     {
-        var (a, _) = _fixture.Stable("g");
+        var (a, _) = _fixture.CreateStableGroup("g");
         Assert.Equal(ErrorCode.IllegalGeneration, _fixture.Heartbeat("g", a, 2));
         Assert.Equal(ErrorCode.IllegalGeneration, _fixture.Heartbeat("g", a, 0));
         _fixture.Unload(ErrorCode.NotCoordinator);
@@ -36,8 +36,8 @@ public sealed class SessionTests
     [Fact]
     public void Member_awaiting_join_completion_does_not_expire()
     {
-        var (a, b) = _fixture.Pair();
-        var again = _fixture.Join(Request("g", a));
+        var (a, b) = _fixture.CreateTwoMemberGroup();
+        var rejoin = _fixture.Join(Request("g", a));
         for (var i = 0; i < 5; i++)
         {
             _fixture.Advance(5_000);
@@ -45,7 +45,7 @@ public sealed class SessionTests
         }
 
         _fixture.Join(Request("g", b));
-        Assert.Equal((3, 2), (again.Now.GenerationId, again.Now.Members.Count));
+        Assert.Equal((3, 2), (rejoin.Result.GenerationId, rejoin.Result.Members.Count));
     }
 
     [Fact]
@@ -53,13 +53,13 @@ public sealed class SessionTests
     {
         var joined = _fixture.Join(Request("g"), version: 3);
         _fixture.Advance(1);
-        var a = joined.Now.MemberId;
+        var a = joined.Result.MemberId;
         _fixture.AutoCommit = false;
         var sync = _fixture.Sync(Assign("g", a, 1, (a, "A")));
         _fixture.Advance(11_000);
-        Assert.False(sync.IsThere);
+        Assert.False(sync.HasValue);
         _fixture.Commit();
-        Assert.Equal(ErrorCode.None, sync.Now.ErrorCode);
+        Assert.Equal(ErrorCode.None, sync.Result.ErrorCode);
         _fixture.AutoCommit = true;
         _fixture.Advance(9_000);
         Assert.Equal("Stable", _fixture.Describe("g").GroupState);
@@ -70,17 +70,17 @@ public sealed class SessionTests
     [Fact]
     public void Second_sync_fails_the_first()
     {
-        var (_, b) = _fixture.Pair(syncs: false);
+        var (_, b) = _fixture.CreateTwoMemberGroup(syncs: false);
         var first = _fixture.Sync(Assign("g", b, 2));
-        Assert.False(first.IsThere);
+        Assert.False(first.HasValue);
         _fixture.Sync(Assign("g", b, 2));
-        Assert.Equal(ErrorCode.RebalanceInProgress, first.Now.ErrorCode);
+        Assert.Equal(ErrorCode.RebalanceInProgress, first.Result.ErrorCode);
     }
 
     [Fact]
     public void Leave_of_an_unknown_member_triggers_no_rebalance()
     {
-        _fixture.Pair();
+        _fixture.CreateTwoMemberGroup();
         Assert.Equal(ErrorCode.UnknownMemberId, _fixture.Leave("g", ("nobody", null)).Members[0].ErrorCode);
         Assert.Equal("Stable", _fixture.Describe("g").GroupState);
     }
@@ -88,65 +88,65 @@ public sealed class SessionTests
     [Fact]
     public void Pending_member_that_leaves_no_longer_delays_the_join()
     {
-        var (a, _) = _fixture.Stable("g");
-        var pending = _fixture.Join(Request("g")).Now.MemberId;
+        var (a, _) = _fixture.CreateStableGroup("g");
+        var pending = _fixture.Join(Request("g")).Result.MemberId;
         _fixture.Join(Request("g"), version: 3);
-        var again = _fixture.Join(Request("g", a));
-        Assert.False(again.IsThere);
+        var rejoin = _fixture.Join(Request("g", a));
+        Assert.False(rejoin.HasValue);
         Assert.Equal(ErrorCode.None, _fixture.Leave("g", (pending, null)).Members[0].ErrorCode);
-        Assert.Equal(2, again.Now.Members.Count);
+        Assert.Equal(2, rejoin.Result.Members.Count);
     }
 
     [Fact]
     public void Pending_dynamic_member_id_cannot_be_used_by_a_static_member()
     {
-        _fixture.Stable("g");
-        var pending = _fixture.Join(Request("g")).Now.MemberId;
-        Assert.Equal(ErrorCode.UnknownMemberId, _fixture.Join(Request("g", pending, "i1")).Now.ErrorCode);
-        Assert.False(_fixture.Join(Request("g", pending)).IsThere);
+        _fixture.CreateStableGroup("g");
+        var pending = _fixture.Join(Request("g")).Result.MemberId;
+        Assert.Equal(ErrorCode.UnknownMemberId, _fixture.Join(Request("g", pending, "i1")).Result.ErrorCode);
+        Assert.False(_fixture.Join(Request("g", pending)).HasValue);
     }
 
     [Fact]
     public void Oversized_group_rejects_excess_members_without_waiting_for_them()
     {
-        var (a, b) = _fixture.Pair();
+        var (a, b) = _fixture.CreateTwoMemberGroup();
         var fixture = new GroupFixture(
-            new GroupConfig { SessionTimeoutMinMs = 1_000, GroupSizeMax = 1 }, _fixture.Log, wallMs: _fixture.WallMs);
+            new GroupConfig { MinSessionTimeoutMs = 1_000, MaxGroupSize = 1 }, _fixture.Log, wallMs: _fixture.WallMs);
         Assert.Equal("PreparingRebalance", fixture.Describe("g").GroupState);
         var first = fixture.Join(Request("g", a));
-        Assert.False(first.IsThere);
-        var turnedAway = fixture.Join(Request("g", b)).Now;
-        Assert.Equal((ErrorCode.GroupMaxSizeReached, ""), (turnedAway.ErrorCode, turnedAway.MemberId));
-        Assert.Equal((3, 1), (first.Now.GenerationId, first.Now.Members.Count));
+        Assert.False(first.HasValue);
+        var rejected = fixture.Join(Request("g", b)).Result;
+        Assert.Equal((ErrorCode.GroupMaxSizeReached, ""), (rejected.ErrorCode, rejected.MemberId));
+        Assert.Equal((3, 1), (first.Result.GenerationId, first.Result.Members.Count));
     }
 
     [Fact]
     public void Rejected_pending_member_no_longer_delays_the_join()
     {
-        var fixture = new GroupFixture(new GroupConfig { InitialRebalanceDelayMs = 0, SessionTimeoutMinMs = 1_000, GroupSizeMax = 2 });
-        var (a, _) = fixture.Stable("g");
-        var pending = fixture.Join(Request("g")).Now.MemberId;
+        var fixture = new GroupFixture(new GroupConfig { InitialRebalanceDelayMs = 0, MinSessionTimeoutMs = 1_000, MaxGroupSize = 2 });
+        var (a, _) = fixture.CreateStableGroup("g");
+        var pending = fixture.Join(Request("g")).Result.MemberId;
         fixture.Join(Request("g"), version: 3);
-        var again = fixture.Join(Request("g", a));
-        Assert.False(again.IsThere);
-        Assert.Equal(ErrorCode.GroupMaxSizeReached, fixture.Join(Request("g", pending)).Now.ErrorCode);
-        Assert.Equal(2, again.Now.Members.Count);
+        var rejoin = fixture.Join(Request("g", a));
+        Assert.False(rejoin.HasValue);
+        Assert.Equal(ErrorCode.GroupMaxSizeReached, fixture.Join(Request("g", pending)).Result.ErrorCode);
+        Assert.Equal(2, rejoin.Result.Members.Count);
     }
 
     [Fact]
     public void Rejoining_static_member_gets_a_new_session()
     {
-        _fixture.Stable("g", Request("g", instance: "i1"));
+        _fixture.CreateStableGroup("g", Request("g", instance: "i1"));
         _fixture.Advance(9_000);
-        var back = _fixture.Join(Request("g", instance: "i1")).Now.MemberId;
+        var rejoinedId = _fixture.Join(Request("g", instance: "i1")).Result.MemberId;
         _fixture.Advance(5_000);
-        Assert.Equal(ErrorCode.None, _fixture.Heartbeat("g", back, 1, "i1"));
+        Assert.Equal(ErrorCode.None, _fixture.Heartbeat("g", rejoinedId, 1, "i1"));
     }
 
     [Fact]
     public void Failed_write_of_a_static_rejoin_leaves_the_member_unchanged()
     {
-        var (a, _) = _fixture.Stable("g", Request("g", instance: "i1", protocols: ("range", [1])));
+        var (a, _) = _fixture.CreateStableGroup("g", Request("g", instance: "i1", protocols: ("range", [1])));
         _fixture.Log.Fails = new JournalAppend(ErrorCode.NotEnoughReplicas, -1);
         _fixture.Join(Request("g", instance: "i1", sessionMs: 1_000, protocols: ("range", [2])));
         _fixture.Log.Fails = null;

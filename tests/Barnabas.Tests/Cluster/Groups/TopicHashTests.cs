@@ -55,11 +55,11 @@ public sealed class TopicHashTests
                 Id = 1, Epoch = 1, IncarnationId = Uuid.Zero, Endpoints = [], Features = [], Rack = "r0",
             }),
         };
-        Assert.Equal(-3075099068895371508, TopicHash.OfGroup([Topic(4)], image));
-        Assert.Equal(0, TopicHash.OfGroup([], image));
+        Assert.Equal(-3075099068895371508, TopicHash.HashGroup([Topic(4)], image));
+        Assert.Equal(0, TopicHash.HashGroup([], image));
     }
 
-    private static long Hash(string[][] racks) => TopicHash.OfTopic(Topic(racks.Length), partition => racks[partition]);
+    private static long Hash(string[][] racks) => TopicHash.HashTopic(Topic(racks.Length), partition => racks[partition]);
 
     private static TopicImage Topic(int partitions) => new("a", Id, [.. Enumerable.Range(0, partitions).Select(_ => new PartitionImage
     {

@@ -30,15 +30,15 @@ public sealed class TopicPatternTests
     [InlineData("[[:foo:]]", "invalid character class range")]
     [InlineData(@"\", "trailing backslash at end of expression")]
     [InlineData("(?P<n>a)(?P<n>b)", "duplicate capture group name")]
-    public void Invalid_pattern_is_rejected_with_the_RE2J_message(string pattern, string mistake) =>
-        Assert.Equal(mistake, TopicPattern.Mistake(pattern));
+    public void Invalid_pattern_is_rejected_with_the_RE2J_message(string pattern, string expectedError) =>
+        Assert.Equal(expectedError, TopicPattern.Validate(pattern));
 
     [Fact]
     public void Escapes_unknown_to_RE2J_are_rejected()
     {
         foreach (var escape in "1 8 C Z h R X G e cA u0041 k<n> y".Split(' '))
         {
-            Assert.Equal("invalid escape sequence", TopicPattern.Mistake('\\' + escape));
+            Assert.Equal("invalid escape sequence", TopicPattern.Validate('\\' + escape));
         }
     }
 
@@ -83,8 +83,8 @@ public sealed class TopicPatternTests
     public void Valid_pattern_matches_whole_names(string pattern, string matched)
     {
         string[] names = ["a", "b", "ab", "a-1", "a.b", "_", "7", "A"];
-        Assert.Null(TopicPattern.Mistake(pattern));
-        Assert.Equal(matched, string.Join(' ', TopicPattern.Of(pattern).Match(names)));
+        Assert.Null(TopicPattern.Validate(pattern));
+        Assert.Equal(matched, string.Join(' ', TopicPattern.Compile(pattern).Match(names)));
     }
 
     [Theory]
@@ -99,9 +99,9 @@ public sealed class TopicPatternTests
     [InlineData("((a{1,10}){1,10}){1,10}")]
     public void Large_patterns_match_correctly(string pattern)
     {
-        Assert.Null(TopicPattern.Mistake(pattern));
+        Assert.Null(TopicPattern.Validate(pattern));
         var name = new string('a', 248);
-        Assert.Equal(name, string.Join(' ', TopicPattern.Of(pattern).Match([name, name[1..] + "!\n"])));
+        Assert.Equal(name, string.Join(' ', TopicPattern.Compile(pattern).Match([name, name[1..] + "!\n"])));
     }
 
     /// <summary>Generates random patterns in the syntax that both engines support.</summary>
@@ -112,26 +112,26 @@ public sealed class TopicPatternTests
         for (var i = 0; i < 3_000; i++)
         {
             var pattern = Expression(random, 4);
-            var other = new Regex($@"\A(?:{pattern})\z", RegexOptions.CultureInvariant, TimeSpan.FromSeconds(10));
+            var reference = new Regex($@"\A(?:{pattern})\z", RegexOptions.CultureInvariant, TimeSpan.FromSeconds(10));
             var names = Enumerable.Range(0, 20).Select(_ => new string(random.GetItems<char>("ab_-", random.Next(7)))).ToList();
-            var matched = TopicPattern.Of(pattern).Match(names);
-            Assert.Equal((pattern, string.Join(' ', names.Where(name => other.IsMatch(name)))), (pattern, string.Join(' ', matched)));
+            var matched = TopicPattern.Compile(pattern).Match(names);
+            Assert.Equal((pattern, string.Join(' ', names.Where(name => reference.IsMatch(name)))), (pattern, string.Join(' ', matched)));
         }
     }
 
     [Fact]
     public void Non_ASCII_characters_match_as_literals_and_wildcards() => Assert.Equal(
-        "é é😀 x", string.Join(' ', TopicPattern.Of(@"é.+|[^y]{1}|\x{D800}").Match(["é", "é😀", "x", "y", "àx"])));
+        "é é😀 x", string.Join(' ', TopicPattern.Compile(@"é.+|[^y]{1}|\x{D800}").Match(["é", "é😀", "x", "y", "àx"])));
 
     [Fact]
     public void Pathological_patterns_run_quickly_or_are_rejected()
     {
         var name = new string('a', 248) + "!";
-        Assert.Empty(TopicPattern.Of("(a+)+").Match([name]));
-        Assert.Empty(TopicPattern.Of("(a|aa)*(a|aa)*(a|aa)*b").Match([name]));
-        Assert.NotNull(TopicPattern.Mistake("((((a{100}){100}){100}){100})"));
-        Assert.NotNull(TopicPattern.Mistake(new string('(', 10_000)));
-        Assert.Null(TopicPattern.Mistake(new string('a', 10_000)));
+        Assert.Empty(TopicPattern.Compile("(a+)+").Match([name]));
+        Assert.Empty(TopicPattern.Compile("(a|aa)*(a|aa)*(a|aa)*b").Match([name]));
+        Assert.NotNull(TopicPattern.Validate("((((a{100}){100}){100}){100})"));
+        Assert.NotNull(TopicPattern.Validate(new string('(', 10_000)));
+        Assert.Null(TopicPattern.Validate(new string('a', 10_000)));
     }
 
     private static string Expression(Random random, int depth) => depth == 0

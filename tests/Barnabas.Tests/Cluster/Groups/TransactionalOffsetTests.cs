@@ -49,10 +49,10 @@ public sealed class TransactionalOffsetTests
     public void Commit_that_names_a_member_validates_its_id_and_generation(string group, string member, int generation, string? instance, ErrorCode expected)
     {
         _fixture.CommitOffset("empty", "t", 0, 1);
-        var (a, _) = _fixture.Stable("g");
-        _fixture.Enter("consumer", "m1", "t");
-        _fixture.Enter("consumer-empty", "m1", "t");
-        _fixture.Beat("consumer-empty", "m1", -1, null);
+        var (a, _) = _fixture.CreateStableGroup("g");
+        _fixture.JoinConsumerGroup("consumer", "m1", "t");
+        _fixture.JoinConsumerGroup("consumer-empty", "m1", "t");
+        _fixture.ConsumerHeartbeat("consumer-empty", "m1", -1, null);
         Assert.Equal(expected, Commit(group, 0, 5, member == "$" ? a : member, generation, instance));
     }
 
@@ -81,7 +81,7 @@ public sealed class TransactionalOffsetTests
         End();
         Commit("g", 1, 6);
         Commit("g", 1, 7, topic: "other");
-        _fixture.Run(() => _fixture.Coordinator.ForgetTopic("t", TopicId("t")));
+        _fixture.Run(() => _fixture.Coordinator.OnTopicDeleted("t", TopicId("t")));
         Assert.Equal(-1, _fixture.Fetch("g", "t", 0).CommittedOffset);
         End();
         Assert.Equal((-1, 7), (_fixture.Fetch("g", "t", 1).CommittedOffset, _fixture.Fetch("g", "other", 1).CommittedOffset));
@@ -113,14 +113,14 @@ public sealed class TransactionalOffsetTests
                 },
             ],
         };
-        return _fixture.Ask<TxnOffsetCommitResponse>(reply => new CommitInTransactionOperation(request, reply))
-            .Now.Topics[0].Partitions[0].ErrorCode;
+        return _fixture.Send<TxnOffsetCommitResponse>(reply => new CommitInTransactionOperation(request, reply))
+            .Result.Topics[0].Partitions[0].ErrorCode;
     }
 
     private void End()
     {
         var record = new TransactionEndRecord(Producer, IsCommit: true);
         _fixture.Log.Records.Add(record);
-        _fixture.Run(() => _fixture.Host.Follow(record, _fixture.Log.EndOffset - 1));
+        _fixture.Run(() => _fixture.Host.ReplayExternal(record, _fixture.Log.EndOffset - 1));
     }
 }

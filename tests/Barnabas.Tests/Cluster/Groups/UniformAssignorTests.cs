@@ -51,12 +51,12 @@ public sealed class UniformAssignorTests
         for (var i = 0; i < 300; i++)
         {
             var topics = Enumerable.Range(0, 1 + random.Next(3)).Select(_ => 1 + random.Next(2)).ToArray();
-            var near = new HashSet<(TopicIdPartition, string)>();
+            var rackReplicas = new HashSet<(TopicIdPartition, string)>();
             var free = new List<TopicIdPartition>();
             foreach (var at in topics.SelectMany((count, t) => Enumerable.Range(0, count).Select(p => new TopicIdPartition(Id(t), p))))
             {
                 free.Add(at);
-                near.Add((at, $"r{random.Next(2)}"));
+                rackReplicas.Add((at, $"r{random.Next(2)}"));
             }
 
             var all = free.ToArray();
@@ -64,20 +64,20 @@ public sealed class UniformAssignorTests
             var members = new List<AssignedMember>();
             for (var m = 1 + random.Next(4); m > 0; m--)
             {
-                ImmutableArray<Uuid> reads = [.. Enumerable.Range(0, topics.Length).Where(_ => isEqual || random.Chance(0.7)).Select(Id)];
-                ImmutableArray<TopicIdPartition> had = [.. free.Where(at => reads.Contains(at.TopicId) && random.Chance(0.5))];
-                free.RemoveAll(had.Contains);
-                members.Add(new AssignedMember($"m-{m}", null, random.Chance(0.7) ? $"r{random.Next(2)}" : null, reads, had));
+                ImmutableArray<Uuid> subscriptions = [.. Enumerable.Range(0, topics.Length).Where(_ => isEqual || random.Chance(0.7)).Select(Id)];
+                ImmutableArray<TopicIdPartition> owned = [.. free.Where(at => subscriptions.Contains(at.TopicId) && random.Chance(0.5))];
+                free.RemoveAll(owned.Contains);
+                members.Add(new AssignedMember($"m-{m}", null, random.Chance(0.7) ? $"r{random.Next(2)}" : null, subscriptions, owned));
             }
 
-            var input = new AssignmentInput(members, id => topics[(int)id.Low - 1], (at, rack) => near.Contains((at, rack)));
+            var input = new AssignmentInput(members, id => topics[(int)id.Low - 1], (at, rack) => rackReplicas.Contains((at, rack)));
             var assigned = UniformAssignor.Instance.Assign(input);
-            var ours = Weigh(input, at => Array.FindIndex(assigned, part => part.Contains(at)), all);
-            Assert.Equal((i, Best(input, all)), (i, ours));
+            var actual = Score(input, at => Array.FindIndex(assigned, part => part.Contains(at)), all);
+            Assert.Equal((i, Best(input, all)), (i, actual));
         }
     }
 
-    private static (int Unevenness, int Moved, int Far) Best(AssignmentInput input, TopicIdPartition[] all)
+    private static (int Unevenness, int Moved, int CrossRack) Best(AssignmentInput input, TopicIdPartition[] all)
     {
         var owner = new int[all.Length];
         var best = (int.MaxValue, 0, 0);
@@ -85,15 +85,15 @@ public sealed class UniformAssignorTests
         {
             if (at == all.Length)
             {
-                var weight = Weigh(input, one => owner[Array.IndexOf(all, one)], all);
-                best = weight.CompareTo(best) < 0 ? weight : best;
+                var score = Score(input, entry => owner[Array.IndexOf(all, entry)], all);
+                best = score.CompareTo(best) < 0 ? score : best;
                 return;
             }
 
-            var readers = Enumerable.Range(0, input.Members.Count).Where(m => input.Members[m].Topics.Contains(all[at].TopicId));
-            foreach (var reader in readers.DefaultIfEmpty(-1))
+            var subscribers = Enumerable.Range(0, input.Members.Count).Where(m => input.Members[m].Topics.Contains(all[at].TopicId));
+            foreach (var subscriber in subscribers.DefaultIfEmpty(-1))
             {
-                owner[at] = reader;
+                owner[at] = subscriber;
                 Try(at + 1);
             }
         }
@@ -102,22 +102,22 @@ public sealed class UniformAssignorTests
         return best;
     }
 
-    private static (int Unevenness, int Moved, int Far) Weigh(
-        AssignmentInput input, Func<TopicIdPartition, int> ownerOf, TopicIdPartition[] all)
+    private static (int Unevenness, int Moved, int CrossRack) Score(
+        AssignmentInput input, Func<TopicIdPartition, int> getOwner, TopicIdPartition[] all)
     {
-        var owned = all.Select(at => (At: at, Owner: ownerOf(at))).Where(one => one.Owner >= 0)
-            .Select(one => (one.At, Who: input.Members[one.Owner])).ToList();
+        var owned = all.Select(at => (At: at, Owner: getOwner(at))).Where(entry => entry.Owner >= 0)
+            .Select(entry => (entry.At, Member: input.Members[entry.Owner])).ToList();
         return (
-            owned.GroupBy(one => one.Who.Id).Sum(one => one.Count() * one.Count()) + (1_000 * (all.Length - owned.Count)),
-            owned.Count(one => !one.Who.Current.Contains(one.At)),
-            owned.Count(one => one.Who.RackId is not { } rack || !input.HasReplicaIn(one.At, rack)));
+            owned.GroupBy(entry => entry.Member.Id).Sum(entry => entry.Count() * entry.Count()) + (1_000 * (all.Length - owned.Count)),
+            owned.Count(entry => !entry.Member.Current.Contains(entry.At)),
+            owned.Count(entry => entry.Member.RackId is not { } rack || !input.HasReplicaIn(entry.At, rack)));
     }
 
     private static ImmutableArray<TopicIdPartition>[] Assign(
         int topics, int partitions, params ImmutableArray<TopicIdPartition>[] current)
     {
         ImmutableArray<Uuid> ids = [.. Enumerable.Range(0, topics).Select(Id)];
-        var members = current.Select((had, i) => new AssignedMember($"m-{i:d4}", null, null, ids, had)).ToList();
+        var members = current.Select((owned, i) => new AssignedMember($"m-{i:d4}", null, null, ids, owned)).ToList();
         return UniformAssignor.Instance.Assign(new AssignmentInput(members, _ => partitions, (_, _) => false));
     }
 

@@ -20,19 +20,19 @@ internal sealed class CleanerFixture : IDisposable
     private readonly TempFolder _folder = new();
     private readonly FailingDisk _disk = new(new FileDisk()) { SkipsSyncs = true };
     private readonly PartitionShard _shard;
-    private readonly LogUpkeep _upkeep;
+    private readonly LogMaintenance _maintenance;
 
     public CleanerFixture(params string[] settings)
     {
-        Config = BrokerConfig.Of(Pairs(settings));
-        var health = new DirectoryHealth(_folder.Path, (_, e) => Faults.Add(e));
+        Config = BrokerConfig.FromSettings(Pairs(settings));
+        var health = new DirectoryHealth(_folder.Path, (_, e) => Errors.Add(e));
         _shard = new PartitionShard(0, new Loop("shard", Host, Host), health);
-        var disk = new UpkeepDisk(health, () => { }, () => { }, () => { }, () => { });
-        _upkeep = new LogUpkeep(new Loop("upkeep", Host, Host), Table.Snapshot, new UpkeepTimes(), disk);
-        _shard.Upkeep = _upkeep;
-        var world = new CleanerWorld(
-            new Randomness(1), () => new Loop("cleaner", Host, Host, turnTasksMax: 1), () => Checkpoints++, Reports.Add);
-        Cleaner = new LogCleaner(Table, () => Config.Logs.Cleaner, world);
+        var disk = new MaintenanceDisk(health, () => { }, () => { }, () => { }, () => { });
+        _maintenance = new LogMaintenance(new Loop("upkeep", Host, Host), Table.Snapshot, new MaintenanceIntervals(), disk);
+        _shard.Maintenance = _maintenance;
+        var dependencies = new CleanerDependencies(
+            new Randomness(1), () => new Loop("cleaner", Host, Host, maxTasksPerTurn: 1), () => Checkpoints++, Reports.Add);
+        Cleaner = new LogCleaner(Table, () => Config.Logs.Cleaner, dependencies);
     }
 
     public PumpHost Host { get; } = new();
@@ -45,7 +45,7 @@ internal sealed class CleanerFixture : IDisposable
 
     public List<string> Reports { get; } = [];
 
-    public List<Exception> Faults { get; } = [];
+    public List<Exception> Errors { get; } = [];
 
     public int Checkpoints { get; private set; }
 
@@ -55,7 +55,7 @@ internal sealed class CleanerFixture : IDisposable
     public Replica Add(string topic, params string[] settings)
     {
         string[] defaults = ["cleanup.policy=compact", "internal.segment.bytes=500", "file.delete.delay.ms=0"];
-        var config = Config.Topic(Pairs([.. defaults, .. settings]).DistinctBy(p => p.Key)).Log;
+        var config = Config.GetTopicConfig(Pairs([.. defaults, .. settings]).DistinctBy(p => p.Key)).Log;
         var log = PartitionLog.Open(new LogOpenRequest
         {
             Disk = _disk, DirectoryPath = _folder.At($"{topic}-0"), Partition = new TopicPartition(topic, 0), Config = config,

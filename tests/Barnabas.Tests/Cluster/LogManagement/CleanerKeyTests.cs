@@ -16,9 +16,9 @@ public sealed class CleanerKeyTests : IDisposable
     [InlineData("log.cleaner.min.cleanable.ratio=0.1", "unclean.leader.election.enable=false", true)]
     [ConfigKey("log.cleaner.min.cleanable.ratio")]
     [ConfigKey("min.cleanable.dirty.ratio")]
-    public void Log_is_compacted_only_above_the_minimum_dirty_ratio(string ofBroker, string ofTopic, bool expected)
+    public void Log_is_compacted_only_above_the_minimum_dirty_ratio(string brokerSetting, string topicSetting, bool expected)
     {
-        var replica = Start([ofBroker], ofTopic, "delete.retention.ms=0");
+        var replica = Start([brokerSetting], topicSetting, "delete.retention.ms=0");
         Assert.True(CleanerFixture.IsClean(replica)); // the log starts out entirely dirty
         _fixture!.Append(replica, "a=x", new string('y', 150));
         _fixture.Roll(replica);
@@ -31,9 +31,9 @@ public sealed class CleanerKeyTests : IDisposable
     [InlineData(null, "min.compaction.lag.ms=60000")]
     [ConfigKey("log.cleaner.min.compaction.lag.ms")]
     [ConfigKey("min.compaction.lag.ms")]
-    public void Records_within_the_minimum_compaction_lag_are_not_compacted(string? ofBroker, string? ofTopic)
+    public void Records_within_the_minimum_compaction_lag_are_not_compacted(string? brokerSetting, string? topicSetting)
     {
-        var replica = Start(ofBroker is null ? [] : [ofBroker], ofTopic is null ? [] : [ofTopic]);
+        var replica = Start(brokerSetting is null ? [] : [brokerSetting], topicSetting is null ? [] : [topicSetting]);
         Assert.Equal(24, CleanerFixture.Read(replica).Count);
         _fixture!.Host.Advance(45_000);
         Assert.Equal(24, CleanerFixture.Read(replica).Count);
@@ -46,10 +46,10 @@ public sealed class CleanerKeyTests : IDisposable
     [InlineData(null, "max.compaction.lag.ms=60000")]
     [ConfigKey("log.cleaner.max.compaction.lag.ms")]
     [ConfigKey("max.compaction.lag.ms")]
-    public void Records_past_the_maximum_compaction_lag_are_compacted_at_any_dirty_ratio(string? ofBroker, string? ofTopic)
+    public void Records_past_the_maximum_compaction_lag_are_compacted_at_any_dirty_ratio(string? brokerSetting, string? topicSetting)
     {
-        string[] settings = ["min.cleanable.dirty.ratio=1", .. ofTopic is null ? Array.Empty<string>() : [ofTopic]];
-        var replica = Start(ofBroker is null ? [] : [ofBroker], settings);
+        string[] settings = ["min.cleanable.dirty.ratio=1", .. topicSetting is null ? Array.Empty<string>() : [topicSetting]];
+        var replica = Start(brokerSetting is null ? [] : [brokerSetting], settings);
         Assert.Equal(24, CleanerFixture.Read(replica).Count);
         _fixture!.Host.Advance(45_000);
         Assert.Equal(24, CleanerFixture.Read(replica).Count);
@@ -69,10 +69,10 @@ public sealed class CleanerKeyTests : IDisposable
     [InlineData(null, "delete.retention.ms=30000")]
     [ConfigKey("log.cleaner.delete.retention.ms")]
     [ConfigKey("delete.retention.ms")]
-    public void Tombstones_are_kept_for_the_delete_retention(string? ofBroker, string? ofTopic)
+    public void Tombstones_are_kept_for_the_delete_retention(string? brokerSetting, string? topicSetting)
     {
-        string[] settings = ["min.cleanable.dirty.ratio=0", .. ofTopic is null ? Array.Empty<string>() : [ofTopic]];
-        var replica = Start(ofBroker is null ? [] : [ofBroker], settings);
+        string[] settings = ["min.cleanable.dirty.ratio=0", .. topicSetting is null ? Array.Empty<string>() : [topicSetting]];
+        var replica = Start(brokerSetting is null ? [] : [brokerSetting], settings);
         Dirty(replica, "a");
         Assert.Equal(["b=7", "c=7", "a"], CleanerFixture.Read(replica));
         _fixture!.Host.Advance(14_000);
@@ -104,14 +104,14 @@ public sealed class CleanerKeyTests : IDisposable
         var replica = Start(["log.cleaner.io.max.bytes.per.second=1100"]);
         var bytes = replica.View.SizeBytes; // each byte is read twice
         Assert.Equal(24, CleanerFixture.Read(replica).Count);
-        var tookMs = 0;
-        for (; !CleanerFixture.IsClean(replica); tookMs += 100)
+        var elapsedMs = 0;
+        for (; !CleanerFixture.IsClean(replica); elapsedMs += 100)
         {
-            Assert.True(tookMs < 60_000);
+            Assert.True(elapsedMs < 60_000);
             _fixture!.Host.Advance(100);
         }
 
-        Assert.InRange(tookMs, (bytes * 2000 / 1100) - 2500, (bytes * 2000 / 1100) + 2500);
+        Assert.InRange(elapsedMs, (bytes * 2000 / 1100) - 2500, (bytes * 2000 / 1100) + 2500);
     }
 
     [Theory]
@@ -170,7 +170,7 @@ public sealed class CleanerKeyTests : IDisposable
         string[] topics = ["a", "b", "c"];
         var replicas = Array.ConvertAll(topics, topic => _fixture.AddDirty(topic));
         _fixture.Cleaner.Start();
-        Assert.Equal(Math.Min(threads, 3), MostAtOnce(topics));
+        Assert.Equal(Math.Min(threads, 3), GetMaxConcurrency(topics));
         Assert.All(replicas, replica => Assert.True(CleanerFixture.IsClean(replica)));
     }
 
@@ -180,10 +180,10 @@ public sealed class CleanerKeyTests : IDisposable
         _fixture = new CleanerFixture("log.cleaner.threads=1");
         string[] topics = ["a", "b", "c"];
         _fixture.Cleaner.Start();
-        _fixture.Config = Barnabas.Broker.Config.BrokerConfig.Of([new("log.cleaner.threads", "2")]);
+        _fixture.Config = Barnabas.Broker.Config.BrokerConfig.FromSettings([new("log.cleaner.threads", "2")]);
         Array.ForEach(topics, topic => _fixture.AddDirty(topic));
         _fixture.Host.Advance(15_000, pumps: false);
-        Assert.Equal(2, MostAtOnce(topics));
+        Assert.Equal(2, GetMaxConcurrency(topics));
     }
 
     [Fact]
@@ -194,7 +194,7 @@ public sealed class CleanerKeyTests : IDisposable
         _fixture.Cleaner.Start();
         _fixture.Host.Advance(500);
         Assert.Equal(1, _fixture.Cleaner.Busy);
-        var aloneMs = 500 + UntilClean(first);
+        var aloneMs = 500 + RunUntilClean(first);
 
         var (second, third) = (AddLarge("b"), AddLarge("c"));
         _fixture.Host.Advance(15_000, pumps: false);
@@ -203,10 +203,10 @@ public sealed class CleanerKeyTests : IDisposable
             Assert.True(_fixture.Host.Step());
         }
 
-        Assert.InRange(UntilClean(second, third), aloneMs * 3 / 2, aloneMs * 3);
+        Assert.InRange(RunUntilClean(second, third), aloneMs * 3 / 2, aloneMs * 3);
     }
 
-    private int MostAtOnce(string[] topics)
+    private int GetMaxConcurrency(string[] topics)
     {
         var most = 0;
         while (_fixture!.Host.Step())
@@ -229,22 +229,22 @@ public sealed class CleanerKeyTests : IDisposable
         return replica;
     }
 
-    private long UntilClean(params Replica[] replicas)
+    private long RunUntilClean(params Replica[] replicas)
     {
-        var tookMs = 0L;
-        for (; !Array.TrueForAll(replicas, CleanerFixture.IsClean); tookMs += 100)
+        var elapsedMs = 0L;
+        for (; !Array.TrueForAll(replicas, CleanerFixture.IsClean); elapsedMs += 100)
         {
-            Assert.True(tookMs < 60_000);
+            Assert.True(elapsedMs < 60_000);
             _fixture!.Host.Advance(100);
         }
 
-        return tookMs;
+        return elapsedMs;
     }
 
-    private Replica Start(string[] ofBroker, params string[] ofTopic)
+    private Replica Start(string[] brokerSetting, params string[] topicSetting)
     {
-        _fixture = new CleanerFixture(ofBroker);
-        var replica = _fixture.AddDirty("t", ofTopic);
+        _fixture = new CleanerFixture(brokerSetting);
+        var replica = _fixture.AddDirty("t", topicSetting);
         _fixture.Cleaner.Start();
         _fixture.Host.Pump();
         return replica;

@@ -20,7 +20,7 @@ public sealed class LogCleanerTests : IDisposable
         _fixture.Host.Advance(1);
         Assert.True(LogBytes() < before / 2);
         Assert.DoesNotContain(_fixture.Files("t"), f => f.EndsWith(".cleaned") || f.EndsWith(".swap") || f.EndsWith(".deleted"));
-        Assert.Empty(_fixture.Faults);
+        Assert.Empty(_fixture.Errors);
         Assert.True(_fixture.Checkpoints >= 2);
 
         long LogBytes() => _fixture.Files("t").Where(f => f.EndsWith(".log")).Sum(f => new FileInfo(f).Length);
@@ -75,7 +75,7 @@ public sealed class LogCleanerTests : IDisposable
     [Fact]
     public void Uncleanable_log_is_reported_once_and_does_not_block_other_logs()
     {
-        var rotten = _fixture.AddDirty("r");
+        var corrupt = _fixture.AddDirty("r");
         using (var file = File.OpenWrite(_fixture.Files("r").Order().First(f => f.EndsWith(".log"))))
         {
             file.Position = 70;
@@ -87,9 +87,9 @@ public sealed class LogCleanerTests : IDisposable
         _fixture.Host.Pump();
         _fixture.Host.Advance(20_000);
         Assert.True(CleanerFixture.IsClean(good));
-        Assert.Equal(-1, rotten.View.FirstDirtyOffset);
+        Assert.Equal(-1, corrupt.View.FirstDirtyOffset);
         Assert.Contains("r-0", Assert.Single(_fixture.Reports));
-        Assert.Null(rotten.Failure);
+        Assert.Null(corrupt.Failure);
     }
 
     [Fact]
@@ -100,7 +100,7 @@ public sealed class LogCleanerTests : IDisposable
         _fixture.Cleaner.Start();
         _fixture.Host.Pump();
         Assert.NotNull(replica.Failure);
-        Assert.NotEmpty(_fixture.Faults);
+        Assert.NotEmpty(_fixture.Errors);
     }
 
     [Fact]
@@ -120,7 +120,7 @@ public sealed class LogCleanerTests : IDisposable
             replica.Log.Abandon();
         });
         _fixture.Host.Pump();
-        Assert.Empty(_fixture.Faults);
+        Assert.Empty(_fixture.Errors);
         Assert.DoesNotContain(_fixture.Files("t"), f => f.EndsWith(".cleaned"));
     }
 

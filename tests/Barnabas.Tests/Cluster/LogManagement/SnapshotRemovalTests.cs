@@ -15,6 +15,6 @@ public sealed class SnapshotRemovalTests
         fixture.DeleteTopic(topic);
         fixture.Advance(10);
         Assert.Null(fixture.Find());
-        Assert.Equal(isSnapshot ? 1 : 0, fixture.Held("a").Count(name => name.EndsWith("-stray", StringComparison.Ordinal)));
+        Assert.Equal(isSnapshot ? 1 : 0, fixture.ListDirectory("a").Count(name => name.EndsWith("-stray", StringComparison.Ordinal)));
     }
 }

@@ -18,8 +18,8 @@ public sealed class ImageTests
     [Fact]
     public void Only_committed_records_are_published()
     {
-        Batch(Feature("metadata.version", 30));
-        Batch(Topic("a", TopicId), Partition(TopicId, 0));
+        ApplyBatch(Feature("metadata.version", 30));
+        ApplyBatch(Topic("a", TopicId), Partition(TopicId, 0));
         Assert.NotNull(_history.Latest.Topics.Find("a"));
         _history.Commit(1);
         Assert.Equal(0, _publisher.Image.Topics.Count);
@@ -34,17 +34,17 @@ public sealed class ImageTests
     [Fact]
     public void Delta_lists_changes_and_shares_unchanged_partitions()
     {
-        Batch(Topic("a", TopicId), Partition(TopicId, 0), Partition(TopicId, 1));
-        Batch(Topic("b", new Uuid(1, 1)), Partition(new Uuid(1, 1), 0));
+        ApplyBatch(Topic("a", TopicId), Partition(TopicId, 0), Partition(TopicId, 1));
+        ApplyBatch(Topic("b", new Uuid(1, 1)), Partition(new Uuid(1, 1), 0));
         _history.Commit(_offset);
-        var told = new Told();
-        _publisher.Subscribe(told);
-        Assert.Equal(2, told.Deltas[0].ChangedTopics.Count);
+        var subscriber = new RecordingSubscriber();
+        _publisher.Subscribe(subscriber);
+        Assert.Equal(2, subscriber.Deltas[0].ChangedTopics.Count);
 
-        Batch(Change(TopicId, 1, change => change.Isr = [1]));
-        Batch(Config(ConfigKind.Topic, "b", "retention.ms", "5"));
+        ApplyBatch(Change(TopicId, 1, change => change.Isr = [1]));
+        ApplyBatch(Config(ConfigKind.Topic, "b", "retention.ms", "5"));
         _history.Commit(_offset);
-        var delta = told.Deltas[1];
+        var delta = subscriber.Deltas[1];
         Assert.Equal([TopicId], delta.ChangedTopics);
         Assert.Equal([new ConfigResource(ConfigKind.Topic, "b")], delta.ChangedConfigs);
         Assert.False(delta.BrokersChanged);
@@ -56,15 +56,15 @@ public sealed class ImageTests
     [Fact]
     public void Delta_after_a_snapshot_includes_removed_topics_and_configs()
     {
-        Batch(Topic("a", TopicId), Partition(TopicId, 0), Config(ConfigKind.Topic, "a", "retention.ms", "5"));
+        ApplyBatch(Topic("a", TopicId), Partition(TopicId, 0), Config(ConfigKind.Topic, "a", "retention.ms", "5"));
         _history.Commit(_offset);
-        var told = new Told();
-        _publisher.SubscribeToChanges(told);
-        _history.StartOver();
+        var subscriber = new RecordingSubscriber();
+        _publisher.SubscribeToChanges(subscriber);
+        _history.ResetForSnapshot();
         _offset = 10;
-        Batch(Topic("b", new Uuid(1, 1)));
+        ApplyBatch(Topic("b", new Uuid(1, 1)));
         _history.Commit(_offset);
-        var delta = Assert.Single(told.Deltas);
+        var delta = Assert.Single(subscriber.Deltas);
         Assert.Equal([new Uuid(1, 1), TopicId], delta.ChangedTopics.Order());
         Assert.Equal([new ConfigResource(ConfigKind.Topic, "a")], delta.ChangedConfigs);
     }
@@ -72,17 +72,17 @@ public sealed class ImageTests
     [Fact]
     public void History_rolls_back_to_any_image_at_or_after_the_committed_one()
     {
-        Batch(Topic("a", TopicId), Partition(TopicId, 0));
-        Batch(Topic("b", new Uuid(1, 1)));
+        ApplyBatch(Topic("a", TopicId), Partition(TopicId, 0));
+        ApplyBatch(Topic("b", new Uuid(1, 1)));
         var kept = _history.Latest;
         _history.Commit(2);
-        Batch(Change(TopicId, 0, change => change.Leader = 2));
-        Batch(Begin(), new MetadataRecord(RemoveTopicRecord.RecordType, 0, new RemoveTopicRecord { TopicId = TopicId }));
-        Assert.Equal(3, _history.GoBack(3));
+        ApplyBatch(Change(TopicId, 0, change => change.Leader = 2));
+        ApplyBatch(Begin(), new MetadataRecord(RemoveTopicRecord.RecordType, 0, new RemoveTopicRecord { TopicId = TopicId }));
+        Assert.Equal(3, _history.RollBack(3));
         Assert.Same(kept, _history.Latest);
         Assert.False(_history.IsInTransaction);
         _offset = 3;
-        Batch(Change(TopicId, 0, change => change.Leader = 1));
+        ApplyBatch(Change(TopicId, 0, change => change.Leader = 1));
         _history.Commit(_offset);
         Assert.Equal((1, 1), (_publisher.Image.Topics.Find(TopicId)!.Partitions[0].Leader, Latest(0).LeaderEpoch));
         Assert.NotNull(_publisher.Image.Topics.Find("b"));
@@ -91,14 +91,14 @@ public sealed class ImageTests
     [Fact]
     public void Partition_change_bumps_the_leader_epoch_only_when_it_sets_a_leader()
     {
-        Batch(Topic("a", TopicId), Partition(TopicId, 0));
-        Batch(Change(TopicId, 0, change => change.Isr = [1]));
+        ApplyBatch(Topic("a", TopicId), Partition(TopicId, 0));
+        ApplyBatch(Change(TopicId, 0, change => change.Isr = [1]));
         var shrunk = _history.Latest.Topics.Find(TopicId)!.Partitions[0];
         Assert.Equal((0, 1), (shrunk.LeaderEpoch, shrunk.PartitionEpoch));
         Assert.Equal<int>([1], shrunk.Isr);
         Assert.Equal<int>([1, 2], shrunk.Replicas);
 
-        Batch(Change(TopicId, 0, change =>
+        ApplyBatch(Change(TopicId, 0, change =>
         {
             change.Leader = 1;
             change.LeaderRecoveryState = 1;
@@ -106,25 +106,25 @@ public sealed class ImageTests
         var elected = _history.Latest.Topics.Find(TopicId)!.Partitions[0];
         Assert.Equal((1, 2), (elected.LeaderEpoch, elected.PartitionEpoch));
         Assert.True(elected.IsRecovering);
-        Batch(Change(TopicId, 0, change => change.Leader = PartitionImage.NoLeader));
+        ApplyBatch(Change(TopicId, 0, change => change.Leader = PartitionImage.NoLeader));
         Assert.Equal((PartitionImage.NoLeader, 2), (Latest(0).Leader, Latest(0).LeaderEpoch));
     }
 
     [Fact]
     public void Metadata_transaction_is_published_atomically()
     {
-        Batch(Topic("a", TopicId));
-        Batch(Begin());
-        Batch(Partition(TopicId, 0));
+        ApplyBatch(Topic("a", TopicId));
+        ApplyBatch(Begin());
+        ApplyBatch(Partition(TopicId, 0));
         _history.Commit(_offset);
         Assert.Equal(0, _publisher.Image.Topics.PartitionCount);
-        Batch(Partition(TopicId, 1), new MetadataRecord(EndTransactionRecord.RecordType, 0, new EndTransactionRecord()));
+        ApplyBatch(Partition(TopicId, 1), new MetadataRecord(EndTransactionRecord.RecordType, 0, new EndTransactionRecord()));
         _history.Commit(_offset);
         Assert.Equal(2, _publisher.Image.Topics.PartitionCount);
 
-        Batch(Begin(), Topic("gone", new Uuid(5, 5)));
-        Batch(Change(TopicId, 0, change => change.Leader = 2));
-        Batch(new MetadataRecord(AbortTransactionRecord.RecordType, 0, new AbortTransactionRecord()));
+        ApplyBatch(Begin(), Topic("gone", new Uuid(5, 5)));
+        ApplyBatch(Change(TopicId, 0, change => change.Leader = 2));
+        ApplyBatch(new MetadataRecord(AbortTransactionRecord.RecordType, 0, new AbortTransactionRecord()));
         _history.Commit(_offset);
         Assert.Null(_publisher.Image.Topics.Find("gone"));
         Assert.Equal(0, Latest(0).LeaderEpoch);
@@ -134,8 +134,8 @@ public sealed class ImageTests
     [Fact]
     public void Removing_a_topic_removes_its_configuration_and_frees_its_name()
     {
-        Batch(Topic("a", TopicId), Config(ConfigKind.Topic, "a", "cleanup.policy", "compact"), Partition(TopicId, 0));
-        Batch(
+        ApplyBatch(Topic("a", TopicId), Config(ConfigKind.Topic, "a", "cleanup.policy", "compact"), Partition(TopicId, 0));
+        ApplyBatch(
             new MetadataRecord(RemoveTopicRecord.RecordType, 0, new RemoveTopicRecord { TopicId = TopicId }),
             Topic("a", new Uuid(9, 9)),
             Partition(new Uuid(9, 9), 0));
@@ -149,17 +149,17 @@ public sealed class ImageTests
     [Fact]
     public void Image_round_trips_through_its_records()
     {
-        foreach (var record in Everything())
+        foreach (var record in CreateAllRecordKinds())
         {
-            Batch(record);
+            ApplyBatch(record);
         }
 
-        var records = ImageRecords.Of(_history.Latest).ToList();
-        var bytes = records.ConvertAll(Bytes);
-        var again = new ImageHistory(new MetadataPublisher());
-        bytes.ForEach(value => again.Apply(MetadataRecord.Read(value)));
-        again.Keep(bytes.Count, 1, 1);
-        Assert.Equal(bytes, ImageRecords.Of(again.Latest).Select(Bytes));
+        var records = ImageRecords.FromImage(_history.Latest).ToList();
+        var bytes = records.ConvertAll(Serialize);
+        var rebuilt = new ImageHistory(new MetadataPublisher());
+        bytes.ForEach(value => rebuilt.Apply(MetadataRecord.Read(value)));
+        rebuilt.StoreImage(bytes.Count, 1, 1);
+        Assert.Equal(bytes, ImageRecords.FromImage(rebuilt.Latest).Select(Serialize));
         Assert.Equal(MetadataVersion.FeatureName, Assert.IsType<FeatureLevelRecord>(records[0].Message).Name);
         Assert.Equal(14, records.Count);
     }
@@ -177,33 +177,33 @@ public sealed class ImageTests
     [Fact]
     public void Unknown_metadata_version_is_rejected_but_other_feature_levels_are_kept()
     {
-        Assert.Throws<MalformedException>(() => Batch(Feature("metadata.version", 34)));
-        Batch(Feature("group.version", 9));
-        Assert.Equal(9, _history.Latest.Features.LevelOf("group.version"));
-        Batch(Feature("group.version", 0));
+        Assert.Throws<MalformedException>(() => ApplyBatch(Feature("metadata.version", 34)));
+        ApplyBatch(Feature("group.version", 9));
+        Assert.Equal(9, _history.Latest.Features.GetLevel("group.version"));
+        ApplyBatch(Feature("group.version", 0));
         Assert.Empty(_history.Latest.Features.All);
     }
 
     [Fact]
     public void Record_for_a_missing_partition_or_broker_is_rejected()
     {
-        Assert.Throws<MalformedException>(() => Batch(Change(TopicId, 0, _ => { })));
-        Batch(Topic("a", TopicId), Partition(TopicId, 0));
-        Assert.Throws<MalformedException>(() => Batch(Change(TopicId, 1, _ => { })));
-        Assert.Throws<MalformedException>(() => Batch(Partition(TopicId, 2)));
-        Assert.Throws<MalformedException>(() => Batch(Records.Unregister(1, 1)));
+        Assert.Throws<MalformedException>(() => ApplyBatch(Change(TopicId, 0, _ => { })));
+        ApplyBatch(Topic("a", TopicId), Partition(TopicId, 0));
+        Assert.Throws<MalformedException>(() => ApplyBatch(Change(TopicId, 1, _ => { })));
+        Assert.Throws<MalformedException>(() => ApplyBatch(Partition(TopicId, 2)));
+        Assert.Throws<MalformedException>(() => ApplyBatch(Records.Unregister(1, 1)));
     }
 
-    private static MetadataRecord[] Everything() =>
+    private static MetadataRecord[] CreateAllRecordKinds() =>
     [
         Feature("metadata.version", 30), Feature("group.version", 1), Records.Register(1, 5), Records.Change(1, 5),
         Topic("a", TopicId), Partition(TopicId, 0), Partition(TopicId, 1),
         Change(TopicId, 1, change => change.EligibleLeaderReplicas = [2]),
         Config(ConfigKind.Topic, "a", "x", "1"), Config(ConfigKind.Topic, "a", "y", ""), Config(ConfigKind.Broker, "", "z", "2"),
-        .. Records.Kept(),
+        .. Records.CreateVerbatimRecords(),
     ];
 
-    private static byte[] Bytes(MetadataRecord record)
+    private static byte[] Serialize(MetadataRecord record)
     {
         using var writer = new ByteWriter();
         record.Write(writer);
@@ -212,7 +212,7 @@ public sealed class ImageTests
 
     private static MetadataRecord Begin() => new(BeginTransactionRecord.RecordType, 0, new BeginTransactionRecord { Name = "t" });
 
-    private static MetadataRecord Feature(string name, short level) => ImageRecords.Level(name, level);
+    private static MetadataRecord Feature(string name, short level) => ImageRecords.CreateFeatureLevel(name, level);
 
     private static MetadataRecord Topic(string name, Uuid id) => Records.Topic(name, id);
 
@@ -225,7 +225,7 @@ public sealed class ImageTests
 
     private PartitionImage Latest(int partition) => _history.Latest.Topics.Find(TopicId)!.Partitions[partition];
 
-    private void Batch(params MetadataRecord[] records)
+    private void ApplyBatch(params MetadataRecord[] records)
     {
         foreach (var record in records)
         {
@@ -233,10 +233,10 @@ public sealed class ImageTests
         }
 
         _offset += records.Length;
-        _history.Keep(_offset, 1, 1000);
+        _history.StoreImage(_offset, 1, 1000);
     }
 
-    private sealed class Told : IMetadataSubscriber
+    private sealed class RecordingSubscriber : IMetadataSubscriber
     {
         public List<MetadataDelta> Deltas { get; } = [];
 

@@ -27,7 +27,7 @@ public sealed class MetadataReplicaTests : IDisposable
         for (var epoch = 1; epoch <= 3; epoch++)
         {
             _leader.Start(pump: false);
-            _leader.Driver.Publisher.Subscribe(new Noting(delta => _published[delta.After.EndOffset] = QuorumFixture.Fingerprint(delta.After)));
+            _leader.Driver.Publisher.Subscribe(new CallbackSubscriber(delta => _published[delta.After.EndOffset] = QuorumFixture.Fingerprint(delta.After)));
             _leader.Host.Pump();
             _leader.Register();
             _leader.Create($"a{epoch}", epoch, ("retention.ms", "5"));
@@ -46,7 +46,7 @@ public sealed class MetadataReplicaTests : IDisposable
     [Fact]
     public void Records_after_the_snapshot_are_loaded_as_uncommitted()
     {
-        var snapshot = Snapshot(_leader.MetadataDirectory);
+        var snapshot = WriteSnapshot(_leader.MetadataDirectory);
         _leader.Start();
         _leader.Create("c");
         _leader.Stop();
@@ -76,7 +76,7 @@ public sealed class MetadataReplicaTests : IDisposable
     public void Truncation_reverts_the_image_and_allows_further_appends()
     {
         var replica = Load(_leader.Root);
-        var batches = Batches();
+        var batches = ReadLeaderBatches();
         foreach (var (end, image) in _published.Reverse())
         {
             replica.TruncateTo(end);
@@ -96,7 +96,7 @@ public sealed class MetadataReplicaTests : IDisposable
     {
         var replica = Load(_root);
         var epochs = new HashSet<int>();
-        foreach (var (header, bytes) in Batches())
+        foreach (var (header, bytes) in ReadLeaderBatches())
         {
             replica.Append(bytes, null, 1);
             Assert.Throws<MalformedException>(() => replica.Append(bytes, null, 1));
@@ -109,26 +109,26 @@ public sealed class MetadataReplicaTests : IDisposable
         replica.Commit(replica.Log.EndOffset);
         Assert.Equal(_published.Values.Last(), QuorumFixture.Fingerprint(_publisher.Image));
         replica.Log.Close();
-        Assert.Equal(File.ReadAllBytes(LogOf(_leader.Root)), File.ReadAllBytes(LogOf(_root)));
+        Assert.Equal(File.ReadAllBytes(GetLogPath(_leader.Root)), File.ReadAllBytes(GetLogPath(_root)));
     }
 
     [Fact]
     public void Installing_a_snapshot_removes_topics_deleted_meanwhile()
     {
         var replica = Load(_root);
-        var batches = Batches();
+        var batches = ReadLeaderBatches();
         batches.FindAll(batch => batch.Header.PartitionLeaderEpoch == 1).ForEach(batch => replica.Append(batch.Bytes, null, 1));
         replica.Commit(replica.Log.EndOffset);
-        var gone = _publisher.Image.Topics.Find("a1")!;
+        var deleted = _publisher.Image.Topics.Find("a1")!;
         var deltas = new List<MetadataDelta>();
-        _publisher.SubscribeToChanges(new Noting(deltas.Add));
+        _publisher.SubscribeToChanges(new CallbackSubscriber(deltas.Add));
 
-        var snapshot = Snapshot(Path.Join(_root, MetadataLog.DirectoryName));
-        replica.StartOver(snapshot, new VoterHistory(), 1);
+        var snapshot = WriteSnapshot(Path.Join(_root, MetadataLog.DirectoryName));
+        replica.ResetToSnapshot(snapshot, new VoterHistory(), 1);
         Assert.Equal((snapshot.EndOffset, snapshot.Epoch), (replica.Log.EndOffset, replica.LastEpoch));
         replica.Commit(snapshot.EndOffset);
         Assert.Equal(_published.Values.Last(), QuorumFixture.Fingerprint(_publisher.Image));
-        Assert.Contains(gone.Id, Assert.Single(deltas).ChangedTopics);
+        Assert.Contains(deleted.Id, Assert.Single(deltas).ChangedTopics);
         Assert.Contains(new ConfigResource(ConfigKind.Topic, "a1"), deltas[0].ChangedConfigs);
     }
 
@@ -144,7 +144,7 @@ public sealed class MetadataReplicaTests : IDisposable
         MetadataRecord[] records =
         [
             new(BeginTransactionRecord.RecordType, 0, new BeginTransactionRecord { Name = "Bootstrap records" }),
-            ImageRecords.Level(MetadataVersion.FeatureName, 29),
+            ImageRecords.CreateFeatureLevel(MetadataVersion.FeatureName, 29),
         ];
         foreach (var record in records)
         {
@@ -157,43 +157,43 @@ public sealed class MetadataReplicaTests : IDisposable
         replica.Append(bytes.Written, null, 1);
         replica.Log.Close();
         fixture.Start();
-        Assert.Equal((30, 2), (fixture.Image.Features.MetadataVersion.Level, fixture.Image.Features.LevelOf("transaction.version")));
+        Assert.Equal((30, 2), (fixture.Image.Features.MetadataVersion.Level, fixture.Image.Features.GetLevel("transaction.version")));
     }
 
-    private static string LogOf(string root) => Path.Join(root, MetadataLog.DirectoryName, "00000000000000000000.log");
+    private static string GetLogPath(string root) => Path.Join(root, MetadataLog.DirectoryName, "00000000000000000000.log");
 
     private MetadataReplica Load(string root) =>
-        MetadataLoad.Run(new MetadataPlace(new FileDisk(), root, new MetadataLogConfig(), Assert.Fail), _publisher, 1).Replica;
+        MetadataLoader.Load(new MetadataLocation(new FileDisk(), root, new MetadataLogConfig(), Assert.Fail), _publisher, 1).Replica;
 
     /// <summary>Writes a snapshot of the leader's published image.</summary>
-    private SnapshotId Snapshot(string directory)
+    private SnapshotId WriteSnapshot(string directory)
     {
         var image = _leader.Image;
         var id = new SnapshotId(image.EndOffset, image.Epoch);
         var head = new SnapshotHead(image.TimestampMs, 1, new VoterSet([_leader.Self]));
-        SnapshotWriter.Write(new FileDisk(), directory, id, head, ImageRecords.Of(image));
+        SnapshotWriter.Write(new FileDisk(), directory, id, head, ImageRecords.FromImage(image));
         return id;
     }
 
-    private List<(RecordBatchHeader Header, byte[] Bytes)> Batches()
+    private List<(RecordBatchHeader Header, byte[] Bytes)> ReadLeaderBatches()
     {
-        var bytes = File.ReadAllBytes(LogOf(_leader.Root));
+        var bytes = File.ReadAllBytes(GetLogPath(_leader.Root));
         var found = new List<(RecordBatchHeader, byte[])>();
-        for (var at = 0; at < bytes.Length;)
+        for (var position = 0; position < bytes.Length;)
         {
-            Assert.True(RecordBatchHeader.TryRead(bytes.AsSpan(at), out var header));
-            found.Add((header, bytes[at..(at + (int)header.SizeBytes)]));
-            at += (int)header.SizeBytes;
+            Assert.True(RecordBatchHeader.TryRead(bytes.AsSpan(position), out var header));
+            found.Add((header, bytes[position..(position + (int)header.SizeBytes)]));
+            position += (int)header.SizeBytes;
         }
 
         return found;
     }
 
     private void Delete(string topic) =>
-        _leader.Ask<DeleteTopicsResponse>(new DeleteTopicsRequest { Topics = [new() { Name = topic }] });
+        _leader.Send<DeleteTopicsResponse>(new DeleteTopicsRequest { Topics = [new() { Name = topic }] });
 
-    private sealed class Noting(Action<MetadataDelta> note) : IMetadataSubscriber
+    private sealed class CallbackSubscriber(Action<MetadataDelta> callback) : IMetadataSubscriber
     {
-        public void OnMetadata(MetadataDelta delta) => note(delta);
+        public void OnMetadata(MetadataDelta delta) => callback(delta);
     }
 }

@@ -51,28 +51,28 @@ public sealed class PersistentMapTests
     public void Ascending_keys_keep_the_tree_shallow()
     {
         var map = PersistentMap<int, string>.Empty(Comparer<int>.Default);
-        var compared = new Counting();
-        var counted = PersistentMap<int, string>.Empty(compared);
+        var comparer = new CountingComparer();
+        var counted = PersistentMap<int, string>.Empty(comparer);
         for (var i = 0; i < 50_000; i++)
         {
             counted = counted.Set(i, "");
         }
 
-        compared.Count = 0;
+        comparer.Count = 0;
         Assert.NotNull(counted.Find(37));
-        Assert.True(compared.Count <= 23, $"{compared.Count} comparisons for one of 50,000 keys");
+        Assert.True(comparer.Count <= 23, $"{comparer.Count} comparisons for one of 50,000 keys");
         Assert.Equal(0, map.Count);
 
         var changed = counted.Set(25_000, "new").Set(60_000, "added").Remove(1);
-        compared.Count = 0;
+        comparer.Count = 0;
         Assert.Equal([("", null), ("", "new"), (null, "added")], counted.ChangesTo(changed));
-        Assert.True(compared.Count <= 300, $"{compared.Count} comparisons for three changes among 50,000 keys");
+        Assert.True(comparer.Count <= 300, $"{comparer.Count} comparisons for three changes among 50,000 keys");
     }
 
     private static IEnumerable<(string?, string?)> Differences(PersistentMap<int, string> before, PersistentMap<int, string> after) =>
         Enumerable.Range(0, 400).Select(key => (before.Find(key), after.Find(key))).Where(pair => !ReferenceEquals(pair.Item1, pair.Item2));
 
-    private sealed class Counting : IComparer<int>
+    private sealed class CountingComparer : IComparer<int>
     {
         public int Count { get; set; }
 

@@ -46,7 +46,7 @@ internal static class Records
         });
 
     /// <summary>Returns a record of each kind that the image stores verbatim, and the removal of one of them.</summary>
-    public static IEnumerable<MetadataRecord> Kept()
+    public static IEnumerable<MetadataRecord> CreateVerbatimRecords()
     {
         yield return Quota(remove: false, 10);
         yield return Quota(remove: false, 20);

@@ -18,20 +18,20 @@ internal sealed class ReplicaFixture : IDisposable
     private readonly PumpHost _host = new();
     private readonly PartitionShard _shard;
 
-    public ReplicaFixture(LogConfig? config = null, bool isLeader = true, params int[] inSync)
-        : this(new LogFixture(), config, isLeader, inSync)
+    public ReplicaFixture(LogConfig? config = null, bool isLeader = true, params int[] isr)
+        : this(new LogFixture(), config, isLeader, isr)
     {
     }
 
     /// <summary>Uses an existing log.</summary>
-    public ReplicaFixture(LogFixture log, LogConfig? config = null, bool isLeader = true, params int[] inSync)
+    public ReplicaFixture(LogFixture log, LogConfig? config = null, bool isLeader = true, params int[] isr)
     {
         _fixture = log;
         var health = new DirectoryHealth("", (_, e) => throw e);
         _shard = new PartitionShard(0, new Loop("shard", _host, _host), health);
-        var disk = new UpkeepDisk(health, () => Checkpointed.Add(Replica!.Log.RecoveryPoint), () => { }, () => { }, () => { });
-        _shard.Upkeep = new LogUpkeep(new Loop("upkeep", _host, _host), () => [], new UpkeepTimes(), disk);
-        var state = new ReplicaState(isLeader ? 1 : 2, 5, 1, inSync, 3, isLeader, config ?? LogConfig.Default);
+        var disk = new MaintenanceDisk(health, () => Checkpointed.Add(Replica!.Log.RecoveryPoint), () => { }, () => { }, () => { });
+        _shard.Maintenance = new LogMaintenance(new Loop("upkeep", _host, _host), () => [], new MaintenanceIntervals(), disk);
+        var state = new ReplicaState(isLeader ? 1 : 2, 5, 1, isr, 3, isLeader, config ?? LogConfig.Default);
         Replica = new Replica(_shard, new Uuid(1, 1), _fixture.Log, 0, 1, state);
     }
 
@@ -55,7 +55,7 @@ internal sealed class ReplicaFixture : IDisposable
 
     public void Advance(long ms) => _host.Advance(ms);
 
-    public void Become(Func<ReplicaState, ReplicaState> change) => Turn(() => Replica.Become(change(Replica.State)));
+    public void UpdateState(Func<ReplicaState, ReplicaState> change) => Turn(() => Replica.UpdateState(change(Replica.State)));
 
     /// <summary>Creates an append of one record, ready to be posted.</summary>
     public Produced Produce(bool committed = true, int timeoutMs = 1_000) => new(Replica, committed, timeoutMs);
@@ -67,15 +67,15 @@ internal sealed class ReplicaFixture : IDisposable
         return produced;
     }
 
-    public FollowerAnswer Fetch(int follower, long offset, int lastEpoch = -1, int leaderEpoch = 5, long start = 0)
+    public FollowerFetchResult Fetch(int follower, long offset, int lastEpoch = -1, int leaderEpoch = 5, long start = 0)
     {
-        FollowerAnswer answer = default;
-        Turn(() => answer = Replica.Followers.Fetches(follower, leaderEpoch, offset, lastEpoch, start));
-        return answer;
+        FollowerFetchResult response = default;
+        Turn(() => response = Replica.Followers.OnFetch(follower, leaderEpoch, offset, lastEpoch, start));
+        return response;
     }
 
     /// <summary>As a follower, appends a batch from the leader.</summary>
-    public ErrorCode Copy(
+    public ErrorCode Replicate(
         int epoch, long offset, long highWatermark = 0, long? fetchOffset = null, int? leaderEpoch = null, long leaderStart = 0,
         int? lastEpoch = null, Action? then = null, int records = 1)
     {
@@ -83,10 +83,10 @@ internal sealed class ReplicaFixture : IDisposable
         BatchStamp.SetPartitionLeaderEpoch(batch, epoch);
         var lease = LogFixture.Lease(batch);
         var error = ErrorCode.UnknownServerError;
-        var answer = new LeaderAnswer(
+        var response = new LeaderResponse(
             leaderEpoch ?? Replica.State.LeaderEpoch, fetchOffset ?? offset, lastEpoch ?? Replica.Following.LastEpoch,
             lease.Piece(0, batch.Length), highWatermark, leaderStart);
-        Turn(() => error = Replica.Following.Append(answer), then ?? (() => { }));
+        Turn(() => error = Replica.Following.Append(response), then ?? (() => { }));
         lease.Release();
         return error;
     }
@@ -96,22 +96,22 @@ internal sealed class ReplicaFixture : IDisposable
         int epoch, long endOffset, int? leaderEpoch = null, long? fetchOffset = null, long leaderStart = 0, int? lastEpoch = null)
     {
         var error = ErrorCode.UnknownServerError;
-        var answer = Answer(leaderEpoch, fetchOffset, leaderStart) with { LastEpoch = lastEpoch ?? Replica.Following.LastEpoch };
-        Turn(() => error = Replica.Following.Truncate(answer, new EpochEntry(epoch, endOffset)));
+        var response = CreateResponse(leaderEpoch, fetchOffset, leaderStart) with { LastEpoch = lastEpoch ?? Replica.Following.LastEpoch };
+        Turn(() => error = Replica.Following.Truncate(response, new EpochEntry(epoch, endOffset)));
         return error;
     }
 
     public ErrorCode TruncateNow(int epoch, long endOffset) =>
-        Replica.Following.Truncate(Answer(null, null, 0), new EpochEntry(epoch, endOffset));
+        Replica.Following.Truncate(CreateResponse(null, null, 0), new EpochEntry(epoch, endOffset));
 
-    public ErrorCode StartOver(long leaderStart, long? fetchOffset = null)
+    public ErrorCode ResetToLeaderStart(long leaderStart, long? fetchOffset = null)
     {
         var error = ErrorCode.UnknownServerError;
-        Turn(() => error = Replica.Following.StartOver(Answer(null, fetchOffset, leaderStart)));
+        Turn(() => error = Replica.Following.ResetToLeaderStart(CreateResponse(null, fetchOffset, leaderStart)));
         return error;
     }
 
-    private LeaderAnswer Answer(int? leaderEpoch, long? fetchOffset, long leaderStart) =>
+    private LeaderResponse CreateResponse(int? leaderEpoch, long? fetchOffset, long leaderStart) =>
         new(
             leaderEpoch ?? Replica.State.LeaderEpoch, fetchOffset ?? View.LogEndOffset, Replica.Following.LastEpoch,
             default, 0, leaderStart);
@@ -131,7 +131,7 @@ internal sealed class ReplicaFixture : IDisposable
         {
             var batch = LogFixture.Batch(1, new BatchOptions());
             _part = new PartitionAppend { Replica = replica };
-            _part.OwnBatch(batch);
+            _part.ReplaceBatch(batch);
             Task = new AppendTask();
             Task.Begin(replica.Shard, this, committed, timeoutMs);
             Task.Add(_part);
@@ -141,14 +141,14 @@ internal sealed class ReplicaFixture : IDisposable
         public AppendTask Task { get; }
 
         /// <summary>The result, or null while the append is parked.</summary>
-        public ErrorCode? Outcome { get; private set; }
+        public ErrorCode? Result { get; private set; }
 
         public long Offset => _part.BaseOffset;
 
-        protected override void Appended()
+        protected override void OnAppended()
         {
         }
 
-        protected override void Acknowledged() => Outcome = _part.Error;
+        protected override void OnAcknowledged() => Result = _part.Error;
     }
 }

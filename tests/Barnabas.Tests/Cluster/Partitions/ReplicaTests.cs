@@ -12,27 +12,27 @@ public sealed class ReplicaTests
     [Fact]
     public void Acks_all_waits_for_every_isr_member()
     {
-        using var fixture = new ReplicaFixture(inSync: [1, 2, 3]);
-        var all = fixture.Append();
-        var one = fixture.Append(committed: false);
-        Assert.Equal((null, ErrorCode.None, 0L, 2L), (all.Outcome, one.Outcome, fixture.View.HighWatermark, fixture.View.LogEndOffset));
+        using var fixture = new ReplicaFixture(isr: [1, 2, 3]);
+        var acksAll = fixture.Append();
+        var acksOne = fixture.Append(committed: false);
+        Assert.Equal((null, ErrorCode.None, 0L, 2L), (acksAll.Result, acksOne.Result, fixture.View.HighWatermark, fixture.View.LogEndOffset));
         fixture.Fetch(2, 2, lastEpoch: 5);
-        Assert.Null(all.Outcome);
+        Assert.Null(acksAll.Result);
         fixture.Fetch(3, 1, lastEpoch: 5);
-        Assert.Equal((ErrorCode.None, 1L), (all.Outcome, fixture.View.HighWatermark));
+        Assert.Equal((ErrorCode.None, 1L), (acksAll.Result, fixture.View.HighWatermark));
     }
 
     [Fact]
     public void Follower_with_a_diverging_log_does_not_advance_the_high_watermark()
     {
-        using var fixture = new ReplicaFixture(inSync: [1, 2]);
+        using var fixture = new ReplicaFixture(isr: [1, 2]);
         fixture.Append();
         fixture.Append();
-        fixture.Become(s => s with { LeaderEpoch = 8, PartitionEpoch = 2 });
-        var answer = fixture.Fetch(2, 3, lastEpoch: 5, leaderEpoch: 8);
-        Assert.Equal((ErrorCode.None, new EpochEntry(5, 2)), (answer.Error, answer.Diverging));
-        answer = fixture.Fetch(2, 2, lastEpoch: 7, leaderEpoch: 8);
-        Assert.Equal((ErrorCode.None, new EpochEntry(5, 2)), (answer.Error, answer.Diverging));
+        fixture.UpdateState(s => s with { LeaderEpoch = 8, PartitionEpoch = 2 });
+        var response = fixture.Fetch(2, 3, lastEpoch: 5, leaderEpoch: 8);
+        Assert.Equal((ErrorCode.None, new EpochEntry(5, 2)), (response.Error, response.Diverging));
+        response = fixture.Fetch(2, 2, lastEpoch: 7, leaderEpoch: 8);
+        Assert.Equal((ErrorCode.None, new EpochEntry(5, 2)), (response.Error, response.Diverging));
         Assert.Equal(0, fixture.View.HighWatermark);
         fixture.Fetch(2, 2, lastEpoch: 5, leaderEpoch: 8);
         Assert.Equal(2, fixture.View.HighWatermark);
@@ -41,7 +41,7 @@ public sealed class ReplicaTests
     [Fact]
     public void Follower_fetch_with_another_epoch_or_out_of_range_offset_is_rejected()
     {
-        using var fixture = new ReplicaFixture(inSync: [1, 2]);
+        using var fixture = new ReplicaFixture(isr: [1, 2]);
         fixture.Append();
         Assert.Equal(ErrorCode.FencedLeaderEpoch, fixture.Fetch(2, 1, leaderEpoch: 4).Error);
         Assert.Equal(ErrorCode.UnknownLeaderEpoch, fixture.Fetch(2, 1, leaderEpoch: 6).Error);
@@ -52,155 +52,155 @@ public sealed class ReplicaTests
     [Fact]
     public void New_leader_validates_fetches_in_the_turn_of_its_election()
     {
-        using var fixture = new ReplicaFixture(isLeader: false, inSync: [1, 2]);
-        fixture.Copy(epoch: 5, offset: 0);
-        FollowerAnswer answer = default;
+        using var fixture = new ReplicaFixture(isLeader: false, isr: [1, 2]);
+        fixture.Replicate(epoch: 5, offset: 0);
+        FollowerFetchResult response = default;
         var knows = true;
         fixture.Turn(
-            () => fixture.Replica.Become(fixture.Replica.State with { LeaderId = 1, IsLeader = true, LeaderEpoch = 8, PartitionEpoch = 2 }),
-            () => knows = fixture.View.KnowsWhatWasCommittedBefore(8),
-            () => answer = fixture.Replica.Followers.Fetches(2, 8, fetchOffset: 2, lastEpoch: 7, followersStart: 0));
-        Assert.Equal((ErrorCode.None, new EpochEntry(5, 1)), (answer.Error, answer.Diverging));
+            () => fixture.Replica.UpdateState(fixture.Replica.State with { LeaderId = 1, IsLeader = true, LeaderEpoch = 8, PartitionEpoch = 2 }),
+            () => knows = fixture.View.HasHighWatermarkInEpoch(8),
+            () => response = fixture.Replica.Followers.OnFetch(2, 8, fetchOffset: 2, lastEpoch: 7, followerStartOffset: 0));
+        Assert.Equal((ErrorCode.None, new EpochEntry(5, 1)), (response.Error, response.Diverging));
         Assert.False(knows);
-        Assert.False(fixture.View.KnowsWhatWasCommittedBefore(8));
+        Assert.False(fixture.View.HasHighWatermarkInEpoch(8));
         fixture.Fetch(2, 1, lastEpoch: 5, leaderEpoch: 8);
-        Assert.True(fixture.View.KnowsWhatWasCommittedBefore(8));
+        Assert.True(fixture.View.HasHighWatermarkInEpoch(8));
     }
 
     [Fact]
     public void New_leader_without_other_isr_members_commits_its_log_in_the_same_turn()
     {
-        using var fixture = new ReplicaFixture(isLeader: false, inSync: [1]);
-        fixture.Copy(epoch: 5, offset: 0);
+        using var fixture = new ReplicaFixture(isLeader: false, isr: [1]);
+        fixture.Replicate(epoch: 5, offset: 0);
         Assert.Equal((0, 0), (fixture.View.HighWatermark, fixture.View.LastStableOffset));
-        fixture.Become(s => s with { LeaderId = 1, IsLeader = true, LeaderEpoch = 8, PartitionEpoch = 2 });
+        fixture.UpdateState(s => s with { LeaderId = 1, IsLeader = true, LeaderEpoch = 8, PartitionEpoch = 2 });
         Assert.Equal((1, 1), (fixture.View.HighWatermark, fixture.View.LastStableOffset));
-        Assert.True(fixture.View.KnowsWhatWasCommittedBefore(8));
+        Assert.True(fixture.View.HasHighWatermarkInEpoch(8));
     }
 
     [Fact]
     public void State_with_an_older_partition_epoch_updates_only_the_configuration()
     {
-        using var fixture = new ReplicaFixture(inSync: [1]);
+        using var fixture = new ReplicaFixture(isr: [1]);
         var old = fixture.Replica.State;
-        fixture.Become(s => s with { LeaderEpoch = 8, PartitionEpoch = 3, InSyncReplicas = [1, 2] });
-        fixture.Become(_ => old with { Config = old.Config with { SegmentBytes = 1234 } });
+        fixture.UpdateState(s => s with { LeaderEpoch = 8, PartitionEpoch = 3, Isr = [1, 2] });
+        fixture.UpdateState(_ => old with { Config = old.Config with { SegmentBytes = 1234 } });
         var state = fixture.Replica.State;
-        Assert.Equal((8, 3, 2, 1234), (state.LeaderEpoch, state.PartitionEpoch, state.InSyncReplicas.Length, state.Config.SegmentBytes));
+        Assert.Equal((8, 3, 2, 1234), (state.LeaderEpoch, state.PartitionEpoch, state.Isr.Length, state.Config.SegmentBytes));
         Assert.Equal(1234, fixture.Replica.Log.Config.SegmentBytes);
     }
 
     [Fact]
     public void New_leader_rejects_delete_records_until_it_knows_the_high_watermark()
     {
-        using var fixture = new ReplicaFixture(inSync: [1, 2]);
+        using var fixture = new ReplicaFixture(isr: [1, 2]);
         fixture.Append();
-        fixture.Become(s => s with { LeaderEpoch = 8, PartitionEpoch = 2 });
-        var answers = new List<(ErrorCode, long)>();
-        fixture.Turn(() => answers.AddRange([fixture.Replica.DeleteRecords(-1), fixture.Replica.DeleteRecords(1)]));
+        fixture.UpdateState(s => s with { LeaderEpoch = 8, PartitionEpoch = 2 });
+        var results = new List<(ErrorCode, long)>();
+        fixture.Turn(() => results.AddRange([fixture.Replica.DeleteRecords(-1), fixture.Replica.DeleteRecords(1)]));
         fixture.Fetch(2, 1, lastEpoch: 5, leaderEpoch: 8);
-        fixture.Turn(() => answers.Add(fixture.Replica.DeleteRecords(-1)));
-        Assert.Equal([(ErrorCode.NotLeaderOrFollower, -1), (ErrorCode.NotLeaderOrFollower, -1), (ErrorCode.None, 1)], answers);
+        fixture.Turn(() => results.Add(fixture.Replica.DeleteRecords(-1)));
+        Assert.Equal([(ErrorCode.NotLeaderOrFollower, -1), (ErrorCode.NotLeaderOrFollower, -1), (ErrorCode.None, 1)], results);
     }
 
     [Fact]
     public void Delete_records_completes_when_all_live_replicas_have_advanced()
     {
-        using var fixture = new ReplicaFixture(inSync: [1, 2]);
+        using var fixture = new ReplicaFixture(isr: [1, 2]);
         fixture.Append();
         fixture.Append();
         fixture.Fetch(2, 2, lastEpoch: 5);
         int[] alive = [2, 3];
-        List<(ErrorCode, long)> answers = [];
-        fixture.Turn(() => fixture.Replica.DeleteRecords(-1, () => alive, 10_000, (error, start) => answers.Add((error, start))));
+        List<(ErrorCode, long)> results = [];
+        fixture.Turn(() => fixture.Replica.DeleteRecords(-1, () => alive, 10_000, (error, start) => results.Add((error, start))));
         fixture.Fetch(2, 2, lastEpoch: 5, start: 2);
-        Assert.Empty(answers);
+        Assert.Empty(results);
 
         alive = [2];
         fixture.Fetch(2, 2, lastEpoch: 5, start: 2);
-        Assert.Equal([(ErrorCode.None, 2)], answers);
+        Assert.Equal([(ErrorCode.None, 2)], results);
     }
 
     [Theory]
     [InlineData(false, ErrorCode.RequestTimedOut, 0), InlineData(true, ErrorCode.NotLeaderOrFollower, -1)]
     public void Delete_records_fails_on_timeout_or_lost_leadership(bool losesLead, ErrorCode expected, long start)
     {
-        using var fixture = new ReplicaFixture(inSync: [1, 2]);
+        using var fixture = new ReplicaFixture(isr: [1, 2]);
         fixture.Append();
         fixture.Fetch(2, 1, lastEpoch: 5);
-        List<(ErrorCode, long)> answers = [];
-        fixture.Turn(() => fixture.Replica.DeleteRecords(1, () => [2], 1_000, (error, least) => answers.Add((error, least))));
+        List<(ErrorCode, long)> results = [];
+        fixture.Turn(() => fixture.Replica.DeleteRecords(1, () => [2], 1_000, (error, least) => results.Add((error, least))));
         if (losesLead)
         {
-            fixture.Become(s => s with { LeaderId = 2, IsLeader = false, LeaderEpoch = 6, PartitionEpoch = 2 });
+            fixture.UpdateState(s => s with { LeaderId = 2, IsLeader = false, LeaderEpoch = 6, PartitionEpoch = 2 });
         }
 
         fixture.Advance(1_001);
-        Assert.Equal([(expected, start)], answers);
+        Assert.Equal([(expected, start)], results);
     }
 
     [Fact]
     public void Follower_whose_epochs_were_deleted_on_the_leader_must_discard_its_log()
     {
-        using var fixture = new ReplicaFixture(inSync: [1]);
+        using var fixture = new ReplicaFixture(isr: [1]);
         fixture.Append();
-        fixture.Become(s => s with { LeaderEpoch = 8, PartitionEpoch = 2 });
+        fixture.UpdateState(s => s with { LeaderEpoch = 8, PartitionEpoch = 2 });
         fixture.Turn(() => fixture.Replica.DeleteRecords(1));
-        fixture.Become(s => s with { PartitionEpoch = 3, InSyncReplicas = [1, 2] });
-        var taken = true;
-        var answer = fixture.Fetch(2, 1, lastEpoch: 7, leaderEpoch: 8, start: 0);
-        fixture.Turn(() => taken = fixture.Replica.Followers.TryPropose(2));
-        Assert.Equal((ErrorCode.None, new EpochEntry(7, 0), false), (answer.Error, answer.Diverging, taken));
+        fixture.UpdateState(s => s with { PartitionEpoch = 3, Isr = [1, 2] });
+        var isProposed = true;
+        var response = fixture.Fetch(2, 1, lastEpoch: 7, leaderEpoch: 8, start: 0);
+        fixture.Turn(() => isProposed = fixture.Replica.Followers.TryPropose(2));
+        Assert.Equal((ErrorCode.None, new EpochEntry(7, 0), false), (response.Error, response.Diverging, isProposed));
         fixture.Fetch(2, 1, lastEpoch: -1, leaderEpoch: 8, start: 1);
-        fixture.Turn(() => taken = fixture.Replica.Followers.TryPropose(2));
-        Assert.True(taken);
+        fixture.Turn(() => isProposed = fixture.Replica.Followers.TryPropose(2));
+        Assert.True(isProposed);
     }
 
     [Fact]
     public void Follower_progress_is_reset_in_a_new_leader_epoch()
     {
-        using var fixture = new ReplicaFixture(inSync: [1]);
+        using var fixture = new ReplicaFixture(isr: [1]);
         fixture.Append();
         fixture.Fetch(2, 1, lastEpoch: 5);
-        fixture.Become(s => s with { LeaderEpoch = 6, PartitionEpoch = 2, InSyncReplicas = [1, 2] });
+        fixture.UpdateState(s => s with { LeaderEpoch = 6, PartitionEpoch = 2, Isr = [1, 2] });
         var produced = fixture.Append();
-        Assert.Equal((null, 1L), (produced.Outcome, fixture.View.HighWatermark));
+        Assert.Equal((null, 1L), (produced.Result, fixture.View.HighWatermark));
         fixture.Fetch(2, 2, lastEpoch: 6, leaderEpoch: 6);
-        Assert.Equal(ErrorCode.None, produced.Outcome);
+        Assert.Equal(ErrorCode.None, produced.Result);
     }
 
     [Fact]
     public void High_watermark_waits_for_a_proposed_follower_until_the_metadata_changes()
     {
-        using var fixture = new ReplicaFixture(inSync: [1]);
+        using var fixture = new ReplicaFixture(isr: [1]);
         fixture.Append();
-        var taken = true;
-        fixture.Turn(() => taken = fixture.Replica.Followers.TryPropose(2));
-        Assert.False(taken);
+        var isProposed = true;
+        fixture.Turn(() => isProposed = fixture.Replica.Followers.TryPropose(2));
+        Assert.False(isProposed);
         fixture.Fetch(2, 1, lastEpoch: 5);
-        fixture.Turn(() => taken = fixture.Replica.Followers.TryPropose(2));
-        Assert.True(taken);
+        fixture.Turn(() => isProposed = fixture.Replica.Followers.TryPropose(2));
+        Assert.True(isProposed);
         var produced = fixture.Produce(timeoutMs: 5_000);
         fixture.Turn(produced.Task.Run);
-        Assert.Null(produced.Outcome);
-        fixture.Become(s => s with { PartitionEpoch = 2 });
+        Assert.Null(produced.Result);
+        fixture.UpdateState(s => s with { PartitionEpoch = 2 });
 
         // The proposal was rejected. The follower is nearly caught up, so the high watermark waits while it keeps fetching.
-        Assert.Null(produced.Outcome);
+        Assert.Null(produced.Result);
         fixture.Advance(999);
-        Assert.Null(produced.Outcome);
+        Assert.Null(produced.Result);
         fixture.Advance(1);
-        Assert.Equal(ErrorCode.None, produced.Outcome);
+        Assert.Equal(ErrorCode.None, produced.Result);
     }
 
     [Fact]
     public void Isr_proposal_adds_caught_up_followers_and_removes_lagging_followers()
     {
-        using var fixture = new ReplicaFixture(inSync: [1, 2]);
+        using var fixture = new ReplicaFixture(isr: [1, 2]);
         fixture.Append();
         fixture.Fetch(3, 1, lastEpoch: 5);
         Assert.Equal([1, 2, 3], Proposed());
-        fixture.Become(s => s with { PartitionEpoch = 2, InSyncReplicas = [1, 2, 3] });
+        fixture.UpdateState(s => s with { PartitionEpoch = 2, Isr = [1, 2, 3] });
         Assert.Null(Proposed());
 
         // Follower 3 has been silent for as long as follower 2, but is caught up.
@@ -209,77 +209,77 @@ public sealed class ReplicaTests
 
         IEnumerable<int>? Proposed()
         {
-            InSyncProposal? proposal = null;
-            fixture.Turn(() => proposal = fixture.Replica.ProposeInSync((_, _) => true));
-            return proposal?.InSync.Select(member => member.Id);
+            IsrProposal? proposal = null;
+            fixture.Turn(() => proposal = fixture.Replica.ProposeIsr((_, _) => true));
+            return proposal?.Isr.Select(member => member.Id);
         }
     }
 
     [Fact]
     public void Follower_behind_the_start_of_the_leader_epoch_is_not_proposed()
     {
-        using var fixture = new ReplicaFixture(inSync: [1, 3]);
+        using var fixture = new ReplicaFixture(isr: [1, 3]);
         fixture.Append();
-        fixture.Become(s => s with { LeaderEpoch = 6, PartitionEpoch = 2 });
+        fixture.UpdateState(s => s with { LeaderEpoch = 6, PartitionEpoch = 2 });
         fixture.Fetch(2, 0, leaderEpoch: 6);
-        var taken = true;
-        fixture.Turn(() => taken = fixture.Replica.Followers.TryPropose(2));
-        Assert.Equal((0L, false), (fixture.View.HighWatermark, taken));
+        var isProposed = true;
+        fixture.Turn(() => isProposed = fixture.Replica.Followers.TryPropose(2));
+        Assert.Equal((0L, false), (fixture.View.HighWatermark, isProposed));
     }
 
     [Fact]
     public void Isr_below_the_minimum_commits_nothing_and_fails_appends()
     {
-        using var fixture = new ReplicaFixture(LogConfig.Default with { MinInsyncReplicas = 2 }, inSync: [1, 2]);
+        using var fixture = new ReplicaFixture(LogConfig.Default with { MinInsyncReplicas = 2 }, isr: [1, 2]);
         var produced = fixture.Append();
-        Assert.Null(produced.Outcome);
-        fixture.Become(s => s with { PartitionEpoch = 2, InSyncReplicas = [1] });
-        Assert.Equal((ErrorCode.NotEnoughReplicasAfterAppend, 0L), (produced.Outcome, fixture.View.HighWatermark));
-        Assert.Equal(ErrorCode.NotEnoughReplicas, fixture.Append().Outcome);
+        Assert.Null(produced.Result);
+        fixture.UpdateState(s => s with { PartitionEpoch = 2, Isr = [1] });
+        Assert.Equal((ErrorCode.NotEnoughReplicasAfterAppend, 0L), (produced.Result, fixture.View.HighWatermark));
+        Assert.Equal(ErrorCode.NotEnoughReplicas, fixture.Append().Result);
     }
 
     [Fact]
     public void Append_in_the_turn_of_a_lost_leadership_fails()
     {
-        using var fixture = new ReplicaFixture(inSync: [1, 2]);
+        using var fixture = new ReplicaFixture(isr: [1, 2]);
         var produced = fixture.Produce();
-        fixture.Turn(produced.Task.Run, () => fixture.Replica.Become(fixture.Replica.State with
+        fixture.Turn(produced.Task.Run, () => fixture.Replica.UpdateState(fixture.Replica.State with
         {
             LeaderId = 2, IsLeader = false, LeaderEpoch = 6, PartitionEpoch = 2,
         }));
-        Assert.Equal(ErrorCode.NotLeaderOrFollower, produced.Outcome);
+        Assert.Equal(ErrorCode.NotLeaderOrFollower, produced.Result);
     }
 
     [Theory]
     [InlineData(6, null), InlineData(7, ErrorCode.NotLeaderOrFollower)]
     public void Parked_append_survives_an_epoch_bump_only_if_no_other_broker_led(int epoch, ErrorCode? outcome)
     {
-        using var fixture = new ReplicaFixture(inSync: [1, 2]);
+        using var fixture = new ReplicaFixture(isr: [1, 2]);
         var produced = fixture.Append();
-        fixture.Become(s => s with { LeaderEpoch = epoch, PartitionEpoch = 2 });
-        Assert.Equal(outcome, produced.Outcome);
+        fixture.UpdateState(s => s with { LeaderEpoch = epoch, PartitionEpoch = 2 });
+        Assert.Equal(outcome, produced.Result);
         fixture.Fetch(2, 1, lastEpoch: 5, leaderEpoch: epoch);
-        Assert.Equal(outcome ?? ErrorCode.None, produced.Outcome);
+        Assert.Equal(outcome ?? ErrorCode.None, produced.Result);
     }
 
     [Fact]
     public void Append_in_the_turn_of_an_isr_shrink_below_the_minimum_fails()
     {
-        using var fixture = new ReplicaFixture(LogConfig.Default with { MinInsyncReplicas = 2 }, inSync: [1, 2]);
+        using var fixture = new ReplicaFixture(LogConfig.Default with { MinInsyncReplicas = 2 }, isr: [1, 2]);
         var produced = fixture.Produce();
         fixture.Turn(
-            produced.Task.Run, () => fixture.Replica.Become(fixture.Replica.State with { PartitionEpoch = 2, InSyncReplicas = [1] }));
-        Assert.Equal((ErrorCode.NotEnoughReplicasAfterAppend, 0L), (produced.Outcome, fixture.View.HighWatermark));
+            produced.Task.Run, () => fixture.Replica.UpdateState(fixture.Replica.State with { PartitionEpoch = 2, Isr = [1] }));
+        Assert.Equal((ErrorCode.NotEnoughReplicasAfterAppend, 0L), (produced.Result, fixture.View.HighWatermark));
     }
 
     [Fact]
     public void Append_in_the_turn_of_a_shutdown_is_written_before_the_log_closes()
     {
-        using var fixture = new ReplicaFixture(inSync: [1]);
+        using var fixture = new ReplicaFixture(isr: [1]);
         var produced = fixture.Produce();
         fixture.Turn(
             produced.Task.Run, () => fixture.Replica.Retire(new ReplicaFailure(ErrorCode.NotLeaderOrFollower, "the broker stops")));
-        Assert.Equal(ErrorCode.None, produced.Outcome);
+        Assert.Equal(ErrorCode.None, produced.Result);
         fixture.Replica.CloseLog();
         Assert.Equal(1, fixture.Replica.Log.LogEndOffset);
     }
@@ -287,27 +287,27 @@ public sealed class ReplicaTests
     [Fact]
     public void Append_in_the_turn_of_a_failure_is_not_acknowledged()
     {
-        using var fixture = new ReplicaFixture(inSync: [1]);
+        using var fixture = new ReplicaFixture(isr: [1]);
         var produced = fixture.Produce(committed: false);
         fixture.Turn(produced.Task.Run, () => fixture.Replica.Fail(new ReplicaFailure(ErrorCode.KafkaStorageError, "the disk has failed")));
-        Assert.Equal((ErrorCode.KafkaStorageError, 0L), (produced.Outcome, fixture.View.LogEndOffset));
+        Assert.Equal((ErrorCode.KafkaStorageError, 0L), (produced.Result, fixture.View.LogEndOffset));
     }
 
     [Fact]
     public void Acks_one_with_flush_on_ack_waits_only_for_the_local_disk()
     {
-        using var fixture = new ReplicaFixture(LogConfig.Default with { FlushOnAck = true }, inSync: [1, 2]);
-        Assert.Equal(ErrorCode.None, fixture.Append(committed: false).Outcome);
+        using var fixture = new ReplicaFixture(LogConfig.Default with { FlushOnAck = true }, isr: [1, 2]);
+        Assert.Equal(ErrorCode.None, fixture.Append(committed: false).Result);
         Assert.Equal((0L, 1L), (fixture.View.HighWatermark, fixture.Replica.Log.RecoveryPoint));
     }
 
     [Fact]
     public void Parked_append_times_out()
     {
-        using var fixture = new ReplicaFixture(inSync: [1, 2]);
+        using var fixture = new ReplicaFixture(isr: [1, 2]);
         var produced = fixture.Append();
         fixture.Advance(1_001);
-        Assert.Equal(ErrorCode.RequestTimedOut, produced.Outcome);
+        Assert.Equal(ErrorCode.RequestTimedOut, produced.Result);
         fixture.Fetch(2, 1, lastEpoch: 5);
         Assert.Equal(1, fixture.View.HighWatermark);
     }
@@ -315,7 +315,7 @@ public sealed class ReplicaTests
     [Fact]
     public void Follower_fetch_wakes_on_append_and_consumer_fetch_on_commit()
     {
-        using var fixture = new ReplicaFixture(inSync: [1, 2]);
+        using var fixture = new ReplicaFixture(isr: [1, 2]);
         var (follower, consumer) = (new Wait(), new Wait());
         fixture.Turn(follower.Register(fixture.Replica, isFollower: true), consumer.Register(fixture.Replica, isFollower: false));
         fixture.Append();
@@ -327,53 +327,53 @@ public sealed class ReplicaTests
     [Fact]
     public void Follower_appends_batches_verbatim_and_caps_the_high_watermark_at_its_log_end()
     {
-        using var fixture = new ReplicaFixture(isLeader: false, inSync: [1, 2]);
-        Assert.Equal(ErrorCode.None, fixture.Copy(epoch: 3, offset: 0, highWatermark: 9));
-        Assert.Equal(ErrorCode.None, fixture.Copy(epoch: 5, offset: 1, highWatermark: 1));
+        using var fixture = new ReplicaFixture(isLeader: false, isr: [1, 2]);
+        Assert.Equal(ErrorCode.None, fixture.Replicate(epoch: 3, offset: 0, highWatermark: 9));
+        Assert.Equal(ErrorCode.None, fixture.Replicate(epoch: 5, offset: 1, highWatermark: 1));
         Assert.Equal((2L, 2L), (fixture.View.LogEndOffset, fixture.View.HighWatermark));
         Assert.Equal([new EpochEntry(3, 0), new EpochEntry(5, 1)], fixture.View.Epochs.Entries);
-        Assert.Equal(ErrorCode.NotLeaderOrFollower, fixture.Append().Outcome);
+        Assert.Equal(ErrorCode.NotLeaderOrFollower, fixture.Append().Result);
     }
 
     [Fact]
     public void Truncation_is_deferred_while_a_flush_is_running()
     {
-        using var fixture = new ReplicaFixture(LogConfig.Default with { FlushOnAck = true }, isLeader: false, inSync: [1, 2]);
-        fixture.Copy(epoch: 3, offset: 0);
-        var meanwhile = ErrorCode.None;
-        fixture.Copy(epoch: 3, offset: 1, then: () =>
+        using var fixture = new ReplicaFixture(LogConfig.Default with { FlushOnAck = true }, isLeader: false, isr: [1, 2]);
+        fixture.Replicate(epoch: 3, offset: 0);
+        var duringFlush = ErrorCode.None;
+        fixture.Replicate(epoch: 3, offset: 1, then: () =>
         {
             fixture.Replica.PublishStaged();
-            meanwhile = fixture.TruncateNow(epoch: 3, endOffset: 0);
+            duringFlush = fixture.TruncateNow(epoch: 3, endOffset: 0);
         });
-        Assert.Equal((ErrorCode.ReplicaNotAvailable, 2L), (meanwhile, fixture.View.LogEndOffset));
+        Assert.Equal((ErrorCode.ReplicaNotAvailable, 2L), (duringFlush, fixture.View.LogEndOffset));
         Assert.Equal((ErrorCode.None, 0L), (fixture.Truncate(epoch: 3, endOffset: 0), fixture.View.LogEndOffset));
     }
 
     [Fact]
     public void Stale_fetch_response_changes_nothing()
     {
-        using var fixture = new ReplicaFixture(isLeader: false, inSync: [1, 2]);
-        Assert.Equal(ErrorCode.FencedLeaderEpoch, fixture.Copy(epoch: 4, offset: 0, leaderEpoch: 4));
-        Assert.Equal(ErrorCode.OffsetOutOfRange, fixture.Copy(epoch: 5, offset: 3, fetchOffset: 3));
+        using var fixture = new ReplicaFixture(isLeader: false, isr: [1, 2]);
+        Assert.Equal(ErrorCode.FencedLeaderEpoch, fixture.Replicate(epoch: 4, offset: 0, leaderEpoch: 4));
+        Assert.Equal(ErrorCode.OffsetOutOfRange, fixture.Replicate(epoch: 5, offset: 3, fetchOffset: 3));
         Assert.Equal(ErrorCode.FencedLeaderEpoch, fixture.Truncate(3, 0, leaderEpoch: 4));
-        Assert.Equal(ErrorCode.None, fixture.Copy(epoch: 5, offset: 0));
+        Assert.Equal(ErrorCode.None, fixture.Replicate(epoch: 5, offset: 0));
         Assert.Equal(ErrorCode.OffsetOutOfRange, fixture.Truncate(3, 0, lastEpoch: 3));
-        Assert.Equal(ErrorCode.OffsetOutOfRange, fixture.Copy(epoch: 5, offset: 1, lastEpoch: 3));
+        Assert.Equal(ErrorCode.OffsetOutOfRange, fixture.Replicate(epoch: 5, offset: 1, lastEpoch: 3));
         Assert.Equal(1, fixture.View.LogEndOffset);
         Assert.Equal(ErrorCode.OffsetOutOfRange, fixture.Truncate(3, 0, fetchOffset: 4));
-        fixture.Become(s => s with { LeaderId = 1, IsLeader = true, LeaderEpoch = 6, PartitionEpoch = 2 });
-        Assert.Equal(ErrorCode.NotLeaderOrFollower, fixture.Copy(epoch: 5, offset: 1));
+        fixture.UpdateState(s => s with { LeaderId = 1, IsLeader = true, LeaderEpoch = 6, PartitionEpoch = 2 });
+        Assert.Equal(ErrorCode.NotLeaderOrFollower, fixture.Replicate(epoch: 5, offset: 1));
         Assert.Equal(1, fixture.View.LogEndOffset);
     }
 
     [Fact]
     public void Follower_truncates_to_the_end_of_the_last_common_epoch()
     {
-        using var fixture = new ReplicaFixture(isLeader: false, inSync: [1, 2]);
-        fixture.Copy(epoch: 1, offset: 0);
-        fixture.Copy(epoch: 2, offset: 1);
-        fixture.Copy(epoch: 4, offset: 2, highWatermark: 1);
+        using var fixture = new ReplicaFixture(isLeader: false, isr: [1, 2]);
+        fixture.Replicate(epoch: 1, offset: 0);
+        fixture.Replicate(epoch: 2, offset: 1);
+        fixture.Replicate(epoch: 4, offset: 2, highWatermark: 1);
         // The leader has epoch 3 from offset 2, and no epoch 4.
         Assert.Equal(ErrorCode.None, fixture.Truncate(epoch: 3, endOffset: 7));
         Assert.Equal((2L, 1L), (fixture.View.LogEndOffset, fixture.View.HighWatermark));
@@ -383,10 +383,10 @@ public sealed class ReplicaTests
     [Fact]
     public void Truncation_below_the_recovery_point_is_checkpointed_before_the_next_flush()
     {
-        using var fixture = new ReplicaFixture(LogConfig.Default with { FlushOnAck = true }, isLeader: false, inSync: [1, 2]);
-        fixture.Copy(epoch: 1, offset: 0);
-        fixture.Copy(epoch: 2, offset: 1);
-        fixture.Copy(epoch: 4, offset: 2);
+        using var fixture = new ReplicaFixture(LogConfig.Default with { FlushOnAck = true }, isLeader: false, isr: [1, 2]);
+        fixture.Replicate(epoch: 1, offset: 0);
+        fixture.Replicate(epoch: 2, offset: 1);
+        fixture.Replicate(epoch: 4, offset: 2);
         Assert.Equal((3L, 0), (fixture.Replica.Log.RecoveryPoint, fixture.Checkpointed.Count));
         fixture.Truncate(epoch: 3, endOffset: 7);
         Assert.Equal([2L], fixture.Checkpointed);
@@ -395,9 +395,9 @@ public sealed class ReplicaTests
     [Fact]
     public void Follower_that_diverges_at_the_leaders_log_start_discards_its_log()
     {
-        using var fixture = new ReplicaFixture(isLeader: false, inSync: [1, 2]);
-        fixture.Copy(epoch: 1, offset: 0);
-        fixture.Copy(epoch: 2, offset: 1);
+        using var fixture = new ReplicaFixture(isLeader: false, isr: [1, 2]);
+        fixture.Replicate(epoch: 1, offset: 0);
+        fixture.Replicate(epoch: 2, offset: 1);
         // The leader's log starts at offset 1 with epoch 5, so its earlier records may have differed.
         Assert.Equal(ErrorCode.None, fixture.Truncate(epoch: 2, endOffset: 1, leaderStart: 1));
         Assert.Equal((1L, 1L, 1L), (fixture.View.FirstSegmentOffset, fixture.View.LogStartOffset, fixture.View.LogEndOffset));
@@ -406,46 +406,46 @@ public sealed class ReplicaTests
     [Fact]
     public void Follower_publishes_the_leaders_log_start_together_with_the_high_watermark()
     {
-        using var fixture = new ReplicaFixture(isLeader: false, inSync: [1, 2]);
-        fixture.Copy(epoch: 5, offset: 0);
-        fixture.Copy(epoch: 5, offset: 1, highWatermark: 2, leaderStart: 1);
+        using var fixture = new ReplicaFixture(isLeader: false, isr: [1, 2]);
+        fixture.Replicate(epoch: 5, offset: 0);
+        fixture.Replicate(epoch: 5, offset: 1, highWatermark: 2, leaderStart: 1);
         Assert.Equal((1L, 2L), (fixture.View.LogStartOffset, fixture.View.HighWatermark));
-        fixture.Copy(epoch: 5, offset: 2, highWatermark: 2, leaderStart: 2);
+        fixture.Replicate(epoch: 5, offset: 2, highWatermark: 2, leaderStart: 2);
         Assert.Equal((2L, 2L), (fixture.View.LogStartOffset, fixture.View.HighWatermark));
     }
 
     [Fact]
     public void Empty_leader_epoch_does_not_claim_the_records_of_an_older_leader()
     {
-        using var fixture = new ReplicaFixture(inSync: [1, 2]);
-        fixture.Become(s => s with { LeaderId = 2, IsLeader = false, LeaderEpoch = 6, PartitionEpoch = 2 });
-        Assert.Equal(ErrorCode.None, fixture.Copy(epoch: 4, offset: 0));
-        Assert.Equal(ErrorCode.None, fixture.Copy(epoch: 6, offset: 1));
+        using var fixture = new ReplicaFixture(isr: [1, 2]);
+        fixture.UpdateState(s => s with { LeaderId = 2, IsLeader = false, LeaderEpoch = 6, PartitionEpoch = 2 });
+        Assert.Equal(ErrorCode.None, fixture.Replicate(epoch: 4, offset: 0));
+        Assert.Equal(ErrorCode.None, fixture.Replicate(epoch: 6, offset: 1));
         Assert.Equal([new EpochEntry(4, 0), new EpochEntry(6, 1)], fixture.View.Epochs.Entries);
     }
 
     [Fact]
     public void Follower_behind_the_leaders_log_start_restarts_its_log_there()
     {
-        using var fixture = new ReplicaFixture(isLeader: false, inSync: [2]);
-        fixture.Copy(epoch: 5, offset: 0, highWatermark: 1);
-        Assert.Equal(ErrorCode.OffsetOutOfRange, fixture.StartOver(leaderStart: 100, fetchOffset: 0));
-        Assert.Equal(ErrorCode.OffsetOutOfRange, fixture.StartOver(leaderStart: 1));
-        Assert.Equal(ErrorCode.None, fixture.StartOver(leaderStart: 100));
+        using var fixture = new ReplicaFixture(isLeader: false, isr: [2]);
+        fixture.Replicate(epoch: 5, offset: 0, highWatermark: 1);
+        Assert.Equal(ErrorCode.OffsetOutOfRange, fixture.ResetToLeaderStart(leaderStart: 100, fetchOffset: 0));
+        Assert.Equal(ErrorCode.OffsetOutOfRange, fixture.ResetToLeaderStart(leaderStart: 1));
+        Assert.Equal(ErrorCode.None, fixture.ResetToLeaderStart(leaderStart: 100));
         Assert.Equal((100L, 100L, 100L), (fixture.View.LogStartOffset, fixture.View.HighWatermark, fixture.View.LogEndOffset));
-        Assert.Equal(ErrorCode.None, fixture.Copy(epoch: 5, offset: 100, highWatermark: 101));
+        Assert.Equal(ErrorCode.None, fixture.Replicate(epoch: 5, offset: 100, highWatermark: 101));
     }
 
     [Fact]
     public void Follower_appends_the_whole_batch_that_contains_the_leaders_log_start()
     {
-        using var fixture = new ReplicaFixture(isLeader: false, inSync: [2]);
-        Assert.Equal(ErrorCode.None, fixture.StartOver(leaderStart: 5));
-        Assert.Equal(ErrorCode.None, fixture.Copy(epoch: 5, offset: 3, fetchOffset: 5, highWatermark: 8, leaderStart: 5, records: 5));
+        using var fixture = new ReplicaFixture(isLeader: false, isr: [2]);
+        Assert.Equal(ErrorCode.None, fixture.ResetToLeaderStart(leaderStart: 5));
+        Assert.Equal(ErrorCode.None, fixture.Replicate(epoch: 5, offset: 3, fetchOffset: 5, highWatermark: 8, leaderStart: 5, records: 5));
         Assert.Equal((5L, 8L, 8L), (fixture.View.LogStartOffset, fixture.View.HighWatermark, fixture.View.LogEndOffset));
 
         // Anywhere else, a batch must start at the log end offset.
-        Assert.Equal(ErrorCode.CorruptMessage, fixture.Copy(epoch: 5, offset: 6, fetchOffset: 8, records: 5));
+        Assert.Equal(ErrorCode.CorruptMessage, fixture.Replicate(epoch: 5, offset: 6, fetchOffset: 8, records: 5));
     }
 
     private sealed class Wait : FetchWait

@@ -13,7 +13,7 @@ namespace Barnabas.Tests.Cluster.Partitions;
 /// </summary>
 public sealed class TransactionGuardTests : IDisposable
 {
-    private readonly ReplicaFixture _fixture = new(inSync: [1]);
+    private readonly ReplicaFixture _fixture = new(isr: [1]);
 
     public void Dispose() => _fixture.Dispose();
 
@@ -44,12 +44,12 @@ public sealed class TransactionGuardTests : IDisposable
         Assert.Equal(1, _fixture.View.LogEndOffset);
 
         // The retry is verified again, so a transaction that is still ongoing continues.
-        var again = Part(sequence: 0);
-        Append(again);
-        Assert.True(again.IsHeld);
-        again.Check = TransactionCheck.Passed;
-        Append(again);
-        Assert.Equal((ErrorCode.None, 1L), (again.Error, again.BaseOffset));
+        var retry = Part(sequence: 0);
+        Append(retry);
+        Assert.True(retry.IsHeld);
+        retry.Check = TransactionCheck.Passed;
+        Append(retry);
+        Assert.Equal((ErrorCode.None, 1L), (retry.Error, retry.BaseOffset));
     }
 
     [Fact]
@@ -68,7 +68,7 @@ public sealed class TransactionGuardTests : IDisposable
     {
         var part = Part(sequence: 0);
         Append(part);
-        _fixture.Become(state => state with { LeaderEpoch = 6, PartitionEpoch = 2 });
+        _fixture.UpdateState(state => state with { LeaderEpoch = 6, PartitionEpoch = 2 });
         part.Check = TransactionCheck.Passed;
         Append(part);
         Assert.Equal(ErrorCode.NotEnoughReplicas, part.Error);
@@ -90,15 +90,15 @@ public sealed class TransactionGuardTests : IDisposable
     {
         TransactionGuard? guard = null;
         var holds = false;
-        _fixture.Turn(() => guard = TransactionGuard.Of(_fixture.Replica, 77, 0), () => holds = guard!.Value.Holds(_fixture.Replica, 77));
+        _fixture.Turn(() => guard = TransactionGuard.Create(_fixture.Replica, 77, 0), () => holds = guard!.Value.IsValid(_fixture.Replica, 77));
         Assert.True(holds);
         Append(Marker());
-        _fixture.Turn(() => holds = guard!.Value.Holds(_fixture.Replica, 77));
+        _fixture.Turn(() => holds = guard!.Value.IsValid(_fixture.Replica, 77));
         Assert.False(holds);
         var part = Part(sequence: 0);
         part.Check = TransactionCheck.None;
         Append(part);
-        _fixture.Turn(() => guard = TransactionGuard.Of(_fixture.Replica, 77, 0));
+        _fixture.Turn(() => guard = TransactionGuard.Create(_fixture.Replica, 77, 0));
         Assert.Null(guard);
     }
 
@@ -111,7 +111,7 @@ public sealed class TransactionGuardTests : IDisposable
         ControlRecords.AppendMarker(builder, 1, commit: false, 0);
         builder.End();
         var part = new PartitionAppend { Replica = replica, Origin = AppendOrigin.TransactionEnd };
-        part.OwnBatch(bytes.Written);
+        part.ReplaceBatch(bytes.Written);
         return part;
     }
 
@@ -126,8 +126,8 @@ public sealed class TransactionGuardTests : IDisposable
             ProducerId = 77, ProducerEpoch = epoch, BaseSequence = sequence, IsTransactional = true,
         });
         RecordBatchHeader.TryRead(batch, out var header);
-        var part = new PartitionAppend { Replica = _fixture.Replica, Header = header, Check = TransactionCheck.Wanted };
-        part.OwnBatch(batch);
+        var part = new PartitionAppend { Replica = _fixture.Replica, Header = header, Check = TransactionCheck.Required };
+        part.ReplaceBatch(batch);
         return part;
     }
 }

@@ -33,15 +33,15 @@ public sealed class QuotaRulesTests
     [InlineData(null, Any, null, "app")]
     [InlineData("alice", Any, "alice", "app")]
     [InlineData(Any, Any, "alice", "app")]
-    public void Default_quota_applies_per_entity_and_an_omitted_part_is_shared(string? user, string? clientId, string? ofUser, string? ofClient) =>
-        Assert.Equal(new QuotaRule(5, ofUser, ofClient), new QuotaRules([Record(user, clientId, 5)]).Find(QuotaKind.Produced, "alice", "app"));
+    public void Default_quota_applies_per_entity_and_an_omitted_part_is_shared(string? user, string? clientId, string? expectedUser, string? expectedClientId) =>
+        Assert.Equal(new QuotaRule(5, expectedUser, expectedClientId), new QuotaRules([Record(user, clientId, 5)]).Find(QuotaKind.Produced, "alice", "app"));
 
     [Fact]
     public void Clients_without_a_matching_quota_are_unlimited()
     {
         var rules = new QuotaRules([Record("alice", null, 1), Record("bob", "app", 2), Record(null, "tool", 3)]);
-        Assert.True(rules.HoldClients);
-        Assert.False(rules.HoldAddresses);
+        Assert.True(rules.HasClientQuotas);
+        Assert.False(rules.HasAddressQuotas);
         Assert.Null(rules.Find(QuotaKind.Produced, "bob", "other"));
         Assert.Null(rules.Find(QuotaKind.Produced, "carol", "app"));
         Assert.Null(rules.Find(QuotaKind.Produced, "", ""));
@@ -51,13 +51,13 @@ public sealed class QuotaRulesTests
     [Fact]
     public void Address_gets_its_own_quota_or_the_default()
     {
-        var rules = new QuotaRules([OfAddress("10.0.0.1", 5), OfAddress(null, 7), OfAddress("::1", 9), OfAddress("a.host", 11)]);
-        Assert.True(rules.HoldAddresses);
-        Assert.False(rules.HoldClients);
-        Assert.Equal(5, rules.ConnectionsPerSecond(IPAddress.Parse("10.0.0.1")));
-        Assert.Equal(7, rules.ConnectionsPerSecond(IPAddress.Parse("10.0.0.2")));
-        Assert.Equal(9, rules.ConnectionsPerSecond(IPAddress.IPv6Loopback));
-        Assert.Equal(double.PositiveInfinity, new QuotaRules([OfAddress("::1", 9)]).ConnectionsPerSecond(IPAddress.Loopback));
+        var rules = new QuotaRules([IpRecord("10.0.0.1", 5), IpRecord(null, 7), IpRecord("::1", 9), IpRecord("a.host", 11)]);
+        Assert.True(rules.HasAddressQuotas);
+        Assert.False(rules.HasClientQuotas);
+        Assert.Equal(5, rules.GetConnectionRate(IPAddress.Parse("10.0.0.1")));
+        Assert.Equal(7, rules.GetConnectionRate(IPAddress.Parse("10.0.0.2")));
+        Assert.Equal(9, rules.GetConnectionRate(IPAddress.IPv6Loopback));
+        Assert.Equal(double.PositiveInfinity, new QuotaRules([IpRecord("::1", 9)]).GetConnectionRate(IPAddress.Loopback));
     }
 
     private static ClientQuotaRecord Record(string? user, string? clientId, double value) => new()
@@ -68,7 +68,7 @@ public sealed class QuotaRulesTests
         Value = value,
     };
 
-    private static ClientQuotaRecord OfAddress(string? address, double value) => new()
+    private static ClientQuotaRecord IpRecord(string? address, double value) => new()
     {
         Entity = [new() { EntityType = "ip", EntityName = address }], Key = "connection_creation_rate", Value = value,
     };

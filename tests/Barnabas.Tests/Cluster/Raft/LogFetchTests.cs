@@ -20,7 +20,7 @@ public sealed class LogFetchTests
     [InlineData(119, 4, "diverges in 4 at 118")]
     [InlineData(5, 0, "diverges in 0 at 0")]
     public void Fetch_returns_records_unless_the_follower_has_diverged(long offset, int lastEpoch, string expected) =>
-        Assert.Equal(expected, Judge(offset, lastEpoch, 0, SnapshotId.Bootstrap));
+        Assert.Equal(expected, Evaluate(offset, lastEpoch, 0, SnapshotId.Bootstrap));
 
     [Theory]
     [InlineData(0, 0, 0, "snapshot 100-4")] // The snapshot is faster than the log, even though the log is complete.
@@ -34,7 +34,7 @@ public sealed class LogFetchTests
     [InlineData(100, 4, 100, "records")] // The follower has just loaded the snapshot.
     [InlineData(100, 2, 100, "snapshot 100-4")]
     public void Fetch_below_the_log_start_is_redirected_to_the_snapshot(long offset, int lastEpoch, long logStart, string expected) =>
-        Assert.Equal(expected, Judge(offset, lastEpoch, logStart, new SnapshotId(100, 4)));
+        Assert.Equal(expected, Evaluate(offset, lastEpoch, logStart, new SnapshotId(100, 4)));
 
     [Theory]
     [InlineData(4, 0, 0, true)]
@@ -43,15 +43,15 @@ public sealed class LogFetchTests
     [InlineData(4, 7, -1, false)]
     [InlineData(4, 7, 5, false)]
     public void Negative_offset_or_future_epoch_is_invalid(int epoch, long offset, int lastEpoch, bool isPossible) =>
-        Assert.Equal(isPossible, new LogFetch(epoch, offset, lastEpoch).IsPossible);
+        Assert.Equal(isPossible, new LogFetch(epoch, offset, lastEpoch).IsValid);
 
-    private static string Judge(long offset, int lastEpoch, long logStart, SnapshotId newest)
+    private static string Evaluate(long offset, int lastEpoch, long logStart, SnapshotId newest)
     {
         var log = new LogView([], new LogOffsets(logStart, 118, 118, 118, -1), Epochs.StartingAt(logStart), default);
-        var verdict = LogFetchVerdict.Of(new LogFetch(4, offset, lastEpoch), log, newest);
-        Assert.Equal(verdict.Continues, verdict is { Diverging: null, Snapshot: null });
-        return verdict.Diverging is { } end ? $"diverges in {end.Epoch} at {end.StartOffset}"
-            : verdict.Snapshot is { } snapshot ? $"snapshot {snapshot.EndOffset}-{snapshot.Epoch}"
+        var result = LogFetchValidation.Validate(new LogFetch(4, offset, lastEpoch), log, newest);
+        Assert.Equal(result.Continues, result is { Diverging: null, Snapshot: null });
+        return result.Diverging is { } end ? $"diverges in {end.Epoch} at {end.StartOffset}"
+            : result.Snapshot is { } snapshot ? $"snapshot {snapshot.EndOffset}-{snapshot.Epoch}"
             : "records";
     }
 }

@@ -14,7 +14,7 @@ public sealed class QuorumModelTests(ITestOutputHelper output)
     [Trait("Category", "Slow")]
     public void Quorum_has_one_leader_per_epoch_and_loses_no_committed_entry()
     {
-        var (committed, leaders, heirs) = (0, 0, 0);
+        var (committed, leaders, successors) = (0, 0, 0);
         for (var seed = 0UL; seed < SeedCount; seed++)
         {
             try
@@ -22,7 +22,7 @@ public sealed class QuorumModelTests(ITestOutputHelper output)
                 var quorum = ModelQuorum.Run(seed);
                 committed += quorum.CommittedCount;
                 leaders += quorum.LeaderCount;
-                heirs += quorum.HadHeir ? 1 : 0;
+                successors += quorum.HadPromptSuccessor ? 1 : 0;
             }
             catch (Exception e)
             {
@@ -30,8 +30,8 @@ public sealed class QuorumModelTests(ITestOutputHelper output)
             }
         }
 
-        output.WriteLine($"{committed} entries were committed under {leaders} leaders; {heirs} resigning leaders were succeeded promptly");
-        Assert.True(committed > 20 * SeedCount && leaders > 3 * SeedCount && heirs > SeedCount * 3 / 4);
+        output.WriteLine($"{committed} entries were committed under {leaders} leaders; {successors} resigning leaders were succeeded promptly");
+        Assert.True(committed > 20 * SeedCount && leaders > 3 * SeedCount && successors > SeedCount * 3 / 4);
     }
 
     [Fact]
@@ -78,9 +78,9 @@ public sealed class QuorumModelTests(ITestOutputHelper output)
             {
                 ModelQuorum.Run((ulong)seed, planted, changesVoters: planted >= QuorumBug.TwoChangesAtOnce);
             }
-            catch (QuorumFault fault)
+            catch (QuorumInvariantException exception)
             {
-                output.WriteLine($"{bug}: found by seed {seed}, {named} is named: {fault.Message}");
+                output.WriteLine($"{bug}: found by seed {seed}, {named} is named: {exception.Message}");
                 return;
             }
         }

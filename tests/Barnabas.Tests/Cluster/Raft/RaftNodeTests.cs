@@ -16,29 +16,29 @@ public sealed class RaftNodeTests
     {
         var node = Node(Alone);
         node.Start(0);
-        Assert.Equal(new QuorumState(4, 1, null), Assert.Single(Take(node, RaftEffectKind.StoreState)).State);
+        Assert.Equal(new QuorumState(4, 1, null), Assert.Single(DrainEffects(node, RaftEffectKind.StoreState)).State);
         Assert.False(node.IsLeader);
 
-        node.StateStored(0);
+        node.OnStateStored(0);
         Assert.True(node.IsLeader);
-        var effects = Take(node);
+        var effects = DrainEffects(node);
         Assert.Equal([RaftEffectKind.Append, RaftEffectKind.Sync, RaftEffectKind.Lead], effects.ConvertAll(effect => effect.Kind));
-        Assert.Equal(["LeaderChange"], Controls(effects[0].Batch.Span));
+        Assert.Equal(["LeaderChange"], ReadControlTypes(effects[0].Batch.Span));
         Assert.Equal((11, 5), (node.EndOffset, node.HighWatermark));
 
-        node.Appended(3);
+        node.OnAppended(3);
         Assert.Equal(14, node.EndOffset);
-        node.LogStored(11, 0);
-        Assert.Equal(11, Take(node, RaftEffectKind.Commit)[^1].Offset);
-        node.LogStored(14, 0);
-        Assert.Equal(14, Take(node, RaftEffectKind.Commit)[^1].Offset);
+        node.OnLogStored(11, 0);
+        Assert.Equal(11, DrainEffects(node, RaftEffectKind.Commit)[^1].Offset);
+        node.OnLogStored(14, 0);
+        Assert.Equal(14, DrainEffects(node, RaftEffectKind.Commit)[^1].Offset);
     }
 
     [Fact]
     public void Voters_from_the_bootstrap_snapshot_are_appended_in_the_first_epoch()
     {
         var node = Leading(Alone, votersOffset: -1);
-        Assert.Equal(["LeaderChange", "KRaftVersion", "KRaftVoters"], Controls(Take(node)[0].Batch.Span));
+        Assert.Equal(["LeaderChange", "KRaftVersion", "KRaftVoters"], ReadControlTypes(DrainEffects(node)[0].Batch.Span));
         Assert.Equal(13, node.EndOffset);
     }
 
@@ -46,23 +46,23 @@ public sealed class RaftNodeTests
     public void Changed_endpoint_is_appended_once_after_the_first_commit()
     {
         var node = Leading(new VoterSet([Self with { Endpoints = [new VoterEndpoint("CONTROLLER", "old", 1)] }]));
-        Assert.Single(Take(node, RaftEffectKind.Append));
-        node.LogStored(11, 0);
-        Assert.Equal(["KRaftVoters"], Controls(Assert.Single(Take(node, RaftEffectKind.Append)).Batch.Span));
+        Assert.Single(DrainEffects(node, RaftEffectKind.Append));
+        node.OnLogStored(11, 0);
+        Assert.Equal(["KRaftVoters"], ReadControlTypes(Assert.Single(DrainEffects(node, RaftEffectKind.Append)).Batch.Span));
         Assert.Equal("h", node.Voters.Voters[0].Endpoints[0].Host);
-        node.LogStored(12, 0);
-        Assert.Empty(Take(node, RaftEffectKind.Append));
+        node.OnLogStored(12, 0);
+        Assert.Empty(DrainEffects(node, RaftEffectKind.Append));
     }
 
     [Fact]
     public void Observer_or_one_of_several_voters_does_not_elect_itself()
     {
-        var stranger = Node(new VoterSet([Self with { Key = new ReplicaKey(2, new Uuid(8, 8)) }]));
-        stranger.Start(0);
-        Assert.Equal(RaftEffectKind.Sync, Assert.Single(Take(stranger)).Kind);
+        var observer = Node(new VoterSet([Self with { Key = new ReplicaKey(2, new Uuid(8, 8)) }]));
+        observer.Start(0);
+        Assert.Equal(RaftEffectKind.Sync, Assert.Single(DrainEffects(observer)).Kind);
         var two = Node(new VoterSet([Self, Self with { Key = new ReplicaKey(2, new Uuid(8, 8)) }]));
         two.Start(0);
-        Assert.Equal(RaftEffectKind.Sync, Assert.Single(Take(two)).Kind);
+        Assert.Equal(RaftEffectKind.Sync, Assert.Single(DrainEffects(two)).Kind);
         Assert.Equal("unattached", two.Role);
     }
 
@@ -70,21 +70,21 @@ public sealed class RaftNodeTests
     public void Static_voters_apply_if_the_log_has_no_voters()
     {
         var voters = new VoterSet([Self with { Key = new ReplicaKey(1, Uuid.Zero) }]);
-        var node = new RaftNode(new RaftSetup(Self, voters), new RaftStart(QuorumState.Initial, 0, 0, new VoterHistory(), 0));
+        var node = new RaftNode(new RaftSettings(Self, voters), new RaftStart(QuorumState.Initial, 0, 0, new VoterHistory(), 0));
         Elect(node);
         Assert.True(node.IsLeader);
-        Assert.Equal(["LeaderChange"], Controls(Take(node)[0].Batch.Span));
+        Assert.Equal(["LeaderChange"], ReadControlTypes(DrainEffects(node)[0].Batch.Span));
     }
 
     [Fact]
     public void Resigned_node_stops_leading()
     {
         var node = Leading(Alone);
-        Take(node);
+        DrainEffects(node);
         node.Resign(0);
-        Assert.Equal(RaftEffectKind.StopLeading, Assert.Single(Take(node)).Kind);
-        node.LogStored(11, 0);
-        node.EpochSeen(9, -1, 0);
+        Assert.Equal(RaftEffectKind.StopLeading, Assert.Single(DrainEffects(node)).Kind);
+        node.OnLogStored(11, 0);
+        node.OnEpochSeen(9, -1, 0);
         Assert.Equal((5, -1), (node.HighWatermark, node.LeaderEpoch));
         Assert.Null(node.Next());
     }
@@ -93,12 +93,12 @@ public sealed class RaftNodeTests
     public void Effects_of_a_state_change_wait_until_it_is_stored()
     {
         var node = Leading(Alone);
-        Take(node);
-        node.EpochSeen(7, -1, 0);
+        DrainEffects(node);
+        node.OnEpochSeen(7, -1, 0);
         Assert.Equal(RaftEffectKind.StopLeading, node.Next()!.Kind);
         Assert.Equal(new QuorumState(7, -1, null), node.Next()!.State);
         Assert.Null(node.Next());
-        node.StateStored(0);
+        node.OnStateStored(0);
         Assert.Equal(new QuorumState(8, 1, null), node.Next()!.State);
         Assert.Null(node.Next());
     }
@@ -107,26 +107,26 @@ public sealed class RaftNodeTests
     public void Storing_an_earlier_state_does_not_make_a_vote_durable()
     {
         var node = Leading(Alone);
-        Take(node);
-        node.EpochSeen(7, -1, 0);
-        Assert.Equal([null, 7], Take(node).ConvertAll(effect => effect.State?.Epoch));
-        node.StateStored(0);
+        DrainEffects(node);
+        node.OnEpochSeen(7, -1, 0);
+        Assert.Equal([null, 7], DrainEffects(node).ConvertAll(effect => effect.State?.Epoch));
+        node.OnStateStored(0);
         Assert.False(node.IsLeader);
-        Take(node);
-        node.StateStored(0);
+        DrainEffects(node);
+        node.OnStateStored(0);
         Assert.Equal(8, node.LeaderEpoch);
-        Assert.Equal([RaftEffectKind.Append, RaftEffectKind.Sync, RaftEffectKind.Lead], Take(node).ConvertAll(effect => effect.Kind));
+        Assert.Equal([RaftEffectKind.Append, RaftEffectKind.Sync, RaftEffectKind.Lead], DrainEffects(node).ConvertAll(effect => effect.Kind));
     }
 
     [Fact]
     public void Truncation_lowers_the_stored_offset_and_syncs_the_remaining_log()
     {
         var node = Node(new VoterSet([Self, Self with { Key = new ReplicaKey(2, new Uuid(8, 8)) }]));
-        node.LogCut(8, 2);
+        node.OnLogTruncated(8, 2);
         Assert.Equal((8, 2, 0), (node.EndOffset, node.LastEpoch, node.StoredOffset));
-        Assert.Equal(RaftEffectKind.Sync, Assert.Single(Take(node)).Kind);
-        node.LogStored(8, 0);
-        node.LogCut(6, 2);
+        Assert.Equal(RaftEffectKind.Sync, Assert.Single(DrainEffects(node)).Kind);
+        node.OnLogStored(8, 0);
+        node.OnLogTruncated(6, 2);
         Assert.Equal((6, 6), (node.EndOffset, node.StoredOffset));
         Assert.Null(node.Next());
     }
@@ -136,15 +136,15 @@ public sealed class RaftNodeTests
     {
         var node = Node(Three);
         node.Start(0);
-        node.LogStored(10, 0);
-        Take(node);
+        node.OnLogStored(10, 0);
+        DrainEffects(node);
         var replies = new List<RaftReply>();
-        node.Take(new VoteWish(4, Other.Key, 3, 10, IsPreVote: false), Self.Key, replies.Add, 0);
+        node.HandleRequest(new VoteMessage(4, Other.Key, 3, 10, IsPreVote: false), Self.Key, replies.Add, 0);
         Assert.Equal(new QuorumState(4, -1, Other.Key), node.Next()!.State);
         Assert.Null(node.Next());
-        node.StateStored(0);
-        node.Take(new VoteWish(4, new ReplicaKey(3, new Uuid(9, 9)), 3, 12, IsPreVote: false), Self.Key, replies.Add, 0);
-        Answer(node);
+        node.OnStateStored(0);
+        node.HandleRequest(new VoteMessage(4, new ReplicaKey(3, new Uuid(9, 9)), 3, 12, IsPreVote: false), Self.Key, replies.Add, 0);
+        DeliverReplies(node);
         Assert.Equal([(ErrorCode.None, 4, true), (ErrorCode.None, 4, false)], replies.ConvertAll(r => (r.Error, r.Epoch, r.IsGranted)));
     }
 
@@ -153,58 +153,58 @@ public sealed class RaftNodeTests
     {
         var node = Node(Three);
         node.Start(0);
-        node.LogStored(10, 0);
-        Assert.True(node.EpochSeen(4, 2, 0));
+        node.OnLogStored(10, 0);
+        Assert.True(node.OnEpochSeen(4, 2, 0));
         Assert.Equal("follower", node.Role);
-        Take(node);
-        node.StateStored(0);
-        Assert.True(node.LeaderAnswered(4, 2, 500));
-        Assert.False(node.LeaderAnswered(4, 3, 500));
+        DrainEffects(node);
+        node.OnStateStored(0);
+        Assert.True(node.OnLeaderResponse(4, 2, 500));
+        Assert.False(node.OnLeaderResponse(4, 3, 500));
         Assert.Equal(2500, node.NextDueMs);
         var replies = new List<RaftReply>();
-        var wish = new VoteWish(4, new ReplicaKey(3, new Uuid(9, 9)), 3, 10, IsPreVote: true);
-        node.Take(wish, Self.Key, replies.Add, 600);
-        node.Take(new LeaderEnds(4, Other.Key, [Self.Key]), Self.Key, _ => { }, 700);
-        node.Take(wish, Self.Key, replies.Add, 700);
-        Answer(node);
+        var request = new VoteMessage(4, new ReplicaKey(3, new Uuid(9, 9)), 3, 10, IsPreVote: true);
+        node.HandleRequest(request, Self.Key, replies.Add, 600);
+        node.HandleRequest(new EndEpochMessage(4, Other.Key, [Self.Key]), Self.Key, _ => { }, 700);
+        node.HandleRequest(request, Self.Key, replies.Add, 700);
+        DeliverReplies(node);
         Assert.Equal([false, true], replies.ConvertAll(reply => reply.IsGranted));
         node.Tick(700);
         Assert.Equal("prospective", node.Role);
-        Assert.Equal([2, 3], Take(node, RaftEffectKind.Send).ConvertAll(effect => effect.To!.Key.Id));
+        Assert.Equal([2, 3], DrainEffects(node, RaftEffectKind.Send).ConvertAll(effect => effect.To!.Key.Id));
     }
 
     [Fact]
     public void Leader_announced_before_the_start_is_followed()
     {
         var node = Node(Three);
-        node.Take(new LeaderBegins(4, Other.Key), Self.Key, _ => { }, 0);
+        node.HandleRequest(new BeginEpochMessage(4, Other.Key), Self.Key, _ => { }, 0);
         node.Start(0);
-        Take(node);
-        node.StateStored(0);
-        Assert.Single(Take(node, RaftEffectKind.Sync));
-        node.LogStored(10, 0);
-        Assert.Equal(("follower", true), (node.Role, node.IsAtRest));
+        DrainEffects(node);
+        node.OnStateStored(0);
+        Assert.Single(DrainEffects(node, RaftEffectKind.Sync));
+        node.OnLogStored(10, 0);
+        Assert.Equal(("follower", true), (node.Role, node.IsIdle));
     }
 
     [Fact]
     public void Voter_changes_are_serialized_and_wait_for_the_leaders_first_commit()
     {
         var node = Leading(Alone);
-        node.Fetched(Other.Key, 11, 0);
+        node.OnFetch(Other.Key, 11, 0);
         Assert.Equal(ErrorCode.RequestTimedOut, node.VoterChanges!.Add(Other, 0).Error);
-        node.LogStored(11, 0);
+        node.OnLogStored(11, 0);
         Assert.Equal(ErrorCode.RequestTimedOut, node.VoterChanges.Add(Other, 9000).Error);
         Assert.Equal(ErrorCode.None, node.VoterChanges.Add(Other, 0).Error);
         Assert.Equal([1, 2], node.Voters.Voters.Select(voter => voter.Key.Id));
-        node.LogStored(12, 0);
+        node.OnLogStored(12, 0);
         Assert.Equal((11, ErrorCode.RequestTimedOut), (node.HighWatermark, node.VoterChanges.Remove(Self.Key, 0).Error));
-        node.Fetched(Other.Key, 12, 0);
+        node.OnFetch(Other.Key, 12, 0);
         Assert.Equal((12, ErrorCode.None), (node.HighWatermark, node.VoterChanges.Remove(Self.Key, 0).Error));
-        node.LogStored(13, 0);
+        node.OnLogStored(13, 0);
         Assert.Equal((12, true), (node.HighWatermark, node.IsLeader));
-        Take(node);
-        node.Fetched(Other.Key, 13, 0);
-        Assert.Equal([RaftEffectKind.Commit, RaftEffectKind.Send, RaftEffectKind.StopLeading], Take(node).ConvertAll(effect => effect.Kind));
+        DrainEffects(node);
+        node.OnFetch(Other.Key, 13, 0);
+        Assert.Equal([RaftEffectKind.Commit, RaftEffectKind.Send, RaftEffectKind.StopLeading], DrainEffects(node).ConvertAll(effect => effect.Kind));
         Assert.Equal((false, long.MaxValue), (node.IsVoter, node.NextDueMs));
     }
 
@@ -213,22 +213,22 @@ public sealed class RaftNodeTests
     {
         var node = Node(Three);
         node.Start(0);
-        Assert.True(node.EpochSeen(5, 2, 0));
+        Assert.True(node.OnEpochSeen(5, 2, 0));
         node.Quorum.Add(10, Alone);
-        node.Copied(11, 5, 5);
+        node.OnReplicated(11, 5, 5);
         Assert.Same(Alone, node.Voters);
-        node.LogCut(10, 3);
+        node.OnLogTruncated(10, 3);
         Assert.Same(Three, node.Voters);
     }
 
-    private static void Answer(RaftNode node) => Take(node, RaftEffectKind.Answer).ForEach(effect => effect.Asker!(effect.Reply!));
+    private static void DeliverReplies(RaftNode node) => DrainEffects(node, RaftEffectKind.Reply).ForEach(effect => effect.Respond!(effect.Reply!));
 
     private static RaftNode Node(VoterSet voters, long votersOffset = 2)
     {
         var quorum = new VoterHistory();
         quorum.Add(votersOffset, 1);
         quorum.Add(votersOffset, voters);
-        return new RaftNode(new RaftSetup(Self, VoterSet.Empty), new RaftStart(new QuorumState(3, 1, null), 10, 3, quorum, 5));
+        return new RaftNode(new RaftSettings(Self, VoterSet.Empty), new RaftStart(new QuorumState(3, 1, null), 10, 3, quorum, 5));
     }
 
     private static RaftNode Leading(VoterSet voters, long votersOffset = 2)
@@ -241,13 +241,13 @@ public sealed class RaftNodeTests
     private static void Elect(RaftNode node)
     {
         node.Start(0);
-        Take(node);
-        node.StateStored(0);
+        DrainEffects(node);
+        node.OnStateStored(0);
     }
 
-    private static List<RaftEffect> Take(RaftNode node, RaftEffectKind kind) => Take(node).FindAll(effect => effect.Kind == kind);
+    private static List<RaftEffect> DrainEffects(RaftNode node, RaftEffectKind kind) => DrainEffects(node).FindAll(effect => effect.Kind == kind);
 
-    private static List<RaftEffect> Take(RaftNode node)
+    private static List<RaftEffect> DrainEffects(RaftNode node)
     {
         var taken = new List<RaftEffect>();
         while (node.Next() is { } effect)
@@ -258,7 +258,7 @@ public sealed class RaftNodeTests
         return taken;
     }
 
-    private static List<string> Controls(ReadOnlySpan<byte> batch)
+    private static List<string> ReadControlTypes(ReadOnlySpan<byte> batch)
     {
         Assert.True(RecordBatchHeader.TryRead(batch, out var header));
         Assert.True(header.IsControl);

@@ -16,16 +16,16 @@ public sealed class SnapshotDownloadTests : IDisposable
     private static readonly Voter Self = new(new ReplicaKey(1, new Uuid(7, 7)), [new VoterEndpoint("CONTROLLER", "h", 9093)], 0, 1);
     private readonly TempFolder _folder = new();
     private readonly string _directory;
-    private readonly byte[] _leaders;
+    private readonly byte[] _leaderBytes;
     private IDisk _disk = new FileDisk();
 
     public SnapshotDownloadTests()
     {
         _directory = Directory.CreateDirectory(_folder.At("ours")).FullName;
         var leader = Directory.CreateDirectory(_folder.At("leader")).FullName;
-        MetadataRecord[] records = [ImageRecords.Level("metadata.version", 30), ImageRecords.Level("group.version", 1)];
+        MetadataRecord[] records = [ImageRecords.CreateFeatureLevel("metadata.version", 30), ImageRecords.CreateFeatureLevel("group.version", 1)];
         SnapshotWriter.Write(_disk, leader, Id, new SnapshotHead(1, 1, new VoterSet([Self])), records);
-        _leaders = File.ReadAllBytes(Path.Join(leader, Id.FileName));
+        _leaderBytes = File.ReadAllBytes(Path.Join(leader, Id.FileName));
     }
 
     private string[] Files => [.. Directory.GetFiles(_directory).Select(file => Path.GetFileName(file))];
@@ -36,51 +36,51 @@ public sealed class SnapshotDownloadTests : IDisposable
     [InlineData(1)]
     [InlineData(100)]
     [InlineData(1 << 20)]
-    public void Chunks_of_any_size_produce_the_same_file(int bytesMax)
+    public void Chunks_of_any_size_produce_the_same_file(int maxBytes)
     {
         using (var download = new SnapshotDownload(_disk, _directory, Id))
         {
             while (!download.IsDone)
             {
                 Assert.Equal([Id.FileName + ".part"], Files);
-                download.Take(Piece(_leaders, download.Position, bytesMax));
+                download.WriteChunk(Chunk(_leaderBytes, download.Position, maxBytes));
             }
         }
 
         Assert.Equal([Id.FileName], Files);
-        Assert.Equal(_leaders, File.ReadAllBytes(Path.Join(_directory, Id.FileName)));
+        Assert.Equal(_leaderBytes, File.ReadAllBytes(Path.Join(_directory, Id.FileName)));
     }
 
     [Fact]
     public void Every_corrupt_byte_is_detected_or_harmless()
     {
-        var refused = 0;
-        for (var i = 0; i < _leaders.Length; i++)
+        var rejected = 0;
+        for (var i = 0; i < _leaderBytes.Length; i++)
         {
-            var damaged = _leaders.ToArray();
-            damaged[i] ^= 0x10;
-            if (IsRefused(damaged))
+            var corrupt = _leaderBytes.ToArray();
+            corrupt[i] ^= 0x10;
+            if (IsRejected(corrupt))
             {
-                refused++;
+                rejected++;
                 Assert.Empty(Files);
             }
             else
             {
-                Assert.Equal(Read(_leaders), Read(File.ReadAllBytes(Path.Join(_directory, Id.FileName))));
+                Assert.Equal(Read(_leaderBytes), Read(File.ReadAllBytes(Path.Join(_directory, Id.FileName))));
                 File.Delete(Path.Join(_directory, Id.FileName));
             }
         }
 
         // The checksums do not cover the base offset and leader epoch of the three batches.
-        Assert.InRange(refused, _leaders.Length - (3 * 12), _leaders.Length);
+        Assert.InRange(rejected, _leaderBytes.Length - (3 * 12), _leaderBytes.Length);
     }
 
     [Fact]
     public void Truncated_snapshot_is_rejected()
     {
-        for (var length = 1; length < _leaders.Length; length++)
+        for (var length = 1; length < _leaderBytes.Length; length++)
         {
-            Assert.True(IsRefused(_leaders[..length]), $"{length} of {_leaders.Length} bytes");
+            Assert.True(IsRejected(_leaderBytes[..length]), $"{length} of {_leaderBytes.Length} bytes");
             Assert.Empty(Files);
         }
     }
@@ -88,14 +88,14 @@ public sealed class SnapshotDownloadTests : IDisposable
     [Fact]
     public void Response_that_does_not_continue_the_download_is_rejected()
     {
-        Refused(piece => piece.Position = 49);
-        Refused(piece => piece.Position = 51);
-        Refused(piece => piece.Size++);
-        Refused(piece => piece.SnapshotId.EndOffset++);
-        Refused(piece => piece.SnapshotId.Epoch++);
-        Refused(piece => piece.UnalignedRecords = []);
-        Refused(piece => piece.UnalignedRecords = null);
-        Refused(piece => piece.UnalignedRecords = new byte[_leaders.Length]);
+        AssertRejected(chunk => chunk.Position = 49);
+        AssertRejected(chunk => chunk.Position = 51);
+        AssertRejected(chunk => chunk.Size++);
+        AssertRejected(chunk => chunk.SnapshotId.EndOffset++);
+        AssertRejected(chunk => chunk.SnapshotId.Epoch++);
+        AssertRejected(chunk => chunk.UnalignedRecords = []);
+        AssertRejected(chunk => chunk.UnalignedRecords = null);
+        AssertRejected(chunk => chunk.UnalignedRecords = new byte[_leaderBytes.Length]);
     }
 
     [Fact]
@@ -107,21 +107,21 @@ public sealed class SnapshotDownloadTests : IDisposable
         foreach (var call in new[] { "write", "rename" })
         {
             disk.Before = (now, _) => _ = now == call ? throw new DiskFullException("full", 28) : now;
-            Assert.Throws<DiskFullException>(() => download.Take(Piece(_leaders, 0, _leaders.Length)));
+            Assert.Throws<DiskFullException>(() => download.WriteChunk(Chunk(_leaderBytes, 0, _leaderBytes.Length)));
             Assert.Equal((0, false), (download.Position, download.IsDone));
         }
 
         disk.Before = null;
-        download.Take(Piece(_leaders, 0, _leaders.Length));
+        download.WriteChunk(Chunk(_leaderBytes, 0, _leaderBytes.Length));
         Assert.True(download.IsDone);
     }
 
     [Fact]
     public void Rejected_snapshot_is_never_renamed()
     {
-        using (var download = new SnapshotDownload(_disk, _directory, Id) { Validate = image => $"group.version {image.Features.LevelOf("group.version")}" })
+        using (var download = new SnapshotDownload(_disk, _directory, Id) { Validate = image => $"group.version {image.Features.GetLevel("group.version")}" })
         {
-            download.Take(Piece(_leaders, 0, _leaders.Length));
+            download.WriteChunk(Chunk(_leaderBytes, 0, _leaderBytes.Length));
             Assert.Equal((false, "group.version 1"), (download.IsDone, download.Conflict));
             Assert.Equal([Id.FileName + ".part"], Files);
         }
@@ -134,7 +134,7 @@ public sealed class SnapshotDownloadTests : IDisposable
     {
         var files = new SnapshotFiles(_disk, _directory);
         var download = new SnapshotDownload(_disk, _directory, Id);
-        download.Take(Piece(_leaders, 0, 50));
+        download.WriteChunk(Chunk(_leaderBytes, 0, 50));
         Assert.Empty(files.List());
         Assert.Equal([Id.FileName + ".part"], Files);
         files.RemoveParts();
@@ -142,27 +142,27 @@ public sealed class SnapshotDownloadTests : IDisposable
         download.Dispose();
     }
 
-    private static FetchSnapshotResponse.PartitionSnapshot Piece(byte[] file, long position, int bytesMax) => new()
+    private static FetchSnapshotResponse.PartitionSnapshot Chunk(byte[] file, long position, int maxBytes) => new()
     {
         SnapshotId = new() { EndOffset = Id.EndOffset, Epoch = Id.Epoch },
         Size = file.Length,
         Position = position,
-        UnalignedRecords = file[(int)position..(int)Math.Min(file.Length, position + bytesMax)],
+        UnalignedRecords = file[(int)position..(int)Math.Min(file.Length, position + maxBytes)],
     };
 
     private static List<string> Read(byte[] snapshot)
     {
-        var said = new Saying();
-        MetadataBatches.Read(snapshot, 0, said);
-        return said.Said;
+        var collector = new RecordCollector();
+        MetadataBatches.Read(snapshot, 0, collector);
+        return collector.Lines;
     }
 
-    private bool IsRefused(byte[] file)
+    private bool IsRejected(byte[] file)
     {
         using var download = new SnapshotDownload(_disk, _directory, Id);
         try
         {
-            download.Take(Piece(file, 0, file.Length));
+            download.WriteChunk(Chunk(file, 0, file.Length));
             return false;
         }
         catch (MalformedException)
@@ -171,28 +171,28 @@ public sealed class SnapshotDownloadTests : IDisposable
         }
     }
 
-    private void Refused(Action<FetchSnapshotResponse.PartitionSnapshot> change)
+    private void AssertRejected(Action<FetchSnapshotResponse.PartitionSnapshot> change)
     {
         using var download = new SnapshotDownload(_disk, _directory, Id);
-        download.Take(Piece(_leaders, 0, 50));
-        var piece = Piece(_leaders, 50, 50);
-        change(piece);
-        Assert.Throws<MalformedException>(() => download.Take(piece));
+        download.WriteChunk(Chunk(_leaderBytes, 0, 50));
+        var chunk = Chunk(_leaderBytes, 50, 50);
+        change(chunk);
+        Assert.Throws<MalformedException>(() => download.WriteChunk(chunk));
     }
 
-    private sealed class Saying : IMetadataReader
+    private sealed class RecordCollector : IMetadataReader
     {
-        public List<string> Said { get; } = [];
+        public List<string> Lines { get; } = [];
 
         public void Batch(in RecordBatchHeader header)
         {
         }
 
         public void Record(MetadataRecord record, long offset) =>
-            Said.Add($"{record.Version} {Convert.ToHexString(MessageCodec.Encode(record.Message, record.Version))}");
+            Lines.Add($"{record.Version} {Convert.ToHexString(MessageCodec.Encode(record.Message, record.Version))}");
 
-        public void Voters(VoterSet voters, long offset) => Said.Add($"voters {voters.Voters.Length}");
+        public void Voters(VoterSet voters, long offset) => Lines.Add($"voters {voters.Voters.Length}");
 
-        public void KRaftVersion(short version, long offset) => Said.Add($"version {version}");
+        public void KRaftVersion(short version, long offset) => Lines.Add($"version {version}");
     }
 }

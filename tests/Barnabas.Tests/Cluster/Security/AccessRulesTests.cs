@@ -12,55 +12,55 @@ namespace Barnabas.Tests.Cluster.Security;
 /// <summary>Compares ACL decisions with those of Kafka's StandardAuthorizer.</summary>
 public sealed class AccessRulesTests
 {
-    private static readonly AccessSettings Strict = AccessSettings.None;
+    private static readonly AuthorizerSettings Strict = AuthorizerSettings.None;
 
     [Fact]
     public void Ten_thousand_decisions_match_Kafkas_authorizer()
     {
         var kafka = File.ReadAllLines(Checkout.At("tests/Barnabas.Tests/Cluster/Security/verdicts.txt"));
-        var drawn = DrawnRules.Draw(200, seed: 2024);
-        Assert.Equal(drawn.Count, kafka.Length);
-        for (var i = 0; i < drawn.Count; i++)
+        var testCase = RandomAclCase.Generate(200, seed: 2024);
+        Assert.Equal(testCase.Count, kafka.Length);
+        for (var i = 0; i < testCase.Count; i++)
         {
-            var ours = drawn[i].Judge(AccessRules.Of(drawn[i].Settings, drawn[i].Rules, hasNetworks: false));
-            Assert.True(kafka[i] == ours, $"cluster {i}:\n{drawn[i].Lines()}Kafka    {kafka[i]}\nBarnabas {ours}");
+            var ours = testCase[i].Evaluate(AclAuthorizer.Create(testCase[i].Settings, testCase[i].Acls, hasNetworks: false));
+            Assert.True(kafka[i] == ours, $"cluster {i}:\n{testCase[i].Serialize()}Kafka    {kafka[i]}\nBarnabas {ours}");
         }
     }
 
     [Fact]
     public void Explanation_agrees_with_the_decision()
     {
-        foreach (var drawn in DrawnRules.Draw(300, seed: 7))
+        foreach (var testCase in RandomAclCase.Generate(300, seed: 7))
         {
-            var rules = AccessRules.Of(drawn.Settings, drawn.Rules, hasNetworks: false);
-            var (told, done) = (drawn.JudgeOneByOne(rules), drawn.Judge(rules));
-            Assert.True(told.Zip(done).All(pair => pair.First == '-' || pair.First == pair.Second), $"{drawn.Lines()}explained {told}\ndecided   {done}");
+            var rules = AclAuthorizer.Create(testCase.Settings, testCase.Acls, hasNetworks: false);
+            var (explained, decided) = (testCase.EvaluateByExplanation(rules), testCase.Evaluate(rules));
+            Assert.True(explained.Zip(decided).All(pair => pair.First == '-' || pair.First == pair.Second), $"{testCase.Serialize()}explained {explained}\ndecided   {decided}");
         }
     }
 
-    /// <summary>Guards against CVE-2024-27309; see also KnownFaultsTests.</summary>
+    /// <summary>Guards against CVE-2024-27309; see also KnownVulnerabilityTests.</summary>
     [Fact]
     public void Adding_and_removing_ACLs_does_not_affect_the_others()
     {
         var random = new Randomness(11);
-        foreach (var drawn in DrawnRules.Draw(100, seed: 12))
+        foreach (var testCase in RandomAclCase.Generate(100, seed: 12))
         {
-            var (kept, rules) = (new Dictionary<Uuid, AccessRule>(), AccessRules.None(drawn.Settings));
+            var (kept, rules) = (new Dictionary<Uuid, AccessRule>(), AclAuthorizer.CreateEmpty(testCase.Settings));
             var image = MetadataImage.Empty;
-            foreach (var rule in drawn.Rules.Concat(drawn.Rules))
+            foreach (var rule in testCase.Acls.Concat(testCase.Acls))
             {
                 if (kept.Count > 0 && random.Chance(0.4))
                 {
-                    var gone = kept.Keys.ElementAt(random.Next(kept.Count));
-                    kept.Remove(gone);
-                    image = image with { Kept = image.Kept.Without(new RemoveAccessControlEntryRecord { Id = gone }) };
+                    var removedId = kept.Keys.ElementAt(random.Next(kept.Count));
+                    kept.Remove(removedId);
+                    image = image with { Security = image.Security.Without(new RemoveAccessControlEntryRecord { Id = removedId }) };
                 }
 
                 var id = random.NextUuid();
                 kept.Add(id, rule);
-                image = image with { Kept = image.Kept.With(Record(id, rule)) };
-                rules = rules.Follow(image);
-                Assert.Equal(drawn.Judge(AccessRules.Of(drawn.Settings, kept.Values, hasNetworks: false)), drawn.Judge(rules));
+                image = image with { Security = image.Security.With(Record(id, rule)) };
+                rules = rules.Update(image);
+                Assert.Equal(testCase.Evaluate(AclAuthorizer.Create(testCase.Settings, kept.Values, hasNetworks: false)), testCase.Evaluate(rules));
             }
         }
     }
@@ -69,38 +69,38 @@ public sealed class AccessRulesTests
     [Fact]
     public void Cost_of_a_decision_does_not_grow_with_the_number_of_ACLs()
     {
-        Assert.Equal(LooksFor(70), LooksFor(7_000));
+        Assert.Equal(CountLookups(70), CountLookups(7_000));
 
         // The wildcard principal and alice each need one lookup for the literal name, and one for the only prefix length.
-        Assert.Equal(500 * 2 * (1 + 1), LooksFor(7_000));
+        Assert.Equal(500 * 2 * (1 + 1), CountLookups(7_000));
 
-        int LooksFor(int count)
+        int CountLookups(int count)
         {
-            var rules = AccessRules.Of(Strict, Enumerable.Range(0, count).Select(i => new AccessRule(
-                ResourceKind.Topic, $"topic-{i:0000}", i % 7 == 0 ? NamePattern.Prefixed : NamePattern.Literal, i % 2 == 0 ? "User:alice" : AccessRule.Everybody, "*",
+            var rules = AclAuthorizer.Create(Strict, Enumerable.Range(0, count).Select(i => new AccessRule(
+                ResourceKind.Topic, $"topic-{i:0000}", i % 7 == 0 ? NamePattern.Prefixed : NamePattern.Literal, i % 2 == 0 ? "User:alice" : AccessRule.WildcardPrincipal, "*",
                 AccessOperation.Read, IsDenial: false)), hasNetworks: true);
-            return Enumerable.Range(0, 500).Sum(i => rules.VerdictOf(From("User:alice"), ResourceKind.Topic, $"topic-{i:0000}").Looks);
+            return Enumerable.Range(0, 500).Sum(i => rules.Evaluate(From("User:alice"), ResourceKind.Topic, $"topic-{i:0000}").LookupCount);
         }
     }
 
     [Fact]
     public void Only_super_users_are_allowed_before_metadata_is_loaded()
     {
-        var rules = AccessRules.None(Strict with { SuperUsers = new HashSet<string> { "User:admin" } });
-        Assert.False(rules.May(From("User:alice"), AccessOperation.Describe, ResourceKind.Topic, "t"));
-        Assert.True(rules.May(From("User:admin"), AccessOperation.Describe, ResourceKind.Topic, "t"));
+        var rules = AclAuthorizer.CreateEmpty(Strict with { SuperUsers = new HashSet<string> { "User:admin" } });
+        Assert.False(rules.IsAllowed(From("User:alice"), AccessOperation.Describe, ResourceKind.Topic, "t"));
+        Assert.True(rules.IsAllowed(From("User:admin"), AccessOperation.Describe, ResourceKind.Topic, "t"));
     }
 
     [Fact]
     public void CIDR_host_matches_only_if_the_cluster_supports_it()
     {
         AccessRule rule = new(ResourceKind.Topic, "t", NamePattern.Literal, "User:alice", "10.0.0.5/8", AccessOperation.Read, IsDenial: false);
-        bool May(string address, bool hasNetworks) => AccessRules.Of(Strict, [rule], hasNetworks).May(
+        bool IsAllowed(string address, bool hasNetworks) => AclAuthorizer.Create(Strict, [rule], hasNetworks).IsAllowed(
             From("User:alice", address), AccessOperation.Read, ResourceKind.Topic, "t");
-        Assert.True(May("10.1.2.3", hasNetworks: true));
-        Assert.False(May("11.1.2.3", hasNetworks: true));
-        Assert.False(May("::1", hasNetworks: true));
-        Assert.False(May("10.1.2.3", hasNetworks: false));
+        Assert.True(IsAllowed("10.1.2.3", hasNetworks: true));
+        Assert.False(IsAllowed("11.1.2.3", hasNetworks: true));
+        Assert.False(IsAllowed("::1", hasNetworks: true));
+        Assert.False(IsAllowed("10.1.2.3", hasNetworks: false));
     }
 
     [Fact]
@@ -122,6 +122,6 @@ public sealed class AccessRulesTests
         Principal = rule.Principal,
         Host = rule.Host,
         Operation = (sbyte)rule.Operation,
-        PermissionType = rule.IsDenial ? AccessRule.Denies : AccessRule.Allows,
+        PermissionType = rule.IsDenial ? AccessRule.Deny : AccessRule.Allow,
     };
 }

@@ -7,7 +7,7 @@ namespace Barnabas.Tests.Cluster.StateMachines;
 internal readonly record struct Add(string Name, int Amount);
 
 /// <summary>A state machine of named sums that counts its loads and unloads.</summary>
-internal sealed class Counters : IMachine<Add>
+internal sealed class Counters : IStateMachine<Add>
 {
     public Dictionary<string, (int Sum, long Offset)> Sums { get; } = [];
 
@@ -22,9 +22,9 @@ internal sealed class Counters : IMachine<Add>
 
     public void Reset() => Sums.Clear();
 
-    public void Loaded(long nowMs) => Loads++;
+    public void OnLoaded(long nowMs) => Loads++;
 
-    public void Unloaded(ErrorCode error)
+    public void OnUnloaded(ErrorCode error)
     {
         Unloads++;
         foreach (var operation in Deferred)
@@ -65,9 +65,9 @@ internal sealed class MemoryJournal : IJournal<Add>
 }
 
 /// <summary>An operation that runs a test delegate and records how it completed.</summary>
-internal sealed class Ask(Action<Counters, Decision<Add>, Ask> decide, bool isInternal = false) : Operation<Counters, Add>
+internal sealed class TestOperation(Action<Counters, Decision<Add>, TestOperation> decide, bool isInternal = false) : Operation<Counters, Add>
 {
-    public List<ErrorCode> Ends { get; } = [];
+    public List<ErrorCode> Results { get; } = [];
 
     public int Seen { get; set; } = -1;
 
@@ -77,9 +77,9 @@ internal sealed class Ask(Action<Counters, Decision<Add>, Ask> decide, bool isIn
 
     public override void Decide(Counters machine, Decision<Add> decision, long nowMs) => decide(machine, decision, this);
 
-    protected override void Completed(ErrorCode error)
+    protected override void OnCompleted(ErrorCode error)
     {
-        Ends.Add(error);
+        Results.Add(error);
         WhenDone?.Invoke();
     }
 }

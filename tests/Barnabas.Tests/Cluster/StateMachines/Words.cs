@@ -10,7 +10,7 @@ using Xunit;
 namespace Barnabas.Tests.Cluster.StateMachines;
 
 /// <summary>A loop host with a manual clock, which runs loops on the test's thread when requested.</summary>
-internal sealed class HandHost : ILoopHost, IClock
+internal sealed class ManualLoopHost : ILoopHost, IClock
 {
     private readonly List<Loop> _scheduled = [];
 
@@ -54,49 +54,49 @@ internal sealed class HandHost : ILoopHost, IClock
 internal sealed record Word(string Text);
 
 /// <summary>A state machine that stores each replayed word with its offset.</summary>
-internal sealed class Words : IMachine<Word>
+internal sealed class Words : IStateMachine<Word>
 {
-    public List<string> Heard { get; } = [];
+    public List<string> Replayed { get; } = [];
 
     public int Loads { get; private set; }
 
-    public void Replay(in Word record, long offset) => Heard.Add($"{offset} {record.Text}");
+    public void Replay(in Word record, long offset) => Replayed.Add($"{offset} {record.Text}");
 
-    public void Reset() => Heard.Clear();
+    public void Reset() => Replayed.Clear();
 
-    public void Loaded(long nowMs) => Loads++;
+    public void OnLoaded(long nowMs) => Loads++;
 
-    public void Unloaded(ErrorCode error)
+    public void OnUnloaded(ErrorCode error)
     {
     }
 }
 
 /// <summary>Appends words and records the result.</summary>
-internal sealed class Saying(MachineHost<Words, Word> host, string[] words) : Operation<Words, Word>
+internal sealed class AppendWordsOperation(StateMachineHost<Words, Word> host, string[] words) : Operation<Words, Word>
 {
-    public ErrorCode? End { get; private set; }
+    public ErrorCode? Result { get; private set; }
 
     public override void Decide(Words machine, Decision<Word> decision, long nowMs)
     {
-        Assert.Equal(MachineState.Active, host.State);
+        Assert.Equal(StateMachineStatus.Active, host.State);
         foreach (var word in words)
         {
             decision.Add(new Word(word));
         }
     }
 
-    protected override void Completed(ErrorCode error) => End = error;
+    protected override void OnCompleted(ErrorCode error) => Result = error;
 }
 
 /// <summary>Encodes words as keys. The empty word is skipped on reading, and "broken" is malformed.</summary>
 internal sealed class WordCodec : RecordCodec<Word>
 {
     /// <summary>A word that cannot be encoded.</summary>
-    public const string Unsayable = "unsayable";
+    public const string Unencodable = "unsayable";
 
     public override void Write(Word record, long nowMs, RecordBatchBuilder batch) => batch.Append(
         nowMs,
-        record.Text == Unsayable
+        record.Text == Unencodable
             ? throw new UnsupportedVersionException("no way to say it")
             : System.Text.Encoding.UTF8.GetBytes(record.Text),
         OptionalBytes.Null);

@@ -7,7 +7,7 @@ using Barnabas.Log;
 
 namespace Barnabas.Tests.Cluster.Transactions;
 
-using static ProducerBeginTests;
+using static InitProducerIdStateTests;
 
 /// <summary>Tests stale work: internal operations that run too late, and work in progress when a coordinator is unloaded.</summary>
 public sealed class LateWorkTests
@@ -22,33 +22,33 @@ public sealed class LateWorkTests
     [Fact]
     public void Timeout_abort_ignores_an_unexpired_or_decided_transaction()
     {
-        _fixture.Found("a", Value(TransactionState.Ongoing, 4, 0));
-        _fixture.Submit(new AbortChore(_fixture.Coordinator, "a"));
-        Assert.Equal(("Ongoing", 0), (_fixture.StateOf("a"), _fixture.Orders.Count));
+        _fixture.LoadRecord("a", Value(TransactionState.Ongoing, 4, 0));
+        _fixture.Submit(new AbortTimedOutOperation(_fixture.Coordinator, "a"));
+        Assert.Equal(("Ongoing", 0), (_fixture.GetState("a"), _fixture.MarkerRequests.Count));
         _fixture.End("a", 5, 4, commit: true);
         _fixture.Advance(61_000);
-        _fixture.Submit(new AbortChore(_fixture.Coordinator, "a"));
-        Assert.Equal(("PrepareCommit", 1), (_fixture.StateOf("a"), _fixture.Orders.Count));
+        _fixture.Submit(new AbortTimedOutOperation(_fixture.Coordinator, "a"));
+        Assert.Equal(("PrepareCommit", 1), (_fixture.GetState("a"), _fixture.MarkerRequests.Count));
     }
 
     [Fact]
     public void Completion_applies_only_to_its_own_decision()
     {
-        _fixture.Found("a", Value(TransactionState.Ongoing, 4, 0));
+        _fixture.LoadRecord("a", Value(TransactionState.Ongoing, 4, 0));
         var before = Value(TransactionState.PrepareCommit, 3, 0);
-        _fixture.Submit(new CompleteChore(_fixture.Coordinator, "a", before, new MarkerRound(_fixture.Coordinator, "a", before)));
-        Assert.Equal("Ongoing", _fixture.StateOf("a"));
+        _fixture.Submit(new CompleteTransactionOperation(_fixture.Coordinator, "a", before, new MarkerRound(_fixture.Coordinator, "a", before)));
+        Assert.Equal("Ongoing", _fixture.GetState("a"));
     }
 
     [Fact]
     public void Abort_lost_with_the_leadership_writes_no_marker()
     {
-        _fixture.Found("a", Value(TransactionState.Ongoing, 4, 0));
+        _fixture.LoadRecord("a", Value(TransactionState.Ongoing, 4, 0));
         _fixture.AutoCommit = false;
         _fixture.Advance(62_000);
         Assert.Equal(TransactionState.PrepareAbort, _fixture.Log.Records[^1].Value!.State);
         _fixture.Unload(ErrorCode.NotLeaderOrFollower);
-        Assert.Empty(_fixture.Orders);
+        Assert.Empty(_fixture.MarkerRequests);
     }
 
     [Fact]
@@ -59,26 +59,26 @@ public sealed class LateWorkTests
         _fixture.AutoCommit = false;
         _fixture.Load();
         _fixture.Unload(ErrorCode.NotLeaderOrFollower);
-        Assert.Empty(_fixture.Orders);
+        Assert.Empty(_fixture.MarkerRequests);
     }
 
     [Fact]
     public void Unloading_cancels_all_timers()
     {
-        _fixture.Found("a", Value(TransactionState.PrepareCommit, 4, 0));
+        _fixture.LoadRecord("a", Value(TransactionState.PrepareCommit, 4, 0));
         _fixture.Add(new AddPartitions("a", 5, 4, [At(1)]) { ClientVersion = 2, WaitMs = 100 });
-        _fixture.Answer((At(0), ErrorCode.RequestTimedOut));
-        Leave();
+        _fixture.CompleteMarkers((At(0), ErrorCode.RequestTimedOut));
+        UnloadAndAssertIdle();
     }
 
     [Fact]
     public void Uncommitted_completion_is_left_to_the_next_coordinator()
     {
-        _fixture.Found("a", Value(TransactionState.PrepareCommit, 4, 0));
+        _fixture.LoadRecord("a", Value(TransactionState.PrepareCommit, 4, 0));
         _fixture.AutoCommit = false;
-        _fixture.Answer();
+        _fixture.CompleteMarkers();
         Assert.Equal(TransactionState.CompleteCommit, _fixture.Log.Records[^1].Value!.State);
-        Leave();
+        UnloadAndAssertIdle();
     }
 
     [Fact]
@@ -88,24 +88,24 @@ public sealed class LateWorkTests
         _fixture.AutoCommit = false;
         _fixture.Advance(700_000);
         Assert.Null(_fixture.Log.Records[^1].Value);
-        Leave();
+        UnloadAndAssertIdle();
     }
 
     [Fact]
     public void Unloaded_coordinator_does_not_report_fenced_markers()
     {
-        _fixture.Found("a", Value(TransactionState.PrepareCommit, 4, 0));
+        _fixture.LoadRecord("a", Value(TransactionState.PrepareCommit, 4, 0));
         _fixture.Unload(ErrorCode.NotLeaderOrFollower);
-        _fixture.Answer((At(0), ErrorCode.TransactionCoordinatorFenced));
+        _fixture.CompleteMarkers((At(0), ErrorCode.TransactionCoordinatorFenced));
         Assert.Empty(_fixture.Reports);
     }
 
-    private void Leave()
+    private void UnloadAndAssertIdle()
     {
         _fixture.Unload(ErrorCode.NotLeaderOrFollower);
         Assert.Equal(0, _fixture.Loop.Timers.Count);
         _fixture.Advance(1_000);
-        Assert.Empty(_fixture.Orders);
+        Assert.Empty(_fixture.MarkerRequests);
     }
 
     private static TopicPartition At(int partition) => new("t", partition);

@@ -6,7 +6,7 @@ using Barnabas.Log;
 
 namespace Barnabas.Tests.Cluster.Transactions;
 
-using static ProducerBeginTests;
+using static InitProducerIdStateTests;
 
 /// <summary>Tests the writing of transaction markers, including failures and coordinator changes.</summary>
 public sealed class MarkerTests
@@ -17,14 +17,14 @@ public sealed class MarkerTests
     public void Only_failed_markers_are_retried()
     {
         Decide(0, 1, 2);
-        _fixture.Answer((At(1), ErrorCode.NotLeaderOrFollower), (At(2), ErrorCode.RequestTimedOut));
-        Assert.Empty(_fixture.Orders);
-        Assert.Equal("PrepareCommit", _fixture.StateOf("a"));
+        _fixture.CompleteMarkers((At(1), ErrorCode.NotLeaderOrFollower), (At(2), ErrorCode.RequestTimedOut));
+        Assert.Empty(_fixture.MarkerRequests);
+        Assert.Equal("PrepareCommit", _fixture.GetState("a"));
         _fixture.Advance(100);
-        Assert.Equal(TransactionFixture.At(1, 2), _fixture.Answer((At(2), ErrorCode.NotLeaderOrFollower)).Partitions);
+        Assert.Equal(TransactionFixture.At(1, 2), _fixture.CompleteMarkers((At(2), ErrorCode.NotLeaderOrFollower)).Partitions);
         _fixture.Advance(100);
-        Assert.Equal(TransactionFixture.At(2), _fixture.Answer().Partitions);
-        Assert.Equal("CompleteCommit", _fixture.StateOf("a"));
+        Assert.Equal(TransactionFixture.At(2), _fixture.CompleteMarkers().Partitions);
+        Assert.Equal("CompleteCommit", _fixture.GetState("a"));
         Assert.Empty(_fixture.Reports);
     }
 
@@ -35,21 +35,21 @@ public sealed class MarkerTests
         _fixture.AutoCommit = false;
         _fixture.Log.Append([new TransactionRecord("a", Value(TransactionState.Ongoing, 4, 0))], _fixture.WallMs);
         _fixture.Load();
-        var told = _fixture.End("a", 5, 4, commit: true);
+        var response = _fixture.End("a", 5, 4, commit: true);
         _fixture.Log.HighWatermark = 1;
         _fixture.Run(_fixture.Host.Release);
-        Assert.Empty(_fixture.Orders);
-        Assert.False(told.IsThere);
+        Assert.Empty(_fixture.MarkerRequests);
+        Assert.False(response.HasValue);
         _fixture.Commit();
-        Assert.True(Assert.Single(_fixture.Orders).Order.IsCommit);
+        Assert.True(Assert.Single(_fixture.MarkerRequests).Order.IsCommit);
     }
 
     [Fact]
     public void Partition_with_a_newer_producer_epoch_is_skipped_and_reported()
     {
         Decide(0);
-        _fixture.Answer((At(0), ErrorCode.InvalidProducerEpoch));
-        Assert.Equal("CompleteCommit", _fixture.StateOf("a"));
+        _fixture.CompleteMarkers((At(0), ErrorCode.InvalidProducerEpoch));
+        Assert.Equal("CompleteCommit", _fixture.GetState("a"));
         Assert.Contains("t-0", Assert.Single(_fixture.Reports));
     }
 
@@ -57,11 +57,11 @@ public sealed class MarkerTests
     public void Fenced_marker_is_retried_and_reported_once()
     {
         Decide(0);
-        _fixture.Answer((At(0), ErrorCode.TransactionCoordinatorFenced));
+        _fixture.CompleteMarkers((At(0), ErrorCode.TransactionCoordinatorFenced));
         _fixture.Advance(100);
-        _fixture.Answer((At(0), ErrorCode.TransactionCoordinatorFenced));
+        _fixture.CompleteMarkers((At(0), ErrorCode.TransactionCoordinatorFenced));
         Assert.Single(_fixture.Reports);
-        Assert.Equal("PrepareCommit", _fixture.StateOf("a"));
+        Assert.Equal("PrepareCommit", _fixture.GetState("a"));
     }
 
     [Fact]
@@ -69,13 +69,13 @@ public sealed class MarkerTests
     {
         Decide(0);
         _fixture.Log.Fails = new JournalAppend(ErrorCode.NotEnoughReplicas, -1);
-        _fixture.Answer();
-        Assert.Equal("PrepareCommit", _fixture.StateOf("a"));
+        _fixture.CompleteMarkers();
+        Assert.Equal("PrepareCommit", _fixture.GetState("a"));
         _fixture.Advance(100);
-        Assert.Empty(_fixture.Orders);
+        Assert.Empty(_fixture.MarkerRequests);
         _fixture.Log.Fails = null;
         _fixture.Advance(100);
-        Assert.Equal("CompleteCommit", _fixture.StateOf("a"));
+        Assert.Equal("CompleteCommit", _fixture.GetState("a"));
     }
 
     [Theory]
@@ -83,11 +83,11 @@ public sealed class MarkerTests
     [InlineData(TransactionState.PrepareAbort, "CompleteAbort")]
     public void New_coordinator_completes_a_prepared_transaction(TransactionState state, string after)
     {
-        _fixture.Found("a", Value(state, 4, 0, 1));
-        var order = _fixture.Answer();
+        _fixture.LoadRecord("a", Value(state, 4, 0, 1));
+        var order = _fixture.CompleteMarkers();
         Assert.Equal((state == TransactionState.PrepareCommit, 4), (order.IsCommit, (int)order.Epoch));
         Assert.Equal(TransactionFixture.At(0, 1), order.Partitions);
-        Assert.Equal(after, _fixture.StateOf("a"));
+        Assert.Equal(after, _fixture.GetState("a"));
     }
 
     [Fact]
@@ -97,9 +97,9 @@ public sealed class MarkerTests
         _fixture.Log.Append([new("a", Value(TransactionState.PrepareCommit, 4, 0))], 1);
         _fixture.AutoCommit = false;
         _fixture.Load();
-        Assert.Empty(_fixture.Orders);
+        Assert.Empty(_fixture.MarkerRequests);
         _fixture.Commit();
-        Assert.Single(_fixture.Orders);
+        Assert.Single(_fixture.MarkerRequests);
     }
 
     [Fact]
@@ -108,15 +108,15 @@ public sealed class MarkerTests
         Decide(0, 1);
         _fixture.Unload(ErrorCode.NotLeaderOrFollower);
         var records = _fixture.Log.Records.Count;
-        _fixture.Answer((At(1), ErrorCode.NotLeaderOrFollower));
+        _fixture.CompleteMarkers((At(1), ErrorCode.NotLeaderOrFollower));
         _fixture.Advance(1000);
-        Assert.Empty(_fixture.Orders);
+        Assert.Empty(_fixture.MarkerRequests);
         Assert.Equal(records, _fixture.Log.Records.Count);
 
         // The next coordinator writes all markers again.
         _fixture.Load();
-        Assert.Equal(TransactionFixture.At(0, 1), _fixture.Answer().Partitions);
-        Assert.Equal("CompleteCommit", _fixture.StateOf("a"));
+        Assert.Equal(TransactionFixture.At(0, 1), _fixture.CompleteMarkers().Partitions);
+        Assert.Equal("CompleteCommit", _fixture.GetState("a"));
     }
 
     [Fact]
@@ -125,27 +125,27 @@ public sealed class MarkerTests
         Decide(0);
         _fixture.Unload(ErrorCode.NotLeaderOrFollower);
         _fixture.Load();
-        Assert.Equal(2, _fixture.Orders.Count);
-        _fixture.Answer();
-        Assert.Equal("PrepareCommit", _fixture.StateOf("a"));
-        _fixture.Answer();
-        Assert.Equal("CompleteCommit", _fixture.StateOf("a"));
+        Assert.Equal(2, _fixture.MarkerRequests.Count);
+        _fixture.CompleteMarkers();
+        Assert.Equal("PrepareCommit", _fixture.GetState("a"));
+        _fixture.CompleteMarkers();
+        Assert.Equal("CompleteCommit", _fixture.GetState("a"));
     }
 
     [Fact]
     public void Transaction_without_partitions_completes_immediately()
     {
         _fixture.Init("a");
-        Assert.Equal(1, _fixture.End("a", 1000, 0, commit: false).Now.ProducerEpoch);
-        Assert.Empty(_fixture.Orders);
-        Assert.Equal("CompleteAbort", _fixture.StateOf("a"));
+        Assert.Equal(1, _fixture.End("a", 1000, 0, commit: false).Result.ProducerEpoch);
+        Assert.Empty(_fixture.MarkerRequests);
+        Assert.Equal("CompleteAbort", _fixture.GetState("a"));
     }
 
     private void Decide(params int[] partitions)
     {
         _fixture.Init("a");
         Assert.Equal(ErrorCode.None, _fixture.Add("a", 1000, 0, 2, partitions));
-        Assert.Equal(ErrorCode.None, _fixture.End("a", 1000, 0, commit: true).Now.ErrorCode);
+        Assert.Equal(ErrorCode.None, _fixture.End("a", 1000, 0, commit: true).Result.ErrorCode);
     }
 
     private static TopicPartition At(int partition) => new("t", partition);

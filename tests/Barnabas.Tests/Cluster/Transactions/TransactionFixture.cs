@@ -11,22 +11,22 @@ namespace Barnabas.Tests.Cluster.Transactions;
 
 /// <summary>
 /// A transaction coordinator with a loop, clock, journal and marker writer that the test controls. Marker requests wait in
-/// <see cref="Orders"/> until the test completes them, unless <see cref="AutoMarkers"/> is set.
+/// <see cref="MarkerRequests"/> until the test completes them, unless <see cref="AutoMarkers"/> is set.
 /// </summary>
-internal sealed class TransactionFixture : MachineFixture<TransactionCoordinator, TransactionRecord>
+internal sealed class TransactionFixture : StateMachineFixture<TransactionCoordinator, TransactionRecord>
 {
     public TransactionFixture(TransactionConfig? config = null, MemoryLog<TransactionRecord>? log = null, long wallMs = 1_000_000_000)
         : base(
             log ?? new MemoryLog<TransactionRecord>(new TransactionRecordCodec()), wallMs,
             fixture => new TransactionCoordinator(config ?? new TransactionConfig(), fixture.Loop))
     {
-        Coordinator.Attach(new TransactionWorld
+        Coordinator.Attach(new TransactionDependencies
         {
             Submit = operation => Host.Submit(operation, Loop.NowWallMs),
             TransactionVersion = () => Level,
             CoordinatorEpoch = () => 7,
-            NewProducerId = answer => Asked.Enqueue(answer),
-            WriteMarkers = (order, done) => Orders.Enqueue((order, done)),
+            NewProducerId = callback => ProducerIdRequests.Enqueue(callback),
+            WriteMarkers = (order, done) => MarkerRequests.Enqueue((order, done)),
             Report = Reports.Add,
         });
         Load();
@@ -40,57 +40,57 @@ internal sealed class TransactionFixture : MachineFixture<TransactionCoordinator
 
     public long NextProducerId { get; set; } = 1000;
 
-    public Queue<Action<ErrorCode, long>> Asked { get; } = new();
+    public Queue<Action<ErrorCode, long>> ProducerIdRequests { get; } = new();
 
-    public Queue<(MarkerOrder Order, Action<MarkerOutcome> Done)> Orders { get; } = new();
+    public Queue<(MarkerRequest Order, Action<MarkerResult> Done)> MarkerRequests { get; } = new();
 
     /// <summary>The marker requests that were completed automatically.</summary>
-    public List<MarkerOrder> Written { get; } = [];
+    public List<MarkerRequest> Written { get; } = [];
 
     public List<string> Reports { get; } = [];
 
     /// <summary>Completes the oldest marker request. The given partitions fail, and the others succeed.</summary>
-    public MarkerOrder Answer(params (TopicPartition, ErrorCode)[] failed)
+    public MarkerRequest CompleteMarkers(params (TopicPartition, ErrorCode)[] failed)
     {
-        var (order, done) = Orders.Dequeue();
-        Run(() => done(new MarkerOutcome(failed)));
+        var (order, done) = MarkerRequests.Dequeue();
+        Run(() => done(new MarkerResult(failed)));
         return order;
     }
 
     /// <summary>Completes the oldest request for a producer ID.</summary>
-    public void Bring(ErrorCode error = ErrorCode.None) =>
-        Run(() => Asked.Dequeue()(error, error == ErrorCode.None ? NextProducerId++ : -1));
+    public void SupplyProducerId(ErrorCode error = ErrorCode.None) =>
+        Run(() => ProducerIdRequests.Dequeue()(error, error == ErrorCode.None ? NextProducerId++ : -1));
 
     public Awaited<InitProducerIdResponse> Init(string id, long producerId = -1, short epoch = -1, int timeoutMs = 60_000) =>
-        Ask<InitProducerIdResponse>(reply => new InitProducerIdOperation(
+        Execute<InitProducerIdResponse>(reply => new InitProducerIdOperation(
             new InitProducerIdRequest
             {
                 TransactionalId = id, ProducerId = producerId, ProducerEpoch = epoch, TransactionTimeoutMs = timeoutMs,
             },
             reply));
 
-    public Awaited<AddedPartitions> Add(AddPartitions request) => Ask<AddedPartitions>(reply => new AddPartitionsOperation(request, reply));
+    public Awaited<AddedPartitions> Add(AddPartitions request) => Execute<AddedPartitions>(reply => new AddPartitionsOperation(request, reply));
 
     /// <summary>Adds partitions of topic "t", as a client with the given transaction version does.</summary>
     public ErrorCode Add(string id, long producerId, short epoch, short clientVersion = 2, params int[] partitions) =>
-        Add(new AddPartitions(id, producerId, epoch, At(partitions)) { ClientVersion = clientVersion }).Now.Error;
+        Add(new AddPartitions(id, producerId, epoch, At(partitions)) { ClientVersion = clientVersion }).Result.Error;
 
-    public Awaited<EndTxnResponse> End(string id, long producerId, short epoch, bool commit, bool raises = true) =>
-        Ask<EndTxnResponse>(reply => new EndTransactionOperation(
-            new EndTxnRequest { TransactionalId = id, ProducerId = producerId, ProducerEpoch = epoch, Committed = commit }, raises, reply));
+    public Awaited<EndTxnResponse> End(string id, long producerId, short epoch, bool commit, bool bumpsEpoch = true) =>
+        Execute<EndTxnResponse>(reply => new EndTransactionOperation(
+            new EndTxnRequest { TransactionalId = id, ProducerId = producerId, ProducerEpoch = epoch, Committed = commit }, bumpsEpoch, reply));
 
     public DescribeTransactionsResponse.TransactionStateData Describe(string id) =>
-        Ask<DescribeTransactionsResponse.TransactionStateData>(reply => new DescribeTransactionOperation(id, reply)).Now;
+        Execute<DescribeTransactionsResponse.TransactionStateData>(reply => new DescribeTransactionOperation(id, reply)).Result;
 
     public ListTransactionsResponse List(ListTransactionsRequest request, Predicate<string>? matches = null) =>
-        Ask<ListTransactionsResponse>(reply => new ListTransactionsOperation(request, matches, reply)).Now;
+        Execute<ListTransactionsResponse>(reply => new ListTransactionsOperation(request, matches, reply)).Result;
 
-    public string StateOf(string id) => Describe(id).TransactionState;
+    public string GetState(string id) => Describe(id).TransactionState;
 
     public static TopicPartition[] At(params int[] partitions) => [.. partitions.Select(p => new TopicPartition("t", p))];
 
     /// <summary>Appends a previous coordinator's record to the log, and reloads the coordinator.</summary>
-    public void Found(string id, TransactionValue value)
+    public void LoadRecord(string id, TransactionValue value)
     {
         Unload(ErrorCode.NotCoordinator);
         Log.Append([new TransactionRecord(id, value)], WallMs);
@@ -98,25 +98,25 @@ internal sealed class TransactionFixture : MachineFixture<TransactionCoordinator
         Load();
     }
 
-    protected override void Rest()
+    protected override void OnIdle()
     {
-        while (AutoIds && Asked.TryDequeue(out var asked))
+        while (AutoIds && ProducerIdRequests.TryDequeue(out var callback))
         {
-            asked(ErrorCode.None, NextProducerId++);
+            callback(ErrorCode.None, NextProducerId++);
         }
 
-        while (AutoMarkers && Orders.TryDequeue(out var next))
+        while (AutoMarkers && MarkerRequests.TryDequeue(out var next))
         {
             Written.Add(next.Order);
-            next.Done(new MarkerOutcome([]));
+            next.Done(new MarkerResult([]));
         }
     }
 
-    private Awaited<T> Ask<T>(Func<Action<T>, TransactionRequest<T>> make)
+    private Awaited<T> Execute<T>(Func<Action<T>, TransactionRequest<T>> create)
         where T : class
     {
         var awaited = new Awaited<T>();
-        var operation = make(awaited.Set);
+        var operation = create(awaited.Set);
         Submit(operation);
         return awaited;
     }

@@ -5,7 +5,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Tests.Cluster.Transactions;
 
-using static ProducerBeginTests;
+using static InitProducerIdStateTests;
 
 /// <summary>Tests ListTransactions, DescribeTransactions and the records of the transaction log.</summary>
 public sealed class TransactionListTests
@@ -33,7 +33,7 @@ public sealed class TransactionListTests
     [Fact]
     public void Description_contains_every_field()
     {
-        _fixture.Found("a", Value(TransactionState.Ongoing, 4, 3, 1));
+        _fixture.LoadRecord("a", Value(TransactionState.Ongoing, 4, 3, 1));
         var described = _fixture.Describe("a");
         Assert.Equal((ErrorCode.None, "Ongoing", 60_000, 1_000_000_000L, 5L, (short)4), (described.ErrorCode, described.TransactionState,
             described.TransactionTimeoutMs, described.TransactionStartTimeMs, described.ProducerId, described.ProducerEpoch));
@@ -76,18 +76,18 @@ public sealed class TransactionListTests
         _fixture.Add("a", 1000, 0, 2, 0, 5);
         _fixture.Add("b", 1001, 0, 2, 1);
         _fixture.End("b", 1001, 0, commit: true);
-        var before = new[] { _fixture.Describe("a"), _fixture.Describe("b") }.Select(each => MessageCodec.Encode(Of(each), 0)).ToList();
+        var before = new[] { _fixture.Describe("a"), _fixture.Describe("b") }.Select(state => MessageCodec.Encode(ToResponse(state), 0)).ToList();
         _fixture.Unload(ErrorCode.NotCoordinator);
         _fixture.Load();
-        var after = new[] { _fixture.Describe("a"), _fixture.Describe("b") }.Select(each => MessageCodec.Encode(Of(each), 0)).ToList();
+        var after = new[] { _fixture.Describe("a"), _fixture.Describe("b") }.Select(state => MessageCodec.Encode(ToResponse(state), 0)).ToList();
         Assert.Equal(before, after);
     }
 
-    private static DescribeTransactionsResponse Of(DescribeTransactionsResponse.TransactionStateData state) =>
+    private static DescribeTransactionsResponse ToResponse(DescribeTransactionsResponse.TransactionStateData state) =>
         new() { TransactionStates = [state] };
 
     private TransactionRecord RoundTrip(TransactionRecord record) => _fixture.Log.RoundTrip([record], 1).Single();
 
     private List<string> List(ListTransactionsRequest request, Predicate<string>? matches = null) =>
-        [.. _fixture.List(request, matches).TransactionStates.Select(each => each.TransactionalId)];
+        [.. _fixture.List(request, matches).TransactionStates.Select(state => state.TransactionalId)];
 }

@@ -61,7 +61,7 @@ internal sealed class CompactedLog : IDisposable
 
     public void Roll() => Log.Roll(Fixture.NowMs);
 
-    public CompactionPlan? Plan() => CompactionPlan.Make(View, Fixture.Config, Fixture.NowMs);
+    public CompactionPlan? Plan() => CompactionPlan.Create(View, Fixture.Config, Fixture.NowMs);
 
     public CompactionJob Begin(CleaningMemory? memory = null) => TryBegin(memory) ?? throw new InvalidOperationException("the log has nothing to compact");
 
@@ -71,7 +71,7 @@ internal sealed class CompactedLog : IDisposable
         return Plan() is { } plan ? Log.Compaction.Begin(plan, Order(memory)) : null;
     }
 
-    public CompactionOrder Order(CleaningMemory? memory = null) =>
+    public CompactionOptions Order(CleaningMemory? memory = null) =>
         new(Fixture.Config, Fixture.NowMs, memory ?? Small, new KeyHash(1, 2));
 
     public void Flush() => Flush(Log);
@@ -108,7 +108,7 @@ internal sealed class CompactedLog : IDisposable
             switch (job.Step(700))
             {
                 case CompactionStep.Cleaned:
-                    var swap = log.Compaction.Exchange(job);
+                    var swap = log.Compaction.Swap(job);
                     Assert.NotNull(swap);
                     swap.Run();
                     if (removesOld)
@@ -120,8 +120,8 @@ internal sealed class CompactedLog : IDisposable
                 case CompactionStep.Done:
                     log.Compaction.Complete(job);
                     return;
-                case CompactionStep.Impossible:
-                    Assert.Fail(job.Problem);
+                case CompactionStep.Failed:
+                    Assert.Fail(job.Error);
                     break;
                 default:
                     break;
@@ -151,7 +151,7 @@ internal sealed class CompactedLog : IDisposable
     public static List<FoundRecord> Read(LogView view, bool committed = false)
     {
         var limit = committed ? ReadLimit.LastStable : ReadLimit.LogEnd;
-        var aborted = view.AbortedBetween(view.LogStartOffset, view.LastStableOffset);
+        var aborted = view.GetAbortedTransactions(view.LogStartOffset, view.LastStableOffset);
         var found = new List<FoundRecord>();
         for (var offset = view.LogStartOffset; ;)
         {
@@ -162,8 +162,8 @@ internal sealed class CompactedLog : IDisposable
                 return found;
             }
 
-            var bytes = LogFixture.BytesOf(slice);
-            foreach (var header in LogFixture.HeadersOf(bytes))
+            var bytes = LogFixture.ReadBytes(slice);
+            foreach (var header in LogFixture.ParseHeaders(bytes))
             {
                 var isAborted = header.IsTransactional && aborted.Any(a =>
                     a.ProducerId == header.ProducerId && a.FirstOffset <= header.BaseOffset && header.BaseOffset < a.LastOffset);

@@ -20,8 +20,8 @@ public sealed class CompactionFaultTests
     public void Crash_at_any_disk_operation_leaves_the_old_segments_or_the_new_one(bool tears, bool dropsTombstones)
     {
         var seen = new HashSet<string>();
-        var changes = 1;
-        for (; ; changes++)
+        var operations = 1;
+        for (; ; operations++)
         {
             var disk = new FailingDisk(new FileDisk()) { TearsWrites = tears, SkipsSyncs = true };
             using var log = new CompactedLog(disk);
@@ -33,7 +33,7 @@ public sealed class CompactionFaultTests
             }
 
             var records = Latest(log);
-            disk.FailAt = disk.Changes + changes;
+            disk.FailAt = disk.Changes + operations;
             try
             {
                 log.Clean();
@@ -46,7 +46,7 @@ public sealed class CompactionFaultTests
 
             disk.FailAt = int.MaxValue;
             var opened = log.Fixture.Open(clean: false, recoveryPoint: 1000);
-            Assert.Empty(opened.Report.Damages);
+            Assert.Empty(opened.Report.CorruptRanges);
             log.Log.Publish(log.Log.LogEndOffset);
             Assert.Equal(records, Latest(log));
             seen.Add(string.Join(' ', log.Batches().Select(b => b.BaseOffset)));
@@ -57,7 +57,7 @@ public sealed class CompactionFaultTests
             Assert.Equal(["a", "b", "c", "d", "e", "x"], log.Read(committed: true).Select(r => r.Key).Order());
         }
 
-        Assert.True(changes > 50, $"{changes} changes");
+        Assert.True(operations > 50, $"{operations} changes");
         Assert.InRange(seen.Count, 3, 20);
     }
 
@@ -97,7 +97,7 @@ public sealed class CompactionFaultTests
         {
             Assert.Equal(CompactionStep.Cleaned, Step(job));
             log.Log.TruncateTo(3);
-            Assert.Null(log.Log.Compaction.Exchange(job));
+            Assert.Null(log.Log.Compaction.Swap(job));
             log.Log.Compaction.Complete(job);
         }
 
@@ -116,7 +116,7 @@ public sealed class CompactionFaultTests
         using (var job = log.Begin())
         {
             Assert.Equal(CompactionStep.Cleaned, Step(job));
-            swap = log.Log.Compaction.Exchange(job)!;
+            swap = log.Log.Compaction.Swap(job)!;
             Assert.NotEmpty(Directory.GetFiles(log.Fixture.Directory, "*.cleaned"));
             log.Log.TruncateTo(6);
         }
@@ -139,8 +139,8 @@ public sealed class CompactionFaultTests
         {
             Assert.Equal(CompactionStep.Cleaned, Step(job));
             log.Log.AdvanceLogStart(log.View.Segments[1].BaseOffset);
-            var gone = log.Log.Delete(RetentionPlan.Make(log.View, log.Fixture.Config, log.Fixture.NowMs)!, log.Fixture.NowMs)!;
-            Assert.Null(log.Log.Compaction.Exchange(job));
+            var gone = log.Log.Delete(RetentionPlan.Create(log.View, log.Fixture.Config, log.Fixture.NowMs)!, log.Fixture.NowMs)!;
+            Assert.Null(log.Log.Compaction.Swap(job));
             gone.Rename();
             gone.Remove();
         }
@@ -160,7 +160,7 @@ public sealed class CompactionFaultTests
         log.Flush();
         var plan = log.Plan()!;
         log.Log.AdvanceLogStart(log.View.Segments[1].BaseOffset);
-        log.Log.Delete(RetentionPlan.Make(log.View, log.Fixture.Config, log.Fixture.NowMs)!, log.Fixture.NowMs)!.Rename();
+        log.Log.Delete(RetentionPlan.Create(log.View, log.Fixture.Config, log.Fixture.NowMs)!, log.Fixture.NowMs)!.Rename();
         Assert.Null(log.Log.Compaction.Begin(plan, log.Order()));
     }
 
@@ -189,7 +189,7 @@ public sealed class CompactionFaultTests
         {
             while (Step(job) == CompactionStep.Cleaned)
             {
-                log.Log.Compaction.Exchange(job)!.Run();
+                log.Log.Compaction.Swap(job)!.Run();
                 log.Append("a=7");
                 log.Roll();
             }
@@ -210,7 +210,7 @@ public sealed class CompactionFaultTests
         using var job = log.Begin();
         Assert.Equal(CompactionStep.Cleaned, Step(job));
         log.Log.TruncateTo(log.View.LogEndOffset - 1);
-        Assert.Null(log.Log.Compaction.Exchange(job));
+        Assert.Null(log.Log.Compaction.Swap(job));
     }
 
     [Fact]
@@ -224,7 +224,7 @@ public sealed class CompactionFaultTests
         var expected = Read(log, view: null);
         Assert.True(log.Clean());
         Assert.NotEqual(expected, Read(log, view: null));
-        Assert.Equal(0, LogFixture.HeadersOf(LogFixture.BytesOf(slice))[0].BaseOffset);
+        Assert.Equal(0, LogFixture.ParseHeaders(LogFixture.ReadBytes(slice))[0].BaseOffset);
         Assert.True(view.Slice(0, 300, ReadLimit.LogEnd, true).IsStale);
 
         string Read(CompactedLog from, LogView? view) =>
@@ -243,7 +243,7 @@ public sealed class CompactionFaultTests
         {
             for (var step = Step(job); step == CompactionStep.Cleaned; step = Step(job))
             {
-                swaps.Add(log.Log.Compaction.Exchange(job)!);
+                swaps.Add(log.Log.Compaction.Swap(job)!);
                 swaps[^1].Run();
             }
 
@@ -253,11 +253,11 @@ public sealed class CompactionFaultTests
         for (var offset = 0L; offset < view.LogEndOffset; offset++)
         {
             var slice = view.Slice(offset, 1, ReadLimit.LogEnd, minOneBatch: true);
-            var batch = Assert.Single(LogFixture.HeadersOf(LogFixture.BytesOf(slice)));
+            var batch = Assert.Single(LogFixture.ParseHeaders(LogFixture.ReadBytes(slice)));
             Assert.InRange(offset, batch.BaseOffset, batch.LastOffset);
         }
 
-        Assert.Single(view.AbortedBetween(0, 100));
+        Assert.Single(view.GetAbortedTransactions(0, 100));
         swaps.ForEach(s => s.Remove());
     }
 
@@ -319,7 +319,7 @@ public sealed class CompactionFaultTests
     {
         using var job = log.Begin();
         Step(job);
-        var swap = log.Log.Compaction.Exchange(job)!;
+        var swap = log.Log.Compaction.Swap(job)!;
         disk.FailAt = disk.Changes + 6; // Fail after the four renames to .swap and the directory sync.
         Assert.Throws<IOException>(swap.Run);
         Assert.Equal(4, Directory.GetFiles(log.Fixture.Directory, "*.swap").Length);

@@ -28,9 +28,9 @@ internal sealed class CompactionModel
     {
         Sent.RemoveAll(b => b.LastOffset >= end);
         Assert.True(end >= CommittedBelow);
-        foreach (var gone in _horizons.Keys.Where(o => o >= end).ToList())
+        foreach (var truncatedOffset in _horizons.Keys.Where(o => o >= end).ToList())
         {
-            _horizons.Remove(gone);
+            _horizons.Remove(truncatedOffset);
         }
     }
 
@@ -109,7 +109,7 @@ internal sealed class CompactionModel
     /// <summary>Checks that the transaction index lists every aborted transaction that still has a batch.</summary>
     private void CheckAborted(LogView view)
     {
-        var named = view.AbortedBetween(0, long.MaxValue).Select(a => (a.ProducerId, a.LastOffset)).ToHashSet();
+        var indexed = view.GetAbortedTransactions(0, long.MaxValue).Select(a => (a.ProducerId, a.LastOffset)).ToHashSet();
         var open = new Dictionary<long, long>();
         var batches = LogFixture.ReadAll(view, view.LogStartOffset);
         foreach (var sent in Sent.Where(b => b.Options.IsTransactional))
@@ -122,7 +122,7 @@ internal sealed class CompactionModel
             else if (open.Remove(producer, out var first) && sent.IsAbort.Value
                 && batches.Exists(b => b.ProducerId == producer && b.BaseOffset >= first && b.BaseOffset < sent.BaseOffset))
             {
-                Assert.Contains((producer, sent.BaseOffset), named);
+                Assert.Contains((producer, sent.BaseOffset), indexed);
             }
         }
     }

@@ -34,7 +34,7 @@ public sealed class CompactionModelTests
             }
             catch (Exception e)
             {
-                throw new InvalidOperationException($"seed {seed} after {run.Trail}: {e.Message}", e);
+                throw new InvalidOperationException($"seed {seed} after {run.History}: {e.Message}", e);
             }
         }
 
@@ -61,14 +61,14 @@ public sealed class CompactionModelTests
             });
         }
 
-        public string Trail { get; private set; } = "";
+        public string History { get; private set; } = "";
 
         public int Removed => _model.Removed;
 
         public void Step()
         {
             var kind = _random.Next(20);
-            Trail += $" {kind}@{_model.End}";
+            History += $" {kind}@{_model.End}";
             _log.Fixture.NowMs += _random.Next(500);
             switch (kind)
             {
@@ -145,7 +145,7 @@ public sealed class CompactionModelTests
         {
             string Producers() => string.Join('\n', _log.Log.DescribeProducers()
                 .Select(p => $"{p.ProducerId} {p.Epoch} {p.LastSequence} {p.TransactionFirstOffset}"));
-            var aborted = _log.View.AbortedBetween(0, long.MaxValue);
+            var aborted = _log.View.GetAbortedTransactions(0, long.MaxValue);
             var before = Producers();
             _log.Log.Abandon();
             Directory.GetFiles(_log.Fixture.Directory, "*.snapshot").ToList().ForEach(File.Delete);
@@ -157,7 +157,7 @@ public sealed class CompactionModelTests
             var needed = aborted.Where(a => batches.Exists(
                 b => b.ProducerId == a.ProducerId && !b.IsControl && b.BaseOffset >= a.FirstOffset && b.LastOffset < a.LastOffset));
             Assert.Equal(needed.Select(a => (a.ProducerId, a.LastOffset)),
-                _log.View.AbortedBetween(0, long.MaxValue).Select(a => (a.ProducerId, a.LastOffset)));
+                _log.View.GetAbortedTransactions(0, long.MaxValue).Select(a => (a.ProducerId, a.LastOffset)));
         }
 
         private void Clean()
@@ -183,7 +183,7 @@ public sealed class CompactionModelTests
             {
                 Compression = (CompressionType)_random.Next(5),
                 ProducerId = producer,
-                ProducerEpoch = (short)(producer < 0 ? -1 : EpochOf(producer)),
+                ProducerEpoch = (short)(producer < 0 ? -1 : GetEpoch(producer)),
                 BaseSequence = producer < 0 ? -1 : NextSequence(producer),
                 IsTransactional = producer > 10,
             };
@@ -205,19 +205,19 @@ public sealed class CompactionModelTests
             }
 
             var isAbort = _random.Next(2) == 0;
-            var epoch = (short)(EpochOf(producer) + _random.Next(2)); // Transaction version 2 bumps the epoch; version 1 does not.
+            var epoch = (short)(GetEpoch(producer) + _random.Next(2)); // Transaction version 2 bumps the epoch; version 1 does not.
             var at = _model.End;
             _log.Marker(producer, epoch, isAbort);
             var options = new BatchOptions { ProducerId = producer, ProducerEpoch = epoch, IsTransactional = true };
             _model.Sent.Add(new SentBatch(at, at, options, [], isAbort));
         }
 
-        private short EpochOf(long producer) => _model.Sent.FindLast(b => b.Options.ProducerId == producer)?.Options.ProducerEpoch ?? 0;
+        private short GetEpoch(long producer) => _model.Sent.FindLast(b => b.Options.ProducerId == producer)?.Options.ProducerEpoch ?? 0;
 
         private int NextSequence(long producer)
         {
             var last = _model.Sent.FindLast(b => b.Options.ProducerId == producer && b.IsAbort is null);
-            return last is null || last.Options.ProducerEpoch != EpochOf(producer) ? 0 : last.Options.BaseSequence + last.Records.Length;
+            return last is null || last.Options.ProducerEpoch != GetEpoch(producer) ? 0 : last.Options.BaseSequence + last.Records.Length;
         }
 
         // Never truncate committed, cleaned records: that could remove a record whose predecessor compaction has already removed.
@@ -242,7 +242,7 @@ public sealed class CompactionModelTests
             var (point, dirty) = (_log.Log.RecoveryPoint, _log.View.FirstDirtyOffset);
             _log.Log.Abandon();
             var opened = _log.Fixture.Open(clean: false, point, 0, 0, dirty);
-            Assert.Empty(opened.Report.Damages);
+            Assert.Empty(opened.Report.CorruptRanges);
             _log.Log.Publish(_log.Log.LogEndOffset);
             Assert.Equal(_model.End, _log.Log.LogEndOffset);
         }

@@ -23,7 +23,7 @@ public sealed class CompactionTests : IDisposable
         _log.Roll();
         _log.Append("c=9");
         Assert.True(_log.Clean());
-        Assert.Equal([(2, "c=1"), (4, "b=2"), (5, "a=3"), (6, "c=9")], Shown());
+        Assert.Equal([(2, "c=1"), (4, "b=2"), (5, "a=3"), (6, "c=9")], ReadRecords());
         Assert.Equal([0L, 4, 6], _log.Batches().Select(b => b.BaseOffset));
         Assert.Equal([3L, 6, 7], _log.Batches().Select(b => b.NextOffset));
         Assert.Equal(6, _log.View.FirstDirtyOffset);
@@ -42,12 +42,12 @@ public sealed class CompactionTests : IDisposable
         _log.CleanAll();
         _log.ForgetCheckpoint();
         _log.CleanAll();
-        Assert.Equal([(5, "a=1")], Shown());
+        Assert.Equal([(5, "a=1")], ReadRecords());
         Assert.Equal([0L, 2, 3, 5], _log.Batches().Select(b => b.BaseOffset));
 
         EpochEntry[] epochs = [new(1, 0), new(2, 2), new(4, 3)];
         using var follower = new LogFixture();
-        follower.AppendVerbatim(LogFixture.BytesOf(_log.View.Slice(0, 1 << 20, ReadLimit.LogEnd, minOneBatch: true)));
+        follower.AppendVerbatim(LogFixture.ReadBytes(_log.View.Slice(0, 1 << 20, ReadLimit.LogEnd, minOneBatch: true)));
         Assert.Equal(epochs, follower.Log.View.Epochs.Entries);
         Assert.Equal(epochs, _log.Fixture.ReopenAfterCrash().Log.View.Epochs.Entries);
     }
@@ -76,7 +76,7 @@ public sealed class CompactionTests : IDisposable
         _log.Append("a=2");
         _log.Roll();
         Assert.True(_log.Clean());
-        Assert.Equal([(1, "b=1"), (2, "x=1"), (3, "a=2")], Shown());
+        Assert.Equal([(1, "b=1"), (2, "x=1"), (3, "a=2")], ReadRecords());
     }
 
     [Fact]
@@ -126,7 +126,7 @@ public sealed class CompactionTests : IDisposable
         _log.Roll();
         _log.Append("x=1");
         _log.Clean();
-        Assert.Equal([(1, "b=1"), (2, "a"), (3, "x=1")], Shown());
+        Assert.Equal([(1, "b=1"), (2, "a"), (3, "x=1")], ReadRecords());
         var tombstone = _log.Batches()[1];
         Assert.Equal((true, _log.Fixture.NowMs + 1000), (tombstone.HasDeleteHorizon, tombstone.BaseTimestamp));
         Assert.Equal(_log.Fixture.NowMs, _log.Read()[1].TimestampMs);
@@ -134,14 +134,14 @@ public sealed class CompactionTests : IDisposable
         _log.Fixture.NowMs += 999;
         _log.Roll();
         _log.Clean();
-        Assert.Contains((2, "a"), Shown());
+        Assert.Contains((2, "a"), ReadRecords());
         Assert.Equal(tombstone.BaseTimestamp, _log.Batches()[1].BaseTimestamp);
 
         _log.Fixture.NowMs += 1;
         _log.Append("y=1");
         _log.Roll();
         _log.Clean();
-        Assert.Equal([(1, "b=1"), (3, "x=1"), (4, "y=1")], Shown());
+        Assert.Equal([(1, "b=1"), (3, "x=1"), (4, "y=1")], ReadRecords());
     }
 
     [Fact]
@@ -197,7 +197,7 @@ public sealed class CompactionTests : IDisposable
         _log.Clean();
         Assert.Equal(["a=1", "b=1", "x=1"], _log.Read(committed: true).Select(r => $"{r.Key}={r.Value}"));
         Assert.Equal(["a=1", "b=1", "", "", "x=1"], _log.Read().Select(r => r.Batch.IsControl ? "" : $"{r.Key}={r.Value}"));
-        Assert.Equal(12, _log.View.AbortedBetween(0, 100).Single().ProducerId);
+        Assert.Equal(12, _log.View.GetAbortedTransactions(0, 100).Single().ProducerId);
     }
 
     [Fact]
@@ -210,12 +210,12 @@ public sealed class CompactionTests : IDisposable
         _log.Clean();
         Assert.Equal([1L, 2, 3], _log.Batches().Select(b => b.BaseOffset));
         Assert.False(_log.Batches()[0].HasDeleteHorizon);
-        Assert.Single(_log.View.AbortedBetween(0, 100));
+        Assert.Single(_log.View.GetAbortedTransactions(0, 100));
 
         _log.Roll();
         _log.Clean();
         Assert.True(_log.Batches()[0].HasDeleteHorizon);
-        Assert.Empty(_log.View.AbortedBetween(0, 100));
+        Assert.Empty(_log.View.GetAbortedTransactions(0, 100));
 
         _log.Fixture.NowMs += 1000;
         _log.Append("y=1");
@@ -313,20 +313,20 @@ public sealed class CompactionTests : IDisposable
         _log.Append("a=2");
         _log.Append("a=3");
         _log.Roll();
-        using (var file = File.OpenWrite(_log.Fixture.PathOf(0, ".log")))
+        using (var file = File.OpenWrite(_log.Fixture.GetPath(0, ".log")))
         {
             file.Position = 100;
             file.WriteByte(99);
         }
 
-        var before = File.ReadAllBytes(_log.Fixture.PathOf(0, ".log"));
+        var before = File.ReadAllBytes(_log.Fixture.GetPath(0, ".log"));
         using (var job = _log.Begin())
         {
-            Assert.Equal(CompactionStep.Impossible, job.Step(1 << 20));
-            Assert.Contains("checksum", job.Problem);
+            Assert.Equal(CompactionStep.Failed, job.Step(1 << 20));
+            Assert.Contains("checksum", job.Error);
         }
 
-        Assert.Equal(before, File.ReadAllBytes(_log.Fixture.PathOf(0, ".log")));
+        Assert.Equal(before, File.ReadAllBytes(_log.Fixture.GetPath(0, ".log")));
         Assert.Empty(Files(".cleaned"));
     }
 
@@ -343,7 +343,7 @@ public sealed class CompactionTests : IDisposable
         Assert.Equal([0L, 2, 3], _log.Read().Select(r => r.Offset));
     }
 
-    private IEnumerable<(int, string)> Shown() =>
+    private IEnumerable<(int, string)> ReadRecords() =>
         _log.Read().Select(r => ((int)r.Offset, r.Value is null ? r.Key! : $"{r.Key}={r.Value}"));
 
     private string[] Files(string suffix) => Directory.GetFiles(_log.Fixture.Directory, "*" + suffix);

@@ -40,7 +40,7 @@ public sealed class KafkaCompactionTests : IDisposable
         _folder.Dispose();
     }
 
-    [PeerFact(Need.Peer)]
+    [PeerFact(Need.Kafka)]
     public void Kafka_and_Barnabas_retain_the_same_records_at_every_offset()
     {
         _kafka.Start();
@@ -63,7 +63,7 @@ public sealed class KafkaCompactionTests : IDisposable
         }
 
         Assert.True(removed > 300, $"only {removed} records were removed by compaction");
-        AssertNothingWrong();
+        AssertDumpLogFindsNoErrors();
     }
 
     /// <summary>Appends to Kafka's directory, rolls the segment, and marks a clean shutdown.</summary>
@@ -72,7 +72,7 @@ public sealed class KafkaCompactionTests : IDisposable
         using var directory = LogDirectory.Open(_disk, _folder.At("logs"), new Uuid(1, 1));
         Assert.True(directory.WasClean);
         var logs = directory.Partitions.Select(p => directory.OpenLog(p, Appending, NowMs)).ToList();
-        Assert.All(logs, l => Assert.Empty(l.Report.Damages));
+        Assert.All(logs, l => Assert.Empty(l.Report.CorruptRanges));
         var log = logs.Single(l => l.Log.Partition == Partition).Log;
         log.Publish(log.LogEndOffset);
         AppendAll(log, history);
@@ -139,7 +139,7 @@ public sealed class KafkaCompactionTests : IDisposable
         {
             lines.Add(Path.GetFileName(file));
             var bytes = File.ReadAllBytes(file);
-            foreach (var header in LogFixture.HeadersOf(bytes))
+            foreach (var header in LogFixture.ParseHeaders(bytes))
             {
                 var horizon = header.HasDeleteHorizon ? "horizon" : $"{header.BaseTimestamp}";
                 lines.Add($" {header.BaseOffset}-{header.LastOffset} {header.Attributes} {horizon} {header.MaxTimestamp} "
@@ -153,13 +153,13 @@ public sealed class KafkaCompactionTests : IDisposable
         return lines;
     }
 
-    private void AssertNothingWrong()
+    private void AssertDumpLogFindsNoErrors()
     {
         _ours.Log.Close();
         var files = Directory.GetFiles(_ours.Fixture.Directory).Where(f => !f.EndsWith("-checkpoint")).Order().ToList();
         var dump = Kafka.Tool(0, null, "dump-log", "--files", string.Join(',', files), "--deep-iteration");
-        string[] complaints = ["mismatch", "corrupt", "isvalid: false", "exception", "error", "no message", "out of order"];
-        Assert.All(dump.Split('\n'), line => Assert.DoesNotContain(complaints, c => line.Contains(c, StringComparison.OrdinalIgnoreCase)));
+        string[] errorMarkers = ["mismatch", "corrupt", "isvalid: false", "exception", "error", "no message", "out of order"];
+        Assert.All(dump.Split('\n'), line => Assert.DoesNotContain(errorMarkers, c => line.Contains(c, StringComparison.OrdinalIgnoreCase)));
         var indexes = string.Join(',', files.Where(f => f.EndsWith("index")));
         var sanity = Kafka.Tool(0, null, "dump-log", "--files", indexes, "--index-sanity-check");
         Assert.DoesNotContain("mismatch", sanity, StringComparison.OrdinalIgnoreCase);

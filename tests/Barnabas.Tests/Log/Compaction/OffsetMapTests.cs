@@ -11,7 +11,7 @@ public sealed class OffsetMapTests
     [InlineData(1, "da87c1d86b99af44347659119b22fc45")]
     public void Key_hash_matches_the_SipHash_test_vectors(int length, string expected)
     {
-        var hash = new KeyHash(0x0706050403020100UL, 0x0f0e0d0c0b0a0908UL).Of([.. Enumerable.Range(0, length).Select(i => (byte)i)]);
+        var hash = new KeyHash(0x0706050403020100UL, 0x0f0e0d0c0b0a0908UL).Compute([.. Enumerable.Range(0, length).Select(i => (byte)i)]);
         var bytes = new byte[16];
         System.Buffers.Binary.BinaryPrimitives.WriteUInt128LittleEndian(bytes, hash);
         Assert.Equal(expected, Convert.ToHexStringLower(bytes));
@@ -21,7 +21,7 @@ public sealed class OffsetMapTests
     public void Last_offset_wins_and_a_full_map_rejects_new_keys()
     {
         using var map = new OffsetMap(new CleaningMemory(10 * OffsetMap.EntryBytes, 0.5, 1), new KeyHash(3, 4), 1_000_000);
-        Assert.Equal(5, map.CountMax);
+        Assert.Equal(5, map.Capacity);
         for (var i = 0; i < 5; i++)
         {
             Assert.True(map.TryPut(Key(i), i));
@@ -29,7 +29,7 @@ public sealed class OffsetMapTests
 
         Assert.False(map.TryPut(Key(5), 5));
         Assert.True(map.TryPut(Key(2), 6));
-        Assert.Equal([0L, 1, 6, 3, 4, -1], Enumerable.Range(0, 6).Select(i => map.OffsetOf(Key(i))));
+        Assert.Equal([0L, 1, 6, 3, 4, -1], Enumerable.Range(0, 6).Select(i => map.GetOffset(Key(i))));
     }
 
     [Theory, InlineData(0), InlineData(1), InlineData(9), InlineData(100_000)]
@@ -42,7 +42,7 @@ public sealed class OffsetMapTests
         }
 
         Assert.Equal(count, map.Count);
-        Assert.All(Enumerable.Range(0, count), i => Assert.Equal(i, map.OffsetOf(Key(i))));
+        Assert.All(Enumerable.Range(0, count), i => Assert.Equal(i, map.GetOffset(Key(i))));
     }
 
     [Fact]
@@ -52,7 +52,7 @@ public sealed class OffsetMapTests
 
         // The 16th key would fill the smallest table, and a search for any other key would then never end.
         Assert.Equal(15, Enumerable.Range(0, 16).Count(i => map.TryPut(Key(i), i)));
-        Assert.Equal(-1, map.OffsetOf(Key(16)));
+        Assert.Equal(-1, map.GetOffset(Key(16)));
     }
 
     private static byte[] Key(int number) => Encoding.ASCII.GetBytes($"key number {number}");

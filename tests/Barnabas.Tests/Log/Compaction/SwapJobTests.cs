@@ -18,9 +18,9 @@ public sealed class SwapJobTests
         CompactionFaultTests.Fill(log);
         using var job = log.Begin();
         Assert.Equal(CompactionStep.Cleaned, CompactionFaultTests.Step(job));
-        var swap = log.Log.Compaction.Exchange(job)!;
-        Exception? problem = null;
-        var owner = new Thread(() => problem = Record.Exception(() => log.Log.TruncateTo(6)));
+        var swap = log.Log.Compaction.Swap(job)!;
+        Exception? exception = null;
+        var owner = new Thread(() => exception = Record.Exception(() => log.Log.TruncateTo(6)));
         var (ownersChanges, tooEarly) = (0, 0);
         disk.Before = (what, _) =>
         {
@@ -34,7 +34,7 @@ public sealed class SwapJobTests
                 owner.Start();
                 SpinWait.SpinUntil(
                     () => owner.ThreadState.HasFlag(ThreadState.WaitSleepJoin) || !owner.IsAlive || Volatile.Read(ref ownersChanges) > 0,
-                    Patiently.Limit);
+                    Polling.Limit);
                 if (isFull)
                 {
                     throw new DiskFullException("injected: the disk is full", 28);
@@ -46,10 +46,10 @@ public sealed class SwapJobTests
             }
         };
         Assert.Equal(isFull, Record.Exception(swap.Run) is DiskFullException);
-        Assert.True(owner.Join(Patiently.Limit));
+        Assert.True(owner.Join(Polling.Limit));
         disk.Before = null;
         swap.Remove();
-        Assert.Null(problem);
+        Assert.Null(exception);
         Assert.Equal(0, tooEarly);
         Assert.Equal((6L, 5L), (log.View.LogEndOffset, log.Read().Single().Offset));
         Assert.Empty(CompactionFaultTests.Leftovers(log));
@@ -67,7 +67,7 @@ public sealed class SwapJobTests
         using var job = log.Begin();
         Assert.Equal(CompactionStep.Cleaned, CompactionFaultTests.Step(job));
         log.Log.Abandon();
-        Assert.Null(log.Log.Compaction.Exchange(job));
+        Assert.Null(log.Log.Compaction.Swap(job));
         Assert.True(log.View.IsClosed);
         log.Log.Compaction.Complete(job);
         Assert.True(log.View.IsClosed);

@@ -18,9 +18,9 @@ public sealed class CertificateStoreTests
     [InlineData(false)]
     public void PEM_keys_are_read_in_every_encoding(bool isRsa)
     {
-        var authority = new TestAuthority();
-        var certificate = authority.Issue(new TestCertificate { IsRsa = isRsa });
-        var key = TestAuthority.KeyOf(certificate);
+        var authority = new TestCertificateAuthority();
+        var certificate = authority.Issue(new TestCertificateOptions { IsRsa = isRsa });
+        var key = TestCertificateAuthority.GetPrivateKey(certificate);
         var older = isRsa ? ((RSA)key).ExportRSAPrivateKeyPem() : ((ECDsa)key).ExportECPrivateKeyPem();
         foreach (var (text, password) in new[]
         {
@@ -47,8 +47,8 @@ public sealed class CertificateStoreTests
         var bytes = File.ReadAllBytes(Checkout.At(Folder + file));
         var store = CertificateStore.Read(bytes, "s3cret");
         Assert.Contains("CN=store", store.Certificates[0].Subject);
-        using var own = store.Certificates[0].GetRSAPublicKey() ?? (AsymmetricAlgorithm)store.Certificates[0].GetECDsaPublicKey()!;
-        Assert.Equal(own.ExportSubjectPublicKeyInfo(), PublicOf(store));
+        using var publicKey = store.Certificates[0].GetRSAPublicKey() ?? (AsymmetricAlgorithm)store.Certificates[0].GetECDsaPublicKey()!;
+        Assert.Equal(publicKey.ExportSubjectPublicKeyInfo(), ExportPublicKey(store));
         Assert.False(store.Certificates[0].HasPrivateKey);
         Assert.Throws<CertificateStoreException>(() => CertificateStore.Read(bytes, "wrong"));
     }
@@ -57,7 +57,7 @@ public sealed class CertificateStoreTests
     public void Reading_only_certificates_needs_no_key_password()
     {
         var bytes = File.ReadAllBytes(Checkout.At(Folder + "rsa-aes128.pem"));
-        var store = CertificateStore.Read(bytes, null, wantsKey: false);
+        var store = CertificateStore.Read(bytes, null, includeKey: false);
         Assert.Null(store.Key);
         Assert.Equal(store.Certificates, CertificateStore.Read(store.Certificates[0].RawData, null).Certificates);
     }
@@ -80,7 +80,7 @@ public sealed class CertificateStoreTests
     public void Truststore_trusts_the_certificate_of_a_key_entry_without_its_issuers(string file, string subjects)
     {
         var bytes = File.ReadAllBytes(Checkout.At(Folder + file));
-        var store = CertificateStore.Read(bytes, "s3cret", "not the key's password", wantsKey: false);
+        var store = CertificateStore.Read(bytes, "s3cret", "not the key's password", includeKey: false);
         Assert.Equal(subjects.Split(' '), store.Certificates.Select(certificate => certificate.Subject));
         Assert.Null(store.Key);
         Assert.Equal(["CN=node", "CN=company"], CertificateStore.Read(bytes, "s3cret").Chain.Select(certificate => certificate.Subject));
@@ -93,23 +93,23 @@ public sealed class CertificateStoreTests
     public void Unmarked_certificates_of_PKCS12_are_trusted_only_in_a_file_without_keys(Pkcs12ExportPbeParameters encryption,
         string? password)
     {
-        var authority = new TestAuthority("company");
+        var authority = new TestCertificateAuthority("company");
         X509Certificate2Collection bundle =
-            [X509Certificate2.CreateFromPem(authority.Pem), X509Certificate2.CreateFromPem(new TestAuthority("other").Pem)];
+            [X509Certificate2.CreateFromPem(authority.Pem), X509Certificate2.CreateFromPem(new TestCertificateAuthority("other").Pem)];
         Assert.Equal(["CN=company", "CN=other"], Trusted());
         bundle.Add(authority.Issue());
         Assert.Equal(["CN=node"], Trusted());
 
-        IEnumerable<string> Trusted() => CertificateStore.Read(bundle.ExportPkcs12(encryption, password), password, wantsKey: false)
+        IEnumerable<string> Trusted() => CertificateStore.Read(bundle.ExportPkcs12(encryption, password), password, includeKey: false)
             .Certificates.Select(certificate => certificate.Subject).Order();
     }
 
     [Fact]
     public void Chain_is_ordered_and_excludes_unrelated_certificates()
     {
-        var root = new TestAuthority("root");
-        var issuer = new TestAuthority("issuer", new TestAuthority("between", root));
-        var text = issuer.Store(new TestCertificate { Subject = "CN=leaf" }) + new TestAuthority("other").Pem + root.Pem;
+        var root = new TestCertificateAuthority("root");
+        var issuer = new TestCertificateAuthority("issuer", new TestCertificateAuthority("between", root));
+        var text = issuer.IssueKeystore(new TestCertificateOptions { Subject = "CN=leaf" }) + new TestCertificateAuthority("other").Pem + root.Pem;
         Assert.Equal(["CN=leaf", "CN=issuer", "CN=between", "CN=root"], Read(text).Chain.Select(certificate => certificate.Subject));
         Assert.Equal(5, Read(text).Certificates.Count);
     }
@@ -142,7 +142,7 @@ public sealed class CertificateStoreTests
                 try
                 {
                     // Without a password, the store's integrity check is skipped.
-                    CertificateStore.Read(bytes, i % 4 < 2 ? null : "s3cret", wantsKey: i % 3 > 0);
+                    CertificateStore.Read(bytes, i % 4 < 2 ? null : "s3cret", includeKey: i % 3 > 0);
                 }
                 catch (CertificateStoreException)
                 {
@@ -157,7 +157,7 @@ public sealed class CertificateStoreTests
 
     private static bool IsSame(AsymmetricAlgorithm key, byte[] pkcs8) => key.ExportPkcs8PrivateKey().AsSpan().SequenceEqual(pkcs8);
 
-    private static byte[] PublicOf(CertificateStore store)
+    private static byte[] ExportPublicKey(CertificateStore store)
     {
         using var key = store.Certificates[0].GetRSAPublicKey() is null ? (AsymmetricAlgorithm)ECDsa.Create() : RSA.Create();
         key.ImportPkcs8PrivateKey(store.Key, out _);

@@ -8,7 +8,7 @@ namespace Barnabas.Tests.Protocol.Records;
 public sealed class BatchCheckTests
 {
     private const int Gzip = 1;
-    private static readonly BatchRules Rules = new() { Topic = "t", Partition = 7, NowMs = RawBatch.Now, OpensCompressed = true };
+    private static readonly BatchRules Rules = new() { Topic = "t", Partition = 7, NowMs = RawBatch.Now, ValidatesCompressedRecords = true };
 
     /// <summary>A defect of a record or batch, and Kafka's error code without compression and with gzip.</summary>
     public static TheoryData<string, ErrorCode, ErrorCode> Cases => new()
@@ -57,13 +57,13 @@ public sealed class BatchCheckTests
 
     [Theory]
     [MemberData(nameof(Cases))]
-    public void Uncompressed(string wrong, ErrorCode kafka, ErrorCode _) => Assert.Equal(kafka, Run(Make(wrong), Rules).Error);
+    public void Uncompressed_batch_gets_the_Kafka_error_code(string defect, ErrorCode kafka, ErrorCode _) => Assert.Equal(kafka, Run(CreateBatch(defect), Rules).Error);
 
     [Theory]
     [MemberData(nameof(Cases))]
-    public void Compressed(string wrong, ErrorCode _, ErrorCode kafka)
+    public void Compressed_batch_gets_the_Kafka_error_code(string defect, ErrorCode _, ErrorCode kafka)
     {
-        var raw = Make(wrong);
+        var raw = CreateBatch(defect);
         Assert.Equal(kafka, Run(raw with { Attributes = raw.Attributes | Gzip }, Rules).Error);
     }
 
@@ -80,10 +80,10 @@ public sealed class BatchCheckTests
     [Fact]
     public void Size_is_checked_after_the_base_offset_and_before_the_checksum()
     {
-        var small = Rules with { BatchBytesMax = 87 };
+        var small = Rules with { MaxBatchBytes = 87 };
         Assert.Equal(ErrorCode.MessageTooLarge, Run(new RawBatch { CrcError = 1 }, small).Error);
         Assert.Equal(ErrorCode.InvalidRecord, Run(new RawBatch { BaseOffset = 5 }, small).Error);
-        Assert.Equal(ErrorCode.None, Run(new RawBatch(), Rules with { BatchBytesMax = 88 }).Error);
+        Assert.Equal(ErrorCode.None, Run(new RawBatch(), Rules with { MaxBatchBytes = 88 }).Error);
     }
 
     [Fact]
@@ -119,9 +119,9 @@ public sealed class BatchCheckTests
                     new() { OffsetDelta = 2, TimestampDelta = third }],
             };
             var batch = raw.ToArray();
-            var verdict = Run(raw, Rules);
-            Assert.Equal(RawBatch.Now + kafka, verdict.MaxTimestamp);
-            verdict.Stamp(batch, Rules);
+            var result = Run(raw, Rules);
+            Assert.Equal(RawBatch.Now + kafka, result.MaxTimestamp);
+            result.Stamp(batch, Rules);
             Assert.Equal((raw with { MaxTimestamp = RawBatch.Now + kafka }).ToArray(), batch);
         }
     }
@@ -167,12 +167,12 @@ public sealed class BatchCheckTests
     public void Producer_LogAppendTime_flag_is_rejected_on_a_LogAppendTime_topic(int attributes, string kind)
     {
         var raw = new RawBatch { Attributes = attributes | 8, MaxTimestamp = 5, Records = [new() { Key = null, Value = "vv" }] };
-        var verdict = Run(raw, Rules with { TimestampType = TimestampType.LogAppendTime });
-        Assert.Equal(ErrorCode.InvalidTimestamp, verdict.Error);
-        Assert.Equal("One or more records have been rejected due to invalid timestamp", verdict.Message);
+        var result = Run(raw, Rules with { TimestampType = TimestampType.LogAppendTime });
+        Assert.Equal(ErrorCode.InvalidTimestamp, result.Error);
+        Assert.Equal("One or more records have been rejected due to invalid timestamp", result.Message);
         var message = $"Invalid timestamp type in message {kind}(offset=0, timestamp=5, key=0 bytes, value=2 bytes). "
             + "Producer should not set timestamp type to LogAppendTime.";
-        Assert.Equal([new RecordError(0, message)], verdict.RecordErrors!.Errors);
+        Assert.Equal([new RecordError(0, message)], result.RecordErrors!.Errors);
     }
 
     [Fact]
@@ -183,15 +183,15 @@ public sealed class BatchCheckTests
         var rules = Rules with { TimestampBeforeMaxMs = 1000, TimestampAfterMaxMs = 1000 };
         foreach (var attributes in new[] { 0, Gzip })
         {
-            var verdict = Run(new RawBatch { Attributes = attributes, Records = records }, rules);
-            Assert.Equal(ErrorCode.InvalidTimestamp, verdict.Error);
+            var result = Run(new RawBatch { Attributes = attributes, Records = records }, rules);
+            Assert.Equal(ErrorCode.InvalidTimestamp, result.Error);
             const string Limits = "The timestamp should be within [1699999999000, 1700000001000]";
             Assert.Equal(
                 [
                     new RecordError(1, "Timestamp 1700000001001 of message with offset 1 is out of range. " + Limits),
                     new RecordError(2, "Timestamp 1699999998999 of message with offset 2 is out of range. " + Limits),
                 ],
-                verdict.RecordErrors!.Errors);
+                result.RecordErrors!.Errors);
         }
     }
 
@@ -209,15 +209,15 @@ public sealed class BatchCheckTests
         var rules = Rules with { KeysRequired = true };
         foreach (var attributes in new[] { 0, Gzip })
         {
-            var verdict = Run(new RawBatch { Attributes = attributes, Records = records }, rules);
-            Assert.Equal(ErrorCode.InvalidRecord, verdict.Error);
-            Assert.Equal([0, 2, 3, 4], verdict.RecordErrors!.Errors.Select(e => e.BatchIndex));
+            var result = Run(new RawBatch { Attributes = attributes, Records = records }, rules);
+            Assert.Equal(ErrorCode.InvalidRecord, result.Error);
+            Assert.Equal([0, 2, 3, 4], result.RecordErrors!.Errors.Select(e => e.BatchIndex));
             const string Text = "Compacted topic cannot accept message without key in topic partition t-7";
             Assert.Equal(
                 "One or more records have been rejected due to 4 record errors in total, and only showing the first three errors at most: "
                 + $"[RecordError(batchIndex=0, message='{Text}'), RecordError(batchIndex=2, message='{Text}'), "
                 + $"RecordError(batchIndex=3, message='{Text}')]",
-                verdict.Message);
+                result.Message);
         }
     }
 
@@ -227,38 +227,38 @@ public sealed class BatchCheckTests
         var rules = Rules with { KeysRequired = true };
         var keyless = new RawRecord { Key = null, TimestampDelta = 7_200_000 };
         var late = new RawRecord { OffsetDelta = 1, TimestampDelta = 7_200_000 };
-        var verdict = Run(new RawBatch { Records = [keyless, late] }, rules);
-        Assert.Equal(ErrorCode.InvalidTimestamp, verdict.Error);
-        Assert.StartsWith("Compacted", verdict.RecordErrors!.Errors[0].Message);
-        Assert.StartsWith("Timestamp", verdict.RecordErrors.Errors[1].Message);
-        verdict = Run(new RawBatch { Records = [keyless, late with { LengthError = 1 }] }, rules);
-        Assert.Equal(ErrorCode.InvalidRecord, verdict.Error);
-        Assert.Null(verdict.RecordErrors);
+        var result = Run(new RawBatch { Records = [keyless, late] }, rules);
+        Assert.Equal(ErrorCode.InvalidTimestamp, result.Error);
+        Assert.StartsWith("Compacted", result.RecordErrors!.Errors[0].Message);
+        Assert.StartsWith("Timestamp", result.RecordErrors.Errors[1].Message);
+        result = Run(new RawBatch { Records = [keyless, late with { LengthError = 1 }] }, rules);
+        Assert.Equal(ErrorCode.InvalidRecord, result.Error);
+        Assert.Null(result.RecordErrors);
     }
 
     [Fact]
     public void Record_errors_beyond_the_limit_are_only_counted()
     {
-        var records = Enumerable.Range(0, RecordErrors.ErrorsMax + 5).Select(i => new RawRecord { OffsetDelta = i, Key = null }).ToArray();
+        var records = Enumerable.Range(0, RecordErrors.MaxErrors + 5).Select(i => new RawRecord { OffsetDelta = i, Key = null }).ToArray();
         var errors = Run(new RawBatch { Records = records }, Rules with { KeysRequired = true }).RecordErrors!;
-        Assert.Equal(RecordErrors.ErrorsMax, errors.Errors.Count);
-        Assert.Equal(RecordErrors.ErrorsMax + 5, errors.Count);
+        Assert.Equal(RecordErrors.MaxErrors, errors.Errors.Count);
+        Assert.Equal(RecordErrors.MaxErrors + 5, errors.Count);
     }
 
     [Fact]
     public void Header_check_skips_decompression_unless_the_header_is_inconclusive()
     {
-        var rules = Rules with { OpensCompressed = false };
+        var rules = Rules with { ValidatesCompressedRecords = false };
         var raw = new RawBatch { Attributes = Gzip, Body = "not gzip at all, not at all"u8.ToArray() };
         Assert.Equal(BatchWork.None, BatchCheck.Check(raw.ToArray(), rules).Work);
         Assert.Equal(BatchWork.None, BatchCheck.Check((raw with { Attributes = 9 }).ToArray(), rules).Work);
-        Assert.Equal(BatchWork.Open, BatchCheck.Check(raw.ToArray(), rules with { KeysRequired = true }).Work);
-        Assert.Equal(BatchWork.Open, BatchCheck.Check((raw with { MaxTimestamp = RawBatch.Now - 1 }).ToArray(), rules).Work);
-        Assert.Equal(BatchWork.Open, BatchCheck.Check((raw with { MaxTimestamp = RawBatch.Now + 3_600_001 }).ToArray(), rules).Work);
+        Assert.Equal(BatchWork.Decompress, BatchCheck.Check(raw.ToArray(), rules with { KeysRequired = true }).Work);
+        Assert.Equal(BatchWork.Decompress, BatchCheck.Check((raw with { MaxTimestamp = RawBatch.Now - 1 }).ToArray(), rules).Work);
+        Assert.Equal(BatchWork.Decompress, BatchCheck.Check((raw with { MaxTimestamp = RawBatch.Now + 3_600_001 }).ToArray(), rules).Work);
         Assert.Equal(BatchWork.None, BatchCheck.Check((raw with { MaxTimestamp = RawBatch.Now + 3_600_000 }).ToArray(), rules).Work);
         var appendTime = rules with { TimestampType = TimestampType.LogAppendTime };
         Assert.Equal(BatchWork.None, BatchCheck.Check((raw with { MaxTimestamp = 3 }).ToArray(), appendTime).Work);
-        Assert.Equal(BatchWork.Open, BatchCheck.Check((raw with { Attributes = 9 }).ToArray(), appendTime).Work);
+        Assert.Equal(BatchWork.Decompress, BatchCheck.Check((raw with { Attributes = 9 }).ToArray(), appendTime).Work);
         Assert.Equal(ErrorCode.InvalidRecord, BatchCheck.Check((raw with { Count = 2 }).ToArray(), rules).Error);
         Assert.Equal(ErrorCode.UnknownServerError, Run(raw, Rules).Error);
     }
@@ -270,27 +270,27 @@ public sealed class BatchCheckTests
         Assert.Equal(BatchWork.Rewrite, BatchCheck.Check(gzip, Rules with { StoredCompression = CompressionType.None }).Work);
         var lz4 = Rules with { StoredCompression = CompressionType.Lz4 };
         Assert.Equal(BatchWork.Rewrite, BatchCheck.Check(new RawBatch().ToArray(), lz4).Work);
-        Assert.Equal(BatchWork.Open, BatchCheck.Check(gzip, Rules with { StoredCompression = CompressionType.Gzip }).Work);
+        Assert.Equal(BatchWork.Decompress, BatchCheck.Check(gzip, Rules with { StoredCompression = CompressionType.Gzip }).Work);
     }
 
     [Fact]
     public void Batch_beyond_the_decompressed_size_limit_is_too_large()
     {
         var raw = new RawBatch { Attributes = Gzip, Records = [new() { Value = new string('x', 300_000) }] };
-        Assert.Equal(ErrorCode.MessageTooLarge, Run(raw, Rules with { OpenedBytesMax = 100_000 }).Error);
-        Assert.Equal(ErrorCode.None, Run(raw, Rules with { OpenedBytesMax = 300_100 }).Error);
+        Assert.Equal(ErrorCode.MessageTooLarge, Run(raw, Rules with { MaxDecompressedBytes = 100_000 }).Error);
+        Assert.Equal(ErrorCode.None, Run(raw, Rules with { MaxDecompressedBytes = 300_100 }).Error);
     }
 
     [Fact]
     public void Gigabyte_batch_is_validated_with_bounded_memory()
     {
-        var bomb = Bomb.Make(RawBatch.Now);
+        var bomb = DecompressionBomb.Create(RawBatch.Now);
         Assert.True(RecordBatchHeader.TryRead(bomb, out var header));
-        Assert.False(BatchCheck.TryOpen(bomb, header, Rules, 4 << 20, out _));
+        Assert.False(BatchCheck.TryCheckCompressed(bomb, header, Rules, 4 << 20, out _));
         var before = GC.GetAllocatedBytesForCurrentThread();
-        var verdict = BatchCheck.Open(bomb, header, Rules);
+        var result = BatchCheck.CheckCompressed(bomb, header, Rules);
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 8 << 20);
-        Assert.Equal((ErrorCode.None, Bomb.Records), (verdict.Error, verdict.Header.RecordCount));
+        Assert.Equal((ErrorCode.None, DecompressionBomb.Records), (result.Error, result.Header.RecordCount));
     }
 
     [Fact]
@@ -301,20 +301,20 @@ public sealed class BatchCheckTests
         var rules = Rules;
         Assert.Equal(ErrorCode.None, BatchCheck.Check(batch, rules).Error);
         var before = GC.GetAllocatedBytesForCurrentThread();
-        var verdict = BatchCheck.Check(batch, rules);
+        var result = BatchCheck.Check(batch, rules);
         Assert.Equal(0, GC.GetAllocatedBytesForCurrentThread() - before);
-        Assert.Equal(1000, verdict.Header.RecordCount);
+        Assert.Equal(1000, result.Header.RecordCount);
     }
 
-    internal static BatchVerdict Run(ReadOnlySpan<byte> batch, in BatchRules rules)
+    internal static BatchCheckResult Run(ReadOnlySpan<byte> batch, in BatchRules rules)
     {
-        var verdict = BatchCheck.Check(batch, rules);
-        return verdict.Error == ErrorCode.None && verdict.Work == BatchWork.Open ? BatchCheck.Open(batch, verdict.Header, rules) : verdict;
+        var result = BatchCheck.Check(batch, rules);
+        return result.Error == ErrorCode.None && result.Work == BatchWork.Decompress ? BatchCheck.CheckCompressed(batch, result.Header, rules) : result;
     }
 
-    private static BatchVerdict Run(RawBatch raw, in BatchRules rules) => Run(raw.ToArray(), rules);
+    private static BatchCheckResult Run(RawBatch raw, in BatchRules rules) => Run(raw.ToArray(), rules);
 
-    private static RawBatch Make(string wrong) => wrong switch
+    private static RawBatch CreateBatch(string defect) => defect switch
     {
         "good" => new(),
         "crc" => new() { CrcError = 1 },
@@ -341,10 +341,10 @@ public sealed class BatchCheckTests
         "offsets from 1" => new() { Records = [new() { OffsetDelta = 1 }, new() { OffsetDelta = 2 }] },
         "no timestamps" => new() { BaseTimestamp = -1 },
         "timestamp overflows" => new() { BaseTimestamp = long.MaxValue, MaxTimestamp = 3, Records = [new() { TimestampDelta = 5 }] },
-        _ => new() { Records = [MakeRecord(wrong), new() { OffsetDelta = 1 }], MaxTimestamp = RawBatch.Now },
+        _ => new() { Records = [CreateRecord(defect), new() { OffsetDelta = 1 }], MaxTimestamp = RawBatch.Now },
     };
 
-    private static RawRecord MakeRecord(string wrong) => wrong switch
+    private static RawRecord CreateRecord(string defect) => defect switch
     {
         "record attributes" => new() { Attributes = 0x7F },
         "record length +1" => new() { LengthError = 1 },
@@ -361,6 +361,6 @@ public sealed class BatchCheckTests
         "key null" => new() { Key = null },
         "value null" => new() { Value = null },
         "too new" => new() { TimestampDelta = 7_200_000 },
-        _ => throw new ArgumentException(wrong),
+        _ => throw new ArgumentException(defect),
     };
 }

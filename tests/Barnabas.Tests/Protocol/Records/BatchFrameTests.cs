@@ -16,7 +16,7 @@ public sealed class BatchFrameTests
     [InlineData(60)]
     [InlineData(87)]
     public void Truncated_batch_is_rejected(int length) =>
-        AssertRefused(ErrorCode.InvalidRecord, BatchFrame.Read(Good.AsSpan(0, length), 12));
+        AssertRejected(ErrorCode.InvalidRecord, BatchFrame.Read(Good.AsSpan(0, length), 12));
 
     [Theory]
     [InlineData(13)]
@@ -45,7 +45,7 @@ public sealed class BatchFrameTests
     [InlineData(0)]
     [InlineData(1)]
     public void Legacy_message_formats_are_rejected(sbyte magic) =>
-        AssertRefused(ErrorCode.InvalidRecord, BatchFrame.Read(new RawBatch { Magic = magic }.ToArray(), 12));
+        AssertRejected(ErrorCode.InvalidRecord, BatchFrame.Read(new RawBatch { Magic = magic }.ToArray(), 12));
 
     [Theory]
     [InlineData(3, ErrorCode.UnsupportedCompressionType)]
@@ -57,14 +57,14 @@ public sealed class BatchFrameTests
 
     [Fact]
     public void Two_batches_for_one_partition_are_rejected() =>
-        AssertRefused(ErrorCode.InvalidRecord, BatchFrame.Read(new RawBatch { Tail = Good }.ToArray(), 12));
+        AssertRejected(ErrorCode.InvalidRecord, BatchFrame.Read(new RawBatch { Tail = Good }.ToArray(), 12));
 
     [Fact]
     public void Second_batch_with_an_invalid_length_or_magic_is_corrupt()
     {
-        AssertRefused(ErrorCode.CorruptMessage, BatchFrame.Read(new RawBatch { Tail = new byte[20] }.ToArray(), 12));
+        AssertRejected(ErrorCode.CorruptMessage, BatchFrame.Read(new RawBatch { Tail = new byte[20] }.ToArray(), 12));
         var tail = new RawBatch { Magic = 3 }.ToArray();
-        AssertRefused(ErrorCode.CorruptMessage, BatchFrame.Read(new RawBatch { Tail = tail }.ToArray(), 12));
+        AssertRejected(ErrorCode.CorruptMessage, BatchFrame.Read(new RawBatch { Tail = tail }.ToArray(), 12));
     }
 
     [Theory]
@@ -87,7 +87,7 @@ public sealed class BatchFrameTests
         Assert.False(BatchFrame.Read(Good, 12).IsTransactional);
     }
 
-    private static void AssertRefused(ErrorCode error, BatchFrame frame)
+    private static void AssertRejected(ErrorCode error, BatchFrame frame)
     {
         Assert.Equal(error, frame.Error);
         Assert.False(frame.FailsRequest);

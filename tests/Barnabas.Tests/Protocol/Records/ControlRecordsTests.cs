@@ -81,13 +81,13 @@ public sealed class ControlRecordsTests
     }
 
     [Trait("Category", "Slow")]
-    [PeerFact(Need.Peer)]
+    [PeerFact(Need.Kafka)]
     public void Kafka_dump_log_reads_the_markers()
     {
         using var output = new ByteWriter();
         WriteMarker(output, true);
         WriteMarker(output, false);
-        var dump = PeerTests.DumpLog(output.Written.ToArray());
+        var dump = KafkaDumpLogTests.DumpLog(output.Written.ToArray());
         Assert.Single(dump, line => line.Contains("endTxnMarker: COMMIT coordinatorEpoch: 7", StringComparison.Ordinal));
         Assert.Single(dump, line => line.Contains("endTxnMarker: ABORT coordinatorEpoch: 7", StringComparison.Ordinal));
     }

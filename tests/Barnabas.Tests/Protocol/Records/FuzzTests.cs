@@ -11,26 +11,26 @@ namespace Barnabas.Tests.Protocol.Records;
 public sealed class FuzzTests
 {
     /// <summary>Enough for an lz4 block, which can expand 255 times, when the pool has no buffer left.</summary>
-    private const long AllocatedBytesMax = 1024 * 1024;
+    private const long MaxAllocatedBytes = 1024 * 1024;
 
     private static readonly BatchRules Rules =
-        new() { Topic = "t", NowMs = RawBatch.Now, KeysRequired = true, OpensCompressed = true, OpenedBytesMax = 1 << 20 };
+        new() { Topic = "t", NowMs = RawBatch.Now, KeysRequired = true, ValidatesCompressedRecords = true, MaxDecompressedBytes = 1 << 20 };
 
     [Fact]
     public void Mutated_batches_yield_an_error_code_and_allocate_little()
     {
         var random = new Random(2026);
-        var seeds = Enumerable.Range(0, 5).Select(codec => MakeSeed(codec, random)).ToArray();
+        var seeds = Enumerable.Range(0, 5).Select(codec => CreateSeed(codec, random)).ToArray();
         var outcomes = new Dictionary<ErrorCode, int>();
         using var rewritten = new ByteWriter(1 << 16);
         Assert.All(seeds, seed => Assert.Equal(ErrorCode.None, RunOne(seed, rewritten)));
-        for (var turn = 0; turn < 20_000; turn++)
+        for (var iteration = 0; iteration < 20_000; iteration++)
         {
-            var batch = Spoil(seeds[turn % 5], random);
+            var batch = Mutate(seeds[iteration % 5], random);
             var before = GC.GetAllocatedBytesForCurrentThread();
             var error = RunOne(batch, rewritten);
             var allocated = GC.GetAllocatedBytesForCurrentThread() - before;
-            Assert.True(allocated < AllocatedBytesMax, $"turn {turn}: {allocated} bytes were allocated for {error}");
+            Assert.True(allocated < MaxAllocatedBytes, $"turn {iteration}: {allocated} bytes were allocated for {error}");
             outcomes[error] = outcomes.GetValueOrDefault(error) + 1;
         }
 
@@ -49,23 +49,23 @@ public sealed class FuzzTests
         }
 
         var batch = bytes.AsSpan(0, frame.SizeBytes);
-        var verdict = BatchCheck.Check(batch, Rules);
-        if (verdict.Error != ErrorCode.None)
+        var result = BatchCheck.Check(batch, Rules);
+        if (result.Error != ErrorCode.None)
         {
-            return verdict.Error;
+            return result.Error;
         }
 
         rewritten.Reset();
         var rules = Rules with { StoredCompression = CompressionType.Snappy };
-        var rewrite = BatchRewriter.Rewrite(batch, verdict.Header, rules, rewritten);
-        if (verdict.Work == BatchWork.Open)
+        var rewrite = BatchRewriter.Rewrite(batch, result.Header, rules, rewritten);
+        if (result.Work == BatchWork.Decompress)
         {
-            verdict = BatchCheck.Open(batch, verdict.Header, Rules);
+            result = BatchCheck.CheckCompressed(batch, result.Header, Rules);
         }
         else
         {
             // The reader must be able to read every batch that passed validation.
-            var reader = new RecordReader(batch, verdict.Header);
+            var reader = new RecordReader(batch, result.Header);
             while (reader.TryRead(out var record))
             {
                 var headers = record.Headers;
@@ -76,15 +76,15 @@ public sealed class FuzzTests
         }
 
         // Validation and rewriting must agree, except that a rewrite repairs sparse offsets and decompresses the whole body first.
-        if (verdict.Error != ErrorCode.UnknownServerError)
+        if (result.Error != ErrorCode.UnknownServerError)
         {
-            Assert.Equal(verdict.Error == ErrorCode.None, rewrite.Error == ErrorCode.None);
+            Assert.Equal(result.Error == ErrorCode.None, rewrite.Error == ErrorCode.None);
         }
 
-        return verdict.Error;
+        return result.Error;
     }
 
-    private static byte[] MakeSeed(int codec, Random random) => new RawBatch
+    private static byte[] CreateSeed(int codec, Random random) => new RawBatch
     {
         Attributes = codec,
         Records =
@@ -98,10 +98,10 @@ public sealed class FuzzTests
     }.ToArray();
 
     /// <summary>Changes a few bytes, and usually recomputes the checksum so that the later checks are reached.</summary>
-    private static byte[] Spoil(byte[] seed, Random random)
+    private static byte[] Mutate(byte[] seed, Random random)
     {
         var bytes = (byte[])seed.Clone();
-        for (var wrong = random.Next(4); wrong > 0; wrong--)
+        for (var changes = random.Next(4); changes > 0; changes--)
         {
             var at = random.Next(4) == 0 ? random.Next(bytes.Length) : random.Next(RecordBatchHeader.AttributesAt, bytes.Length);
             bytes[at] = random.Next(3) switch

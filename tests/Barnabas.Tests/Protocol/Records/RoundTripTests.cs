@@ -20,24 +20,24 @@ public sealed class RoundTripTests
         using var output = new ByteWriter();
         using var headers = new ByteWriter();
         using var builder = new RecordBatchBuilder(output);
-        for (var turn = 0; turn < 300; turn++)
+        for (var iteration = 0; iteration < 300; iteration++)
         {
-            var codec = (CompressionType)(turn % 5);
+            var codec = (CompressionType)(iteration % 5);
             var items = RandomItems(random);
             output.Reset();
-            builder.Begin(new BatchOptions { Compression = codec, ProducerId = 9, ProducerEpoch = 3, BaseSequence = turn });
+            builder.Begin(new BatchOptions { Compression = codec, ProducerId = 9, ProducerEpoch = 3, BaseSequence = iteration });
             Append(builder, headers, items);
             Assert.Equal(builder.End(), output.Length);
 
             var batch = output.Written;
-            var rules = new BatchRules { NowMs = RawBatch.Now, OpensCompressed = true };
-            var verdict = BatchCheck.Check(batch, rules);
-            Assert.Equal(ErrorCode.None, verdict.Error);
-            verdict = verdict.Work == BatchWork.Open ? BatchCheck.Open(batch, verdict.Header, rules) : verdict;
-            Assert.Equal(ErrorCode.None, verdict.Error);
-            Assert.Equal(items.Max(i => i.Timestamp), verdict.MaxTimestamp);
-            Assert.Equal(verdict.MaxTimestamp, verdict.Header.MaxTimestamp);
-            AssertHolds(items, batch);
+            var rules = new BatchRules { NowMs = RawBatch.Now, ValidatesCompressedRecords = true };
+            var result = BatchCheck.Check(batch, rules);
+            Assert.Equal(ErrorCode.None, result.Error);
+            result = result.Work == BatchWork.Decompress ? BatchCheck.CheckCompressed(batch, result.Header, rules) : result;
+            Assert.Equal(ErrorCode.None, result.Error);
+            Assert.Equal(items.Max(i => i.Timestamp), result.MaxTimestamp);
+            Assert.Equal(result.MaxTimestamp, result.Header.MaxTimestamp);
+            AssertContains(items, batch);
         }
     }
 
@@ -49,29 +49,29 @@ public sealed class RoundTripTests
         using var rewritten = new ByteWriter();
         using var headers = new ByteWriter();
         using var builder = new RecordBatchBuilder(output);
-        for (var turn = 0; turn < 100; turn++)
+        for (var iteration = 0; iteration < 100; iteration++)
         {
             var items = RandomItems(random);
             output.Reset();
-            builder.Begin(new BatchOptions { Compression = (CompressionType)(turn % 5), IsTransactional = turn % 2 == 0 });
+            builder.Begin(new BatchOptions { Compression = (CompressionType)(iteration % 5), IsTransactional = iteration % 2 == 0 });
             Append(builder, headers, items);
             builder.End();
 
             rewritten.Reset();
-            var stored = (CompressionType)(turn / 5 % 5);
+            var stored = (CompressionType)(iteration / 5 % 5);
             var rules = new BatchRules
             {
-                NowMs = RawBatch.Now + 1, StoredCompression = stored, TimestampType = (TimestampType)(turn / 25 % 2),
+                NowMs = RawBatch.Now + 1, StoredCompression = stored, TimestampType = (TimestampType)(iteration / 25 % 2),
             };
             Assert.True(RecordBatchHeader.TryRead(output.Written, out var header));
-            var verdict = BatchRewriter.Rewrite(output.Written, header, rules, rewritten);
-            Assert.Equal(ErrorCode.None, verdict.Error);
-            Assert.Equal(stored, verdict.Header.Compression);
-            Assert.Equal(rules.TimestampType, verdict.Header.TimestampType);
-            Assert.Equal(header.IsTransactional, verdict.Header.IsTransactional);
+            var result = BatchRewriter.Rewrite(output.Written, header, rules, rewritten);
+            Assert.Equal(ErrorCode.None, result.Error);
+            Assert.Equal(stored, result.Header.Compression);
+            Assert.Equal(rules.TimestampType, result.Header.TimestampType);
+            Assert.Equal(header.IsTransactional, result.Header.IsTransactional);
             var appendTime = rules.TimestampType == TimestampType.LogAppendTime;
-            Assert.Equal(appendTime ? RawBatch.Now + 1 : items.Max(i => i.Timestamp), verdict.Header.MaxTimestamp);
-            AssertHolds(items, rewritten.Written);
+            Assert.Equal(appendTime ? RawBatch.Now + 1 : items.Max(i => i.Timestamp), result.Header.MaxTimestamp);
+            AssertContains(items, rewritten.Written);
         }
     }
 
@@ -98,7 +98,7 @@ public sealed class RoundTripTests
         var batch = new RawBatch { Attributes = 1, Records = [new() { Value = new string('x', 5000) }] }.ToArray();
         Assert.True(RecordBatchHeader.TryRead(batch, out var header));
         using var output = new ByteWriter();
-        var rules = new BatchRules { NowMs = RawBatch.Now, StoredCompression = CompressionType.None, BatchBytesMax = 4000 };
+        var rules = new BatchRules { NowMs = RawBatch.Now, StoredCompression = CompressionType.None, MaxBatchBytes = 4000 };
         Assert.Equal(ErrorCode.MessageTooLarge, BatchRewriter.Rewrite(batch, header, rules, output).Error);
         Assert.Equal(0, output.Length);
     }
@@ -119,8 +119,8 @@ public sealed class RoundTripTests
             BatchStamp.SetBaseOffset(batch, 0);
             Assert.Equal(ErrorCode.None, BatchCheckTests.Run(batch, new BatchRules { NowMs = header.MaxTimestamp }).Error);
 
-            using var opened = new ByteWriter();
-            var reader = Open(batch, header, opened);
+            using var decompressed = new ByteWriter();
+            var reader = Decompress(batch, header, decompressed);
             for (var i = 0; i < 40; i++)
             {
                 Assert.True(reader.TryRead(out var record));
@@ -191,19 +191,19 @@ public sealed class RoundTripTests
         builder.Begin(new BatchOptions());
     }
 
-    private static RecordReader Open(ReadOnlySpan<byte> batch, in RecordBatchHeader header, ByteWriter opened)
+    private static RecordReader Decompress(ReadOnlySpan<byte> batch, in RecordBatchHeader header, ByteWriter decompressed)
     {
         Assert.Equal(
             ErrorCode.None,
-            RecordCompression.Decompress(header.Compression, batch[RecordBatchHeader.HeaderBytes..], opened, 1 << 24));
-        return new RecordReader(opened.Written, header.RecordCount);
+            RecordCompression.Decompress(header.Compression, batch[RecordBatchHeader.HeaderBytes..], decompressed, 1 << 24));
+        return new RecordReader(decompressed.Written, header.RecordCount);
     }
 
-    private static void AssertHolds(Item[] items, ReadOnlySpan<byte> batch)
+    private static void AssertContains(Item[] items, ReadOnlySpan<byte> batch)
     {
         Assert.True(RecordBatchHeader.TryRead(batch, out var header));
-        using var opened = new ByteWriter();
-        var reader = Open(batch, header, opened);
+        using var decompressed = new ByteWriter();
+        var reader = Decompress(batch, header, decompressed);
         for (var i = 0; i < items.Length; i++)
         {
             Assert.True(reader.TryRead(out var record));

@@ -12,15 +12,15 @@ public sealed class DescribeClusterHandler(AdminContext context) : MessageHandle
     /// <inheritdoc/>
     protected override void Handle(Request request, DescribeClusterRequest message)
     {
-        var here = request.Connection.Listener.Handlers.Listener == ApiListeners.Controller ? Controllers : Brokers;
-        if (message.EndpointType != here)
+        var listenerType = request.Connection.Listener.Handlers.Listener == ApiListeners.Controller ? Controllers : Brokers;
+        if (message.EndpointType != listenerType)
         {
-            request.Complete(Mismatch(message.EndpointType, here));
+            request.Complete(CreateMismatchResponse(message.EndpointType, listenerType));
             return;
         }
 
-        var response = new DescribeClusterResponse { EndpointType = here, ClusterId = context.ClusterId };
-        if (here == Brokers)
+        var response = new DescribeClusterResponse { EndpointType = listenerType, ClusterId = context.ClusterId };
+        if (listenerType == Brokers)
         {
             AddBrokers(response, request.Connection.Listener.Name, message.IncludeFencedBrokers);
         }
@@ -37,25 +37,25 @@ public sealed class DescribeClusterHandler(AdminContext context) : MessageHandle
         request.Complete(response);
     }
 
-    private static DescribeClusterResponse Mismatch(sbyte asked, sbyte here) => asked is Brokers or Controllers
+    private static DescribeClusterResponse CreateMismatchResponse(sbyte requestedType, sbyte listenerType) => requestedType is Brokers or Controllers
         ? new DescribeClusterResponse
         {
             ErrorCode = ErrorCode.MismatchedEndpointType,
-            ErrorMessage = $"The request was sent to an endpoint of type {Name(here)}, but we wanted an endpoint of type {Name(asked)}",
+            ErrorMessage = $"The request was sent to an endpoint of type {GetEndpointTypeName(listenerType)}, but we wanted an endpoint of type {GetEndpointTypeName(requestedType)}",
         }
         : new DescribeClusterResponse
         {
-            ErrorCode = ErrorCode.UnsupportedEndpointType, ErrorMessage = $"Unsupported endpoint type {asked}",
+            ErrorCode = ErrorCode.UnsupportedEndpointType, ErrorMessage = $"Unsupported endpoint type {requestedType}",
         };
 
-    private static string Name(sbyte type) => type == Brokers ? "BROKER" : "CONTROLLER";
+    private static string GetEndpointTypeName(sbyte type) => type == Brokers ? "BROKER" : "CONTROLLER";
 
-    private void AddBrokers(DescribeClusterResponse response, string listener, bool fencedToo)
+    private void AddBrokers(DescribeClusterResponse response, string listener, bool includeFenced)
     {
         response.ControllerId = context.NodeId;
         foreach (var broker in context.Image.Brokers.Values)
         {
-            if ((fencedToo || !broker.IsFenced) && broker.Endpoint(listener) is { } endpoint)
+            if ((includeFenced || !broker.IsFenced) && broker.FindEndpoint(listener) is { } endpoint)
             {
                 response.Brokers.Add(new DescribeClusterResponse.DescribeClusterBroker
                 {

@@ -9,12 +9,12 @@ public sealed class DescribeQuorumHandler(AdminContext context)
     : ControllerHandler<DescribeQuorumRequest, DescribeQuorumResponse>(context, ApiKey.DescribeQuorum)
 {
     // The request has no timeout field.
-    private const long PatienceMs = 10_000;
+    private const long DefaultTimeoutMs = 10_000;
 
     /// <inheritdoc/>
-    protected override long TimeoutMs(DescribeQuorumRequest request) => PatienceMs;
+    protected override long GetTimeoutMs(DescribeQuorumRequest request) => DefaultTimeoutMs;
 
     /// <inheritdoc/>
-    protected override DescribeQuorumResponse Failed(DescribeQuorumRequest request, ErrorCode error) =>
-        QuorumDescription.Of(Context.Quorum, request, version: 0);
+    protected override DescribeQuorumResponse CreateErrorResponse(DescribeQuorumRequest request, ErrorCode error) =>
+        QuorumDescription.Create(Context.Quorum, request, version: 0);
 }

@@ -8,6 +8,6 @@ public sealed class UnregisterControllerHandler(AdminContext context)
     : ControllerHandler<UnregisterControllerRequest, UnregisterControllerResponse>(context, ApiKey.UnregisterController)
 {
     /// <inheritdoc/>
-    protected override UnregisterControllerResponse Failed(UnregisterControllerRequest request, ErrorCode error) =>
+    protected override UnregisterControllerResponse CreateErrorResponse(UnregisterControllerRequest request, ErrorCode error) =>
         new() { ErrorCode = error };
 }

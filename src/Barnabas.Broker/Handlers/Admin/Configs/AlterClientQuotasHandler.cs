@@ -9,6 +9,6 @@ public sealed class AlterClientQuotasHandler(AdminContext context)
     : ControllerHandler<AlterClientQuotasRequest, AlterClientQuotasResponse>(context, ApiKey.AlterClientQuotas)
 {
     /// <inheritdoc/>
-    protected override AlterClientQuotasResponse Failed(AlterClientQuotasRequest request, ErrorCode error) =>
-        QuotaChanges.Refused(request, error, null);
+    protected override AlterClientQuotasResponse CreateErrorResponse(AlterClientQuotasRequest request, ErrorCode error) =>
+        QuotaChanges.CreateErrorResponse(request, error, null);
 }

@@ -11,25 +11,25 @@ public sealed class AlterConfigsHandler(AdminContext context)
     : ConfigsHandler<AlterConfigsRequest, AlterConfigsResource, AlterConfigsResponse>(context, ApiKey.AlterConfigs)
 {
     /// <inheritdoc/>
-    protected override List<AlterConfigsResource> ResourcesOf(AlterConfigsRequest message) => message.Resources;
+    protected override List<AlterConfigsResource> GetResources(AlterConfigsRequest message) => message.Resources;
 
     /// <inheritdoc/>
-    protected override (ConfigResource Resource, List<ConfigChange> Changes) Read(AlterConfigsResource asked) => (
-        new ConfigResource((ConfigKind)asked.ResourceType, asked.ResourceName),
+    protected override (ConfigResource Resource, List<ConfigChange> Changes) ParseResource(AlterConfigsResource resource) => (
+        new ConfigResource((ConfigKind)resource.ResourceType, resource.ResourceName),
         [
-            .. Context.Config().Dynamic.Keys.Where(key => !asked.Configs.Exists(config => config.Name == key)).Select(key => new ConfigChange(key, ConfigChangeKind.Delete, null)),
-            .. asked.Configs.Select(config => new ConfigChange(config.Name, ConfigChangeKind.Set, config.Value)),
+            .. Context.Config().Dynamic.Keys.Where(key => !resource.Configs.Exists(config => config.Name == key)).Select(key => new ConfigChange(key, ConfigChangeKind.Delete, null)),
+            .. resource.Configs.Select(config => new ConfigChange(config.Name, ConfigChangeKind.Set, config.Value)),
         ]);
 
     /// <inheritdoc/>
-    protected override AlterConfigsRequest TrialOf(AlterConfigsResource asked) => new() { Resources = [asked], ValidateOnly = true };
+    protected override AlterConfigsRequest CreateValidationRequest(AlterConfigsResource resource) => new() { Resources = [resource], ValidateOnly = true };
 
     /// <inheritdoc/>
-    protected override ErrorCode FirstError(AlterConfigsResponse response) => response.Responses[0].ErrorCode;
+    protected override ErrorCode GetFirstError(AlterConfigsResponse response) => response.Responses[0].ErrorCode;
 
     /// <inheritdoc/>
-    protected override void Add(AlterConfigsResponse response, AlterConfigsResource asked, ErrorCode error, string? message) => response.Responses.Add(new()
+    protected override void AddResult(AlterConfigsResponse response, AlterConfigsResource resource, ErrorCode error, string? message) => response.Responses.Add(new()
     {
-        ResourceType = asked.ResourceType, ResourceName = asked.ResourceName, ErrorCode = error, ErrorMessage = message,
+        ResourceType = resource.ResourceType, ResourceName = resource.ResourceName, ErrorCode = error, ErrorMessage = message,
     });
 }

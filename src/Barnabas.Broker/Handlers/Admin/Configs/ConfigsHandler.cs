@@ -17,25 +17,25 @@ public abstract class ConfigsHandler<TRequest, TResource, TResponse>(AdminContex
     where TResponse : class, IMessage<TResponse>, new()
 {
     /// <summary>Returns the resources of a request.</summary>
-    protected abstract List<TResource> ResourcesOf(TRequest message);
+    protected abstract List<TResource> GetResources(TRequest message);
 
     /// <summary>Returns the identity of a resource, and the changes to apply to its current configuration.</summary>
-    protected abstract (ConfigResource Resource, List<ConfigChange> Changes) Read(TResource asked);
+    protected abstract (ConfigResource Resource, List<ConfigChange> Changes) ParseResource(TResource resource);
 
     /// <summary>Creates a validate-only request for a single resource.</summary>
-    protected abstract TRequest TrialOf(TResource asked);
+    protected abstract TRequest CreateValidationRequest(TResource resource);
 
     /// <summary>Returns the error code of the first resource in a response.</summary>
-    protected abstract ErrorCode FirstError(TResponse response);
+    protected abstract ErrorCode GetFirstError(TResponse response);
 
     /// <summary>Adds the result for one resource to a response.</summary>
-    protected abstract void Add(TResponse response, TResource asked, ErrorCode error, string? message);
+    protected abstract void AddResult(TResponse response, TResource resource, ErrorCode error, string? message);
 
     /// <inheritdoc/>
-    protected override TResponse Failed(TRequest request, ErrorCode error)
+    protected override TResponse CreateErrorResponse(TRequest request, ErrorCode error)
     {
         var response = new TResponse();
-        ResourcesOf(request).ForEach(asked => Add(response, asked, error, null));
+        GetResources(request).ForEach(resource => AddResult(response, resource, error, null));
         return response;
     }
 
@@ -44,9 +44,9 @@ public abstract class ConfigsHandler<TRequest, TResource, TResponse>(AdminContex
     {
         // The controller rejects a request that lists a resource twice.
         var self = new ConfigResource(ConfigKind.Broker, Context.NodeId.ToString(CultureInfo.InvariantCulture));
-        if (ResourcesOf(message).FindAll(asked => Read(asked).Resource == self) is [var own])
+        if (GetResources(message).FindAll(resource => ParseResource(resource).Resource == self) is [var localResource])
         {
-            HandleOwn(request, message, own);
+            HandleLocalBroker(request, message, localResource);
         }
         else
         {
@@ -58,18 +58,18 @@ public abstract class ConfigsHandler<TRequest, TResource, TResponse>(AdminContex
     /// Alters this broker's configuration. Local files are read only after the controller has accepted a validate-only request. Otherwise
     /// an unauthorized client could use the errors to find out which files exist.
     /// </summary>
-    private void HandleOwn(Request request, TRequest message, TResource own)
+    private void HandleLocalBroker(Request request, TRequest message, TResource localResource)
     {
-        var (caller, changes) = (CallerOf(request), Read(own).Changes);
-        Ask(request, TrialOf(own), caller, trial =>
+        var (caller, changes) = (GetCaller(request), ParseResource(localResource).Changes);
+        SendToController(request, CreateValidationRequest(localResource), caller, validation =>
         {
             var config = Context.Config();
-            var outcome = FirstError(trial) == ErrorCode.None
-                ? ConfigEdits.Broker(config, isForAll: false, config.Dynamic, changes) : default;
-            if (outcome.Values is { } values && Context.JudgeCertificates is { } judge
+            var outcome = GetFirstError(validation) == ErrorCode.None
+                ? ConfigEdits.Broker(config, isClusterWide: false, config.Dynamic, changes) : default;
+            if (outcome.Values is { } values && Context.ValidateCertificates is { } validateCertificates
                 && changes.Exists(change => change.Key.Contains("ssl.", StringComparison.Ordinal)))
             {
-                judge(config.WithDynamic(config.DynamicDefault, values), problem => Forward(problem is null ? null
+                validateCertificates(config.WithDynamic(config.DynamicDefault, values), problem => Forward(problem is null ? null
                     : "Invalid value org.apache.kafka.common.config.ConfigException: Validation of dynamic config update of "
                         + $"SSLFactory failed: {problem} for configuration Invalid dynamic configuration"));
             }
@@ -83,17 +83,17 @@ public abstract class ConfigsHandler<TRequest, TResource, TResponse>(AdminContex
         {
             if (problem is not null)
             {
-                ResourcesOf(message).Remove(own);
+                GetResources(message).Remove(localResource);
             }
 
-            Ask(request, message, caller, response =>
+            SendToController(request, message, caller, response =>
             {
                 if (problem is not null)
                 {
-                    Add(response, own, ErrorCode.InvalidRequest, problem);
+                    AddResult(response, localResource, ErrorCode.InvalidRequest, problem);
                 }
 
-                Answer(request, message, response);
+                Respond(request, message, response);
             });
         }
     }

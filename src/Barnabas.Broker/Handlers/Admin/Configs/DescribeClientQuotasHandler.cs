@@ -17,18 +17,18 @@ public sealed class DescribeClientQuotasHandler(AdminContext context)
 
     /// <inheritdoc/>
     protected override void Handle(Request request, DescribeClientQuotasRequest message) =>
-        request.Complete(Answer(context.Image.Kept, message));
+        request.Complete(CreateResponse(context.Image.Security, message));
 
     /// <summary>Creates the response from the stored quotas.</summary>
-    internal static DescribeClientQuotasResponse Answer(KeptImage kept, DescribeClientQuotasRequest request)
+    internal static DescribeClientQuotasResponse CreateResponse(SecurityImage image, DescribeClientQuotasRequest request)
     {
-        if (Problem(request.Components) is var (error, message) && error != ErrorCode.None)
+        if (Validate(request.Components) is var (error, message) && error != ErrorCode.None)
         {
             return new DescribeClientQuotasResponse { ErrorCode = error, ErrorMessage = message, Entries = null };
         }
 
         var entries = new List<DescribeClientQuotasResponse.EntryData>();
-        foreach (var quotas in kept.Quotas.Where(quota => Matches(request, quota.Entity)).GroupBy(quota => KeyOf(quota.Entity)))
+        foreach (var quotas in image.Quotas.Where(quota => Matches(request, quota.Entity)).GroupBy(quota => GetEntityKey(quota.Entity)))
         {
             entries.Add(new DescribeClientQuotasResponse.EntryData
             {
@@ -54,10 +54,10 @@ public sealed class DescribeClientQuotasHandler(AdminContext context)
         _ => true,
     };
 
-    private static string KeyOf(List<EntityPart> entity) =>
+    private static string GetEntityKey(List<EntityPart> entity) =>
         string.Join('\0', entity.Select(part => $"{part.EntityType}{(part.EntityName is null ? '-' : '=')}{part.EntityName}"));
 
-    private static (ErrorCode Error, string? Message) Problem(List<Component> components)
+    private static (ErrorCode Error, string? Message) Validate(List<Component> components)
     {
         var types = new HashSet<string>(StringComparer.Ordinal);
         foreach (var component in components)

@@ -15,19 +15,19 @@ public sealed class DescribeConfigsHandler(AdminContext context) : MessageHandle
         var response = new DescribeConfigsResponse();
 
         // As in Kafka, one unknown resource type fails the whole request.
-        var isMalformed = message.Resources.Exists(r => !ConfigQuestion.IsKind(r.ResourceType));
-        var question = new ConfigQuestion(context.Image, context.Config());
-        foreach (var asked in message.Resources)
+        var isMalformed = message.Resources.Exists(r => !ConfigResourceDescriber.IsResourceType(r.ResourceType));
+        var query = new ConfigResourceDescriber(context.Image, context.Config());
+        foreach (var requested in message.Resources)
         {
             var result = new DescribeConfigsResponse.DescribeConfigsResult
             {
-                ResourceType = asked.ResourceType, ResourceName = asked.ResourceName,
+                ResourceType = requested.ResourceType, ResourceName = requested.ResourceName,
             };
-            var resource = new ConfigResource((ConfigKind)asked.ResourceType, asked.ResourceName);
-            var names = asked.ConfigurationKeys is { Count: > 0 } keys ? keys : null;
-            var refusal = ConfigQuestion.Malformed;
-            var entries = isMalformed ? [] : question.Answer(resource, names, out refusal);
-            (result.ErrorCode, result.ErrorMessage) = (refusal.Error, refusal.IsNone ? "" : refusal.Message);
+            var resource = new ConfigResource((ConfigKind)requested.ResourceType, requested.ResourceName);
+            var names = requested.ConfigurationKeys is { Count: > 0 } keys ? keys : null;
+            var error = ConfigResourceDescriber.Malformed;
+            var entries = isMalformed ? [] : query.Describe(resource, names, out error);
+            (result.ErrorCode, result.ErrorMessage) = (error.Error, error.IsNone ? "" : error.Message);
             foreach (var entry in entries)
             {
                 result.Configs.Add(Describe(entry, message));
@@ -48,7 +48,7 @@ public sealed class DescribeConfigsHandler(AdminContext context) : MessageHandle
         ConfigSource = (sbyte)entry.Source,
         IsSensitive = entry.IsSensitive,
         ConfigType = (sbyte)entry.Type,
-        Documentation = message.IncludeDocumentation ? entry.Doc : null,
+        Documentation = message.IncludeDocumentation ? entry.Description : null,
         Synonyms = message.IncludeSynonyms
             ? [.. entry.Synonyms.Select(s => new DescribeConfigsResponse.DescribeConfigsSynonym
             {

@@ -28,7 +28,7 @@ public sealed class ListConfigResourcesHandler(AdminContext context)
 
         foreach (var kind in All.Where(kinds.Contains))
         {
-            foreach (var name in Names(context.Image, kind))
+            foreach (var name in GetNames(context.Image, kind))
             {
                 response.ConfigResources.Add(new() { ResourceType = (sbyte)kind, ResourceName = name });
             }
@@ -37,7 +37,7 @@ public sealed class ListConfigResourcesHandler(AdminContext context)
         request.Complete(response);
     }
 
-    private static IEnumerable<string> Names(MetadataImage image, ConfigKind kind) => kind switch
+    private static IEnumerable<string> GetNames(MetadataImage image, ConfigKind kind) => kind switch
     {
         ConfigKind.Topic => image.Topics.All.Select(topic => topic.Name),
         ConfigKind.Broker or ConfigKind.BrokerLogger =>

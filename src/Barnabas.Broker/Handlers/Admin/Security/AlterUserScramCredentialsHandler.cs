@@ -9,6 +9,6 @@ public sealed class AlterUserScramCredentialsHandler(AdminContext context)
     : ControllerHandler<AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse>(context, ApiKey.AlterUserScramCredentials)
 {
     /// <inheritdoc/>
-    protected override AlterUserScramCredentialsResponse Failed(AlterUserScramCredentialsRequest request, ErrorCode error) =>
-        ScramChanges.Refused(request, error, null);
+    protected override AlterUserScramCredentialsResponse CreateErrorResponse(AlterUserScramCredentialsRequest request, ErrorCode error) =>
+        ScramChanges.CreateErrorResponse(request, error, null);
 }

@@ -14,7 +14,7 @@ public sealed class CreateAclsHandler(AdminContext context)
     {
         if (Context.Authorizer is null)
         {
-            request.Complete(AccessRuleChanges.Refused(message, ErrorCode.SecurityDisabled, DescribeAclsHandler.NoAuthorizer));
+            request.Complete(AclChanges.CreateErrorResponse(message, ErrorCode.SecurityDisabled, DescribeAclsHandler.NoAuthorizerMessage));
         }
         else
         {
@@ -23,6 +23,6 @@ public sealed class CreateAclsHandler(AdminContext context)
     }
 
     /// <inheritdoc/>
-    protected override CreateAclsResponse Failed(CreateAclsRequest request, ErrorCode error) =>
-        AccessRuleChanges.Refused(request, error, null);
+    protected override CreateAclsResponse CreateErrorResponse(CreateAclsRequest request, ErrorCode error) =>
+        AclChanges.CreateErrorResponse(request, error, null);
 }

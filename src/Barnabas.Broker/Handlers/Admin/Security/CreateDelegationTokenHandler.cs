@@ -11,32 +11,32 @@ public sealed class CreateDelegationTokenHandler(AdminContext context)
     private const long NoTime = -1;
 
     /// <inheritdoc/>
-    protected override CreateDelegationTokenResponse Failed(CreateDelegationTokenRequest request, ErrorCode error) => new()
+    protected override CreateDelegationTokenResponse CreateErrorResponse(CreateDelegationTokenRequest request, ErrorCode error) => new()
     {
         ErrorCode = error, IssueTimestampMs = NoTime, ExpiryTimestampMs = NoTime, MaxTimestampMs = NoTime,
     };
 
     /// <inheritdoc/>
-    protected override IMessage Refused(Request request, CreateDelegationTokenRequest message)
+    protected override IMessage CreateNotAllowedResponse(Request request, CreateDelegationTokenRequest message)
     {
-        var (response, who) = (Failed(message, ErrorCode.DelegationTokenRequestNotAllowed), request.Connection.Principal);
-        (response.PrincipalType, response.PrincipalName) = (who.Type, who.Name);
+        var (response, principal) = (CreateErrorResponse(message, ErrorCode.DelegationTokenRequestNotAllowed), request.Connection.Principal);
+        (response.PrincipalType, response.PrincipalName) = (principal.Type, principal.Name);
         if (request.ApiVersion >= 3)
         {
-            (response.TokenRequesterPrincipalType, response.TokenRequesterPrincipalName) = (who.Type, who.Name);
+            (response.TokenRequesterPrincipalType, response.TokenRequesterPrincipalName) = (principal.Type, principal.Name);
         }
 
         return response;
     }
 
     /// <inheritdoc/>
-    protected override void Answer(Request request, CreateDelegationTokenRequest message, CreateDelegationTokenResponse response)
+    protected override void Respond(Request request, CreateDelegationTokenRequest message, CreateDelegationTokenResponse response)
     {
         if (request.ApiVersion < 3)
         {
             (response.TokenRequesterPrincipalType, response.TokenRequesterPrincipalName) = ("", "");
         }
 
-        base.Answer(request, message, response);
+        base.Respond(request, message, response);
     }
 }

@@ -14,7 +14,7 @@ public sealed class DeleteAclsHandler(AdminContext context)
     {
         if (Context.Authorizer is null)
         {
-            request.Complete(AccessRuleChanges.Refused(message, ErrorCode.SecurityDisabled, DescribeAclsHandler.NoAuthorizer));
+            request.Complete(AclChanges.CreateErrorResponse(message, ErrorCode.SecurityDisabled, DescribeAclsHandler.NoAuthorizerMessage));
         }
         else
         {
@@ -23,6 +23,6 @@ public sealed class DeleteAclsHandler(AdminContext context)
     }
 
     /// <inheritdoc/>
-    protected override DeleteAclsResponse Failed(DeleteAclsRequest request, ErrorCode error) =>
-        AccessRuleChanges.Refused(request, error, null);
+    protected override DeleteAclsResponse CreateErrorResponse(DeleteAclsRequest request, ErrorCode error) =>
+        AclChanges.CreateErrorResponse(request, error, null);
 }

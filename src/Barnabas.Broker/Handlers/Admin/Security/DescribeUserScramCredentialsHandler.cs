@@ -13,21 +13,21 @@ public sealed class DescribeUserScramCredentialsHandler(AdminContext context)
 {
     /// <inheritdoc/>
     protected override void Handle(Request request, DescribeUserScramCredentialsRequest message) =>
-        request.Complete(Answer(context.Image.Kept, message));
+        request.Complete(CreateResponse(context.Image.Security, message));
 
     /// <summary>Creates the response from the stored credentials. A request that lists no users describes all of them.</summary>
-    internal static DescribeUserScramCredentialsResponse Answer(KeptImage kept, DescribeUserScramCredentialsRequest request)
+    internal static DescribeUserScramCredentialsResponse CreateResponse(SecurityImage image, DescribeUserScramCredentialsRequest request)
     {
-        var credentials = kept.ScramCredentials.ToLookup(credential => credential.Name, StringComparer.Ordinal);
-        var named = request.Users is { Count: > 0 } users ? users.ConvertAll(user => user.Name) : null;
+        var credentials = image.ScramCredentials.ToLookup(credential => credential.Name, StringComparer.Ordinal);
+        var requested = request.Users is { Count: > 0 } users ? users.ConvertAll(user => user.Name) : null;
         return new DescribeUserScramCredentialsResponse
         {
-            Results = [.. (named ?? credentials.Select(user => user.Key)).Distinct(StringComparer.Ordinal).Select(user =>
-                named?.Count(name => name == user) > 1
-                    ? Refused(user, ErrorCode.DuplicateResource,
+            Results = [.. (requested ?? credentials.Select(user => user.Key)).Distinct(StringComparer.Ordinal).Select(user =>
+                requested?.Count(name => name == user) > 1
+                    ? CreateErrorResult(user, ErrorCode.DuplicateResource,
                         $"Cannot describe SCRAM credentials for the same user twice in a single request: {user}")
                     : !credentials.Contains(user)
-                        ? Refused(user, ErrorCode.ResourceNotFound, $"Attempt to describe a user credential that does not exist: {user}")
+                        ? CreateErrorResult(user, ErrorCode.ResourceNotFound, $"Attempt to describe a user credential that does not exist: {user}")
                         : new UserResult
                         {
                             User = user,
@@ -39,6 +39,6 @@ public sealed class DescribeUserScramCredentialsHandler(AdminContext context)
         };
     }
 
-    private static UserResult Refused(string user, ErrorCode error, string message) =>
+    private static UserResult CreateErrorResult(string user, ErrorCode error, string message) =>
         new() { User = user, ErrorCode = error, ErrorMessage = message };
 }

@@ -10,6 +10,6 @@ public sealed class ExpireDelegationTokenHandler(AdminContext context)
     private const long NoTime = -1;
 
     /// <inheritdoc/>
-    protected override ExpireDelegationTokenResponse Failed(ExpireDelegationTokenRequest request, ErrorCode error) =>
+    protected override ExpireDelegationTokenResponse CreateErrorResponse(ExpireDelegationTokenRequest request, ErrorCode error) =>
         new() { ErrorCode = error, ExpiryTimestampMs = NoTime };
 }

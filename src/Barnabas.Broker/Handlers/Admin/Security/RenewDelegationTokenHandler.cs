@@ -10,6 +10,6 @@ public sealed class RenewDelegationTokenHandler(AdminContext context)
     private const long NoTime = -1;
 
     /// <inheritdoc/>
-    protected override RenewDelegationTokenResponse Failed(RenewDelegationTokenRequest request, ErrorCode error) =>
+    protected override RenewDelegationTokenResponse CreateErrorResponse(RenewDelegationTokenRequest request, ErrorCode error) =>
         new() { ErrorCode = error, ExpiryTimestampMs = NoTime };
 }

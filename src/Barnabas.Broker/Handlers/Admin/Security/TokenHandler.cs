@@ -14,21 +14,21 @@ public abstract class TokenHandler<TRequest, TResponse>(AdminContext context, Ap
     where TResponse : class, IMessage<TResponse>
 {
     /// <summary>Whether the connection may send delegation token requests.</summary>
-    internal static bool MayAsk(Connection connection) => connection.Principal != Principal.Anonymous && connection.Login is not { IsByToken: true };
+    internal static bool AllowsTokenRequests(Connection connection) => connection.Principal != Principal.Anonymous && connection.Authenticator is not { IsDelegationToken: true };
 
     /// <inheritdoc/>
     protected override void Handle(Request request, TRequest message)
     {
-        if (MayAsk(request.Connection))
+        if (AllowsTokenRequests(request.Connection))
         {
             base.Handle(request, message);
         }
         else
         {
-            request.Complete(Refused(request, message));
+            request.Complete(CreateNotAllowedResponse(request, message));
         }
     }
 
     /// <summary>Creates the response for a connection that may not send delegation token requests.</summary>
-    protected virtual IMessage Refused(Request request, TRequest message) => Failed(message, ErrorCode.DelegationTokenRequestNotAllowed);
+    protected virtual IMessage CreateNotAllowedResponse(Request request, TRequest message) => CreateErrorResponse(message, ErrorCode.DelegationTokenRequestNotAllowed);
 }

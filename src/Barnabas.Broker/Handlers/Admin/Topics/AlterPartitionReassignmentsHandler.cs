@@ -9,9 +9,9 @@ public sealed class AlterPartitionReassignmentsHandler(AdminContext context)
         context, ApiKey.AlterPartitionReassignments)
 {
     /// <inheritdoc/>
-    protected override long TimeoutMs(AlterPartitionReassignmentsRequest request) => request.TimeoutMs;
+    protected override long GetTimeoutMs(AlterPartitionReassignmentsRequest request) => request.TimeoutMs;
 
     /// <inheritdoc/>
-    protected override AlterPartitionReassignmentsResponse Failed(AlterPartitionReassignmentsRequest request, ErrorCode error) =>
+    protected override AlterPartitionReassignmentsResponse CreateErrorResponse(AlterPartitionReassignmentsRequest request, ErrorCode error) =>
         new() { ErrorCode = error };
 }

@@ -9,16 +9,16 @@ public sealed class CreatePartitionsHandler(AdminContext context)
     : ControllerHandler<CreatePartitionsRequest, CreatePartitionsResponse>(context, ApiKey.CreatePartitions)
 {
     /// <inheritdoc/>
-    protected override long TimeoutMs(CreatePartitionsRequest request) => request.TimeoutMs;
+    protected override long GetTimeoutMs(CreatePartitionsRequest request) => request.TimeoutMs;
 
     /// <inheritdoc/>
-    protected override CreatePartitionsResponse Failed(CreatePartitionsRequest request, ErrorCode error) => new()
+    protected override CreatePartitionsResponse CreateErrorResponse(CreatePartitionsRequest request, ErrorCode error) => new()
     {
         Results = request.Topics.ConvertAll(topic =>
             new CreatePartitionsResponse.CreatePartitionsTopicResult { Name = topic.Name, ErrorCode = error }),
     };
 
     /// <inheritdoc/>
-    protected override void Answer(Request request, CreatePartitionsRequest message, CreatePartitionsResponse response) =>
-        AnswerWithPartitions(request, message, response);
+    protected override void Respond(Request request, CreatePartitionsRequest message, CreatePartitionsResponse response) =>
+        RespondWhenPartitionsReady(request, message, response);
 }

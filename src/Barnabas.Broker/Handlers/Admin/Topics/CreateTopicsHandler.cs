@@ -11,16 +11,16 @@ public sealed class CreateTopicsHandler(AdminContext context)
     : ControllerHandler<CreateTopicsRequest, CreateTopicsResponse>(context, ApiKey.CreateTopics)
 {
     /// <inheritdoc/>
-    protected override long TimeoutMs(CreateTopicsRequest request) => request.TimeoutMs;
+    protected override long GetTimeoutMs(CreateTopicsRequest request) => request.TimeoutMs;
 
     /// <inheritdoc/>
-    protected override CreateTopicsResponse Failed(CreateTopicsRequest request, ErrorCode error) => new()
+    protected override CreateTopicsResponse CreateErrorResponse(CreateTopicsRequest request, ErrorCode error) => new()
     {
         Topics = request.Topics.ConvertAll(topic => new CreateTopicsResponse.CreatableTopicResult { Name = topic.Name, ErrorCode = error }),
     };
 
     /// <inheritdoc/>
-    protected override void Answer(Request request, CreateTopicsRequest message, CreateTopicsResponse response)
+    protected override void Respond(Request request, CreateTopicsRequest message, CreateTopicsResponse response)
     {
         if (request.ApiVersion >= 5)
         {
@@ -33,7 +33,7 @@ public sealed class CreateTopicsHandler(AdminContext context)
             return;
         }
 
-        AnswerWithPartitions(request, message, response);
+        RespondWhenPartitionsReady(request, message, response);
     }
 
     private void AddConfigs(CreateTopicsRequest message, CreateTopicsResponse response)
@@ -46,8 +46,8 @@ public sealed class CreateTopicsHandler(AdminContext context)
                 continue;
             }
 
-            var asked = message.Topics.Find(topic => topic.Name == result.Name)!.Configs;
-            var entries = ConfigDescriber.Topic(config, config.Topic(asked.Select(c => KeyValuePair.Create(c.Name, c.Value ?? ""))));
+            var requestedConfigs = message.Topics.Find(topic => topic.Name == result.Name)!.Configs;
+            var entries = ConfigDescriber.Topic(config, config.GetTopicConfig(requestedConfigs.Select(c => KeyValuePair.Create(c.Name, c.Value ?? ""))));
             result.Configs = entries.ConvertAll(entry => new CreateTopicsResponse.CreatableTopicConfigs
             {
                 Name = entry.Name,

@@ -8,10 +8,10 @@ public sealed class DeleteTopicsHandler(AdminContext context)
     : ControllerHandler<DeleteTopicsRequest, DeleteTopicsResponse>(context, ApiKey.DeleteTopics)
 {
     /// <inheritdoc/>
-    protected override long TimeoutMs(DeleteTopicsRequest request) => request.TimeoutMs;
+    protected override long GetTimeoutMs(DeleteTopicsRequest request) => request.TimeoutMs;
 
     /// <inheritdoc/>
-    protected override DeleteTopicsResponse Failed(DeleteTopicsRequest request, ErrorCode error)
+    protected override DeleteTopicsResponse CreateErrorResponse(DeleteTopicsRequest request, ErrorCode error)
     {
         var response = new DeleteTopicsResponse();
         foreach (var topic in request.Topics)

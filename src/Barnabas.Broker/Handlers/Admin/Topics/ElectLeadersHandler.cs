@@ -9,8 +9,8 @@ public sealed class ElectLeadersHandler(AdminContext context)
     : ControllerHandler<ElectLeadersRequest, ElectLeadersResponse>(context, ApiKey.ElectLeaders)
 {
     /// <inheritdoc/>
-    protected override long TimeoutMs(ElectLeadersRequest request) => request.TimeoutMs;
+    protected override long GetTimeoutMs(ElectLeadersRequest request) => request.TimeoutMs;
 
     /// <inheritdoc/>
-    protected override ElectLeadersResponse Failed(ElectLeadersRequest request, ErrorCode error) => ManualElections.Refused(request, error, null);
+    protected override ElectLeadersResponse CreateErrorResponse(ElectLeadersRequest request, ErrorCode error) => ManualElections.CreateErrorResponse(request, error, null);
 }

@@ -8,10 +8,10 @@ public sealed class ListPartitionReassignmentsHandler(AdminContext context)
     : ControllerHandler<ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse>(context, ApiKey.ListPartitionReassignments)
 {
     /// <summary>Kafka ignores this timeout, so clients send 0 and expect a response.</summary>
-    protected override long TimeoutMs(ListPartitionReassignmentsRequest request) =>
-        request.TimeoutMs > 0 ? request.TimeoutMs : base.TimeoutMs(request);
+    protected override long GetTimeoutMs(ListPartitionReassignmentsRequest request) =>
+        request.TimeoutMs > 0 ? request.TimeoutMs : base.GetTimeoutMs(request);
 
     /// <inheritdoc/>
-    protected override ListPartitionReassignmentsResponse Failed(ListPartitionReassignmentsRequest request, ErrorCode error) =>
+    protected override ListPartitionReassignmentsResponse CreateErrorResponse(ListPartitionReassignmentsRequest request, ErrorCode error) =>
         new() { ErrorCode = error };
 }

@@ -13,75 +13,75 @@ namespace Barnabas.Broker.Security.Sasl.Bearer;
 /// <param name="keys">The issuer's signing keys, or null to accept unsigned tokens.</param>
 internal sealed class BearerServer(BearerRules rules, SigningKeys? keys) : ISaslServer
 {
-    private const char Mark = '\u0001';
-    private const string Prefix = "auth=Bearer ", Told = "{\"status\":\"invalid_token\"}";
+    private const char Separator = '\u0001';
+    private const string Prefix = "auth=Bearer ", InvalidTokenResponse = "{\"status\":\"invalid_token\"}";
 
     private static readonly string[] Algorithms = ["RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512"];
-    private static readonly JsonWebTokenHandler Library = new();
+    private static readonly JsonWebTokenHandler TokenHandler = new();
 
     /// <summary>The library's provider cache is disabled, because it is process-wide and runs its own thread.</summary>
     private static readonly CryptoProviderFactory Uncached = new() { CacheSignatureProviders = false };
 
-    private string? _flaw;
-    private bool _hasAsked;
+    private string? _error;
+    private bool _hasFetchedKeys;
 
-    public string Claimed { get; private set; } = "";
+    public string ClaimedUser { get; private set; } = "";
 
-    public SaslVerdict Hear(ReadOnlySpan<byte> words, long nowMs)
+    public SaslResult Evaluate(ReadOnlySpan<byte> message, long nowMs)
     {
-        if (_flaw is not null)
+        if (_error is not null)
         {
-            return new SaslVerdict.Refused(_flaw) { Told = words is [(byte)Mark] ? Told : null };
+            return new SaslResult.Rejected(_error) { ClientMessage = message is [(byte)Separator] ? InvalidTokenResponse : null };
         }
 
         // The format is: n,a=AUTHZID,\x01auth=Bearer TOKEN\x01name=value\x01\x01
-        var parts = Encoding.UTF8.GetString(words).Split(Mark);
-        if (parts.Length < 4 || parts[0] is not ['n' or 'y', ',', .. var actsAs, ','] || parts[^1].Length > 0 || parts[^2].Length > 0
+        var parts = Encoding.UTF8.GetString(message).Split(Separator);
+        if (parts.Length < 4 || parts[0] is not ['n' or 'y', ',', .. var authorizationId, ','] || parts[^1].Length > 0 || parts[^2].Length > 0
             || parts.Count(part => part.StartsWith("auth=", StringComparison.Ordinal)) != 1
             || Array.Find(parts, part => part.StartsWith(Prefix, StringComparison.OrdinalIgnoreCase)) is not { } bearer)
         {
-            return new SaslVerdict.Refused("the OAUTHBEARER message is malformed");
+            return new SaslResult.Rejected("the OAUTHBEARER message is malformed");
         }
 
         if (!BearerToken.TryRead(bearer[Prefix.Length..], out var token))
         {
-            return Refuse("the token is malformed");
+            return Reject("the token is malformed");
         }
 
-        Claimed = token.Text(rules.UserClaim) ?? "";
-        if ((FlawOf(token, nowMs) ?? FlawOfOrigin(token.Jwt)) is { } flaw)
+        ClaimedUser = token.GetString(rules.UserClaim) ?? "";
+        if ((ValidateClaims(token, nowMs) ?? ValidateOrigin(token.Jwt)) is { } error)
         {
-            return flaw.Length > 0 ? Refuse(flaw) : new SaslVerdict.Later(keys!.Ask);
+            return error.Length > 0 ? Reject(error) : new SaslResult.Deferred(keys!.Refresh);
         }
 
-        return actsAs.Length is 0 || actsAs == $"a={Claimed}"
-            ? new SaslVerdict.Accepted([], new Principal(Principal.UserType, Claimed)) { ExpiresAtMs = token.TimeMs("exp")!.Value }
-            : new SaslVerdict.Refused("the client requested the authorization ID of another user")
+        return authorizationId.Length is 0 || authorizationId == $"a={ClaimedUser}"
+            ? new SaslResult.Accepted([], new Principal(Principal.UserType, ClaimedUser)) { ExpiresAtMs = token.GetTimeMs("exp")!.Value }
+            : new SaslResult.Rejected("the client requested the authorization ID of another user")
             {
-                Told = "Authentication failed: Client requested an authorization id that is different from the token's principal name",
+                ClientMessage = "Authentication failed: Client requested an authorization id that is different from the token's principal name",
             };
     }
 
-    private SaslVerdict.More Refuse(string flaw)
+    private SaslResult.Challenge Reject(string error)
     {
-        _flaw = flaw;
-        return new SaslVerdict.More(Encoding.UTF8.GetBytes(Told));
+        _error = error;
+        return new SaslResult.Challenge(Encoding.UTF8.GetBytes(InvalidTokenResponse));
     }
 
     /// <summary>
     /// Validates the claims that the library ignores, and the times, which the library would compare with the system clock instead of the
     /// broker's.
     /// </summary>
-    private string? FlawOf(BearerToken token, long nowMs)
+    private string? ValidateClaims(BearerToken token, long nowMs)
     {
-        var (endMs, issuedMs) = (token.TimeMs("exp"), token.TimeMs("iat"));
+        var (endMs, issuedMs) = (token.GetTimeMs("exp"), token.GetTimeMs("iat"));
         return token.Jwt.TryGetHeaderValue<object>("crit", out _) ? "the token has an unsupported crit header"
-            : Claimed.Length == 0 ? $"the token has no principal in its claim {rules.UserClaim}"
+            : ClaimedUser.Length == 0 ? $"the token has no principal in its claim {rules.UserClaim}"
             : endMs is null ? "the token has no exp claim"
             : endMs + rules.SkewMs <= nowMs ? "the token has expired"
             : issuedMs is null && keys is not null ? "the token has no iat claim"
-            : Math.Max(issuedMs ?? 0, token.TimeMs("nbf") ?? 0) - BearerToken.RoundingMs - rules.SkewMs > nowMs ? "the token is not valid yet; check the clocks"
-            : rules.Scope.Except(token.Texts(rules.ScopeClaim)).FirstOrDefault() is { } missing ? $"the token lacks the scope {missing}"
+            : Math.Max(issuedMs ?? 0, token.GetTimeMs("nbf") ?? 0) - BearerToken.RoundingMs - rules.SkewMs > nowMs ? "the token is not valid yet; check the clocks"
+            : rules.Scope.Except(token.GetStrings(rules.ScopeClaim)).FirstOrDefault() is { } missing ? $"the token lacks the scope {missing}"
             : null;
     }
 
@@ -89,7 +89,7 @@ internal sealed class BearerServer(BearerRules rules, SigningKeys? keys) : ISasl
     /// Validates the signature, issuer and audience. Returns an error message, null if they are valid, or an empty string if the signing
     /// keys must be fetched first.
     /// </summary>
-    private string? FlawOfOrigin(JsonWebToken token)
+    private string? ValidateOrigin(JsonWebToken token)
     {
         if (keys is null)
         {
@@ -97,32 +97,32 @@ internal sealed class BearerServer(BearerRules rules, SigningKeys? keys) : ISasl
                 : "the token is signed, but no keys are configured to verify it; set sasl.oauthbearer.jwks.endpoint.url";
         }
 
-        if (keys.Named(token.Kid) is { Count: > 0 } named)
+        if (keys.FindKeys(token.Kid) is { Count: > 0 } candidateKeys)
         {
-            return Validate(token, named);
+            return Validate(token, candidateKeys);
         }
 
-        if (!_hasAsked)
+        if (!_hasFetchedKeys)
         {
-            _hasAsked = true;
+            _hasFetchedKeys = true;
             return "";
         }
 
-        return $"the token is signed with an unknown key{(keys.Problem is { } problem ? $": {problem}" : "")}";
+        return $"the token is signed with an unknown key{(keys.LastError is { } problem ? $": {problem}" : "")}";
     }
 
-    private string? Validate(JsonWebToken token, IReadOnlyList<SecurityKey> named)
+    private string? Validate(JsonWebToken token, IReadOnlyList<SecurityKey> candidateKeys)
     {
-        var wanted = new TokenValidationParameters
+        var parameters = new TokenValidationParameters
         {
-            RequireSignedTokens = keys is not null, IssuerSigningKeys = named, TryAllIssuerSigningKeys = true, ValidAlgorithms = Algorithms, CryptoProviderFactory = Uncached,
+            RequireSignedTokens = keys is not null, IssuerSigningKeys = candidateKeys, TryAllIssuerSigningKeys = true, ValidAlgorithms = Algorithms, CryptoProviderFactory = Uncached,
             ValidateIssuer = rules.Issuer is not null, ValidIssuer = rules.Issuer,
             ValidateAudience = rules.Audiences.Count > 0, ValidAudiences = rules.Audiences, IgnoreTrailingSlashWhenValidatingAudience = false,
             ValidateLifetime = false,
         };
 
         // The keys are supplied, so the task completes synchronously.
-        return Library.ValidateTokenAsync(token, wanted).GetAwaiter().GetResult() switch
+        return TokenHandler.ValidateTokenAsync(token, parameters).GetAwaiter().GetResult() switch
         {
             { IsValid: true } => null,
             { Exception: SecurityTokenInvalidIssuerException } => $"the token's issuer is not {rules.Issuer}",

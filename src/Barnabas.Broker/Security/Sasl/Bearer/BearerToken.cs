@@ -6,7 +6,7 @@ using Microsoft.IdentityModel.Tokens;
 namespace Barnabas.Broker.Security.Sasl.Bearer;
 
 /// <summary>The unverified claims of a JSON Web Token (RFC 7519). Owned by the code that parsed it.</summary>
-internal sealed class BearerToken(JsonWebToken read)
+internal sealed class BearerToken(JsonWebToken jwt)
 {
     /// <summary>
     /// The tolerance for time claims: the library rounds them to seconds, but clients that create their own tokens write fractions.
@@ -14,16 +14,16 @@ internal sealed class BearerToken(JsonWebToken read)
     public const long RoundingMs = 500;
 
     /// <summary>The parsed token.</summary>
-    public JsonWebToken Jwt => read;
+    public JsonWebToken Jwt => jwt;
 
     /// <summary>Parses a token. Encrypted tokens are rejected, as in Kafka.</summary>
     public static bool TryRead(string text, [NotNullWhen(true)] out BearerToken? token)
     {
         try
         {
-            token = new JsonWebToken(text, ReadList) is { IsEncrypted: false } read ? new BearerToken(read) : null;
+            token = new JsonWebToken(text, ReadList) is { IsEncrypted: false } jwt ? new BearerToken(jwt) : null;
         }
-        catch (Exception wrong) when (wrong is ArgumentException or FormatException)
+        catch (Exception exception) when (exception is ArgumentException or FormatException)
         {
             token = null;
         }
@@ -32,13 +32,13 @@ internal sealed class BearerToken(JsonWebToken read)
     }
 
     /// <summary>Returns a string claim, or null if it is missing or has another type.</summary>
-    public string? Text(string claim) => Value(claim) as string;
+    public string? GetString(string claim) => GetValue(claim) as string;
 
     /// <summary>Returns a time claim in Unix milliseconds, or null if it is missing or invalid.</summary>
-    public long? TimeMs(string claim) => Value(claim) is long seconds and >= 0 and < 1_000_000_000_000 ? seconds * 1000 : null;
+    public long? GetTimeMs(string claim) => GetValue(claim) is long seconds and >= 0 and < 1_000_000_000_000 ? seconds * 1000 : null;
 
     /// <summary>Returns a claim that is either an array of strings or a space-separated string.</summary>
-    public IReadOnlyList<string> Texts(string claim) => Value(claim) switch
+    public IReadOnlyList<string> GetStrings(string claim) => GetValue(claim) switch
     {
         string text => text.Split(' ', StringSplitOptions.RemoveEmptyEntries),
         IReadOnlyList<string> list => list,
@@ -53,5 +53,5 @@ internal sealed class BearerToken(JsonWebToken read)
         return value is not null;
     }
 
-    private object? Value(string claim) => read.TryGetPayloadValue<object>(claim, out var value) ? value : null;
+    private object? GetValue(string claim) => jwt.TryGetPayloadValue<object>(claim, out var value) ? value : null;
 }

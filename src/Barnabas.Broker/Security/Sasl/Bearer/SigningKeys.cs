@@ -28,20 +28,20 @@ internal sealed class SigningKeys(FetchDocument fetch, Loop loop, IClock clock, 
     private const long Never = -1;
 
     /// <summary>The library would accept shorter RSA keys, which can be factored.</summary>
-    private const int RsaBitsMin = 2048;
+    private const int MinRsaBits = 2048;
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly List<Action> _waiting = [];
     private IReadOnlyList<SecurityKey>? _keys;
-    private long _askedMs = Never;
-    private bool _isAsking;
+    private long _lastFetchMs = Never;
+    private bool _isFetching;
 
     // Owned by the loop.
     private LoopTimer? _timer;
     private bool _isStopped;
 
     /// <summary>The error of the last fetch, or null if it succeeded.</summary>
-    public string? Problem { get; private set; }
+    public string? LastError { get; private set; }
 
     private long NowMs => clock.MonotonicUs / 1000;
 
@@ -57,18 +57,18 @@ internal sealed class SigningKeys(FetchDocument fetch, Loop loop, IClock clock, 
                 && keys.ValueKind == JsonValueKind.Array
                 ? [.. keys.EnumerateArray().Select(key => Read(key.GetRawText())).OfType<SecurityKey>()] : throw new FormatException("the document has no keys array");
         }
-        catch (Exception fault) when (fault is JsonException or InvalidOperationException)
+        catch (Exception exception) when (exception is JsonException or InvalidOperationException)
         {
-            throw new FormatException("the document is not valid JSON", fault);
+            throw new FormatException("the document is not valid JSON", exception);
         }
     }
 
     /// <summary>Returns the keys that match a key ID. An empty <paramref name="id"/> matches all keys.</summary>
-    public IReadOnlyList<SecurityKey> Named(string id) =>
+    public IReadOnlyList<SecurityKey> FindKeys(string id) =>
         [.. (Volatile.Read(ref _keys) ?? []).Where(key => id.Length == 0 || string.IsNullOrEmpty(key.KeyId) || key.KeyId == id)];
 
     /// <summary>Fetches the keys unless they were fetched recently. Calls <paramref name="done"/> in either case.</summary>
-    public void Ask(Action done) => Fetch(Problem is not null ? retryMs : UnknownKeyMs, done);
+    public void Refresh(Action done) => Fetch(LastError is not null ? retryMs : UnknownKeyMs, done);
 
     /// <summary>Stops the periodic refresh.</summary>
     public void Stop() => loop.Post(new ActionTask(() =>
@@ -87,24 +87,24 @@ internal sealed class SigningKeys(FetchDocument fetch, Loop loop, IClock clock, 
 
     private void Fetch(long minAgeMs, Action done)
     {
-        lock (_gate)
+        lock (_lock)
         {
-            if (!_isAsking && _askedMs != Never && NowMs - _askedMs < minAgeMs)
+            if (!_isFetching && _lastFetchMs != Never && NowMs - _lastFetchMs < minAgeMs)
             {
                 done();
                 return;
             }
 
             _waiting.Add(done);
-            if (_isAsking)
+            if (_isFetching)
             {
                 return;
             }
 
-            (_isAsking, _askedMs) = (true, NowMs);
+            (_isFetching, _lastFetchMs) = (true, NowMs);
         }
 
-        fetch(Take);
+        fetch(OnFetched);
     }
 
     private static SecurityKey? Read(string json)
@@ -112,10 +112,10 @@ internal sealed class SigningKeys(FetchDocument fetch, Loop loop, IClock clock, 
         try
         {
             // As in Kafka, the key's parameters define the key, and an attached certificate is ignored.
-            var written = new JsonWebKey(json);
-            written.X5c.Clear();
-            return written.Use is null or JsonWebKeyUseNames.Sig && JsonWebKeyConverter.TryConvertToSecurityKey(written, out var key)
-                && key is RsaSecurityKey { KeySize: >= RsaBitsMin } or ECDsaSecurityKey ? key : null;
+            var webKey = new JsonWebKey(json);
+            webKey.X5c.Clear();
+            return webKey.Use is null or JsonWebKeyUseNames.Sig && JsonWebKeyConverter.TryConvertToSecurityKey(webKey, out var key)
+                && key is RsaSecurityKey { KeySize: >= MinRsaBits } or ECDsaSecurityKey ? key : null;
         }
         catch (ArgumentException)
         {
@@ -123,7 +123,7 @@ internal sealed class SigningKeys(FetchDocument fetch, Loop loop, IClock clock, 
         }
     }
 
-    private void Take(byte[]? document, string? problem)
+    private void OnFetched(byte[]? document, string? problem)
     {
         IReadOnlyList<SecurityKey>? keys = null;
         if (document is not null)
@@ -133,14 +133,14 @@ internal sealed class SigningKeys(FetchDocument fetch, Loop loop, IClock clock, 
                 keys = ReadAll(document);
                 problem = keys.Count == 0 ? "the document has no usable signing key" : null;
             }
-            catch (FormatException fault)
+            catch (FormatException exception)
             {
-                problem = fault.Message;
+                problem = exception.Message;
             }
         }
 
         Action[] waiting;
-        lock (_gate)
+        lock (_lock)
         {
             // An empty key set is a response too: the issuer has withdrawn every key.
             if (keys is not null)
@@ -148,14 +148,14 @@ internal sealed class SigningKeys(FetchDocument fetch, Loop loop, IClock clock, 
                 Volatile.Write(ref _keys, keys);
             }
 
-            if (problem != Problem)
+            if (problem != LastError)
             {
                 report(problem is null ? "the token issuer's signing keys are available again"
                     : "cannot fetch the token issuer's signing keys, "
                     + $"{(_keys is null or [] ? "so all tokens are rejected" : "so the cached keys remain in use")}: {problem}");
             }
 
-            (Problem, _isAsking) = (problem, false);
+            (LastError, _isFetching) = (problem, false);
             waiting = [.. _waiting];
             _waiting.Clear();
         }

@@ -18,28 +18,28 @@ internal static class TokenSource
     private const string AssertionType = "urn%3Aietf%3Aparams%3Aoauth%3Aclient-assertion-type%3Ajwt-bearer";
 
     /// <summary>Returns the function that fetches this node's tokens.</summary>
-    public static FetchToken Of(OwnTokenConfig config, IClock clock)
+    public static FetchToken Create(NodeTokenConfig config, IClock clock)
     {
-        if (config.At is not { } at)
+        if (config.Endpoint is not { } endpoint)
         {
-            return done => done(UnsignedToken.Write(config.Unsigned!, clock.WallMs), null);
+            return done => done(UnsignedToken.Create(config.Unsigned!, clock.WallMs), null);
         }
 
-        if (at.IsFile)
+        if (endpoint.IsFile)
         {
-            return done => FetchFile(at, done);
+            return done => FetchFile(endpoint, done);
         }
 
-        var question = new WebQuestion(at) { Authorities = config.Authorities, AnswerMsMax = config.AnswerMsMax };
+        var request = new WebDocumentRequest(endpoint) { TrustedCas = config.Truststore, TimeoutMs = config.TimeoutMs };
         if (config.AssertionFile is not { } file)
         {
             // Kafka does not URL-encode the scope here, and some configurations rely on that.
             var scope = config.Scope is null ? "" : $"&scope={config.Scope.Replace(' ', '+')}";
-            question = question with { Form = $"grant_type=client_credentials{scope}", Credentials = $"{config.ClientId}:{config.ClientSecret}" };
-            return done => FetchToken(question, done);
+            request = request with { Form = $"grant_type=client_credentials{scope}", Credentials = $"{config.ClientId}:{config.ClientSecret}" };
+            return done => FetchToken(request, done);
         }
 
-        var rest = "&grant_type=client_credentials" + (config.ClientId.Length > 0 ? $"&client_id={config.ClientId}" : "")
+        var otherFields = "&grant_type=client_credentials" + (config.ClientId.Length > 0 ? $"&client_id={config.ClientId}" : "")
             + (config.Scope is null ? "" : $"&scope={WebUtility.UrlEncode(config.Scope)}");
         return done => FetchFile(new Uri(Path.GetFullPath(file)), (assertion, problem) =>
         {
@@ -49,19 +49,19 @@ internal static class TokenSource
                 return;
             }
 
-            FetchToken(question with { Form = $"client_assertion_type={AssertionType}&client_assertion={assertion}{rest}" }, done);
+            FetchToken(request with { Form = $"client_assertion_type={AssertionType}&client_assertion={assertion}{otherFields}" }, done);
         });
     }
 
     private static void FetchFile(Uri file, Action<string?, string?> done) =>
-        WebDocument.Fetch(new WebQuestion(file), (document, problem) => done(document is null ? null : Encoding.UTF8.GetString(document).Trim(), problem));
+        WebDocument.Fetch(new WebDocumentRequest(file), (document, problem) => done(document is null ? null : Encoding.UTF8.GetString(document).Trim(), problem));
 
-    private static void FetchToken(WebQuestion question, Action<string?, string?> done) => WebDocument.Fetch(question, (document, problem) =>
+    private static void FetchToken(WebDocumentRequest request, Action<string?, string?> done) => WebDocument.Fetch(request, (document, problem) =>
     {
-        var token = document is null ? null : TokenIn(document);
-        done(token, problem ?? (token is null ? $"the response of {question.At} contains no token" : null));
+        var token = document is null ? null : ExtractToken(document);
+        done(token, problem ?? (token is null ? $"the response of {request.Url} contains no token" : null));
     });
 
-    private static string? TokenIn(byte[] answer) =>
-        ((string[])["access_token", "id_token"]).Select(name => WebDocument.TextIn(answer, name)?.Trim()).FirstOrDefault(token => !string.IsNullOrEmpty(token));
+    private static string? ExtractToken(byte[] response) =>
+        ((string[])["access_token", "id_token"]).Select(name => WebDocument.GetJsonString(response, name)?.Trim()).FirstOrDefault(token => !string.IsNullOrEmpty(token));
 }

@@ -9,21 +9,21 @@ namespace Barnabas.Broker.Security.Sasl.Bearer;
 /// <summary>Creates unsigned tokens from JAAS options, as Kafka does. They are only suitable for tests. Stateless.</summary>
 internal static class UnsignedToken
 {
-    private const string Text = OwnTokenReader.UnsignedPrefix + "StringClaim_", Number = OwnTokenReader.UnsignedPrefix + "NumberClaim_",
-        List = OwnTokenReader.UnsignedPrefix + "ListClaim_";
+    private const string Text = NodeTokenConfigReader.UnsignedPrefix + "StringClaim_", Number = NodeTokenConfigReader.UnsignedPrefix + "NumberClaim_",
+        List = NodeTokenConfigReader.UnsignedPrefix + "ListClaim_";
 
-    private const long LifetimeS = 3600;
+    private const long DefaultLifetimeSeconds = 3600;
 
     /// <summary>Creates a token that is valid from the given time.</summary>
-    public static string Write(IReadOnlyDictionary<string, string> options, long nowMs)
+    public static string Create(IReadOnlyDictionary<string, string> options, long nowMs)
     {
-        var lifetimeS = long.TryParse(options.GetValueOrDefault(OwnTokenReader.UnsignedPrefix + "LifetimeSeconds"), out var set) ? set : LifetimeS;
+        var lifetimeSeconds = long.TryParse(options.GetValueOrDefault(NodeTokenConfigReader.UnsignedPrefix + "LifetimeSeconds"), out var set) ? set : DefaultLifetimeSeconds;
         var claims = new ArrayBufferWriter<byte>();
         using (var json = new Utf8JsonWriter(claims))
         {
             json.WriteStartObject();
             json.WriteNumber("iat", nowMs / 1000.0);
-            json.WriteNumber("exp", (nowMs / 1000.0) + lifetimeS);
+            json.WriteNumber("exp", (nowMs / 1000.0) + lifetimeSeconds);
             foreach (var (option, value) in options)
             {
                 WriteClaim(json, option, value);

@@ -9,9 +9,9 @@ namespace Barnabas.Cluster.Groups.Consumer.Patterns;
 internal readonly record struct PatternClass(UInt128 Bits, bool HasOthers = false, char Other = '\0')
 {
     public static readonly PatternClass All = new(UInt128.MaxValue, HasOthers: true);
-    public static readonly PatternClass Digits = Of(c => c is >= '0' and <= '9');
-    public static readonly PatternClass Words = Of(c => char.IsAsciiLetterOrDigit(c) || c == '_');
-    public static readonly PatternClass Spaces = Of(c => c is '\t' or '\n' or '\f' or '\r' or ' ');
+    public static readonly PatternClass Digits = FromPredicate(c => c is >= '0' and <= '9');
+    public static readonly PatternClass Words = FromPredicate(c => char.IsAsciiLetterOrDigit(c) || c == '_');
+    public static readonly PatternClass Spaces = FromPredicate(c => c is '\t' or '\n' or '\f' or '\r' or ' ');
 
     private static readonly string[] Scripts =
     [
@@ -46,39 +46,39 @@ internal readonly record struct PatternClass(UInt128 Bits, bool HasOthers = fals
         "Pi", "Pf", "Po", "Sm", "Sc", "Sk", "So", "Cn",
     ];
 
-    public static PatternClass operator |(PatternClass one, PatternClass other) =>
-        new(one.Bits | other.Bits, one.HasOthers || other.HasOthers);
+    public static PatternClass operator |(PatternClass left, PatternClass other) =>
+        new(left.Bits | other.Bits, left.HasOthers || other.HasOthers);
 
-    public static PatternClass operator ~(PatternClass one) => new(~one.Bits, !one.HasOthers);
+    public static PatternClass operator ~(PatternClass left) => new(~left.Bits, !left.HasOthers);
 
     /// <summary>Returns a range of characters. Non-ASCII characters are included only if the range covers all of them.</summary>
     public static PatternClass Range(int first, int last) =>
-        Of(c => c >= first && c <= last) with { HasOthers = first <= 128 && last >= 0x10FFFF };
+        FromPredicate(c => c >= first && c <= last) with { HasOthers = first <= 128 && last >= 0x10FFFF };
 
     /// <summary>Returns the class with both cases of each letter.</summary>
-    public PatternClass AnyCase()
+    public PatternClass IgnoreCase()
     {
         var bits = Bits;
-        return Of(c => Has(bits, char.ToLowerInvariant(c)) || Has(bits, char.ToUpperInvariant(c))) with { HasOthers = HasOthers };
+        return FromPredicate(c => Contains(bits, char.ToLowerInvariant(c)) || Contains(bits, char.ToUpperInvariant(c))) with { HasOthers = HasOthers };
     }
 
     /// <summary>Returns the POSIX class with the name between <c>[:</c> and <c>:]</c>, or null.</summary>
     public static PatternClass? Posix(string name) => name switch
     {
-        "alnum" => Of(char.IsAsciiLetterOrDigit),
-        "alpha" => Of(char.IsAsciiLetter),
+        "alnum" => FromPredicate(char.IsAsciiLetterOrDigit),
+        "alpha" => FromPredicate(char.IsAsciiLetter),
         "ascii" => All,
-        "blank" => Of(c => c is ' ' or '\t'),
-        "cntrl" => Of(char.IsControl),
+        "blank" => FromPredicate(c => c is ' ' or '\t'),
+        "cntrl" => FromPredicate(char.IsControl),
         "digit" => Digits,
-        "graph" => Of(c => c is > ' ' and < '\x7f'),
-        "lower" => Of(char.IsAsciiLetterLower),
-        "print" => Of(c => c is >= ' ' and < '\x7f'),
-        "punct" => Of(c => c is > ' ' and < '\x7f' && !char.IsAsciiLetterOrDigit(c)),
+        "graph" => FromPredicate(c => c is > ' ' and < '\x7f'),
+        "lower" => FromPredicate(char.IsAsciiLetterLower),
+        "print" => FromPredicate(c => c is >= ' ' and < '\x7f'),
+        "punct" => FromPredicate(c => c is > ' ' and < '\x7f' && !char.IsAsciiLetterOrDigit(c)),
         "space" => Spaces | Range('\v', '\v'),
-        "upper" => Of(char.IsAsciiLetterUpper),
+        "upper" => FromPredicate(char.IsAsciiLetterUpper),
         "word" => Words,
-        "xdigit" => Of(char.IsAsciiHexDigit),
+        "xdigit" => FromPredicate(char.IsAsciiHexDigit),
         _ => null,
     };
 
@@ -92,30 +92,30 @@ internal readonly record struct PatternClass(UInt128 Bits, bool HasOthers = fals
 
         if (Categories.Contains(name))
         {
-            return Of(c => CategoryNames[(int)CharUnicodeInfo.GetUnicodeCategory(c)].StartsWith(name, StringComparison.Ordinal));
+            return FromPredicate(c => CategoryNames[(int)CharUnicodeInfo.GetUnicodeCategory(c)].StartsWith(name, StringComparison.Ordinal));
         }
 
         return name switch
         {
-            "Latin" => Of(char.IsAsciiLetter),
-            "Common" => Of(c => !char.IsAsciiLetter(c)),
+            "Latin" => FromPredicate(char.IsAsciiLetter),
+            "Common" => FromPredicate(c => !char.IsAsciiLetter(c)),
             _ => Scripts.Contains(name) ? default(PatternClass) : null,
         };
     }
 
     /// <summary>Whether the class contains the character.</summary>
-    public bool Has(char c) => c < 128 ? Has(Bits, c) : HasOthers || c == Other;
+    public bool Contains(char c) => c < 128 ? Contains(Bits, c) : HasOthers || c == Other;
 
-    private static PatternClass Of(Func<char, bool> has)
+    private static PatternClass FromPredicate(Func<char, bool> predicate)
     {
         UInt128 bits = 0;
         for (var c = 0; c < 128; c++)
         {
-            bits |= has((char)c) ? UInt128.One << c : 0;
+            bits |= predicate((char)c) ? UInt128.One << c : 0;
         }
 
         return new PatternClass(bits);
     }
 
-    private static bool Has(UInt128 bits, char c) => c < 128 && ((bits >> c) & 1) != 0;
+    private static bool Contains(UInt128 bits, char c) => c < 128 && ((bits >> c) & 1) != 0;
 }

@@ -14,27 +14,27 @@ namespace Barnabas.Cluster.Groups.Consumer.Patterns;
 /// <param name="background">A loop for long-running work, or null to always use the coordinator's loop.</param>
 internal sealed class PatternMatching(GroupCoordinator coordinator, Loop? background)
 {
-    private const long StepsInTurnMax = 100_000;
+    private const long MaxStepsOnLoop = 100_000;
 
     private readonly Dictionary<string, (TopicsImage Topics, long AtMs)> _last = [];
     private readonly HashSet<string> _running = [];
 
     /// <summary>
-    /// Starts resolving the group's expressions, unless that is in progress. <paramref name="maySee"/> limits the result to authorized
+    /// Starts resolving the group's expressions, unless that is in progress. <paramref name="isAuthorized"/> limits the result to authorized
     /// topics.
     /// </summary>
-    public void Match(string groupId, Func<string, bool>? maySee)
+    public void Match(string groupId, Func<string, bool>? isAuthorized)
     {
         if (_running.Add(groupId))
         {
-            coordinator.Loop.Post(new ActionTask(() => Begin(groupId, maySee)));
+            coordinator.Loop.Post(new ActionTask(() => Begin(groupId, isAuthorized)));
         }
     }
 
     /// <summary>Whether the topics have changed since the last resolution, and the minimum refresh interval has elapsed.</summary>
-    public bool IsBehind(string groupId, long nowMs) => !_last.TryGetValue(groupId, out var last)
+    public bool IsStale(string groupId, long nowMs) => !_last.TryGetValue(groupId, out var last)
         || (!ReferenceEquals(last.Topics, coordinator.Image.Topics)
-            && Math.Abs(nowMs - last.AtMs) >= ConsumerGroupConfig.PatternRefreshMinMs);
+            && Math.Abs(nowMs - last.AtMs) >= ConsumerGroupConfig.MinPatternRefreshMs);
 
     /// <summary>Clears all results and abandons running jobs.</summary>
     public void Clear()
@@ -43,7 +43,7 @@ internal sealed class PatternMatching(GroupCoordinator coordinator, Loop? backgr
         _running.Clear();
     }
 
-    private void Begin(string groupId, Func<string, bool>? maySee)
+    private void Begin(string groupId, Func<string, bool>? isAuthorized)
     {
         if (coordinator.Find(groupId) is not ConsumerGroup group || !_running.Contains(groupId))
         {
@@ -53,17 +53,17 @@ internal sealed class PatternMatching(GroupCoordinator coordinator, Loop? backgr
 
         var image = coordinator.Image;
         (string Text, TopicPattern Pattern)[] patterns =
-            [.. group.MemberPatterns.Order(StringComparer.Ordinal).Select(text => (text, TopicPattern.Of(text)))];
-        if (background is null || image.Topics.Count * patterns.Sum(each => each.Pattern.Size) <= StepsInTurnMax)
+            [.. group.MemberPatterns.Order(StringComparer.Ordinal).Select(text => (text, TopicPattern.Compile(text)))];
+        if (background is null || image.Topics.Count * patterns.Sum(entry => entry.Pattern.Size) <= MaxStepsOnLoop)
         {
-            End(groupId, image, Resolve(patterns, image, maySee, coordinator.Loop.NowWallMs));
+            End(groupId, image, Resolve(patterns, image, isAuthorized, coordinator.Loop.NowWallMs));
             return;
         }
 
         var nowMs = coordinator.Loop.NowWallMs;
         background.Post(new ActionTask(() =>
         {
-            var resolved = Resolve(patterns, image, maySee, nowMs);
+            var resolved = Resolve(patterns, image, isAuthorized, nowMs);
             coordinator.Loop.Post(new ActionTask(() => End(groupId, image, resolved)));
         }));
     }
@@ -73,18 +73,18 @@ internal sealed class PatternMatching(GroupCoordinator coordinator, Loop? backgr
         if (_running.Remove(groupId) && coordinator.IsActive)
         {
             _last[groupId] = (image.Topics, coordinator.Loop.NowWallMs);
-            coordinator.Submit(new PatternsMatchedChore(groupId, resolved));
+            coordinator.Submit(new RecordResolvedPatternsOperation(groupId, resolved));
         }
     }
 
     private static SortedDictionary<string, ResolvedPattern> Resolve(
-        (string Text, TopicPattern Pattern)[] patterns, MetadataImage image, Func<string, bool>? maySee, long nowMs)
+        (string Text, TopicPattern Pattern)[] patterns, MetadataImage image, Func<string, bool>? isAuthorized, long nowMs)
     {
         var resolved = new SortedDictionary<string, ResolvedPattern>(StringComparer.Ordinal);
         foreach (var (text, pattern) in patterns)
         {
             var topics = pattern.Match(image.Topics.All.Select(topic => topic.Name));
-            resolved[text] = new ResolvedPattern(maySee is null ? topics : [.. topics.Where(maySee)], image.EndOffset, nowMs);
+            resolved[text] = new ResolvedPattern(isAuthorized is null ? topics : [.. topics.Where(isAuthorized)], image.EndOffset, nowMs);
         }
 
         return resolved;
@@ -92,7 +92,7 @@ internal sealed class PatternMatching(GroupCoordinator coordinator, Loop? backgr
 }
 
 /// <summary>Records a group's resolved regular expressions, and bumps the group epoch if their topics changed.</summary>
-internal sealed class PatternsMatchedChore(string groupId, SortedDictionary<string, ResolvedPattern> resolved) : GroupChore
+internal sealed class RecordResolvedPatternsOperation(string groupId, SortedDictionary<string, ResolvedPattern> resolved) : InternalGroupOperation
 {
     /// <inheritdoc/>
     public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs)
@@ -123,8 +123,8 @@ internal sealed class PatternsMatchedChore(string groupId, SortedDictionary<stri
 
         if (changed)
         {
-            GroupEpoch.Raise(
-                group, GroupTopics.Of(after, group.Members, machine.Image), new GroupTurn(machine, decision, nowMs));
+            GroupEpoch.Bump(
+                group, GroupTopics.Resolve(after, group.Members, machine.Image), new GroupContext(machine, decision, nowMs));
         }
     }
 }

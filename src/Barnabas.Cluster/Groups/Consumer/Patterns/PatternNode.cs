@@ -17,10 +17,10 @@ internal enum PatternAnchor
 internal abstract record PatternNode
 {
     /// <summary>One character from a class.</summary>
-    public sealed record One(PatternClass Set) : PatternNode;
+    public sealed record Character(PatternClass Set) : PatternNode;
 
     /// <summary>A zero-width assertion.</summary>
-    public sealed record At(PatternAnchor Anchor) : PatternNode;
+    public sealed record Assertion(PatternAnchor Anchor) : PatternNode;
 
     /// <summary>A concatenation. With no parts, the empty expression.</summary>
     public sealed record Sequence(ImmutableArray<PatternNode> Parts) : PatternNode;
@@ -29,5 +29,5 @@ internal abstract record PatternNode
     public sealed record Choice(ImmutableArray<PatternNode> Parts) : PatternNode;
 
     /// <summary>A repetition. A null maximum means unbounded.</summary>
-    public sealed record Repeat(PatternNode Part, int Least, int? Most) : PatternNode;
+    public sealed record Repeat(PatternNode Part, int Min, int? Max) : PatternNode;
 }

@@ -9,25 +9,25 @@ namespace Barnabas.Cluster.Groups.Consumer.Patterns;
 /// </summary>
 internal sealed class PatternParser
 {
-    private const int RepeatMax = 1_000;
+    private const int MaxRepeat = 1_000;
 
     // The limits on an expression's size with repetitions expanded, and on its nesting depth.
-    private const long SizeMax = 100_000;
-    private const int DepthMax = 500;
+    private const long MaxSize = 100_000;
+    private const int MaxDepth = 500;
 
     private static readonly (string Text, PatternAnchor Anchor)[] Anchors =
     [
         (@"\A", PatternAnchor.Start), (@"\z", PatternAnchor.End), (@"\b", PatternAnchor.WordEdge), (@"\B", PatternAnchor.NoWordEdge),
     ];
 
-    private readonly PatternReader _in;
+    private readonly PatternReader _reader;
     private readonly HashSet<string> _names = new(StringComparer.Ordinal);
     private bool _ignoresCase;
-    private bool _dotTakesAll;
-    private bool _lines;
+    private bool _dotAll;
+    private bool _multiline;
     private int _depth;
 
-    private PatternParser(string expression) => _in = new PatternReader(expression);
+    private PatternParser(string expression) => _reader = new PatternReader(expression);
 
     private static PatternNode Nothing { get; } = new PatternNode.Sequence([]);
 
@@ -37,7 +37,7 @@ internal sealed class PatternParser
     {
         var parser = new PatternParser(expression);
         var parsed = parser.Alternatives();
-        return parser._in.AtEnd ? parsed : throw new PatternException("regexp/syntax: internal error");
+        return parser._reader.AtEnd ? parsed : throw new PatternException("regexp/syntax: internal error");
     }
 
     // Parses up to the end or a closing parenthesis, and returns the expanded size as well.
@@ -46,9 +46,9 @@ internal sealed class PatternParser
         var size = 0L;
         var choices = ImmutableArray.CreateBuilder<PatternNode>();
         var parts = ImmutableArray.CreateBuilder<PatternNode>();
-        while (!_in.AtEnd && _in.Peek != ')')
+        while (!_reader.AtEnd && _reader.Peek != ')')
         {
-            if (_in.TryTake('|'))
+            if (_reader.TryTake('|'))
             {
                 choices.Add(new PatternNode.Sequence(parts.ToImmutable()));
                 parts.Clear();
@@ -66,12 +66,12 @@ internal sealed class PatternParser
 
     private (PatternNode Node, long Size) Piece()
     {
-        if (_in.Peek is '*' or '+' or '?')
+        if (_reader.Peek is '*' or '+' or '?')
         {
             throw new PatternException("missing argument to repetition operator");
         }
 
-        if (_in.TryTake(@"\Q"))
+        if (_reader.TryTake(@"\Q"))
         {
             return Quoted();
         }
@@ -83,7 +83,7 @@ internal sealed class PatternParser
     // A repetition after quoted text applies only to its last character.
     private (PatternNode Node, long Size) Quoted()
     {
-        var text = _in.TakeUntil(@"\E");
+        var text = _reader.TakeUntil(@"\E");
         if (text.Length == 0)
         {
             return (Nothing, 0);
@@ -102,25 +102,25 @@ internal sealed class PatternParser
 
     private (PatternNode Node, long Size) Atom()
     {
-        switch (_in.Peek)
+        switch (_reader.Peek)
         {
             case '(':
                 return Group();
             case '[':
-                return (new PatternNode.One(new PatternSet(_in, _ignoresCase).Read()), 1);
+                return (new PatternNode.Character(new PatternSet(_reader, _ignoresCase).Read()), 1);
             case '.':
-                _in.Take();
-                return (new PatternNode.One(_dotTakesAll ? PatternClass.All : ~PatternClass.Range('\n', '\n')), 1);
+                _reader.Take();
+                return (new PatternNode.Character(_dotAll ? PatternClass.All : ~PatternClass.Range('\n', '\n')), 1);
             case '^':
-                _in.Take();
-                return (new PatternNode.At(_lines ? PatternAnchor.LineStart : PatternAnchor.Start), 1);
+                _reader.Take();
+                return (new PatternNode.Assertion(_multiline ? PatternAnchor.LineStart : PatternAnchor.Start), 1);
             case '$':
-                _in.Take();
-                return (new PatternNode.At(_lines ? PatternAnchor.LineEnd : PatternAnchor.End), 1);
+                _reader.Take();
+                return (new PatternNode.Assertion(_multiline ? PatternAnchor.LineEnd : PatternAnchor.End), 1);
             case '\\':
                 return (Escape(), 1);
             default:
-                return (Literal(_in.TakeRune()), 1);
+                return (Literal(_reader.TakeRune()), 1);
         }
     }
 
@@ -128,27 +128,27 @@ internal sealed class PatternParser
     {
         foreach (var (text, anchor) in Anchors)
         {
-            if (_in.TryTake(text))
+            if (_reader.TryTake(text))
             {
-                return new PatternNode.At(anchor);
+                return new PatternNode.Assertion(anchor);
             }
         }
 
-        return PatternEscapes.TryTakeClass(_in) is { } set
-            ? new PatternNode.One(_ignoresCase ? set.AnyCase() : set)
-            : Literal(PatternEscapes.TakeCharacter(_in));
+        return PatternEscapes.TryTakeClass(_reader) is { } set
+            ? new PatternNode.Character(_ignoresCase ? set.IgnoreCase() : set)
+            : Literal(PatternEscapes.TakeCharacter(_reader));
     }
 
     private (PatternNode Node, long Size) Group()
     {
-        _in.Take();
-        if (++_depth > DepthMax)
+        _reader.Take();
+        if (++_depth > MaxDepth)
         {
             throw new PatternException("expression nests too deeply");
         }
 
-        var flags = (_ignoresCase, _dotTakesAll, _lines);
-        if (_in.TryTake('?') && !OpensGroup())
+        var flags = (_ignoresCase, _dotAll, _multiline);
+        if (_reader.TryTake('?') && !OpensGroup())
         {
             // Flags without a group apply to the rest of the enclosing group.
             _depth--;
@@ -156,22 +156,22 @@ internal sealed class PatternParser
         }
 
         var (node, size) = Alternatives();
-        if (!_in.TryTake(')'))
+        if (!_reader.TryTake(')'))
         {
             throw new PatternException("missing closing )");
         }
 
         _depth--;
-        (_ignoresCase, _dotTakesAll, _lines) = flags;
+        (_ignoresCase, _dotAll, _multiline) = flags;
         return (node, size + 1);
     }
 
     // Parses what follows "(?": a name, or flags with or without a group.
     private bool OpensGroup()
     {
-        if (_in.TryTake("P<") || _in.TryTake('<'))
+        if (_reader.TryTake("P<") || _reader.TryTake('<'))
         {
-            var name = _in.TakeUntilRequired('>', "invalid named capture");
+            var name = _reader.TakeUntilRequired('>', "invalid named capture");
             if (name.Length == 0 || !name.All(c => char.IsAsciiLetterOrDigit(c) || c == '_'))
             {
                 throw new PatternException("invalid named capture");
@@ -181,18 +181,18 @@ internal sealed class PatternParser
         }
 
         var (isOn, isEmpty) = (true, true);
-        while (!_in.AtEnd)
+        while (!_reader.AtEnd)
         {
-            switch (_in.Take())
+            switch (_reader.Take())
             {
                 case 'i':
                     (_ignoresCase, isEmpty) = (isOn, false);
                     break;
                 case 's':
-                    (_dotTakesAll, isEmpty) = (isOn, false);
+                    (_dotAll, isEmpty) = (isOn, false);
                     break;
                 case 'm':
-                    (_lines, isEmpty) = (isOn, false);
+                    (_multiline, isEmpty) = (isOn, false);
                     break;
                 case 'U':
                     isEmpty = false;
@@ -215,22 +215,22 @@ internal sealed class PatternParser
     // Parses at most one repetition operator after an atom.
     private (PatternNode Node, long Size) Repeated(PatternNode node, long size)
     {
-        if (_in.TakeRepetition(RepeatMax) is not { } repetition)
+        if (_reader.TakeRepetition(MaxRepeat) is not { } repetition)
         {
             return (node, size);
         }
 
-        _in.TryTake('?');
-        if (_in.TakeRepetition(RepeatMax) is not null)
+        _reader.TryTake('?');
+        if (_reader.TakeRepetition(MaxRepeat) is not null)
         {
             throw new PatternException("invalid nested repetition operator");
         }
 
-        var times = Math.Max(1, repetition.Most ?? repetition.Least);
-        return (new PatternNode.Repeat(node, repetition.Least, repetition.Most), Limited(size * times));
+        var times = Math.Max(1, repetition.Max ?? repetition.Min);
+        return (new PatternNode.Repeat(node, repetition.Min, repetition.Max), Limited(size * times));
     }
 
-    private static long Limited(long size) => size <= SizeMax ? size : throw new PatternException("invalid repeat count");
+    private static long Limited(long size) => size <= MaxSize ? size : throw new PatternException("invalid repeat count");
 
     private PatternNode Literal(int rune)
     {
@@ -238,10 +238,10 @@ internal sealed class PatternParser
         {
             // A lone surrogate matches no name.
             var units = Rune.IsValid(rune) ? char.ConvertFromUtf32(rune) : "\0";
-            return new PatternNode.Sequence([.. units.Select(c => new PatternNode.One(new PatternClass(0, Other: c)))]);
+            return new PatternNode.Sequence([.. units.Select(c => new PatternNode.Character(new PatternClass(0, Other: c)))]);
         }
 
         var set = PatternClass.Range(rune, rune);
-        return new PatternNode.One(_ignoresCase ? set.AnyCase() : set);
+        return new PatternNode.Character(_ignoresCase ? set.IgnoreCase() : set);
     }
 }

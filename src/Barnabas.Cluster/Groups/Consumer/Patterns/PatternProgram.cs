@@ -13,7 +13,7 @@ internal sealed class PatternProgram
     private readonly List<PatternClass> _sets = [];
     private readonly Stack<int> _pending = new();
     private readonly int[] _seen;
-    private List<int> _now = [], _then = [];
+    private List<int> _current = [], _next = [];
     private int _round;
 
     /// <summary>Compiles an expression.</summary>
@@ -32,26 +32,26 @@ internal sealed class PatternProgram
     /// <summary>Whether the entire name matches.</summary>
     public bool Matches(string name)
     {
-        _now.Clear();
+        _current.Clear();
         Begin();
-        Follow(_now, Start, name, 0);
-        for (var at = 0; at < name.Length && _now.Count > 0; at++)
+        Follow(_current, Start, name, 0);
+        for (var position = 0; position < name.Length && _current.Count > 0; position++)
         {
-            _then.Clear();
+            _next.Clear();
             Begin();
-            foreach (var step in _now)
+            foreach (var step in _current)
             {
                 var (kind, next, _) = _steps[step];
-                if (kind >= 0 && _sets[kind].Has(name[at]))
+                if (kind >= 0 && _sets[kind].Contains(name[position]))
                 {
-                    Follow(_then, next, name, at + 1);
+                    Follow(_next, next, name, position + 1);
                 }
             }
 
-            (_now, _then) = (_then, _now);
+            (_current, _next) = (_next, _current);
         }
 
-        return _now.Exists(step => _steps[step].Kind == Accept);
+        return _current.Exists(step => _steps[step].Kind == Accept);
     }
 
     private void Begin()
@@ -64,7 +64,7 @@ internal sealed class PatternProgram
     }
 
     // Adds the character and accept steps that are reachable without consuming a character.
-    private void Follow(List<int> steps, int from, string name, int at)
+    private void Follow(List<int> steps, int from, string name, int position)
     {
         _pending.Push(from);
         while (_pending.TryPop(out var step))
@@ -83,7 +83,7 @@ internal sealed class PatternProgram
                     _pending.Push(next);
                     break;
                 case Anchor:
-                    if (IsAt((PatternAnchor)other, name, at))
+                    if (IsAt((PatternAnchor)other, name, position))
                     {
                         _pending.Push(next);
                     }
@@ -96,21 +96,21 @@ internal sealed class PatternProgram
         }
     }
 
-    private static bool IsAt(PatternAnchor anchor, string name, int at)
+    private static bool IsAt(PatternAnchor anchor, string name, int position)
     {
-        var isEdge = IsWord(name, at - 1) != IsWord(name, at);
+        var isEdge = IsWord(name, position - 1) != IsWord(name, position);
         return anchor switch
         {
-            PatternAnchor.Start => at == 0,
-            PatternAnchor.End => at == name.Length,
-            PatternAnchor.LineStart => at == 0 || name[at - 1] == '\n',
-            PatternAnchor.LineEnd => at == name.Length || name[at] == '\n',
+            PatternAnchor.Start => position == 0,
+            PatternAnchor.End => position == name.Length,
+            PatternAnchor.LineStart => position == 0 || name[position - 1] == '\n',
+            PatternAnchor.LineEnd => position == name.Length || name[position] == '\n',
             PatternAnchor.WordEdge => isEdge,
             _ => !isEdge,
         };
     }
 
-    private static bool IsWord(string name, int at) => at >= 0 && at < name.Length && PatternClass.Words.Has(name[at]);
+    private static bool IsWord(string name, int position) => position >= 0 && position < name.Length && PatternClass.Words.Contains(name[position]);
 
     private int Add(int kind, int next, int other)
     {
@@ -123,11 +123,11 @@ internal sealed class PatternProgram
     {
         switch (node)
         {
-            case PatternNode.One one:
+            case PatternNode.Character one:
                 _sets.Add(one.Set);
                 return Add(_sets.Count - 1, next, 0);
-            case PatternNode.At at:
-                return Add(Anchor, next, (int)at.Anchor);
+            case PatternNode.Assertion position:
+                return Add(Anchor, next, (int)position.Anchor);
             case PatternNode.Sequence sequence:
                 for (var i = sequence.Parts.Length - 1; i >= 0; i--)
                 {
@@ -150,14 +150,14 @@ internal sealed class PatternProgram
 
     private int WriteRepeat(PatternNode.Repeat repeat, int next)
     {
-        var least = repeat.Least;
-        if (repeat.Most is not { } most)
+        var least = repeat.Min;
+        if (repeat.Max is not { } most)
         {
             // The last required repetition is also the loop body.
-            var again = Add(Split, 0, next);
-            var part = Write(repeat.Part, again);
-            _steps[again] = (Split, part, next);
-            (next, least) = least > 0 ? (part, least - 1) : (again, 0);
+            var loop = Add(Split, 0, next);
+            var part = Write(repeat.Part, loop);
+            _steps[loop] = (Split, part, next);
+            (next, least) = least > 0 ? (part, least - 1) : (loop, 0);
         }
         else
         {

@@ -6,39 +6,39 @@ namespace Barnabas.Cluster.Groups.Consumer.Patterns;
 /// <summary>Reads the text of a regular expression from left to right. Owned by one parse.</summary>
 internal sealed class PatternReader(string text)
 {
-    private int _at;
+    private int _position;
 
-    public bool AtEnd => _at >= text.Length;
+    public bool AtEnd => _position >= text.Length;
 
     /// <summary>The next character, or 0 at the end.</summary>
-    public char Peek => AtEnd ? '\0' : text[_at];
+    public char Peek => AtEnd ? '\0' : text[_position];
 
-    public char Take() => text[_at++];
+    public char Take() => text[_position++];
 
     /// <summary>Consumes one code point.</summary>
     public int TakeRune()
     {
-        if (!Rune.TryGetRuneAt(text, _at, out var rune))
+        if (!Rune.TryGetRuneAt(text, _position, out var rune))
         {
-            _at++;
+            _position++;
             return Rune.ReplacementChar.Value;
         }
 
-        _at += rune.Utf16SequenceLength;
+        _position += rune.Utf16SequenceLength;
         return rune.Value;
     }
 
     public bool TryTake(char c)
     {
-        var takes = !AtEnd && text[_at] == c;
-        _at += takes ? 1 : 0;
+        var takes = !AtEnd && text[_position] == c;
+        _position += takes ? 1 : 0;
         return takes;
     }
 
-    public bool TryTake(string what)
+    public bool TryTake(string expected)
     {
-        var takes = string.CompareOrdinal(text, _at, what, 0, what.Length) == 0;
-        _at += takes ? what.Length : 0;
+        var takes = string.CompareOrdinal(text, _position, expected, 0, expected.Length) == 0;
+        _position += takes ? expected.Length : 0;
         return takes;
     }
 
@@ -47,25 +47,25 @@ internal sealed class PatternReader(string text)
     /// </summary>
     public string TakeUntil(string end)
     {
-        var found = text.IndexOf(end, _at, StringComparison.Ordinal);
-        var taken = found < 0 ? text[_at..] : text[_at..found];
-        _at = found < 0 ? text.Length : found + end.Length;
+        var found = text.IndexOf(end, _position, StringComparison.Ordinal);
+        var taken = found < 0 ? text[_position..] : text[_position..found];
+        _position = found < 0 ? text.Length : found + end.Length;
         return taken;
     }
 
     /// <summary>Like <see cref="TakeUntil"/>, but throws if the terminator is missing.</summary>
-    public string TakeUntilRequired(char end, string otherwise)
+    public string TakeUntilRequired(char end, string errorMessage)
     {
-        if (text.IndexOf(end, _at) < 0)
+        if (text.IndexOf(end, _position) < 0)
         {
-            throw new PatternException(otherwise);
+            throw new PatternException(errorMessage);
         }
 
         return TakeUntil(end.ToString());
     }
 
     /// <summary>Consumes a repetition operator. Returns null, without consuming, if there is none.</summary>
-    public (int Least, int? Most)? TakeRepetition(int repeatMax)
+    public (int Min, int? Max)? TakeRepetition(int maxRepeat)
     {
         if (Peek is '*' or '+' or '?')
         {
@@ -73,44 +73,44 @@ internal sealed class PatternReader(string text)
             return (sign == '+' ? 1 : 0, sign == '?' ? 1 : null);
         }
 
-        var start = _at;
-        if (!TryTake('{') || TakeNumber() is not { } least)
+        var start = _position;
+        if (!TryTake('{') || TakeNumber() is not { } min)
         {
             // A brace that does not start a count is a literal.
-            _at = start;
+            _position = start;
             return null;
         }
 
-        int? most = least;
+        int? max = min;
         if (TryTake(','))
         {
-            most = Peek == '}' ? null : TakeNumber() ?? -1;
+            max = Peek == '}' ? null : TakeNumber() ?? -1;
         }
 
-        if (most == -1 || !TryTake('}'))
+        if (max == -1 || !TryTake('}'))
         {
-            _at = start;
+            _position = start;
             return null;
         }
 
-        if (least > repeatMax || most > repeatMax || least > most)
+        if (min > maxRepeat || max > maxRepeat || min > max)
         {
             throw new PatternException("invalid repeat count");
         }
 
-        return (least, most);
+        return (min, max);
     }
 
     // Consumes digits without a leading zero. A very large number saturates.
     private int? TakeNumber()
     {
-        var start = _at;
+        var start = _position;
         while (char.IsAsciiDigit(Peek))
         {
-            _at++;
+            _position++;
         }
 
-        var digits = text[start.._at];
+        var digits = text[start.._position];
         if (digits.Length == 0 || (digits.Length > 1 && digits[0] == '0'))
         {
             return null;

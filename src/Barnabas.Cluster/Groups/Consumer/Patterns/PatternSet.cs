@@ -24,7 +24,7 @@ internal sealed class PatternSet(PatternReader reader, bool ignoresCase)
         }
 
         reader.Take();
-        set = ignoresCase ? set.AnyCase() : set;
+        set = ignoresCase ? set.IgnoreCase() : set;
         return isNegated ? ~set : set;
     }
 
@@ -34,7 +34,7 @@ internal sealed class PatternSet(PatternReader reader, bool ignoresCase)
         {
             var isNegated = reader.TryTake('^');
             var name = reader.TakeUntilRequired(']', "missing closing ]");
-            var posix = (name.EndsWith(':') ? PatternClass.Posix(name[..^1]) : null) ?? throw Wrong();
+            var posix = (name.EndsWith(':') ? PatternClass.Posix(name[..^1]) : null) ?? throw InvalidRange();
             return isNegated ? ~posix : posix;
         }
 
@@ -47,7 +47,7 @@ internal sealed class PatternSet(PatternReader reader, bool ignoresCase)
         {
             // A hyphen is a literal only at either end of the class.
             reader.Take();
-            return reader.Peek == ']' ? PatternClass.Range('-', '-') : throw Wrong();
+            return reader.Peek == ']' ? PatternClass.Range('-', '-') : throw InvalidRange();
         }
 
         var low = Character();
@@ -62,12 +62,12 @@ internal sealed class PatternSet(PatternReader reader, bool ignoresCase)
             high = reader.AtEnd ? throw Unclosed() : Character();
         }
 
-        return high < low ? throw Wrong() : PatternClass.Range(low, high);
+        return high < low ? throw InvalidRange() : PatternClass.Range(low, high);
     }
 
     private int Character() => reader.Peek == '\\' ? PatternEscapes.TakeCharacter(reader) : reader.TakeRune();
 
     private static PatternException Unclosed() => new("missing closing ]");
 
-    private static PatternException Wrong() => new("invalid character class range");
+    private static PatternException InvalidRange() => new("invalid character class range");
 }

@@ -7,21 +7,21 @@ namespace Barnabas.Cluster.Groups.Consumer.Patterns;
 internal static class PatternUse
 {
     /// <summary>Validates an expression that is new to the group. Returns null if it is valid.</summary>
-    public static GroupRefusal? Validate(ConsumerGroup group, ConsumerMember before, ConsumerMember after)
+    public static GroupError? Validate(ConsumerGroup group, ConsumerMember before, ConsumerMember after)
     {
         if (after.Pattern.Length == 0 || after.Pattern == before.Pattern || group.PatternCount(after.Pattern) > 0)
         {
             return null;
         }
 
-        return TopicPattern.Mistake(after.Pattern) is { } mistake
-            ? new GroupRefusal(
-                ErrorCode.InvalidRegularExpression, $"SubscribedTopicRegex `{after.Pattern}` is not a valid regular expression: {mistake}.")
+        return TopicPattern.Validate(after.Pattern) is { } error
+            ? new GroupError(
+                ErrorCode.InvalidRegularExpression, $"SubscribedTopicRegex `{after.Pattern}` is not a valid regular expression: {error}.")
             : null;
     }
 
     /// <summary>Deletes the member's previous expression if no other member uses it.</summary>
-    public static void Drop(ConsumerGroup group, ConsumerMember before, ConsumerMember after, in GroupTurn turn)
+    public static void Drop(ConsumerGroup group, ConsumerMember before, ConsumerMember after, in GroupContext turn)
     {
         if (before.Pattern.Length > 0 && before.Pattern != after.Pattern && group.PatternCount(before.Pattern) == 1)
         {
@@ -30,14 +30,14 @@ internal static class PatternUse
     }
 
     /// <summary>Whether the member's topics change immediately, because it removed its expression or switched to a resolved one.</summary>
-    public static bool Raises(ConsumerGroup group, ConsumerMember before, ConsumerMember after) =>
+    public static bool BumpsEpoch(ConsumerGroup group, ConsumerMember before, ConsumerMember after) =>
         before.Pattern != after.Pattern && (after.Pattern.Length == 0 || group.Patterns.ContainsKey(after.Pattern));
 
     /// <summary>
     /// Resolves the group's expressions if one is new, the topics have changed, or the refresh interval has elapsed. As in Kafka, the
     /// result is limited to the topics that the triggering member may describe.
     /// </summary>
-    public static void Refresh(ConsumerGroup group, ConsumerMember member, Func<string, bool>? maySee, in GroupTurn turn)
+    public static void Refresh(ConsumerGroup group, ConsumerMember member, Func<string, bool>? isAuthorized, in GroupContext turn)
     {
         if (member.Pattern.Length == 0)
         {
@@ -46,9 +46,9 @@ internal static class PatternUse
 
         if (!group.Patterns.TryGetValue(member.Pattern, out var resolved)
             || turn.NowMs - resolved.TimestampMs >= turn.Coordinator.Config.Consumer.PatternRefreshIntervalMs
-            || turn.Coordinator.Patterns.IsBehind(group.Id, turn.NowMs))
+            || turn.Coordinator.Patterns.IsStale(group.Id, turn.NowMs))
         {
-            turn.Coordinator.Patterns.Match(group.Id, maySee);
+            turn.Coordinator.Patterns.Match(group.Id, isAuthorized);
         }
     }
 }

@@ -9,8 +9,8 @@ namespace Barnabas.Cluster.Groups.Consumer.Patterns;
 /// <param name="TimestampMs">The time of resolution, in wall-clock milliseconds.</param>
 internal sealed record ResolvedPattern(ImmutableArray<string> Topics, long Version, long TimestampMs)
 {
-    public static ResolvedPattern Of(ConsumerGroupRegularExpressionValue value) =>
-        new(MemberRecords.Names(value.Topics), value.Version, value.Timestamp);
+    public static ResolvedPattern From(ConsumerGroupRegularExpressionValue value) =>
+        new(MemberRecords.SortNames(value.Topics), value.Version, value.Timestamp);
 
     public ConsumerGroupRegularExpressionValue ToValue() =>
         new() { Topics = [.. Topics], Version = Version, Timestamp = TimestampMs };

@@ -16,7 +16,7 @@ public sealed class TopicPattern
     public long Size { get; }
 
     /// <summary>Returns RE2/J's error message for an invalid expression, or null if it is valid.</summary>
-    public static string? Mistake(string expression)
+    public static string? Validate(string expression)
     {
         try
         {
@@ -30,7 +30,7 @@ public sealed class TopicPattern
     }
 
     /// <summary>Compiles an expression. An invalid expression, from another broker's record, matches nothing.</summary>
-    public static TopicPattern Of(string expression)
+    public static TopicPattern Compile(string expression)
     {
         try
         {
@@ -44,10 +44,10 @@ public sealed class TopicPattern
     }
 
     /// <summary>Returns the names that match entirely, in their original order.</summary>
-    public ImmutableArray<string> Match(IEnumerable<string> names) => [.. names.Where(Matcher().Invoke)];
+    public ImmutableArray<string> Match(IEnumerable<string> names) => [.. names.Where(CreateMatcher().Invoke)];
 
     /// <summary>Returns a predicate that tests whether a name matches entirely. The predicate is not thread-safe.</summary>
-    public Predicate<string> Matcher()
+    public Predicate<string> CreateMatcher()
     {
         PatternProgram? program = null;
         return name => _expression is not null && (program ??= new PatternProgram(_expression)).Matches(name);

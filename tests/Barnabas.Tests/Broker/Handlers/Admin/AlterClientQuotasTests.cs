@@ -9,7 +9,7 @@ namespace Barnabas.Tests.Broker.Handlers.Admin;
 /// </summary>
 public sealed class AlterClientQuotasTests
 {
-    private const string Answers = "tests/Barnabas.Tests/Broker/Handlers/Admin/kafka-4.4.0.quotas.jsonl";
+    private const string RecordingPath = "tests/Barnabas.Tests/Broker/Handlers/Admin/kafka-4.4.0.quotas.jsonl";
 
     [Fact]
     public async Task Quota_responses_match_Kafka_4_4()
@@ -17,14 +17,14 @@ public sealed class AlterClientQuotasTests
         await using var node = await TestNode.Start();
         using var client = node.Connect();
         var differences = new List<string>();
-        foreach (var text in File.ReadLines(Checkout.At(Answers)))
+        foreach (var text in File.ReadLines(Checkout.At(RecordingPath)))
         {
             var line = JsonDocument.Parse(text).RootElement;
             var (api, version) = (line.GetProperty("api").GetString()!, line.GetProperty("version").GetInt16());
-            var answer = RecordedAnswersTests.Ask(client, api, version, line.GetProperty("request"));
-            if (DescribeUsersTests.Sorted(line.GetProperty("response")) != DescribeUsersTests.Sorted(answer))
+            var response = RecordedResponsesTests.Send(client, api, version, line.GetProperty("request"));
+            if (DescribeUsersTests.Sorted(line.GetProperty("response")) != DescribeUsersTests.Sorted(response))
             {
-                differences.Add($"{text}\n    Barnabas {answer.GetRawText()}");
+                differences.Add($"{text}\n    Barnabas {response.GetRawText()}");
             }
         }
 

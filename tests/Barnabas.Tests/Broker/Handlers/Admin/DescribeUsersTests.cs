@@ -23,45 +23,45 @@ public sealed class DescribeUsersTests
     [Fact]
     public void Quota_and_credential_descriptions_match_Kafka_4_4()
     {
-        var kept = Held();
+        var image = CreateImage();
         foreach (var line in Lines)
         {
             var (version, request) = (line.GetProperty("version").GetInt16(), line.GetProperty("request"));
-            IMessage answer = IsOfQuotas(line)
-                ? DescribeClientQuotasHandler.Answer(kept, MessageJson.Decode<DescribeClientQuotasRequest>(request, version))
-                : DescribeUserScramCredentialsHandler.Answer(kept, MessageJson.Decode<DescribeUserScramCredentialsRequest>(request, version));
-            var seen = JsonDocument.Parse(MessageJson.Text(answer, version)).RootElement;
-            Assert.Equal($"{request} {Sorted(line.GetProperty("response"))}", $"{request} {Sorted(seen)}");
+            IMessage response = IsQuotaRequest(line)
+                ? DescribeClientQuotasHandler.CreateResponse(image, MessageJson.Decode<DescribeClientQuotasRequest>(request, version))
+                : DescribeUserScramCredentialsHandler.CreateResponse(image, MessageJson.Decode<DescribeUserScramCredentialsRequest>(request, version));
+            var actual = JsonDocument.Parse(MessageJson.ToJson(response, version)).RootElement;
+            Assert.Equal($"{request} {Sorted(line.GetProperty("response"))}", $"{request} {Sorted(actual)}");
         }
     }
 
-    private static KeptImage Held()
+    private static SecurityImage CreateImage()
     {
-        var kept = KeptImage.Empty;
-        var quotas = MessageJson.Decode<DescribeClientQuotasResponse>(Lines.First(IsOfQuotas).GetProperty("response"), 1);
+        var image = SecurityImage.Empty;
+        var quotas = MessageJson.Decode<DescribeClientQuotasResponse>(Lines.First(IsQuotaRequest).GetProperty("response"), 1);
         foreach (var entry in quotas.Entries!)
         {
             var entity = entry.Entity.ConvertAll(part => new ClientQuotaRecord.EntityData
             {
                 EntityType = part.EntityType, EntityName = part.EntityName,
             });
-            kept = entry.Values.Aggregate(kept, (all, value) =>
+            image = entry.Values.Aggregate(image, (all, value) =>
                 all.With(new ClientQuotaRecord { Entity = entity, Key = value.Key, Value = value.Value }));
         }
 
         var users = MessageJson.Decode<DescribeUserScramCredentialsResponse>(
-            Lines.First(line => !IsOfQuotas(line)).GetProperty("response"), 0);
-        return users.Results.Aggregate(kept, (all, user) => user.CredentialInfos.Aggregate(all, (some, info) => some.With(
+            Lines.First(line => !IsQuotaRequest(line)).GetProperty("response"), 0);
+        return users.Results.Aggregate(image, (all, user) => user.CredentialInfos.Aggregate(all, (partial, info) => partial.With(
             new UserScramCredentialRecord { Name = user.User, Mechanism = info.Mechanism, Iterations = info.Iterations })));
     }
 
-    private static bool IsOfQuotas(JsonElement line) => line.GetProperty("api").GetString() == nameof(ApiKey.DescribeClientQuotas);
+    private static bool IsQuotaRequest(JsonElement line) => line.GetProperty("api").GetString() == nameof(ApiKey.DescribeClientQuotas);
 
     /// <summary>Returns the JSON text with every array sorted.</summary>
     internal static string Sorted(JsonElement json) => json.ValueKind switch
     {
         JsonValueKind.Array => $"[{string.Join(',', json.EnumerateArray().Select(Sorted).Order(StringComparer.Ordinal))}]",
-        JsonValueKind.Object => $"{{{string.Join(',', json.EnumerateObject().Select(each => $"{each.Name}:{Sorted(each.Value)}"))}}}",
+        JsonValueKind.Object => $"{{{string.Join(',', json.EnumerateObject().Select(property => $"{property.Name}:{Sorted(property.Value)}"))}}}",
         JsonValueKind.Number => json.GetDouble().ToString(System.Globalization.CultureInfo.InvariantCulture),
         _ => json.GetRawText(),
     };

@@ -19,14 +19,14 @@ public sealed class NodeRequestTests
     [Fact]
     public async Task Controller_listener_serves_another_brokers_requests()
     {
-        var port = Peer.FreePort();
+        var port = KafkaServerProcess.TakeFreePort();
         await using var node = TestNode.With(["data"], $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{port}");
         node.OpensController = true;
         await node.Start();
         using var controller = new TestClient(new IPEndPoint(IPAddress.Loopback, port));
         using var client = node.Connect();
-        Assert.Equal(Apis, Offered(controller).Intersect(Apis).Order());
-        Assert.Empty(Offered(client).Intersect(Apis));
+        Assert.Equal(Apis, GetSupportedApis(controller).Intersect(Apis).Order());
+        Assert.Empty(GetSupportedApis(client).Intersect(Apis));
 
         var directory = new Uuid(7, 7);
         var registration = new BrokerRegistrationRequest
@@ -42,8 +42,8 @@ public sealed class NodeRequestTests
             })],
         };
         var epoch = controller.Call<BrokerRegistrationResponse>(registration, 4).BrokerEpoch;
-        var beat = new BrokerHeartbeatRequest { BrokerId = 2, BrokerEpoch = epoch, CurrentMetadataOffset = epoch };
-        Assert.False(controller.Call<BrokerHeartbeatResponse>(beat, 2).IsFenced);
+        var heartbeat = new BrokerHeartbeatRequest { BrokerId = 2, BrokerEpoch = epoch, CurrentMetadataOffset = epoch };
+        Assert.False(controller.Call<BrokerHeartbeatResponse>(heartbeat, 2).IsFenced);
 
         var topic = client.Call<CreateTopicsResponse>(
             new CreateTopicsRequest
@@ -75,7 +75,7 @@ public sealed class NodeRequestTests
         Assert.Equal(ErrorCode.None, controller.Call<ControllerRegistrationResponse>(self, 0).ErrorCode);
     }
 
-    private static IEnumerable<ApiKey> Offered(TestClient client) =>
+    private static IEnumerable<ApiKey> GetSupportedApis(TestClient client) =>
         client.Call<ApiVersionsResponse>(new ApiVersionsRequest { ClientSoftwareName = "a", ClientSoftwareVersion = "1" }, 4)
             .ApiKeys.Select(api => (ApiKey)api.ApiKey);
 }

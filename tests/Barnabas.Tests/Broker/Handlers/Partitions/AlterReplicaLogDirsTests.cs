@@ -24,9 +24,9 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
     {
         _node.CreateTopic("t", configs: ["segment.bytes=1048576", "file.delete.delay.ms=0"]);
         var values = Fill(40);
-        var (from, to) = Ends();
+        var (from, to) = GetSourceAndTarget();
         Assert.Equal([(0, ErrorCode.None)], Move(to, "t", version, 0));
-        Patiently.Until(() => Held(to).Contains("t-0") && Held(from).Length == 0);
+        Polling.Until(() => ListPartitions(to).Contains("t-0") && ListPartitions(from).Length == 0);
         Assert.Equal(values, Read("t"));
         values.AddRange(Fill(2));
         Assert.Equal(values, Read("t"));
@@ -39,24 +39,24 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
     {
         _node.CreateTopic("t");
         Fill(3);
-        var (_, to) = Ends();
+        var (_, to) = GetSourceAndTarget();
         using (var client = _node.Connect())
         {
-            client.Produce("t", 0, Idempotent(0));
+            client.Produce("t", 0, CreateIdempotentBatch(0));
         }
 
         Move(to, "t", 2, 0);
-        Patiently.Until(() => Held(to).Contains("t-0"));
+        Polling.Until(() => ListPartitions(to).Contains("t-0"));
         using (var client = _node.Connect())
         {
-            Patiently.Until(() => Produced(client, Idempotent(0)) == (ErrorCode.None, 3L));
-            Assert.Equal((ErrorCode.None, 4L), Produced(client, Idempotent(1)));
+            Polling.Until(() => ProduceBatch(client, CreateIdempotentBatch(0)) == (ErrorCode.None, 3L));
+            Assert.Equal((ErrorCode.None, 4L), ProduceBatch(client, CreateIdempotentBatch(1)));
         }
 
         await _node.Stop();
         await _node.Start();
         Assert.Equal(5, Read("t").Count);
-        Assert.Contains("t-0", Held(to));
+        Assert.Contains("t-0", ListPartitions(to));
     }
 
     [Fact]
@@ -67,10 +67,10 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
         using var client = _node.Connect();
         for (var round = 0; round < 6; round++)
         {
-            var (_, to) = Ends();
+            var (_, to) = GetSourceAndTarget();
             Move(to, "t", 2, 0);
             var watch = Stopwatch.StartNew();
-            while (!Held(to).Contains("t-0"))
+            while (!ListPartitions(to).Contains("t-0"))
             {
                 Assert.True(watch.Elapsed < TimeSpan.FromSeconds(60), "the partition did not move");
                 var value = $"{sent.Count}";
@@ -81,7 +81,7 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
             }
         }
 
-        Patiently.Until(() => Metadata("t").ErrorCode == ErrorCode.None);
+        Polling.Until(() => Metadata("t").ErrorCode == ErrorCode.None);
         Assert.Equal(sent, Read("t"));
     }
 
@@ -91,27 +91,27 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
     {
         _node.CreateTopic("t");
         var values = Fill(40);
-        var (from, to) = Ends();
+        var (from, to) = GetSourceAndTarget();
         _node.Set(4, "1", Throttle, "1");
         Move(to, "t", 2, 0);
-        Patiently.Until(() => Future(to) is { PartitionSize: > 0 });
-        var copy = Future(to)!;
+        Polling.Until(() => FindFutureLog(to) is { PartitionSize: > 0 });
+        var copy = FindFutureLog(to)!;
         Assert.True(copy.OffsetLag is > 0 and < 40);
         Assert.True(copy.PartitionSize < Describe().Single(r => r.LogDir == _node.At(from)).Topics[0].Partitions[0].PartitionSize);
-        var name = Held(to).Single();
+        var name = ListPartitions(to).Single();
         Assert.EndsWith("-future", name);
         await _node.Stop();
 
         await _node.Start();
         Assert.Equal(values, Read("t"));
-        Patiently.Until(() => Future(to) is { PartitionSize: > 0 });
-        Assert.Equal([name], Held(to));
-        Assert.InRange(Future(to)!.PartitionSize, copy.PartitionSize, 40 * 100_000);
+        Polling.Until(() => FindFutureLog(to) is { PartitionSize: > 0 });
+        Assert.Equal([name], ListPartitions(to));
+        Assert.InRange(FindFutureLog(to)!.PartitionSize, copy.PartitionSize, 40 * 100_000);
         await _node.Stop();
 
         await _node.Start();
         _node.Set(4, "1", Throttle, "1000000000");
-        Patiently.Until(() => Held(to).Contains("t-0"));
+        Polling.Until(() => ListPartitions(to).Contains("t-0"));
         Assert.Equal(values, Read("t"));
     }
 
@@ -120,15 +120,15 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
     {
         _node.CreateTopic("t");
         var values = Fill(40);
-        var (from, to) = Ends();
+        var (from, to) = GetSourceAndTarget();
         _node.Set(4, "1", Throttle, "1");
         Move(to, "t", 2, 0);
-        Patiently.Until(() => Future(to) is { PartitionSize: > 0 });
+        Polling.Until(() => FindFutureLog(to) is { PartitionSize: > 0 });
         Assert.Equal([(0, ErrorCode.None)], Move(from, "t", 2, 0));
-        Patiently.Until(() => Held(to).Length == 0);
-        Assert.Null(Future(to));
+        Polling.Until(() => ListPartitions(to).Length == 0);
+        Assert.Null(FindFutureLog(to));
         Assert.Equal(values, Read("t"));
-        Assert.Equal(["t-0"], Held(from));
+        Assert.Equal(["t-0"], ListPartitions(from));
     }
 
     [Fact]
@@ -140,18 +140,18 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
         await _node.Start();
         _node.CreateTopic("t");
         var values = Fill(3);
-        var (from, to) = Ends();
-        var asked = 0;
+        var (from, to) = GetSourceAndTarget();
+        var renames = 0;
         disk.Before = (call, path) =>
         {
             // The future log is being renamed: the move can no longer be canceled, but has not completed.
-            if (call == "rename" && path.EndsWith("-future", StringComparison.Ordinal) && Interlocked.Increment(ref asked) == 1)
+            if (call == "rename" && path.EndsWith("-future", StringComparison.Ordinal) && Interlocked.Increment(ref renames) == 1)
             {
                 Assert.Equal([(0, ErrorCode.None)], Move(from, "t", 2, 0));
             }
         };
         Move(to, "t", 2, 0);
-        Patiently.Until(() => Volatile.Read(ref asked) == 2 && Held(from).Contains("t-0") && !Held(to).Contains("t-0"));
+        Polling.Until(() => Volatile.Read(ref renames) == 2 && ListPartitions(from).Contains("t-0") && !ListPartitions(to).Contains("t-0"));
         Assert.Equal(values, Read("t"));
     }
 
@@ -160,14 +160,14 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
     {
         _node.CreateTopic("t");
         Fill(40);
-        var (from, to) = Ends();
+        var (from, to) = GetSourceAndTarget();
         _node.Set(4, "1", Throttle, "1");
         Move(to, "t", 2, 0);
-        Patiently.Until(() => Future(to) is { PartitionSize: > 0 });
+        Polling.Until(() => FindFutureLog(to) is { PartitionSize: > 0 });
         using var client = _node.Connect();
         client.Call<DeleteTopicsResponse>(new DeleteTopicsRequest { TopicNames = ["t"], TimeoutMs = 30_000 }, 5);
         _node.CreateTopic("t");
-        Patiently.Until(() => !Held(to).Any(held => held.EndsWith("-future", StringComparison.Ordinal)));
+        Polling.Until(() => !ListPartitions(to).Any(entry => entry.EndsWith("-future", StringComparison.Ordinal)));
         Assert.Empty(Read("t"));
     }
 
@@ -189,8 +189,8 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
             Assert.Equal(values, Read("t"));
 
             // A move that resumes automatically briefly has both directories.
-            Patiently.Until(() => Held("a").Concat(Held("b")).Count(held => held == "t-0") == 1);
-            var (_, to) = Ends();
+            Polling.Until(() => ListPartitions("a").Concat(ListPartitions("b")).Count(entry => entry == "t-0") == 1);
+            var (_, to) = GetSourceAndTarget();
             var calls = 0;
             var hasEnded = false;
             string? first = null;
@@ -207,7 +207,7 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
                 }
             };
             Move(to, "t", 2, 0);
-            Patiently.Until(() => hasEnded || (Held(to).Contains("t-0") && Metadata("t").ErrorCode == ErrorCode.None));
+            Polling.Until(() => hasEnded || (ListPartitions(to).Contains("t-0") && Metadata("t").ErrorCode == ErrorCode.None));
             _ = hasEnded ? stops++ : moved++;
             await _node.Stop();
             disk.Before = null;
@@ -254,7 +254,7 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
         Assert.Equal([(7, ErrorCode.UnknownTopicOrPartition)], Move("a", "t", 2, 7));
         Assert.Equal([(0, ErrorCode.UnknownTopicOrPartition)], Move("a", "__cluster_metadata", 2, 0));
         _node.Set(4, "1", "cordoned.log.dirs", _node.At("a"));
-        var inA = int.Parse(Held("a").Single()[2..], System.Globalization.CultureInfo.InvariantCulture);
+        var inA = int.Parse(ListPartitions("a").Single()[2..], System.Globalization.CultureInfo.InvariantCulture);
         Assert.Equal([(inA, ErrorCode.None)], Move("a", "t", 2, inA));
         Assert.Equal([(1 - inA, ErrorCode.InvalidReplicaAssignment)], Move("a", "t", 2, 1 - inA));
     }
@@ -266,18 +266,18 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
             [(0, ErrorCode.UnknownTopicOrPartition), (1, ErrorCode.UnknownTopicOrPartition), (2, ErrorCode.UnknownTopicOrPartition)],
             Move("b", "t", 2, 0, 1, 2));
         _node.CreateTopic("t", partitions: 3);
-        Assert.Equal([0, 3], [Held("a").Length, Held("b").Length]);
+        Assert.Equal([0, 3], [ListPartitions("a").Length, ListPartitions("b").Length]);
     }
 
     private const string Throttle = "replica.alter.log.dirs.io.max.bytes.per.second";
 
-    private static byte[] Idempotent(int sequence) =>
+    private static byte[] CreateIdempotentBatch(int sequence) =>
         PartitionServer.Batch(new BatchOptions { ProducerId = 4, ProducerEpoch = 0, BaseSequence = sequence }, $"i{sequence}");
 
-    private static (ErrorCode Error, long Offset) Produced(TestClient client, byte[] batch)
+    private static (ErrorCode Error, long Offset) ProduceBatch(TestClient client, byte[] batch)
     {
-        var answer = client.Produce("t", 0, batch);
-        return (answer.ErrorCode, answer.BaseOffset);
+        var response = client.Produce("t", 0, batch);
+        return (response.ErrorCode, response.BaseOffset);
     }
 
     // Produces this many records of 100 KB each.
@@ -289,12 +289,12 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
         return values;
     }
 
-    private (string From, string To) Ends() => Held("a").Contains("t-0") ? ("a", "b") : ("b", "a");
+    private (string From, string To) GetSourceAndTarget() => ListPartitions("a").Contains("t-0") ? ("a", "b") : ("b", "a");
 
-    private string[] Held(string directory) =>
+    private string[] ListPartitions(string directory) =>
         [.. Directory.GetDirectories(_node.At(directory)).Select(d => Path.GetFileName(d)!).Where(d => d[0] != '_').Order()];
 
-    private DescribeLogDirsResponse.DescribeLogDirsPartition? Future(string directory) =>
+    private DescribeLogDirsResponse.DescribeLogDirsPartition? FindFutureLog(string directory) =>
         Describe().Single(r => r.LogDir == _node.At(directory)).Topics.SelectMany(t => t.Partitions).FirstOrDefault(p => p.IsFutureKey);
 
     private List<(int Partition, ErrorCode Error)> Move(string directory, string topic, short version, params int[] partitions) =>
@@ -303,13 +303,13 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
     private List<(int Partition, ErrorCode Error)> MoveTo(string path, string topic, short version, params int[] partitions)
     {
         using var client = _node.Connect();
-        var answer = client.Call<AlterReplicaLogDirsResponse>(
+        var response = client.Call<AlterReplicaLogDirsResponse>(
             new AlterReplicaLogDirsRequest
             {
                 Dirs = [new() { Path = path, Topics = [new() { Name = topic, Partitions = [.. partitions] }] }],
             },
             version);
-        return [.. answer.Results.Single().Partitions.Select(p => (p.PartitionIndex, p.ErrorCode))];
+        return [.. response.Results.Single().Partitions.Select(p => (p.PartitionIndex, p.ErrorCode))];
     }
 
     private List<DescribeLogDirsResponse.DescribeLogDirsResult> Describe()
@@ -349,18 +349,18 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
                     },
                 ],
             };
-            var answer = client.Call<FetchResponse>(request, 12).Responses[0].Partitions[0];
-            if (answer.ErrorCode == ErrorCode.NotLeaderOrFollower)
+            var response = client.Call<FetchResponse>(request, 12).Responses[0].Partitions[0];
+            if (response.ErrorCode == ErrorCode.NotLeaderOrFollower)
             {
                 // The partition briefly has no leader at the end of a move.
                 continue;
             }
 
-            Assert.Equal(ErrorCode.None, answer.ErrorCode);
-            var read = PartitionServer.Values(answer.Records!);
+            Assert.Equal(ErrorCode.None, response.ErrorCode);
+            var read = PartitionServer.Values(response.Records!);
             if (read.Count == 0)
             {
-                Assert.Equal(answer.HighWatermark, values.Count);
+                Assert.Equal(response.HighWatermark, values.Count);
                 return values;
             }
 

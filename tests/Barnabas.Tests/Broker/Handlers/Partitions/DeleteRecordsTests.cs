@@ -35,7 +35,7 @@ public sealed class DeleteRecordsTests : IAsyncLifetime
         Assert.Equal((ErrorCode.None, 3), Delete(1, version));
         Assert.Equal(["v3", "v4", "v5", "v6", "v7"], Fetch(3));
         Assert.Equal((ErrorCode.None, 8), Delete(-1, version));
-        Assert.Equal(ErrorCode.OffsetOutOfRange, FetchAnswer(3).ErrorCode);
+        Assert.Equal(ErrorCode.OffsetOutOfRange, FetchPartition(3).ErrorCode);
         Assert.Empty(Fetch(8));
     }
 
@@ -68,8 +68,8 @@ public sealed class DeleteRecordsTests : IAsyncLifetime
         var request = Request("t", (0, 5), (0, 2));
         request.Topics.AddRange(Request("empty").Topics);
         request.Topics.AddRange(Request("t", (1, -1)).Topics);
-        var answer = Assert.Single(_client.Call<DeleteRecordsResponse>(request, 2).Topics);
-        Assert.Equal([(0, 2L), (1, 0L)], answer.Partitions.Select(p => (p.PartitionIndex, p.LowWatermark)));
+        var response = Assert.Single(_client.Call<DeleteRecordsResponse>(request, 2).Topics);
+        Assert.Equal([(0, 2L), (1, 0L)], response.Partitions.Select(p => (p.PartitionIndex, p.LowWatermark)));
     }
 
     [Fact]
@@ -81,7 +81,7 @@ public sealed class DeleteRecordsTests : IAsyncLifetime
         await _node.Start();
         _client = _node.Connect();
         Assert.Equal(["v5", "v6", "v7"], Fetch(5));
-        Assert.Equal(ErrorCode.OffsetOutOfRange, FetchAnswer(4).ErrorCode);
+        Assert.Equal(ErrorCode.OffsetOutOfRange, FetchPartition(4).ErrorCode);
     }
 
     [Fact]
@@ -100,7 +100,7 @@ public sealed class DeleteRecordsTests : IAsyncLifetime
         {
             var (error, low) = Delete(-1, 2);
             Assert.Equal(ErrorCode.None, error);
-            var next = FetchAnswer(low);
+            var next = FetchPartition(low);
             Assert.Equal(ErrorCode.None, next.ErrorCode);
             Assert.True(next.LogStartOffset >= low);
         }
@@ -127,12 +127,12 @@ public sealed class DeleteRecordsTests : IAsyncLifetime
 
     private (ErrorCode Error, long LowWatermark) Delete(long offset, short version, int partition = 0, string topic = "t")
     {
-        var answer = _client.Call<DeleteRecordsResponse>(Request(topic, (partition, offset)), version).Topics[0].Partitions[0];
-        return (answer.ErrorCode, answer.LowWatermark);
+        var response = _client.Call<DeleteRecordsResponse>(Request(topic, (partition, offset)), version).Topics[0].Partitions[0];
+        return (response.ErrorCode, response.LowWatermark);
     }
 
-    private List<string> Fetch(long offset) => PartitionServer.Values(FetchAnswer(offset).Records ?? []);
+    private List<string> Fetch(long offset) => PartitionServer.Values(FetchPartition(offset).Records ?? []);
 
-    private FetchResponse.PartitionData FetchAnswer(long offset) =>
+    private FetchResponse.PartitionData FetchPartition(long offset) =>
         _client.Call<FetchResponse>(PartitionServer.Fetch(0, (0, offset)), 12).Responses[0].Partitions[0];
 }

@@ -30,9 +30,9 @@ public sealed class DescribeProducersTests : IAsyncLifetime
         _client.Produce("t", 1, Batch(70, 0, 0));
         _client.Produce("t", 1, Batch(70, 0, 2));
         _client.Produce("t", 1, Batch(9, 3, 5));
-        var answer = Describe(("t", [0, 1]))[0];
-        Assert.Empty(answer.Partitions[0].ActiveProducers);
-        var producers = answer.Partitions[1].ActiveProducers.OrderBy(p => p.ProducerId).ToList();
+        var response = Describe(("t", [0, 1]))[0];
+        Assert.Empty(response.Partitions[0].ActiveProducers);
+        var producers = response.Partitions[1].ActiveProducers.OrderBy(p => p.ProducerId).ToList();
         Assert.Equal([(9L, 3, 6), (70L, 0, 3)], producers.Select(p => (p.ProducerId, p.ProducerEpoch, p.LastSequence)));
         Assert.All(producers, p => Assert.Equal((-1, -1L), (p.CoordinatorEpoch, p.CurrentTxnStartOffset)));
         Assert.All(producers, p => Assert.True(p.LastTimestamp > 0));
@@ -41,8 +41,8 @@ public sealed class DescribeProducersTests : IAsyncLifetime
     [Fact]
     public void Unknown_and_invalid_partitions_are_reported_in_request_order()
     {
-        var answer = Describe(("t", [9, 0, -1, 0]), ("nope", [0]), ("no pe", [0]), ("", [0]), ("gone", []));
-        Assert.Equal(["t", "nope", "no pe", "", "gone"], answer.Select(t => t.Name));
+        var response = Describe(("t", [9, 0, -1, 0]), ("nope", [0]), ("no pe", [0]), ("", [0]), ("gone", []));
+        Assert.Equal(["t", "nope", "no pe", "", "gone"], response.Select(t => t.Name));
         Assert.Equal(
             [
                 (9, ErrorCode.UnknownTopicOrPartition, null),
@@ -54,7 +54,7 @@ public sealed class DescribeProducersTests : IAsyncLifetime
                     + "ASCII alphanumerics, '.', '_' and '-'"),
                 (0, ErrorCode.InvalidTopicException, "Topic name is invalid: the empty string is not allowed"),
             ],
-            answer.SelectMany(t => t.Partitions).Select(p => (p.PartitionIndex, p.ErrorCode, p.ErrorMessage)));
+            response.SelectMany(t => t.Partitions).Select(p => (p.PartitionIndex, p.ErrorCode, p.ErrorMessage)));
     }
 
     private static byte[] Batch(long producerId, short epoch, int sequence) => PartitionServer.Batch(

@@ -33,15 +33,15 @@ public sealed class DirectoryCleaningTests : IAsyncLifetime
     [Fact]
     public void Cleaner_checkpoint_is_stored_in_the_logs_directory_and_moves_with_it()
     {
-        var (inA, inB) = (Partition("a"), Partition("b"));
+        var (inA, inB) = (FindPartition("a"), FindPartition("b"));
         Fill(inA);
         Fill(inB);
-        Patiently.Until(() => Cleaned("a", inA) > 0 && Cleaned("b", inB) > 0);
-        Assert.Equal((-1L, -1L), (Cleaned("a", inB), Cleaned("b", inA)));
+        Polling.Until(() => GetCleanerOffset("a", inA) > 0 && GetCleanerOffset("b", inB) > 0);
+        Assert.Equal((-1L, -1L), (GetCleanerOffset("a", inB), GetCleanerOffset("b", inA)));
 
         // No log is dirty enough from here on, so the checkpoint in the new directory must have moved with the log.
         _node.Set(2, "t", "min.cleanable.dirty.ratio", "1");
-        var before = Cleaned("a", inA);
+        var before = GetCleanerOffset("a", inA);
         using (var client = _node.Connect())
         {
             client.Call<AlterReplicaLogDirsResponse>(
@@ -52,26 +52,26 @@ public sealed class DirectoryCleaningTests : IAsyncLifetime
                 2);
         }
 
-        Patiently.Until(() => Cleaned("b", inA) >= before && Cleaned("a", inA) == -1 && Cleaned("b", inB) > 0);
+        Polling.Until(() => GetCleanerOffset("b", inA) >= before && GetCleanerOffset("a", inA) == -1 && GetCleanerOffset("b", inB) > 0);
         Assert.Equal(ErrorCode.None, Produce(inA, "k=v"));
     }
 
     [Fact]
     public void Cleaning_failure_takes_only_its_directory_offline()
     {
-        var (inA, inB) = (Partition("a"), Partition("b"));
+        var (inA, inB) = (FindPartition("a"), FindPartition("b"));
         FailCleaning("b", path => throw new IOException($"write {path}: EIO, the test fails it", 5));
         for (var i = 0; i < 10; i++)
         {
             Produce(inB, $"k={new string('v', 300)}");
         }
 
-        Patiently.Until(() => _node.Log.Contains($"{_node.At("b")} is offline; the other directories remain online", StringComparison.Ordinal));
-        Patiently.Until(() => Produce(inB, "k=v") == ErrorCode.KafkaStorageError);
+        Polling.Until(() => _node.Log.Contains($"{_node.At("b")} is offline; the other directories remain online", StringComparison.Ordinal));
+        Polling.Until(() => Produce(inB, "k=v") == ErrorCode.KafkaStorageError);
         _disk.Before = null;
         _disk.Calls.Clear();
         Fill(inA);
-        Patiently.Until(() => Cleaned("a", inA) > 0);
+        Polling.Until(() => GetCleanerOffset("a", inA) > 0);
 
         // A flush that was in progress when the disk failed may still complete.
         Assert.DoesNotContain(
@@ -84,20 +84,20 @@ public sealed class DirectoryCleaningTests : IAsyncLifetime
     [Trait("Category", "Slow")]
     public void Cleaning_on_a_full_disk_is_aborted_and_retried()
     {
-        var inB = Partition("b");
-        var refused = 0;
+        var inB = FindPartition("b");
+        var rejected = 0;
         FailCleaning("b", path =>
         {
-            refused++;
+            rejected++;
             throw new DiskFullException($"write {path}: ENOSPC", 28);
         });
         Fill(inB);
-        Patiently.Until(() => refused > 2);
+        Polling.Until(() => rejected > 2);
 
         // A cleaning that retains no records writes nothing and swaps the files immediately.
-        Patiently.Until(() => Directory.GetFiles(_node.At($"b/t-{inB}"), "*.swap").Length == 0);
+        Polling.Until(() => Directory.GetFiles(_node.At($"b/t-{inB}"), "*.swap").Length == 0);
         _disk.Before = null;
-        Patiently.Until(() => Cleaned("b", inB) > 0);
+        Polling.Until(() => GetCleanerOffset("b", inB) > 0);
         Fill(inB);
         Assert.DoesNotContain("is offline", _node.Log);
     }
@@ -111,11 +111,11 @@ public sealed class DirectoryCleaningTests : IAsyncLifetime
         }
     };
 
-    private int Partition(string directory) => int.Parse(
+    private int FindPartition(string directory) => int.Parse(
         Directory.GetDirectories(_node.At(directory), "t-*").Single().Split('-')[^1], CultureInfo.InvariantCulture);
 
     // Returns the partition's offset in the directory's cleaner checkpoint, or -1.
-    private long Cleaned(string directory, int partition)
+    private long GetCleanerOffset(string directory, int partition)
     {
         var path = _node.At($"{directory}/cleaner-offset-checkpoint");
         var line = File.Exists(path) ? File.ReadAllLines(path).Skip(2).FirstOrDefault(l => l.StartsWith($"t {partition} ")) : null;
@@ -126,7 +126,7 @@ public sealed class DirectoryCleaningTests : IAsyncLifetime
     {
         for (var i = 0; i < 10; i++)
         {
-            Patiently.Until(() => Produce(partition, $"k={new string('v', 300)}{i}") == ErrorCode.None);
+            Polling.Until(() => Produce(partition, $"k={new string('v', 300)}{i}") == ErrorCode.None);
         }
     }
 

@@ -17,7 +17,7 @@ public sealed class HangingDiskTests : IAsyncLifetime
     private readonly FaultyDisk _disk = new(new FileDisk());
     private readonly ManualTime _time = new();
     private int _hanging; // The number of calls that have reached the hang.
-    private volatile int _passing; // This many of those calls are released.
+    private volatile int _released; // This many of those calls are released.
 
     public Task InitializeAsync()
     {
@@ -27,7 +27,7 @@ public sealed class HangingDiskTests : IAsyncLifetime
 
     public async Task DisposeAsync()
     {
-        _passing = int.MaxValue;
+        _released = int.MaxValue;
         await _node.DisposeAsync();
     }
 
@@ -37,15 +37,15 @@ public sealed class HangingDiskTests : IAsyncLifetime
         _node.CreateTopic("t");
         Hang((call, _) => call == "mkdir");
         using var client = _node.Connect();
-        var creation = QuorumFixture.Creation("u");
+        var creation = QuorumFixture.CreateTopicRequest("u");
         creation.TimeoutMs = TimeoutMs;
         client.SendMessage(api == ApiKey.CreateTopics ? creation
             : new CreatePartitionsRequest { TimeoutMs = TimeoutMs, Topics = [new() { Name = "t", Count = 2, Assignments = null }] }, 3);
-        Patiently.Until(() => _hanging == 1);
-        Pass((TimeoutMs / 2) - 100);
+        Polling.Until(() => _hanging == 1);
+        AdvanceTime((TimeoutMs / 2) - 100);
         Assert.Equal(0, client.Socket.Available);
 
-        Pass(200);
+        AdvanceTime(200);
         Assert.Equal(ErrorCode.None, api == ApiKey.CreateTopics
             ? client.ReceiveMessage<CreateTopicsResponse>(3).Topics[0].ErrorCode
             : client.ReceiveMessage<CreatePartitionsResponse>(3).Results[0].ErrorCode);
@@ -53,8 +53,8 @@ public sealed class HangingDiskTests : IAsyncLifetime
         // Until the partition exists on disk, the error is one that every client retries.
         var (topic, partition) = api == ApiKey.CreateTopics ? ("u", 0) : ("t", 1);
         Assert.Equal(ErrorCode.NotLeaderOrFollower, Produce(topic, partition));
-        _passing = int.MaxValue;
-        Patiently.Until(() => Produce(topic, partition) == ErrorCode.None);
+        _released = int.MaxValue;
+        Polling.Until(() => Produce(topic, partition) == ErrorCode.None);
     }
 
     [Theory, InlineData("mkdir"), InlineData("rename")]
@@ -64,15 +64,15 @@ public sealed class HangingDiskTests : IAsyncLifetime
         _node.CreateTopic("old", partitions: 12);
 
         // Hang only once per partition, because opening a log creates its directory again.
-        Hang((now, path) => now == call && Path.GetFileName(path).Split('-')[0] is "old" or "new" && Directory.Exists(path) == (call == "rename"));
+        Hang((operation, path) => operation == call && Path.GetFileName(path).Split('-')[0] is "old" or "new" && Directory.Exists(path) == (call == "rename"));
         using var client = _node.Connect();
-        var creation = QuorumFixture.Creation("new", partitions: 12);
+        var creation = QuorumFixture.CreateTopicRequest("new", partitions: 12);
         creation.TimeoutMs = TimeoutMs;
         client.SendMessage(call == "mkdir" ? creation : new DeleteTopicsRequest { TimeoutMs = TimeoutMs, TopicNames = ["old"] }, 5);
-        Patiently.Until(() => _hanging == 1);
+        Polling.Until(() => _hanging == 1);
         _node.Set(2, "t", "max.message.bytes", "1");
-        _passing = 1;
-        Patiently.Until(() => _hanging == 2 && Produce("t", 0) == ErrorCode.MessageTooLarge);
+        _released = 1;
+        Polling.Until(() => _hanging == 2 && Produce("t", 0) == ErrorCode.MessageTooLarge);
     }
 
     [Fact]
@@ -81,8 +81,8 @@ public sealed class HangingDiskTests : IAsyncLifetime
         DeleteAndHang(partitions: 2);
         _node.CreateTopic("t");
         Assert.Equal(ErrorCode.None, Produce("t", 0));
-        _passing = int.MaxValue;
-        Patiently.Until(() => Deleted() == 0);
+        _released = int.MaxValue;
+        Polling.Until(() => CountPendingDeletions() == 0);
     }
 
     [Fact]
@@ -92,11 +92,11 @@ public sealed class HangingDiskTests : IAsyncLifetime
         var stop = _node.Stop();
         await Task.WhenAny(stop, Task.Delay(500));
         Assert.All(Directories, name => Assert.False(File.Exists(_node.At($"{name}/.kafka_cleanshutdown"))));
-        _passing = int.MaxValue;
+        _released = int.MaxValue;
         await stop;
-        Assert.InRange(Deleted(), 0, 2);
+        Assert.InRange(CountPendingDeletions(), 0, 2);
         await _node.Start();
-        await Patiently.Until(() => Deleted() == 0, () => _time.Advance(TimeSpan.FromMilliseconds(1)));
+        await Polling.Until(() => CountPendingDeletions() == 0, () => _time.Advance(TimeSpan.FromMilliseconds(1)));
     }
 
     [Fact]
@@ -106,22 +106,22 @@ public sealed class HangingDiskTests : IAsyncLifetime
         Hang((call, path) => call == "sync" && Path.GetFileName(Path.GetDirectoryName(path))!.StartsWith("t-", StringComparison.Ordinal));
         using var client = _node.Connect();
         client.SendMessage(PartitionServer.Produce(-1, [.. Enumerable.Range(0, Directories.Length).Select(i => (i, PartitionServer.Batch("x")))]), 9);
-        Patiently.Until(() => _hanging == Directories.Length);
+        Polling.Until(() => _hanging == Directories.Length);
         _node.CreateTopic("u");
         Assert.Equal(ErrorCode.None, Produce("u", 0));
     }
 
-    private void Hang(Func<string, string, bool> where) => _disk.Before = (call, path) =>
+    private void Hang(Func<string, string, bool> predicate) => _disk.Before = (call, path) =>
     {
-        if (where(call, path))
+        if (predicate(call, path))
         {
             var number = Interlocked.Increment(ref _hanging);
-            SpinWait.SpinUntil(() => number <= _passing);
+            SpinWait.SpinUntil(() => number <= _released);
         }
     };
 
     /// <summary>Advances the clock and lets the metadata loop observe it.</summary>
-    private void Pass(int ms)
+    private void AdvanceTime(int ms)
     {
         using var client = _node.Connect();
         client.Quorum();
@@ -136,14 +136,14 @@ public sealed class HangingDiskTests : IAsyncLifetime
         Hang((call, path) => call == "delete" && path.EndsWith("-delete", StringComparison.Ordinal));
         using var client = _node.Connect();
         Assert.Equal(ErrorCode.None, client.Call<DeleteTopicsResponse>(new DeleteTopicsRequest { TimeoutMs = TimeoutMs, TopicNames = ["t"] }, 5).Responses[0].ErrorCode);
-        Patiently.Until(() =>
+        Polling.Until(() =>
         {
             _time.Advance(TimeSpan.FromMilliseconds(1));
-            return _hanging == 1 && Deleted() == partitions;
+            return _hanging == 1 && CountPendingDeletions() == partitions;
         });
     }
 
-    private int Deleted() => Directories.Sum(name => Directory.GetDirectories(_node.At(name), "*-delete").Length);
+    private int CountPendingDeletions() => Directories.Sum(name => Directory.GetDirectories(_node.At(name), "*-delete").Length);
 
     private ErrorCode Produce(string topic, int partition)
     {

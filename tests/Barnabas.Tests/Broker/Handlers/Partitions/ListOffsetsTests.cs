@@ -33,58 +33,58 @@ public sealed class ListOffsetsTests : IAsyncLifetime
     {
         Fill();
         var epoch = version >= 4 ? 0 : -1;
-        Assert.Equal((ErrorCode.None, -1, 8, epoch), Ask(version, -1));
-        Assert.Equal((ErrorCode.None, -1, 0, epoch), Ask(version, -2));
-        Assert.Equal((ErrorCode.None, T, 0, epoch), Ask(version, 0));
-        Assert.Equal((ErrorCode.None, T + 1000, 1, epoch), Ask(version, T + 501));
-        Assert.Equal((ErrorCode.None, T + 2000, 3, epoch), Ask(version, T + 1001));
-        Assert.Equal((ErrorCode.None, -1, -1, -1), Ask(version, T + 2001));
-        var refused = (ErrorCode.UnsupportedVersion, -1L, -1L, -1);
-        Assert.Equal(version < 7 ? refused : (ErrorCode.None, T + 2000, 3, 0), Ask(version, -3));
-        Assert.Equal(version < 8 ? refused : (ErrorCode.None, -1, 0, 0), Ask(version, -4));
-        Assert.Equal(version < 9 ? refused : (ErrorCode.None, -1, -1, -1), Ask(version, -5));
-        Assert.Equal(version < 11 ? refused : (ErrorCode.None, -1, -1, -1), Ask(version, -6));
-        Assert.Equal(refused, Ask(version, -7));
+        Assert.Equal((ErrorCode.None, -1, 8, epoch), ListOffsets(version, -1));
+        Assert.Equal((ErrorCode.None, -1, 0, epoch), ListOffsets(version, -2));
+        Assert.Equal((ErrorCode.None, T, 0, epoch), ListOffsets(version, 0));
+        Assert.Equal((ErrorCode.None, T + 1000, 1, epoch), ListOffsets(version, T + 501));
+        Assert.Equal((ErrorCode.None, T + 2000, 3, epoch), ListOffsets(version, T + 1001));
+        Assert.Equal((ErrorCode.None, -1, -1, -1), ListOffsets(version, T + 2001));
+        var rejected = (ErrorCode.UnsupportedVersion, -1L, -1L, -1);
+        Assert.Equal(version < 7 ? rejected : (ErrorCode.None, T + 2000, 3, 0), ListOffsets(version, -3));
+        Assert.Equal(version < 8 ? rejected : (ErrorCode.None, -1, 0, 0), ListOffsets(version, -4));
+        Assert.Equal(version < 9 ? rejected : (ErrorCode.None, -1, -1, -1), ListOffsets(version, -5));
+        Assert.Equal(version < 11 ? rejected : (ErrorCode.None, -1, -1, -1), ListOffsets(version, -6));
+        Assert.Equal(rejected, ListOffsets(version, -7));
     }
 
     [Fact]
     public void Empty_log_has_start_and_end_offsets_but_no_timestamps()
     {
-        Assert.Equal((ErrorCode.None, -1, 0, 0), Ask(11, -1));
-        Assert.Equal((ErrorCode.None, -1, 0, 0), Ask(11, -2));
-        Assert.Equal((ErrorCode.None, -1, -1, -1), Ask(11, -3));
-        Assert.Equal((ErrorCode.None, -1, -1, -1), Ask(11, 5));
+        Assert.Equal((ErrorCode.None, -1, 0, 0), ListOffsets(11, -1));
+        Assert.Equal((ErrorCode.None, -1, 0, 0), ListOffsets(11, -2));
+        Assert.Equal((ErrorCode.None, -1, -1, -1), ListOffsets(11, -3));
+        Assert.Equal((ErrorCode.None, -1, -1, -1), ListOffsets(11, 5));
     }
 
     [Theory]
     [InlineData(-2, ErrorCode.FencedLeaderEpoch), InlineData(1, ErrorCode.UnknownLeaderEpoch), InlineData(0, ErrorCode.None)]
     public void Leader_epoch_is_validated(int epoch, ErrorCode expected)
     {
-        Assert.Equal(expected, Ask(11, -1, epoch: epoch).Error);
-        Assert.Equal(expected, Ask(11, -3, epoch: epoch).Error);
-        Assert.Equal(expected, Ask(11, T, epoch: epoch).Error);
+        Assert.Equal(expected, ListOffsets(11, -1, epoch: epoch).Error);
+        Assert.Equal(expected, ListOffsets(11, -3, epoch: epoch).Error);
+        Assert.Equal(expected, ListOffsets(11, T, epoch: epoch).Error);
     }
 
     [Fact]
     public void Duplicate_partition_is_rejected_without_affecting_others()
     {
-        var answer = Ask(Request("t", (0, -1), (0, -2), (1, -1)), 6);
-        Assert.Equal([(0, ErrorCode.InvalidRequest), (1, ErrorCode.None)], answer.Topics.Single().Partitions
+        var response = ListOffsets(Request("t", (0, -1), (0, -2), (1, -1)), 6);
+        Assert.Equal([(0, ErrorCode.InvalidRequest), (1, ErrorCode.None)], response.Topics.Single().Partitions
             .Select(p => (p.PartitionIndex, p.ErrorCode)));
-        var twice = Request("t", (2, -9));
-        twice.Topics.AddRange(Request("t", (2, -1), (1, -1)).Topics);
-        Assert.Equal([ErrorCode.InvalidRequest, ErrorCode.None], Ask(twice, 6).Topics.Single().Partitions.Select(p => p.ErrorCode));
+        var duplicate = Request("t", (2, -9));
+        duplicate.Topics.AddRange(Request("t", (2, -1), (1, -1)).Topics);
+        Assert.Equal([ErrorCode.InvalidRequest, ErrorCode.None], ListOffsets(duplicate, 6).Topics.Single().Partitions.Select(p => p.ErrorCode));
     }
 
     [Fact]
     public void Unknown_topic_or_partition_returns_an_error()
     {
-        Assert.Equal(ErrorCode.UnknownTopicOrPartition, Ask(11, -1, topic: "nope").Error);
-        Assert.Equal(ErrorCode.UnknownTopicOrPartition, Ask(11, T, topic: "no pe").Error);
-        Assert.Equal(ErrorCode.UnknownTopicOrPartition, Ask(11, -1, partition: 3).Error);
-        Assert.Equal(ErrorCode.UnknownTopicOrPartition, Ask(11, -1, partition: -1).Error);
-        Assert.Equal(ErrorCode.UnsupportedVersion, Ask(11, -9, topic: "nope").Error);
-        Assert.Empty(Ask(Request("t"), 11).Topics);
+        Assert.Equal(ErrorCode.UnknownTopicOrPartition, ListOffsets(11, -1, topic: "nope").Error);
+        Assert.Equal(ErrorCode.UnknownTopicOrPartition, ListOffsets(11, T, topic: "no pe").Error);
+        Assert.Equal(ErrorCode.UnknownTopicOrPartition, ListOffsets(11, -1, partition: 3).Error);
+        Assert.Equal(ErrorCode.UnknownTopicOrPartition, ListOffsets(11, -1, partition: -1).Error);
+        Assert.Equal(ErrorCode.UnsupportedVersion, ListOffsets(11, -9, topic: "nope").Error);
+        Assert.Empty(ListOffsets(Request("t"), 11).Topics);
     }
 
     [Theory]
@@ -94,7 +94,7 @@ public sealed class ListOffsetsTests : IAsyncLifetime
         Fill();
         var request = Request("t", (0, -1));
         request.ReplicaId = replicaId;
-        Assert.Equal(8, Ask(request, 6).Topics[0].Partitions[0].Offset);
+        Assert.Equal(8, ListOffsets(request, 6).Topics[0].Partitions[0].Offset);
     }
 
     [Theory]
@@ -103,7 +103,7 @@ public sealed class ListOffsetsTests : IAsyncLifetime
     {
         var request = Request("t", (0, -1), (1, -3), (9, -1));
         request.IsolationLevel = isolationLevel;
-        var errors = Ask(request, 7).Topics[0].Partitions.Select(p => p.ErrorCode).ToList();
+        var errors = ListOffsets(request, 7).Topics[0].Partitions.Select(p => p.ErrorCode).ToList();
         Assert.Equal([expected, expected, expected == ErrorCode.None ? ErrorCode.UnknownTopicOrPartition : expected], errors);
     }
 
@@ -112,8 +112,8 @@ public sealed class ListOffsetsTests : IAsyncLifetime
     {
         Fill();
         var request = Request("t", [.. Enumerable.Range(0, 3).Select(i => (i, T + 1))]);
-        var answer = Ask(request, 11).Topics[0].Partitions;
-        Assert.Equal([1L, -1, -1], answer.Select(p => p.Offset));
+        var response = ListOffsets(request, 11).Topics[0].Partitions;
+        Assert.Equal([1L, -1, -1], response.Select(p => p.Offset));
     }
 
     [Theory]
@@ -122,13 +122,13 @@ public sealed class ListOffsetsTests : IAsyncLifetime
     {
         Produce(codec, T + 500, T + 600, T + 550);
         Produce(codec, T + 100);
-        Assert.Equal((ErrorCode.None, T + 600, 1, 0), Ask(7, T + 501));
-        Assert.Equal((ErrorCode.None, T + 600, 1, 0), Ask(7, -3));
+        Assert.Equal((ErrorCode.None, T + 600, 1, 0), ListOffsets(7, T + 501));
+        Assert.Equal((ErrorCode.None, T + 600, 1, 0), ListOffsets(7, -3));
         _client.Call<DeleteRecordsResponse>(
             new DeleteRecordsRequest { Topics = [new() { Name = "t", Partitions = [new() { PartitionIndex = 0, Offset = 2 }] }] }, 2);
-        Assert.Equal((ErrorCode.None, -1, 2, 0), Ask(7, -2));
-        Assert.Equal((ErrorCode.None, T + 550, 2, 0), Ask(7, 0));
-        Assert.Equal((ErrorCode.None, T + 600, 1, 0), Ask(7, -3));
+        Assert.Equal((ErrorCode.None, -1, 2, 0), ListOffsets(7, -2));
+        Assert.Equal((ErrorCode.None, T + 550, 2, 0), ListOffsets(7, 0));
+        Assert.Equal((ErrorCode.None, T + 600, 1, 0), ListOffsets(7, -3));
     }
 
     [Fact]
@@ -137,9 +137,9 @@ public sealed class ListOffsetsTests : IAsyncLifetime
         _node.CreateTopic("appended", 1, "message.timestamp.type=LogAppendTime");
         Produce(CompressionType.None, "appended", T, T + 5);
         Produce(CompressionType.None, "appended", T, T + 5);
-        var first = Ask(7, T + 3, topic: "appended");
+        var first = ListOffsets(7, T + 3, topic: "appended");
         Assert.Equal((0L, true), (first.Offset, first.Timestamp > T + 5));
-        var last = Ask(7, -3, topic: "appended");
+        var last = ListOffsets(7, -3, topic: "appended");
         Assert.Equal(last.Timestamp == first.Timestamp ? 0 : 2, last.Offset);
     }
 
@@ -159,16 +159,16 @@ public sealed class ListOffsetsTests : IAsyncLifetime
         ],
     };
 
-    private (ErrorCode Error, long Timestamp, long Offset, int Epoch) Ask(
+    private (ErrorCode Error, long Timestamp, long Offset, int Epoch) ListOffsets(
         short version, long timestamp, int epoch = -1, string topic = "t", int partition = 0)
     {
         var request = Request(topic, (partition, timestamp));
         request.Topics[0].Partitions[0].CurrentLeaderEpoch = epoch;
-        var answer = Ask(request, version).Topics[0].Partitions[0];
-        return (answer.ErrorCode, answer.Timestamp, answer.Offset, answer.LeaderEpoch);
+        var response = ListOffsets(request, version).Topics[0].Partitions[0];
+        return (response.ErrorCode, response.Timestamp, response.Offset, response.LeaderEpoch);
     }
 
-    private ListOffsetsResponse Ask(ListOffsetsRequest request, short version) => _client.Call<ListOffsetsResponse>(request, version);
+    private ListOffsetsResponse ListOffsets(ListOffsetsRequest request, short version) => _client.Call<ListOffsetsResponse>(request, version);
 
     private void Fill()
     {

@@ -26,14 +26,14 @@ public sealed class LogDirsTests : IAsyncLifetime
         await _node.Start();
         _node.CreateTopic("t", partitions: 5);
         _node.CreateTopic("u", partitions: 3);
-        Assert.Equal([4, 4], [Held("a").Length, Held("b").Length]);
+        Assert.Equal([4, 4], [ListPartitions("a").Length, ListPartitions("b").Length]);
         ProduceEverywhere("t", 5);
         await _node.Stop();
         foreach (var directory in (string[])["a", "b"])
         {
             Assert.True(File.Exists(_node.At($"{directory}/.kafka_cleanshutdown")));
             Assert.Equal(
-                Held(directory).Order(StringComparer.Ordinal),
+                ListPartitions(directory).Order(StringComparer.Ordinal),
                 File.ReadAllLines(_node.At($"{directory}/replication-offset-checkpoint"))[2..]
                     .Select(line => string.Join('-', line.Split(' ')[..2])).Order(StringComparer.Ordinal));
         }
@@ -50,22 +50,22 @@ public sealed class LogDirsTests : IAsyncLifetime
         await _node.Start();
         Assert.Equal(ErrorCode.None, Cordon(_node.At("a")).ErrorCode);
         _node.CreateTopic("t", partitions: 4);
-        Assert.Equal([0, 4], [Held("a").Length, Held("b").Length]);
+        Assert.Equal([0, 4], [ListPartitions("a").Length, ListPartitions("b").Length]);
         Assert.Equal([true, false], Describe().Select(r => r.IsCordoned));
 
         Assert.Equal(ErrorCode.None, Cordon("*").ErrorCode);
         using var client = _node.Connect();
-        var refused = client.Call<CreateTopicsResponse>(
+        var rejected = client.Call<CreateTopicsResponse>(
             new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "v", NumPartitions = 1, ReplicationFactor = 1 }] }, 7);
         Assert.Equal(
             (ErrorCode.InvalidReplicationFactor,
                 "Unable to replicate the partition 1 time(s): "
                 + "All brokers are currently fenced, or have all their log directories cordoned."),
-            (refused.Topics[0].ErrorCode, refused.Topics[0].ErrorMessage));
+            (rejected.Topics[0].ErrorCode, rejected.Topics[0].ErrorMessage));
 
         Assert.Equal(ErrorCode.None, Cordon("").ErrorCode);
         _node.CreateTopic("w", partitions: 4);
-        Assert.Equal([4, 4], [Held("a").Length, Held("b").Length]);
+        Assert.Equal([4, 4], [ListPartitions("a").Length, ListPartitions("b").Length]);
     }
 
     [Theory]
@@ -76,8 +76,8 @@ public sealed class LogDirsTests : IAsyncLifetime
     public async Task Only_this_brokers_directories_can_be_cordoned(string value, string message)
     {
         await _node.Start();
-        var refused = Cordon(value);
-        Assert.Equal((ErrorCode.InvalidRequest, message), (refused.ErrorCode, refused.ErrorMessage));
+        var rejected = Cordon(value);
+        Assert.Equal((ErrorCode.InvalidRequest, message), (rejected.ErrorCode, rejected.ErrorMessage));
     }
 
     [Fact]
@@ -89,8 +89,8 @@ public sealed class LogDirsTests : IAsyncLifetime
         _node.SetDirectories("a", "b");
         await _node.Start();
         _node.CreateTopic("t", partitions: 2);
-        Assert.Equal([1, 1], [Held("a").Length, Held("b").Length]);
-        var (first, second) = (Meta("a"), Meta("b"));
+        Assert.Equal([1, 1], [ListPartitions("a").Length, ListPartitions("b").Length]);
+        var (first, second) = (ReadMetaProperties("a"), ReadMetaProperties("b"));
         Assert.Equal(first["cluster.id"], second["cluster.id"]);
         Assert.Equal(first["node.id"], second["node.id"]);
         Assert.NotEqual(first["directory.id"], second["directory.id"]);
@@ -100,25 +100,25 @@ public sealed class LogDirsTests : IAsyncLifetime
     [InlineData("cluster.id", "MkU3OEVBNTcwNTJENDM2Qg", "to cluster MkU3OEVBNTcwNTJENDM2Qg")]
     [InlineData("node.id", "77", "belongs to node 77")]
     [InlineData("directory.id", null, "have the same directory.id")]
-    public async Task Inconsistent_directories_fail_the_startup(string key, string? value, string sentence)
+    public async Task Inconsistent_directories_fail_the_startup(string key, string? value, string expectedMessage)
     {
         await _node.Start();
         await _node.Stop();
-        var meta = Meta("b");
-        meta[key] = value ?? Meta("a")[key];
+        var meta = ReadMetaProperties("b");
+        meta[key] = value ?? ReadMetaProperties("a")[key];
         File.WriteAllLines(_node.At("b/meta.properties"), meta.Select(line => $"{line.Key}={line.Value}"));
-        Assert.Contains(sentence, await _node.Refusal());
+        Assert.Contains(expectedMessage, await _node.AssertStartupFails());
     }
 
     [Theory]
     [InlineData("c,a,b", "is empty")]
     [InlineData("b,a", "the metadata log is in")]
-    public async Task Reordering_log_dirs_requires_metadata_log_dir(string directories, string sentence)
+    public async Task Reordering_log_dirs_requires_metadata_log_dir(string directories, string expectedMessage)
     {
         await _node.Start();
         await _node.Stop();
         _node.SetDirectories(directories.Split(','));
-        Assert.Contains(sentence, await _node.Refusal());
+        Assert.Contains(expectedMessage, await _node.AssertStartupFails());
         _node.Settings.Add($"metadata.log.dir={_node.At("a")}");
         await _node.Start();
     }
@@ -134,7 +134,7 @@ public sealed class LogDirsTests : IAsyncLifetime
     [InlineData("a/logs,b", "a", "a/logs", "is inside", "a")]
     [InlineData("a,b", "link", "a", "are the same directory", "link")]
     public async Task Nested_or_identical_directories_fail_the_first_startup(
-        string directories, string? metadata, string one, string sentence, string other)
+        string directories, string? metadata, string firstPath, string expectedMessage, string other)
     {
         Directory.CreateDirectory(_node.At("a"));
         File.CreateSymbolicLink(_node.At("link"), _node.At("a"));
@@ -144,17 +144,17 @@ public sealed class LogDirsTests : IAsyncLifetime
             _node.Settings.Add($"metadata.log.dir={_node.At(metadata)}");
         }
 
-        var refusal = await _node.Refusal();
-        Assert.Contains(sentence, refusal);
-        Assert.Contains($"{_node.At(one)} ", refusal);
-        Assert.Contains($" {_node.At(other)}", refusal);
+        var error = await _node.AssertStartupFails();
+        Assert.Contains(expectedMessage, error);
+        Assert.Contains($"{_node.At(firstPath)} ", error);
+        Assert.Contains($" {_node.At(other)}", error);
     }
 
     [Fact]
     public async Task Missing_directories_are_compared_by_path()
     {
         _node.SetDirectories("new/x", "new/x/y");
-        Assert.Contains("is inside", await _node.Refusal());
+        Assert.Contains("is inside", await _node.AssertStartupFails());
         _node.SetDirectories("new/x", "new/xy");
         await _node.Start();
     }
@@ -168,13 +168,13 @@ public sealed class LogDirsTests : IAsyncLifetime
         Assert.Equal([_node.At("a"), _node.At("b")], Describe().Select(r => r.LogDir));
         Assert.Equal(ErrorCode.None, Cordon(_node.At("a")).ErrorCode);
         _node.CreateTopic("t", partitions: 2);
-        Assert.Equal([0, 2], [Held("a").Length, Held("b").Length]);
+        Assert.Equal([0, 2], [ListPartitions("a").Length, ListPartitions("b").Length]);
         Assert.Equal(ErrorCode.None, Cordon(_node.At("b/")).ErrorCode);
         Assert.Equal([false, true], Describe().Select(r => r.IsCordoned));
         using var client = _node.Connect();
-        var asked = client.Call<AlterReplicaLogDirsResponse>(
+        var moved = client.Call<AlterReplicaLogDirsResponse>(
             new AlterReplicaLogDirsRequest { Dirs = [new() { Path = _node.At("a/"), Topics = [new() { Name = "t", Partitions = [0] }] }] }, 2);
-        Assert.Equal(ErrorCode.None, asked.Results[0].Partitions[0].ErrorCode);
+        Assert.Equal(ErrorCode.None, moved.Results[0].Partitions[0].ErrorCode);
     }
 
     [Fact]
@@ -185,7 +185,7 @@ public sealed class LogDirsTests : IAsyncLifetime
         await _node.Start();
         _node.CreateTopic("t", partitions: 2);
         Assert.True(Directory.Exists(_node.At("m/__cluster_metadata-0")));
-        Assert.Equal([0, 1, 1], [Held("m").Length, Held("a").Length, Held("b").Length]);
+        Assert.Equal([0, 1, 1], [ListPartitions("m").Length, ListPartitions("a").Length, ListPartitions("b").Length]);
         Assert.Equal(["a", "b"], Describe().Select(r => Path.GetFileName(r.LogDir)));
         await _node.Stop();
         Assert.True(File.Exists(_node.At("m/.kafka_cleanshutdown")));
@@ -197,32 +197,32 @@ public sealed class LogDirsTests : IAsyncLifetime
     public async Task Manually_moved_partition_is_used_in_its_new_directory()
     {
         await StartWithRecords();
-        var name = Held("a")[0];
+        var name = ListPartitions("a")[0];
         Directory.Move(_node.At($"a/{name}"), _node.At($"b/{name}"));
         await _node.Start();
-        Assert.Equal(1, EndOffset("t", Number(name)));
-        Assert.Contains(name, Held("b"));
+        Assert.Equal(1, EndOffset("t", ParsePartition(name)));
+        Assert.Contains(name, ListPartitions("b"));
         await _node.Stop();
 
         // The metadata now has the new directory, so a copy in the old one is stray.
         CopyFolder(_node.At($"b/{name}"), _node.At($"a/{name}"));
         File.Delete(_node.At($"a/{name}/00000000000000000000.log"));
         await _node.Start();
-        Assert.Equal(1, EndOffset("t", Number(name)));
-        Assert.Contains(Held("a"), held => held.StartsWith(name + ".", StringComparison.Ordinal) && held.EndsWith("-stray"));
+        Assert.Equal(1, EndOffset("t", ParsePartition(name)));
+        Assert.Contains(ListPartitions("a"), entry => entry.StartsWith(name + ".", StringComparison.Ordinal) && entry.EndsWith("-stray"));
     }
 
     [Fact]
     public async Task Partition_in_a_missing_directory_is_offline_and_not_recreated()
     {
         await StartWithRecords();
-        var (here, away) = (Number(Held("a")[0]), Number(Held("b")[0]));
+        var (online, offline) = (ParsePartition(ListPartitions("a")[0]), ParsePartition(ListPartitions("b")[0]));
         _node.SetDirectories("a");
         await _node.Start();
-        ErrorCode[] errors = [Leader("t", here).ErrorCode, Leader("t", away).ErrorCode];
+        ErrorCode[] errors = [Leader("t", online).ErrorCode, Leader("t", offline).ErrorCode];
         Assert.Equal([ErrorCode.None, ErrorCode.LeaderNotAvailable], errors);
-        Assert.Equal([1], Leader("t", away).OfflineReplicas);
-        Assert.DoesNotContain($"t-{away}", Held("a"));
+        Assert.Equal([1], Leader("t", offline).OfflineReplicas);
+        Assert.DoesNotContain($"t-{offline}", ListPartitions("a"));
         Assert.Contains("it is offline until its directory is restored", _node.Log);
         await _node.Stop();
 
@@ -230,34 +230,34 @@ public sealed class LogDirsTests : IAsyncLifetime
         await _node.Start();
 
         // The election follows the broker's report of the directory, which startup does not wait for.
-        Patiently.Until(() => Leader("t", away).ErrorCode == ErrorCode.None);
-        Assert.Equal(1, EndOffset("t", away));
+        Polling.Until(() => Leader("t", offline).ErrorCode == ErrorCode.None);
+        Assert.Equal(1, EndOffset("t", offline));
     }
 
     [Theory]
     [InlineData(""), InlineData("version: 0\ntopic_id: nobody"), InlineData("version: 9\ntopic_id: AAAAAAAAAAAAAAAAAAAAAQ")]
     [Trait("Category", "Slow")]
-    public async Task Partition_with_corrupt_metadata_file_is_untouched_until_it_is_repaired(string damaged)
+    public async Task Partition_with_corrupt_metadata_file_is_untouched_until_it_is_repaired(string corrupt)
     {
         await StartWithRecords();
-        var name = Held("a")[0];
+        var name = ListPartitions("a")[0];
         var path = _node.At($"a/{name}/partition.metadata");
         var good = File.ReadAllText(path);
-        File.WriteAllText(path, damaged);
+        File.WriteAllText(path, corrupt);
         await _node.Start();
         Assert.Contains($"{name} is offline: {_node.At("a")}/{name} has a corrupt partition.metadata", _node.Log);
         Assert.All(
-            Held("a").Concat(Held("b")).Where(other => other != name), other => Assert.Equal(1, EndOffset("t", Number(other))));
+            ListPartitions("a").Concat(ListPartitions("b")).Where(other => other != name), other => Assert.Equal(1, EndOffset("t", ParsePartition(other))));
         using (var client = _node.Connect())
         {
-            Assert.NotEqual(ErrorCode.None, client.Produce("t", Number(name), PartitionServer.Batch("y")).ErrorCode);
+            Assert.NotEqual(ErrorCode.None, client.Produce("t", ParsePartition(name), PartitionServer.Batch("y")).ErrorCode);
         }
 
         await _node.Stop();
-        Assert.Equal((damaged, 4), (File.ReadAllText(path), Held("a").Concat(Held("b")).Count()));
+        Assert.Equal((corrupt, 4), (File.ReadAllText(path), ListPartitions("a").Concat(ListPartitions("b")).Count()));
         File.WriteAllText(path, good);
         await _node.Start();
-        Assert.Equal(1, EndOffset("t", Number(name)));
+        Assert.Equal(1, EndOffset("t", ParsePartition(name)));
     }
 
     [Fact]
@@ -267,32 +267,32 @@ public sealed class LogDirsTests : IAsyncLifetime
         Directory.CreateDirectory(_node.At("a/gone-0"));
         File.WriteAllText(_node.At("a/gone-0/partition.metadata"), "?");
         await _node.Start();
-        Assert.Contains(Held("a"), held => held.StartsWith("gone-0.", StringComparison.Ordinal) && held.EndsWith("-stray"));
+        Assert.Contains(ListPartitions("a"), entry => entry.StartsWith("gone-0.", StringComparison.Ordinal) && entry.EndsWith("-stray"));
     }
 
     [Fact]
     public async Task Corrupt_checkpoint_takes_only_its_directory_offline()
     {
         await StartWithRecords();
-        var (here, away) = (Number(Held("a")[0]), Number(Held("b")[0]));
+        var (online, offline) = (ParsePartition(ListPartitions("a")[0]), ParsePartition(ListPartitions("b")[0]));
         File.WriteAllText(_node.At("b/recovery-point-offset-checkpoint"), "0\nmany\n");
         await _node.Start();
         Assert.Equal([ErrorCode.None, ErrorCode.KafkaStorageError], Describe().Select(r => r.ErrorCode));
-        Assert.Equal(1, EndOffset("t", here));
-        Assert.Equal(ErrorCode.LeaderNotAvailable, Leader("t", away).ErrorCode);
+        Assert.Equal(1, EndOffset("t", online));
+        Assert.Equal(ErrorCode.LeaderNotAvailable, Leader("t", offline).ErrorCode);
         _node.CreateTopic("u", partitions: 2);
-        Assert.Contains("u-1", Held("a"));
+        Assert.Contains("u-1", ListPartitions("a"));
         using var client = _node.Connect();
         var move = new AlterReplicaLogDirsRequest
         {
-            Dirs = [new() { Path = _node.At("b"), Topics = [new() { Name = "t", Partitions = [here] }] }],
+            Dirs = [new() { Path = _node.At("b"), Topics = [new() { Name = "t", Partitions = [online] }] }],
         };
-        var refused = client.Call<AlterReplicaLogDirsResponse>(move, 2).Results[0].Partitions[0];
-        Assert.Equal(ErrorCode.KafkaStorageError, refused.ErrorCode);
+        var rejected = client.Call<AlterReplicaLogDirsResponse>(move, 2).Results[0].Partitions[0];
+        Assert.Equal(ErrorCode.KafkaStorageError, rejected.ErrorCode);
     }
 
     [Theory, InlineData(true), InlineData(false)]
-    public async Task Startup_fails_without_the_metadata_disk_or_without_any_log_directory(bool ofMetadata)
+    public async Task Startup_fails_without_the_metadata_disk_or_without_any_log_directory(bool failsMetadataDisk)
     {
         _node.Settings.Add($"metadata.log.dir={_node.At("m")}");
         await _node.Start();
@@ -300,7 +300,7 @@ public sealed class LogDirsTests : IAsyncLifetime
         var disk = new FaultyDisk(new FileDisk());
         disk.Before = (call, path) =>
         {
-            if (path.StartsWith(_node.At("m"), StringComparison.Ordinal) == ofMetadata)
+            if (path.StartsWith(_node.At("m"), StringComparison.Ordinal) == failsMetadataDisk)
             {
                 throw new IOException($"{call} {path}: EIO, the test fails it", 5);
             }
@@ -312,7 +312,7 @@ public sealed class LogDirsTests : IAsyncLifetime
         Assert.Equal([ErrorCode.None, ErrorCode.None], Describe().Select(r => r.ErrorCode));
     }
 
-    private static int Number(string directory) => int.Parse(directory.Split('-')[^1], System.Globalization.CultureInfo.InvariantCulture);
+    private static int ParsePartition(string directory) => int.Parse(directory.Split('-')[^1], System.Globalization.CultureInfo.InvariantCulture);
 
     private static void CopyFolder(string from, string to)
     {
@@ -341,10 +341,10 @@ public sealed class LogDirsTests : IAsyncLifetime
         }
     }
 
-    private string[] Held(string directory) =>
+    private string[] ListPartitions(string directory) =>
         [.. Directory.GetDirectories(_node.At(directory)).Select(d => Path.GetFileName(d)!).Where(d => d[0] != '_').Order()];
 
-    private Dictionary<string, string> Meta(string directory) =>
+    private Dictionary<string, string> ReadMetaProperties(string directory) =>
         File.ReadAllLines(_node.At($"{directory}/meta.properties")).Where(line => line.Contains('='))
             .Select(line => line.Split('=', 2)).ToDictionary(parts => parts[0], parts => parts[1]);
 
@@ -365,7 +365,7 @@ public sealed class LogDirsTests : IAsyncLifetime
     {
         // A partition that was offline gets its leader shortly after the broker has registered.
         using var client = _node.Connect();
-        var answer = Patiently.Ask(
+        var response = Polling.Retry(
             () => client.Call<ListOffsetsResponse>(
                 new ListOffsetsRequest
                 {
@@ -376,9 +376,9 @@ public sealed class LogDirsTests : IAsyncLifetime
                     ],
                 },
                 7).Topics[0].Partitions[0],
-            answer => answer.ErrorCode is ErrorCode.NotLeaderOrFollower or ErrorCode.OffsetNotAvailable);
-        Assert.Equal(ErrorCode.None, answer.ErrorCode);
-        return answer.Offset;
+            response => response.ErrorCode is ErrorCode.NotLeaderOrFollower or ErrorCode.OffsetNotAvailable);
+        Assert.Equal(ErrorCode.None, response.ErrorCode);
+        return response.Offset;
     }
 
     private IncrementalAlterConfigsResponse.AlterConfigsResourceResponse Cordon(string directories)

@@ -29,21 +29,21 @@ public sealed class OffsetForLeaderEpochTests : IAsyncLifetime
     [InlineData(2), InlineData(3), InlineData(4)]
     public void Every_version_returns_the_end_offset_of_an_epoch(short version)
     {
-        Assert.Equal((ErrorCode.None, 0, 3), Ask(0, version));
-        Assert.Equal((ErrorCode.None, -1, -1), Ask(1, version));
-        Assert.Equal((ErrorCode.None, -1, -1), Ask(-1, version));
-        Assert.Equal((ErrorCode.None, -5, 0), Ask(-5, version));
+        Assert.Equal((ErrorCode.None, 0, 3), GetEndOffset(0, version));
+        Assert.Equal((ErrorCode.None, -1, -1), GetEndOffset(1, version));
+        Assert.Equal((ErrorCode.None, -1, -1), GetEndOffset(-1, version));
+        Assert.Equal((ErrorCode.None, -5, 0), GetEndOffset(-5, version));
     }
 
     [Fact]
     public void Invalid_epoch_or_partition_returns_its_error()
     {
-        Assert.Equal((ErrorCode.UnknownLeaderEpoch, -1, -1), Ask(0, 4, current: 1));
-        Assert.Equal((ErrorCode.FencedLeaderEpoch, -1, -1), Ask(0, 4, current: -2));
-        Assert.Equal((ErrorCode.None, 0, 3), Ask(0, 4, current: 0));
-        Assert.Equal((ErrorCode.UnknownTopicOrPartition, -1, -1), Ask(0, 4, partition: 2));
-        Assert.Equal((ErrorCode.UnknownTopicOrPartition, -1, -1), Ask(0, 4, current: -2, partition: -1));
-        Assert.Equal((ErrorCode.UnknownTopicOrPartition, -1, -1), Ask(0, 4, topic: "nope"));
+        Assert.Equal((ErrorCode.UnknownLeaderEpoch, -1, -1), GetEndOffset(0, 4, current: 1));
+        Assert.Equal((ErrorCode.FencedLeaderEpoch, -1, -1), GetEndOffset(0, 4, current: -2));
+        Assert.Equal((ErrorCode.None, 0, 3), GetEndOffset(0, 4, current: 0));
+        Assert.Equal((ErrorCode.UnknownTopicOrPartition, -1, -1), GetEndOffset(0, 4, partition: 2));
+        Assert.Equal((ErrorCode.UnknownTopicOrPartition, -1, -1), GetEndOffset(0, 4, current: -2, partition: -1));
+        Assert.Equal((ErrorCode.UnknownTopicOrPartition, -1, -1), GetEndOffset(0, 4, topic: "nope"));
     }
 
     [Fact]
@@ -52,9 +52,9 @@ public sealed class OffsetForLeaderEpochTests : IAsyncLifetime
         var request = Request("t", 1, 0);
         request.Topics.AddRange(Request("nope").Topics);
         request.Topics.AddRange(Request("t", 0, 9).Topics);
-        var answer = _client.Call<OffsetForLeaderEpochResponse>(request, 4);
-        Assert.Equal(["t", "nope", "t"], answer.Topics.Select(t => t.Topic));
-        Assert.Equal([0L, 3, 3, -1], answer.Topics.SelectMany(t => t.Partitions).Select(p => p.EndOffset));
+        var response = _client.Call<OffsetForLeaderEpochResponse>(request, 4);
+        Assert.Equal(["t", "nope", "t"], response.Topics.Select(t => t.Topic));
+        Assert.Equal([0L, 3, 3, -1], response.Topics.SelectMany(t => t.Partitions).Select(p => p.EndOffset));
     }
 
     private static OffsetForLeaderEpochRequest Request(string topic, params int[] partitions) => new()
@@ -73,13 +73,13 @@ public sealed class OffsetForLeaderEpochTests : IAsyncLifetime
         ],
     };
 
-    private (ErrorCode Error, int Epoch, long EndOffset) Ask(
+    private (ErrorCode Error, int Epoch, long EndOffset) GetEndOffset(
         int epoch, short version, int current = -1, int partition = 0, string topic = "t")
     {
         var request = Request(topic, partition);
         request.Topics[0].Partitions[0].LeaderEpoch = epoch;
         request.Topics[0].Partitions[0].CurrentLeaderEpoch = current;
-        var answer = _client.Call<OffsetForLeaderEpochResponse>(request, version).Topics[0].Partitions[0];
-        return (answer.ErrorCode, answer.LeaderEpoch, answer.EndOffset);
+        var response = _client.Call<OffsetForLeaderEpochResponse>(request, version).Topics[0].Partitions[0];
+        return (response.ErrorCode, response.LeaderEpoch, response.EndOffset);
     }
 }

@@ -44,8 +44,8 @@ public sealed class ReassignmentTests : IAsyncLifetime
     [Fact]
     public void No_reassignments_are_listed()
     {
-        var answer = _client.Call<ListPartitionReassignmentsResponse>(new ListPartitionReassignmentsRequest { Topics = null }, 0);
-        Assert.Equal((ErrorCode.None, 0), (answer.ErrorCode, answer.Topics.Count));
+        var response = _client.Call<ListPartitionReassignmentsResponse>(new ListPartitionReassignmentsRequest { Topics = null }, 0);
+        Assert.Equal((ErrorCode.None, 0), (response.ErrorCode, response.Topics.Count));
     }
 
     private List<(ErrorCode Error, string? Message)> Reassign(string topic, short version, params (int Index, int[]? Replicas)[] partitions)
@@ -64,8 +64,8 @@ public sealed class ReassignmentTests : IAsyncLifetime
                 },
             ],
         };
-        var answer = _client.Call<AlterPartitionReassignmentsResponse>(request, version);
-        Assert.Equal((ErrorCode.None, null), (answer.ErrorCode, answer.ErrorMessage));
-        return [.. answer.Responses.Single().Partitions.Select(p => (p.ErrorCode, p.ErrorMessage))];
+        var response = _client.Call<AlterPartitionReassignmentsResponse>(request, version);
+        Assert.Equal((ErrorCode.None, null), (response.ErrorCode, response.ErrorMessage));
+        return [.. response.Responses.Single().Partitions.Select(p => (p.ErrorCode, p.ErrorMessage))];
     }
 }

@@ -35,17 +35,17 @@ public sealed class WriteTxnMarkersTests : IAsyncLifetime
         for (var i = 0; i < 10; i++)
         {
             Assert.Equal(ErrorCode.None, Produce(producerId: 7 + (i % 2), sequence: i / 2 * 2).ErrorCode); // Offsets 3i and 3i + 1.
-            Assert.Equal([ErrorCode.None], End(7 + (i % 2), isCommit: i % 3 == 0)); // Offset 3i + 2.
+            Assert.Equal([ErrorCode.None], WriteMarker(7 + (i % 2), isCommit: i % 3 == 0)); // Offset 3i + 2.
         }
 
         (long, long)[] expected = [(8, 3), (7, 6), (8, 15), (7, 12), (8, 21), (7, 24)];
-        var before = Told();
+        var before = GetAbortedTransactions();
         Assert.Equal(expected.Order(), before.Distinct().Order());
         _client.Dispose();
         await _node.Stop();
         await _node.Start();
         _client = _node.Connect();
-        Assert.Equal(before, Told()); // These now come from the transaction indexes on disk.
+        Assert.Equal(before, GetAbortedTransactions()); // These now come from the transaction indexes on disk.
         Assert.Null(Fetch(0, isolationLevel: 0).AbortedTransactions);
     }
 
@@ -56,11 +56,11 @@ public sealed class WriteTxnMarkersTests : IAsyncLifetime
         Produce(producerId: 8, sequence: 0);
         var held = Fetch(0);
         Assert.Equal((4, 0, 0), (held.HighWatermark, held.LastStableOffset, held.Records!.Length));
-        End(7, isCommit: true);
+        WriteMarker(7, isCommit: true);
         Assert.Equal((5, 2), (Fetch(0).HighWatermark, Fetch(0).LastStableOffset));
         using var waiter = _node.Connect();
         waiter.SendMessage(Request(2, isolationLevel: 1, maxWaitMs: 60_000), 11);
-        End(8, isCommit: false);
+        WriteMarker(8, isCommit: false);
         var woken = waiter.ReceiveMessage<FetchResponse>(11).Responses[0].Partitions[0];
         Assert.Equal((6, 6), (woken.HighWatermark, woken.LastStableOffset));
         Assert.Equal((8, 2), (woken.AbortedTransactions![0].ProducerId, woken.AbortedTransactions[0].FirstOffset));
@@ -74,7 +74,7 @@ public sealed class WriteTxnMarkersTests : IAsyncLifetime
         Assert.Equal((2, 0), (Fetch(2).LogStartOffset, Fetch(2).LastStableOffset));
         DeleteTo(-1);
         Assert.Equal((4, 4), (Fetch(4).LogStartOffset, Fetch(4).LastStableOffset));
-        End(7, isCommit: false);
+        WriteMarker(7, isCommit: false);
         Assert.Equal((7, 0), (Fetch(4).AbortedTransactions![0].ProducerId, Fetch(4).AbortedTransactions![0].FirstOffset));
     }
 
@@ -82,15 +82,15 @@ public sealed class WriteTxnMarkersTests : IAsyncLifetime
     public void Producer_and_coordinator_epochs_are_validated()
     {
         Produce(producerId: 7, sequence: 0, epoch: 3);
-        Assert.Equal([ErrorCode.InvalidProducerEpoch], End(7, epoch: 2));
-        Assert.Equal([ErrorCode.None], End(7, epoch: 3, coordinatorEpoch: 5));
-        Assert.Equal([ErrorCode.TransactionCoordinatorFenced], End(7, epoch: 3, coordinatorEpoch: 4));
-        Assert.Equal([ErrorCode.None], End(7, epoch: 3, coordinatorEpoch: 5));
+        Assert.Equal([ErrorCode.InvalidProducerEpoch], WriteMarker(7, epoch: 2));
+        Assert.Equal([ErrorCode.None], WriteMarker(7, epoch: 3, coordinatorEpoch: 5));
+        Assert.Equal([ErrorCode.TransactionCoordinatorFenced], WriteMarker(7, epoch: 3, coordinatorEpoch: 4));
+        Assert.Equal([ErrorCode.None], WriteMarker(7, epoch: 3, coordinatorEpoch: 5));
         Produce(producerId: 7, sequence: 2, epoch: 3);
-        Assert.Equal([ErrorCode.InvalidProducerEpoch], End(7, epoch: 3, coordinatorEpoch: 5, version: 2));
-        Assert.Equal([ErrorCode.None], End(7, epoch: 4, coordinatorEpoch: 5, version: 2));
-        Assert.Equal([ErrorCode.None], End(7, epoch: 4, coordinatorEpoch: 5, version: 2));
-        Assert.Equal([ErrorCode.InvalidProducerEpoch], End(7, epoch: 3, coordinatorEpoch: 5, version: 2));
+        Assert.Equal([ErrorCode.InvalidProducerEpoch], WriteMarker(7, epoch: 3, coordinatorEpoch: 5, version: 2));
+        Assert.Equal([ErrorCode.None], WriteMarker(7, epoch: 4, coordinatorEpoch: 5, version: 2));
+        Assert.Equal([ErrorCode.None], WriteMarker(7, epoch: 4, coordinatorEpoch: 5, version: 2));
+        Assert.Equal([ErrorCode.InvalidProducerEpoch], WriteMarker(7, epoch: 3, coordinatorEpoch: 5, version: 2));
         Assert.Equal(ErrorCode.InvalidProducerEpoch, Produce(producerId: 7, sequence: 4, epoch: 3).ErrorCode);
         Assert.Equal(ErrorCode.OutOfOrderSequenceNumber, Produce(producerId: 7, sequence: 1, epoch: 4).ErrorCode);
         Assert.Equal(ErrorCode.None, Produce(producerId: 7, sequence: 0, epoch: 4).ErrorCode);
@@ -99,20 +99,20 @@ public sealed class WriteTxnMarkersTests : IAsyncLifetime
     [Fact]
     public void Failed_markers_are_reported_with_the_successful_ones()
     {
-        Assert.Equal([ErrorCode.UnknownServerError], End(-1));
-        Assert.Equal([ErrorCode.UnknownServerError], End(7, epoch: -1));
-        Assert.Equal([ErrorCode.UnknownServerError], End(7, version: -1));
-        var answer = Write(
+        Assert.Equal([ErrorCode.UnknownServerError], WriteMarker(-1));
+        Assert.Equal([ErrorCode.UnknownServerError], WriteMarker(7, epoch: -1));
+        Assert.Equal([ErrorCode.UnknownServerError], WriteMarker(7, version: -1));
+        var response = Write(
             Marker(7, topics: [("nope", [0]), ("t", [0, 7])]),
             Marker(8, topics: [("t", [0])]),
             Marker(7, topics: [("t", [0])]),
             Marker(9, topics: []));
-        Assert.Equal([7L, 8L], answer.Select(m => m.ProducerId));
+        Assert.Equal([7L, 8L], response.Select(m => m.ProducerId));
         Assert.Equal(
             [
                 ("nope", 0, ErrorCode.UnknownTopicOrPartition), ("t", 0, ErrorCode.None), ("t", 7, ErrorCode.UnknownTopicOrPartition),
             ],
-            answer[0].Topics.SelectMany(t => t.Partitions.Select(p => (t.Name, p.PartitionIndex, p.ErrorCode))));
+            response[0].Topics.SelectMany(t => t.Partitions.Select(p => (t.Name, p.PartitionIndex, p.ErrorCode))));
         Assert.Equal(3, Fetch(0).HighWatermark);
     }
 
@@ -136,7 +136,7 @@ public sealed class WriteTxnMarkersTests : IAsyncLifetime
     public void Transactional_batches_of_two_producers_in_one_request_are_rejected()
     {
         _node.CreateTopic("two", 2);
-        var request = Produced("two", Batch(7, 0, 0, 2), Batch(8, 0, 0, 2));
+        var request = CreateProduceRequest("two", Batch(7, 0, 0, 2), Batch(8, 0, 0, 2));
         var parts = _client.Call<ProduceResponse>(request, 11).Responses[0].PartitionResponses;
         Assert.All(parts, p => Assert.Equal(ErrorCode.InvalidProducerIdMapping, p.ErrorCode));
         Assert.All(parts, p => Assert.Equal("Transactional records contained more than one producer ID", p.ErrorMessage));
@@ -149,21 +149,21 @@ public sealed class WriteTxnMarkersTests : IAsyncLifetime
         var request = Request(0, isolationLevel: 2, maxWaitMs: 0);
         request.Topics[0].Topic = "v";
         request.Topics[0].TopicId = id;
-        var answer = _client.Call<FetchResponse>(request, version);
-        Assert.Equal((ErrorCode)(-1), answer.ErrorCode);
-        Assert.Equal(version < 13 ? [(ErrorCode)(-1)] : [], answer.Responses.SelectMany(r => r.Partitions).Select(p => p.ErrorCode));
+        var response = _client.Call<FetchResponse>(request, version);
+        Assert.Equal((ErrorCode)(-1), response.ErrorCode);
+        Assert.Equal(version < 13 ? [(ErrorCode)(-1)] : [], response.Responses.SelectMany(r => r.Partitions).Select(p => p.ErrorCode));
         request.Topics[0].Topic = "nope";
         request.Topics[0].TopicId = new Uuid(1, 1);
-        answer = _client.Call<FetchResponse>(request, version);
-        Assert.Equal(ErrorCode.None, answer.ErrorCode);
-        Assert.NotEqual(ErrorCode.None, answer.Responses[0].Partitions[0].ErrorCode);
+        response = _client.Call<FetchResponse>(request, version);
+        Assert.Equal(ErrorCode.None, response.ErrorCode);
+        Assert.NotEqual(ErrorCode.None, response.Responses[0].Partitions[0].ErrorCode);
     }
 
     private ProduceResponse.PartitionProduceResponse Produce(
         long producerId, int sequence, short epoch = 0, int count = 2, short version = 11) =>
-        _client.Call<ProduceResponse>(Produced("t", Batch(producerId, epoch, sequence, count)), version).Responses[0].PartitionResponses[0];
+        _client.Call<ProduceResponse>(CreateProduceRequest("t", Batch(producerId, epoch, sequence, count)), version).Responses[0].PartitionResponses[0];
 
-    private static ProduceRequest Produced(string topic, params byte[][] batches) => new()
+    private static ProduceRequest CreateProduceRequest(string topic, params byte[][] batches) => new()
     {
         TransactionalId = "x",
         Acks = -1,
@@ -178,7 +178,7 @@ public sealed class WriteTxnMarkersTests : IAsyncLifetime
         new BatchOptions { ProducerId = producerId, ProducerEpoch = epoch, BaseSequence = sequence, IsTransactional = true },
         [.. Enumerable.Repeat("v", count)]);
 
-    private ErrorCode[] End(long producerId, bool isCommit = false, short epoch = 0, int coordinatorEpoch = 5, sbyte version = 0)
+    private ErrorCode[] WriteMarker(long producerId, bool isCommit = false, short epoch = 0, int coordinatorEpoch = 5, sbyte version = 0)
     {
         var marker = Marker(producerId, [("t", [0])], isCommit);
         (marker.ProducerEpoch, marker.CoordinatorEpoch, marker.TransactionVersion) = (epoch, coordinatorEpoch, version);
@@ -210,7 +210,7 @@ public sealed class WriteTxnMarkersTests : IAsyncLifetime
     }
 
     /// <summary>Returns the aborted transactions that a fetch reports at each offset, in order.</summary>
-    private List<(long ProducerId, long FirstOffset)> Told() =>
+    private List<(long ProducerId, long FirstOffset)> GetAbortedTransactions() =>
         [.. Enumerable.Range(0, 30).SelectMany(offset => Fetch(offset).AbortedTransactions!).Select(a => (a.ProducerId, a.FirstOffset))];
 
     private FetchResponse.PartitionData Fetch(long offset, sbyte isolationLevel = 1) =>

@@ -11,7 +11,7 @@ namespace Barnabas.Tests.Broker.Handlers.Raft;
 public sealed class QuorumFetchTests : IAsyncLifetime
 {
     private static readonly Uuid MetadataId = new(0, 1), Directory = new(8, 8);
-    private readonly int _port = Peer.FreePort();
+    private readonly int _port = KafkaServerProcess.TakeFreePort();
     private readonly TestNode _node;
     private TestClient _client = null!;
 
@@ -56,12 +56,12 @@ public sealed class QuorumFetchTests : IAsyncLifetime
     [Fact]
     public void Fetch_for_another_cluster_or_partition_is_rejected()
     {
-        Refused(ErrorCode.InconsistentClusterId, request => request.ClusterId = "another");
-        Refused(ErrorCode.InvalidRequest, request => request.Topics.Clear());
-        Refused(ErrorCode.InvalidRequest, request => request.Topics[0].TopicId = new Uuid(0, 2));
-        Refused(ErrorCode.InvalidRequest, request => request.Topics[0].Partitions[0].Partition = 1);
-        Refused(ErrorCode.InvalidRequest, request => request.Topics[0].Partitions.Add(new()));
-        Refused(ErrorCode.InvalidRequest, request => request.Topics.Add(request.Topics[0]));
+        AssertRejected(ErrorCode.InconsistentClusterId, request => request.ClusterId = "another");
+        AssertRejected(ErrorCode.InvalidRequest, request => request.Topics.Clear());
+        AssertRejected(ErrorCode.InvalidRequest, request => request.Topics[0].TopicId = new Uuid(0, 2));
+        AssertRejected(ErrorCode.InvalidRequest, request => request.Topics[0].Partitions[0].Partition = 1);
+        AssertRejected(ErrorCode.InvalidRequest, request => request.Topics[0].Partitions.Add(new()));
+        AssertRejected(ErrorCode.InvalidRequest, request => request.Topics.Add(request.Topics[0]));
         var partition = _client.Call<FetchResponse>(Fetch(1, lastEpoch: 1, maxWaitMs: -1), 18).Responses[0].Partitions[0];
         Assert.Equal(ErrorCode.InvalidRequest, partition.ErrorCode);
     }
@@ -74,7 +74,7 @@ public sealed class QuorumFetchTests : IAsyncLifetime
         using var other = new TestClient(new IPEndPoint(IPAddress.Loopback, _port));
         other.SendMessage(Fetch(end, lastEpoch: 1, maxWaitMs: int.MaxValue, from: 3), 18);
         using var third = new TestClient(new IPEndPoint(IPAddress.Loopback, _port));
-        Patiently.Until(() => third.Quorum().Observers.Count == 2);
+        Polling.Until(() => third.Quorum().Observers.Count == 2);
         Assert.Equal(0, _client.Socket.Available);
         await _node.Stop();
         Assert.NotNull(_client.Receive());
@@ -96,19 +96,19 @@ public sealed class QuorumFetchTests : IAsyncLifetime
     [Fact]
     public void Snapshot_is_fetched_in_chunks_in_every_version()
     {
-        var id = Patiently.Ask(
+        var id = Polling.Retry(
             () => _client.Call<FetchResponse>(Fetch(0, lastEpoch: 0), 18).Responses[0].Partitions[0].SnapshotId,
-            isTooEarly: snapshot => snapshot.EndOffset < 0);
+            shouldRetry: snapshot => snapshot.EndOffset < 0);
         var file = File.ReadAllBytes(Path.Join(MetadataDirectory, $"{id.EndOffset:D20}-{id.Epoch:D10}.checkpoint"));
         for (short version = 0; version <= 1; version++)
         {
             var read = new List<byte>();
             while (read.Count < file.Length)
             {
-                var piece = Snapshot(version, id, read.Count, maxBytes: 100);
-                Assert.Equal((ErrorCode.None, file.Length, read.Count), (piece.ErrorCode, piece.Size, piece.Position));
-                Assert.InRange(piece.UnalignedRecords!.Length, 1, 100);
-                read.AddRange(piece.UnalignedRecords);
+                var chunk = Snapshot(version, id, read.Count, maxBytes: 100);
+                Assert.Equal((ErrorCode.None, file.Length, read.Count), (chunk.ErrorCode, chunk.Size, chunk.Position));
+                Assert.InRange(chunk.UnalignedRecords!.Length, 1, 100);
+                read.AddRange(chunk.UnalignedRecords);
             }
 
             Assert.Equal(file, read);
@@ -166,7 +166,7 @@ public sealed class QuorumFetchTests : IAsyncLifetime
             },
             version).Topics[0].Partitions[0];
 
-    private void Refused(ErrorCode expected, Action<FetchRequest> change)
+    private void AssertRejected(ErrorCode expected, Action<FetchRequest> change)
     {
         var request = Fetch(1, lastEpoch: 1);
         change(request);

@@ -12,20 +12,20 @@ internal static class TransactionClient
     /// <summary>Initializes a transactional ID, retrying while the topic is created or loaded and while markers are written.</summary>
     public static InitProducerIdResponse Begin(this TestClient client, string id, int timeoutMs = 60_000, short version = 5)
     {
-        var begun = Patiently.Ask(
+        var begun = Polling.Retry(
             () =>
             {
                 client.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { KeyType = 1, CoordinatorKeys = [id] }, 4);
                 return client.Call<InitProducerIdResponse>(
                     new InitProducerIdRequest { TransactionalId = id, TransactionTimeoutMs = timeoutMs }, version);
             },
-            answer => answer.ErrorCode is ErrorCode.CoordinatorLoadInProgress or ErrorCode.CoordinatorNotAvailable
+            response => response.ErrorCode is ErrorCode.CoordinatorLoadInProgress or ErrorCode.CoordinatorNotAvailable
                 or ErrorCode.NotCoordinator or ErrorCode.ConcurrentTransactions);
         Assert.Equal(ErrorCode.None, begun.ErrorCode);
         return begun;
     }
 
-    public static ProduceResponse.PartitionProduceResponse ProduceIn(
+    public static ProduceResponse.PartitionProduceResponse ProduceTransactional(
         this TestClient client, string id, long producerId, short epoch, int sequence, int partition = 0, short version = 12) =>
         client.Call<ProduceResponse>(Request(id, producerId, epoch, sequence, partition), version).Responses[0].PartitionResponses[0];
 
@@ -62,7 +62,7 @@ internal static class TransactionClient
             new EndTxnRequest { TransactionalId = id, ProducerId = producerId, ProducerEpoch = epoch, Committed = commit }, version);
 
     /// <summary>Adds a partition explicitly, as producers do before transaction version 2.</summary>
-    public static ErrorCode Join(
+    public static ErrorCode AddPartition(
         this TestClient client, string id, long producerId, short epoch, string topic = "t", int partition = 0, short version = 3) =>
         client.Call<AddPartitionsToTxnResponse>(
             new AddPartitionsToTxnRequest
@@ -78,7 +78,7 @@ internal static class TransactionClient
         client.Call<DescribeTransactionsResponse>(new DescribeTransactionsRequest { TransactionalIds = [id] }, 0).TransactionStates[0];
 
     /// <summary>Waits until the markers are written, and returns the transaction's state.</summary>
-    public static string Settled(this TestClient client, string id) => Patiently.Ask(
+    public static string AwaitMarkers(this TestClient client, string id) => Polling.Retry(
         () => client.Describe(id).TransactionState, state => state.StartsWith("Prepare", StringComparison.Ordinal));
 
     /// <summary>Returns the end offset of partition 0 of topic "t" at the isolation level.</summary>

@@ -28,10 +28,10 @@ public sealed class TransactionHandlerTests : IAsyncLifetime
     public void Records_become_visible_when_their_transaction_commits()
     {
         var producer = _client.Begin("a");
-        Assert.Equal(ErrorCode.None, _client.ProduceIn("a", producer.ProducerId, 0, 0).ErrorCode);
+        Assert.Equal(ErrorCode.None, _client.ProduceTransactional("a", producer.ProducerId, 0, 0).ErrorCode);
         Assert.Equal((1L, 0L), (_client.EndOffset(committed: false), _client.EndOffset(committed: true)));
         Assert.Equal(1, _client.End("a", producer.ProducerId, 0, commit: true).ProducerEpoch);
-        Assert.Equal("CompleteCommit", _client.Settled("a"));
+        Assert.Equal("CompleteCommit", _client.AwaitMarkers("a"));
         Assert.Equal(2, _client.EndOffset(committed: true));
     }
 
@@ -41,7 +41,7 @@ public sealed class TransactionHandlerTests : IAsyncLifetime
         var producer = _client.Begin("a");
         for (short epoch = 0; epoch < 50; epoch++)
         {
-            Assert.Equal(ErrorCode.None, _client.ProduceIn("a", producer.ProducerId, epoch, 0).ErrorCode);
+            Assert.Equal(ErrorCode.None, _client.ProduceTransactional("a", producer.ProducerId, epoch, 0).ErrorCode);
             Assert.Equal(epoch + 1, _client.End("a", producer.ProducerId, epoch, commit: epoch % 2 == 0).ProducerEpoch);
         }
     }
@@ -57,16 +57,16 @@ public sealed class TransactionHandlerTests : IAsyncLifetime
 
         for (var sequence = 0; sequence < 5; sequence++)
         {
-            var answer = _client.ReceiveMessage<ProduceResponse>(12).Responses[0].PartitionResponses[0];
-            Assert.Equal((ErrorCode.None, sequence), (answer.ErrorCode, answer.BaseOffset));
+            var response = _client.ReceiveMessage<ProduceResponse>(12).Responses[0].PartitionResponses[0];
+            Assert.Equal((ErrorCode.None, sequence), (response.ErrorCode, response.BaseOffset));
         }
     }
 
     [Fact]
     public void Non_transactional_batch_does_not_overtake_one_that_needs_verification()
     {
-        var asked = TransactionClient.Request("a", _client.Begin("a").ProducerId, 0, 0);
-        _client.Send(TestClientMessages.Frames(12, asked, PartitionServer.Produce(-1, (0, PartitionServer.Batch("plain")))));
+        var transactional = TransactionClient.Request("a", _client.Begin("a").ProducerId, 0, 0);
+        _client.Send(TestClientMessages.Frames(12, transactional, PartitionServer.Produce(-1, (0, PartitionServer.Batch("plain")))));
         var offsets = Enumerable.Range(0, 2).Select(_ => _client.ReceiveMessage<ProduceResponse>(12).Responses[0].PartitionResponses[0].BaseOffset);
         Assert.Equal([0L, 1L], offsets);
     }
@@ -78,9 +78,9 @@ public sealed class TransactionHandlerTests : IAsyncLifetime
         var request = TransactionClient.Request("a", a.ProducerId, 0, 0);
         var other = TransactionClient.Request("a", b.ProducerId, 0, 0, partition: 1);
         request.TopicData[0].PartitionData.AddRange(other.TopicData[0].PartitionData);
-        var answers = _client.Call<ProduceResponse>(request, 12).Responses[0].PartitionResponses;
-        Assert.Equal(2, answers.Count);
-        Assert.All(answers, answer => Assert.Equal(ErrorCode.InvalidProducerIdMapping, answer.ErrorCode));
+        var results = _client.Call<ProduceResponse>(request, 12).Responses[0].PartitionResponses;
+        Assert.Equal(2, results.Count);
+        Assert.All(results, response => Assert.Equal(ErrorCode.InvalidProducerIdMapping, response.ErrorCode));
         Assert.Equal(0, _client.EndOffset(committed: false));
     }
 
@@ -88,18 +88,18 @@ public sealed class TransactionHandlerTests : IAsyncLifetime
     [InlineData(11, ErrorCode.TransactionAbortable)]
     [InlineData(10, ErrorCode.InvalidTxnState)]
     [InlineData(3, ErrorCode.InvalidTxnState)]
-    public void Older_producers_must_add_a_partition_first(short version, ErrorCode refused)
+    public void Older_producers_must_add_a_partition_first(short version, ErrorCode expectedError)
     {
         var producer = _client.Begin("a");
-        Assert.Equal(refused, _client.ProduceIn("a", producer.ProducerId, 0, 0, version: version).ErrorCode);
-        Assert.Equal(ErrorCode.None, _client.Join("a", producer.ProducerId, 0));
-        Assert.Equal(ErrorCode.None, _client.ProduceIn("a", producer.ProducerId, 0, 0, version: version).ErrorCode);
-        Assert.Equal(refused, _client.ProduceIn("a", producer.ProducerId, 0, 1, partition: 1, version: version).ErrorCode);
+        Assert.Equal(expectedError, _client.ProduceTransactional("a", producer.ProducerId, 0, 0, version: version).ErrorCode);
+        Assert.Equal(ErrorCode.None, _client.AddPartition("a", producer.ProducerId, 0));
+        Assert.Equal(ErrorCode.None, _client.ProduceTransactional("a", producer.ProducerId, 0, 0, version: version).ErrorCode);
+        Assert.Equal(expectedError, _client.ProduceTransactional("a", producer.ProducerId, 0, 1, partition: 1, version: version).ErrorCode);
         Assert.Equal(ErrorCode.None, _client.End("a", producer.ProducerId, 0, commit: false, version: 4).ErrorCode);
-        _client.Settled("a");
+        _client.AwaitMarkers("a");
 
         // A batch that arrived after the end of its transaction would block read_committed consumers forever.
-        Assert.Equal(refused, _client.ProduceIn("a", producer.ProducerId, 0, 1, version: version).ErrorCode);
+        Assert.Equal(expectedError, _client.ProduceTransactional("a", producer.ProducerId, 0, 1, version: version).ErrorCode);
         Assert.Equal(2, _client.EndOffset(committed: true));
     }
 
@@ -107,9 +107,9 @@ public sealed class TransactionHandlerTests : IAsyncLifetime
     public void Fenced_unknown_or_mismatched_producers_write_nothing()
     {
         var producer = _client.Begin("a");
-        Assert.Equal(ErrorCode.InvalidProducerEpoch, _client.ProduceIn("a", producer.ProducerId, 1, 0).ErrorCode);
-        Assert.Equal(ErrorCode.InvalidProducerIdMapping, _client.ProduceIn("a", producer.ProducerId + 100, 0, 0).ErrorCode);
-        Assert.Equal(ErrorCode.InvalidProducerIdMapping, _client.ProduceIn("z", producer.ProducerId, 0, 0).ErrorCode);
+        Assert.Equal(ErrorCode.InvalidProducerEpoch, _client.ProduceTransactional("a", producer.ProducerId, 1, 0).ErrorCode);
+        Assert.Equal(ErrorCode.InvalidProducerIdMapping, _client.ProduceTransactional("a", producer.ProducerId + 100, 0, 0).ErrorCode);
+        Assert.Equal(ErrorCode.InvalidProducerIdMapping, _client.ProduceTransactional("z", producer.ProducerId, 0, 0).ErrorCode);
         Assert.Equal(0, _client.EndOffset(committed: false));
         Assert.Equal("Empty", _client.Describe("a").TransactionState);
     }
@@ -117,39 +117,39 @@ public sealed class TransactionHandlerTests : IAsyncLifetime
     [Fact]
     public void Produce_without_a_coordinator_returns_a_retriable_error()
     {
-        var answer = _client.ProduceIn("a", 1, 0, 0);
-        Assert.Equal(ErrorCode.NotEnoughReplicas, answer.ErrorCode);
+        var response = _client.ProduceTransactional("a", 1, 0, 0);
+        Assert.Equal(ErrorCode.NotEnoughReplicas, response.ErrorCode);
         Assert.Equal(
-            "Unable to verify the partition has been added to the transaction. Underlying error: NOT_COORDINATOR", answer.ErrorMessage);
+            "Unable to verify the partition has been added to the transaction. Underlying error: NOT_COORDINATOR", response.ErrorMessage);
     }
 
     [Fact]
     public void Offset_commit_joins_the_transaction_implicitly_and_applies_at_commit()
     {
         var producer = _client.Begin("a");
-        MakeOffsets();
+        CreateOffsetsTopic();
         Assert.Equal(ErrorCode.None, _client.CommitOffset("a", "g", producer.ProducerId, 0, 17));
         Assert.Equal("__consumer_offsets", _client.Describe("a").Topics.Single().Topic);
         Assert.Equal(ErrorCode.UnstableOffsetCommit, _client.FetchOffset("g", stable: true).ErrorCode);
         Assert.Equal(-1, _client.FetchOffset("g").CommittedOffset);
         _client.End("a", producer.ProducerId, 0, commit: true);
-        _client.Settled("a");
+        _client.AwaitMarkers("a");
         Assert.Equal(17, _client.FetchOffset("g", stable: true).CommittedOffset);
 
         Assert.Equal(ErrorCode.None, _client.CommitOffset("a", "g", producer.ProducerId, 1, 99));
         _client.End("a", producer.ProducerId, 1, commit: false);
-        _client.Settled("a");
+        _client.AwaitMarkers("a");
         Assert.Equal(17, _client.FetchOffset("g", stable: true).CommittedOffset);
     }
 
     [Theory]
     [InlineData(4, ErrorCode.TransactionAbortable)]
     [InlineData(3, ErrorCode.InvalidTxnState)]
-    public void Older_producers_must_add_the_group_first(short version, ErrorCode refused)
+    public void Older_producers_must_add_the_group_first(short version, ErrorCode expectedError)
     {
         var producer = _client.Begin("a");
-        MakeOffsets();
-        Assert.Equal(refused, _client.CommitOffset("a", "g", producer.ProducerId, 0, 17, version));
+        CreateOffsetsTopic();
+        Assert.Equal(expectedError, _client.CommitOffset("a", "g", producer.ProducerId, 0, 17, version));
         Assert.Equal(ErrorCode.None, _client.Call<AddOffsetsToTxnResponse>(
             new AddOffsetsToTxnRequest { TransactionalId = "a", GroupId = "g", ProducerId = producer.ProducerId }, 3).ErrorCode);
         Assert.Equal(ErrorCode.None, _client.CommitOffset("a", "g", producer.ProducerId, 0, 17, version));
@@ -161,9 +161,9 @@ public sealed class TransactionHandlerTests : IAsyncLifetime
     public void Unknown_or_internal_partition_fails_the_whole_AddPartitionsToTxn()
     {
         var producer = _client.Begin("a");
-        Assert.Equal(ErrorCode.UnknownTopicOrPartition, _client.Join("a", producer.ProducerId, 0, partition: 7));
-        Assert.Equal(ErrorCode.TopicAuthorizationFailed, _client.Join("a", producer.ProducerId, 0, "__transaction_state"));
-        var answer = _client.Call<AddPartitionsToTxnResponse>(
+        Assert.Equal(ErrorCode.UnknownTopicOrPartition, _client.AddPartition("a", producer.ProducerId, 0, partition: 7));
+        Assert.Equal(ErrorCode.TopicAuthorizationFailed, _client.AddPartition("a", producer.ProducerId, 0, "__transaction_state"));
+        var response = _client.Call<AddPartitionsToTxnResponse>(
             new AddPartitionsToTxnRequest
             {
                 Transactions =
@@ -177,10 +177,10 @@ public sealed class TransactionHandlerTests : IAsyncLifetime
                     },
                 ],
             },
-            5).ResultsByTransaction.SelectMany(each => each.TopicResults.SelectMany(topic => topic.ResultsByPartition));
+            5).ResultsByTransaction.SelectMany(entry => entry.TopicResults.SelectMany(topic => topic.ResultsByPartition));
         Assert.Equal(
             [ErrorCode.OperationNotAttempted, ErrorCode.UnknownTopicOrPartition, ErrorCode.InvalidRequest, ErrorCode.TransactionAbortable],
-            answer.Select(each => each.PartitionErrorCode));
+            response.Select(entry => entry.PartitionErrorCode));
         Assert.Equal("Empty", _client.Describe("a").TransactionState);
     }
 
@@ -189,25 +189,25 @@ public sealed class TransactionHandlerTests : IAsyncLifetime
     {
         var producer = _client.Begin("a");
         _node.CreateTopic("gone");
-        Assert.Equal(ErrorCode.None, _client.Join("a", producer.ProducerId, 0, "gone"));
+        Assert.Equal(ErrorCode.None, _client.AddPartition("a", producer.ProducerId, 0, "gone"));
         _client.Call<DeleteTopicsResponse>(new DeleteTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "gone" }] }, 6);
         Assert.Equal(ErrorCode.None, _client.End("a", producer.ProducerId, 0, commit: true).ErrorCode);
-        Assert.Equal("CompleteCommit", _client.Settled("a"));
+        Assert.Equal("CompleteCommit", _client.AwaitMarkers("a"));
     }
 
     [Fact]
     public async Task Transaction_continues_after_a_restart()
     {
         var producer = _client.Begin("a");
-        _client.ProduceIn("a", producer.ProducerId, 0, 0);
+        _client.ProduceTransactional("a", producer.ProducerId, 0, 0);
         await _node.Stop();
         await _node.Start();
         using var client = _node.Connect();
-        Patiently.Until(() => client.Describe("a").ErrorCode == ErrorCode.None);
+        Polling.Until(() => client.Describe("a").ErrorCode == ErrorCode.None);
         Assert.Equal("Ongoing", client.Describe("a").TransactionState);
-        Assert.Equal(ErrorCode.None, client.ProduceIn("a", producer.ProducerId, 0, 1).ErrorCode);
+        Assert.Equal(ErrorCode.None, client.ProduceTransactional("a", producer.ProducerId, 0, 1).ErrorCode);
         Assert.Equal(ErrorCode.None, client.End("a", producer.ProducerId, 0, commit: true).ErrorCode);
-        Assert.Equal("CompleteCommit", client.Settled("a"));
+        Assert.Equal("CompleteCommit", client.AwaitMarkers("a"));
         Assert.Equal(3, client.EndOffset(committed: true));
     }
 
@@ -217,23 +217,23 @@ public sealed class TransactionHandlerTests : IAsyncLifetime
         Assert.Equal(2, Level());
         Set(1, upgradeType: 2);
         var producer = _client.Begin("a");
-        Assert.Equal(ErrorCode.None, _client.Join("a", producer.ProducerId, 0));
+        Assert.Equal(ErrorCode.None, _client.AddPartition("a", producer.ProducerId, 0));
         _client.Call<InitProducerIdResponse>(new InitProducerIdRequest { TransactionalId = "a", TransactionTimeoutMs = 1000 }, 5);
 
         // Below level 2, a producer cannot recover from an abort that the coordinator initiated.
-        _client.Settled("a");
-        var again = new InitProducerIdRequest
+        _client.AwaitMarkers("a");
+        var retry = new InitProducerIdRequest
         {
             TransactionalId = "a", TransactionTimeoutMs = 1000, ProducerId = producer.ProducerId, ProducerEpoch = 0,
         };
-        Assert.Equal(ErrorCode.ProducerFenced, _client.Call<InitProducerIdResponse>(again, 5).ErrorCode);
-        Assert.Equal(ErrorCode.InvalidProducerEpoch, _client.Call<InitProducerIdResponse>(again, 3).ErrorCode);
+        Assert.Equal(ErrorCode.ProducerFenced, _client.Call<InitProducerIdResponse>(retry, 5).ErrorCode);
+        Assert.Equal(ErrorCode.InvalidProducerEpoch, _client.Call<InitProducerIdResponse>(retry, 3).ErrorCode);
         Set(0, upgradeType: 2);
         Assert.Equal(0, Level());
         producer = _client.Begin("b");
-        Assert.Equal(ErrorCode.UnsupportedVersion, _client.ProduceIn("b", producer.ProducerId, 0, 0).ErrorCode);
+        Assert.Equal(ErrorCode.UnsupportedVersion, _client.ProduceTransactional("b", producer.ProducerId, 0, 0).ErrorCode);
         Set(2, upgradeType: 1);
-        Assert.Equal(ErrorCode.None, _client.ProduceIn("b", producer.ProducerId, 0, 0).ErrorCode);
+        Assert.Equal(ErrorCode.None, _client.ProduceTransactional("b", producer.ProducerId, 0, 0).ErrorCode);
     }
 
     private void Set(short level, sbyte upgradeType) => Assert.Equal(ErrorCode.None, _client.Call<UpdateFeaturesResponse>(
@@ -248,7 +248,7 @@ public sealed class TransactionHandlerTests : IAsyncLifetime
         new ApiVersionsRequest { ClientSoftwareName = "t", ClientSoftwareVersion = "1" }, 4)
         .FinalizedFeatures.Find(feature => feature.Name == "transaction.version")?.MaxVersionLevel ?? 0;
 
-    private void MakeOffsets() => Patiently.Until(() =>
+    private void CreateOffsetsTopic() => Polling.Until(() =>
     {
         _client.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { KeyType = 0, CoordinatorKeys = ["g"] }, 4);
         return _client.Call<OffsetFetchResponse>(

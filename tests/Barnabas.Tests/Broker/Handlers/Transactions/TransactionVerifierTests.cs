@@ -8,7 +8,7 @@ namespace Barnabas.Tests.Broker.Handlers.Transactions;
 /// <summary>Tests which requests are verified with the coordinator, and how its errors are mapped for each request version.</summary>
 public sealed class TransactionVerifierTests
 {
-    private static readonly TopicPartition At = new("t", 0);
+    private static readonly TopicPartition Partition = new("t", 0);
 
     [Theory]
     [InlineData(12, 5, false, true)]
@@ -17,7 +17,7 @@ public sealed class TransactionVerifierTests
     public void Implicit_partition_add_cannot_be_disabled(short produce, short commit, bool isEnabled, bool expected)
     {
         var verifier = new TransactionVerifier((_, _) => { }, () => isEnabled, 100);
-        Assert.Equal((expected, expected), (verifier.Wants(produce), verifier.WantsForOffsets(commit)));
+        Assert.Equal((expected, expected), (verifier.IsRequired(produce), verifier.IsRequiredForOffsets(commit)));
     }
 
     [Theory]
@@ -28,13 +28,13 @@ public sealed class TransactionVerifierTests
     [InlineData(12, ErrorCode.InvalidProducerIdMapping, ErrorCode.InvalidProducerIdMapping, null)]
     [InlineData(12, ErrorCode.ConcurrentTransactions, ErrorCode.NotEnoughReplicas, "CONCURRENT_TRANSACTIONS")]
     [InlineData(12, ErrorCode.NotCoordinator, ErrorCode.NotEnoughReplicas, "NOT_COORDINATOR")]
-    public void Produce_errors_are_mapped_to_what_the_version_supports(short version, ErrorCode error, ErrorCode told, string? message)
+    public void Produce_errors_are_mapped_to_what_the_version_supports(short version, ErrorCode error, ErrorCode expected, string? message)
     {
-        TransactionVerifier.Verdict? verdict = null;
-        Verifier(error).Ask("x", new(5, 4, [At]), version, of => verdict = of(At));
-        Assert.Equal(told, verdict!.Value.Error);
-        Assert.Equal(message is not null, verdict.Value.Message is not null);
-        Assert.Contains(message ?? "", verdict.Value.Message ?? "", StringComparison.Ordinal);
+        TransactionVerifier.TransactionVerificationResult? result = null;
+        Verifier(error).Verify("x", new(5, 4, [Partition]), version, getResult => result = getResult(Partition));
+        Assert.Equal(expected, result!.Value.Error);
+        Assert.Equal(message is not null, result.Value.Message is not null);
+        Assert.Contains(message ?? "", result.Value.Message ?? "", StringComparison.Ordinal);
     }
 
     [Theory]
@@ -43,19 +43,19 @@ public sealed class TransactionVerifierTests
     [InlineData(3, ErrorCode.TransactionAbortable, ErrorCode.InvalidTxnState)]
     [InlineData(5, ErrorCode.ProducerFenced, ErrorCode.InvalidProducerEpoch)]
     [InlineData(5, ErrorCode.ConcurrentTransactions, ErrorCode.ConcurrentTransactions)]
-    public void Offset_commit_errors_are_mapped_to_what_the_version_supports(short version, ErrorCode error, ErrorCode told)
+    public void Offset_commit_errors_are_mapped_to_what_the_version_supports(short version, ErrorCode error, ErrorCode expected)
     {
-        ErrorCode? answer = null;
-        Verifier(error).AskForOffsets("x", new(5, 4, [At]), version, code => answer = code);
-        Assert.Equal(told, answer);
+        ErrorCode? actual = null;
+        Verifier(error).VerifyOffsets("x", new(5, 4, [Partition]), version, code => actual = code);
+        Assert.Equal(expected, actual);
     }
 
     [Theory, InlineData(12, true), InlineData(11, false)]
-    public void Only_transaction_version_2_produces_add_partitions_implicitly(short version, bool joins)
+    public void Only_transaction_version_2_produces_add_partitions_implicitly(short version, bool addsPartition)
     {
-        AddPartitions? asked = null;
-        new TransactionVerifier((_, operation) => asked = operation.Asked, () => true, 100).Ask("x", new(5, 4, [At]), version, _ => { });
-        Assert.Equal((!joins, joins ? 2 : 0, 100), (asked!.VerifyOnly, (int)asked.ClientVersion, asked.WaitMs));
+        AddPartitions? request = null;
+        new TransactionVerifier((_, operation) => request = operation.Request, () => true, 100).Verify("x", new(5, 4, [Partition]), version, _ => { });
+        Assert.Equal((!addsPartition, addsPartition ? 2 : 0, 100), (request!.VerifyOnly, (int)request.ClientVersion, request.WaitMs));
     }
 
     private static TransactionVerifier Verifier(ErrorCode error) => new(

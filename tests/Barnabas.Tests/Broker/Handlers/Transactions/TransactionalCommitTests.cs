@@ -14,9 +14,9 @@ namespace Barnabas.Tests.Broker.Handlers.Transactions;
 /// </summary>
 public sealed class TransactionalCommitTests : IDisposable
 {
-    private readonly ReplicaFixture _fixture = new(inSync: [1]);
-    private AddPartitionsOperation? _asked;
-    private ErrorCode? _answer;
+    private readonly ReplicaFixture _fixture = new(isr: [1]);
+    private AddPartitionsOperation? _verification;
+    private ErrorCode? _error;
     private int _submitted;
 
     public void Dispose() => _fixture.Dispose();
@@ -27,19 +27,19 @@ public sealed class TransactionalCommitTests : IDisposable
     public void Marker_of_the_same_producer_during_verification_returns_a_retriable_error(long producerId, ErrorCode answer)
     {
         Begin();
-        Assert.NotNull(_asked);
+        Assert.NotNull(_verification);
         var marker = TransactionGuardTests.Marker(_fixture.Replica, producerId);
         _fixture.Turn(() => _fixture.Replica.Append(marker));
-        _fixture.Turn(() => _asked.Answer(new AddedPartitions(ErrorCode.None, [])));
-        Assert.Equal((answer, 1), (_answer, _submitted));
+        _fixture.Turn(() => _verification.Respond(new AddedPartitions(ErrorCode.None, [])));
+        Assert.Equal((answer, 1), (_error, _submitted));
     }
 
     [Fact]
     public void Verification_error_is_returned_to_the_client()
     {
         Begin();
-        _fixture.Turn(() => _asked!.Answer(new AddedPartitions(ErrorCode.InvalidTxnState, [])));
-        Assert.Equal((ErrorCode.InvalidTxnState, 1), (_answer, _submitted));
+        _fixture.Turn(() => _verification!.Respond(new AddedPartitions(ErrorCode.InvalidTxnState, [])));
+        Assert.Equal((ErrorCode.InvalidTxnState, 1), (_error, _submitted));
     }
 
     private void Begin()
@@ -51,8 +51,8 @@ public sealed class TransactionalCommitTests : IDisposable
             ProducerId = 77,
             Topics = [new() { Name = "t", Partitions = [new() { PartitionIndex = 0, CommittedOffset = 5 }] }],
         };
-        var operation = new CommitInTransactionOperation(request, answer => _answer = answer.Topics[0].Partitions[0].ErrorCode);
+        var operation = new CommitInTransactionOperation(request, response => _error = response.Topics[0].Partitions[0].ErrorCode);
         var commit = new TransactionalCommit(_fixture.Replica, request, operation, () => _submitted++, version: 5);
-        _fixture.Turn(() => commit.Begin(new TransactionVerifier((_, question) => _asked = question, () => true, 100)));
+        _fixture.Turn(() => commit.Begin(new TransactionVerifier((_, verification) => _verification = verification, () => true, 100)));
     }
 }

@@ -11,13 +11,13 @@ public sealed class PrometheusTextTests
         using var text = new PrometheusText();
         text.Begin("a_total", MetricKind.Counter, "With a \\ and\na second line");
         text.Add(MetricLabels.None, 12345678901);
-        text.Add(MetricLabels.Of(("x", "1"), ("y", "\\ \" \n é")), 0.25);
+        text.Add(MetricLabels.Create(("x", "1"), ("y", "\\ \" \n é")), 0.25);
         text.Begin("b", MetricKind.Gauge, "Help");
         text.Add(MetricLabels.None, double.PositiveInfinity);
         text.Add(MetricLabels.None, double.NegativeInfinity);
         text.Add(MetricLabels.None, double.NaN);
         text.Begin("c", MetricKind.Summary, "Help");
-        text.Add(MetricLabels.Of(("quantile", "0.5")), -1);
+        text.Add(MetricLabels.Create(("quantile", "0.5")), -1);
         text.AddTotals(MetricLabels.None, 1.5, 2);
         Assert.Equal("""
             # HELP a_total With a \\ and\na second line
@@ -45,7 +45,7 @@ public sealed class PrometheusTextTests
     {
         using var text = new PrometheusText();
         var family = new MetricFamily<double>("a", MetricKind.Gauge, value => value, "Help");
-        family.Write(text, [1, double.NaN, 3], value => MetricLabels.Of(("of", value.ToString())));
+        family.Write(text, [1, double.NaN, 3], value => MetricLabels.Create(("of", value.ToString())));
         Assert.Equal("# HELP a Help\n# TYPE a gauge\na{of=\"1\"} 1\na{of=\"3\"} 3\n", Encoding.UTF8.GetString(text.Written.Span));
     }
 }

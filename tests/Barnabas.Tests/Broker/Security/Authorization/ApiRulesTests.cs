@@ -12,12 +12,12 @@ public sealed class ApiRulesTests
     [Fact]
     public void Handler_without_an_authorization_rule_cannot_be_registered()
     {
-        var forgotten = Enum.GetValues<ApiKey>().First(api => ApiRules.Find(api) is null && ApiTable.Get(api).Listeners.HasFlag(ApiListeners.Broker));
+        var apiWithoutRule = Enum.GetValues<ApiKey>().First(api => ApiRules.Find(api) is null && ApiTable.Get(api).Listeners.HasFlag(ApiListeners.Broker));
         Check.OnFailure = _ => { };
         try
         {
             Assert.Contains("ApiRules", Assert.Throws<CheckFailedException>(
-                () => new HandlerTable(ApiListeners.Broker).Add(new EchoHandler(forgotten))).Message);
+                () => new HandlerTable(ApiListeners.Broker).Add(new EchoHandler(apiWithoutRule))).Message);
         }
         finally
         {
@@ -29,17 +29,17 @@ public sealed class ApiRulesTests
     public void Every_client_API_is_covered_by_the_recorded_responses()
     {
         // These APIs need no ACL, or apply only to the caller.
-        ApiKey[] free = [ApiKey.ApiVersions, ApiKey.SaslHandshake, ApiKey.SaslAuthenticate, ApiKey.GetTelemetrySubscriptions, ApiKey.PushTelemetry,
+        ApiKey[] exempt = [ApiKey.ApiVersions, ApiKey.SaslHandshake, ApiKey.SaslAuthenticate, ApiKey.GetTelemetrySubscriptions, ApiKey.PushTelemetry,
             ApiKey.CreateDelegationToken, ApiKey.RenewDelegationToken, ApiKey.ExpireDelegationToken, ApiKey.UnregisterController];
-        var played = AccessPlay.Lines().Select(line => Enum.Parse<ApiKey>((string)line["api"]!)).ToHashSet();
+        var recorded = AuthorizationReplay.ReadLines().Select(line => Enum.Parse<ApiKey>((string)line["api"]!)).ToHashSet();
         var missing = Enum.GetValues<ApiKey>().Where(api => ApiRules.Find(api) is not null && ApiTable.Get(api).Listeners.HasFlag(ApiListeners.Broker))
-            .Except(played).Except(free);
+            .Except(recorded).Except(exempt);
         Assert.Empty(missing);
     }
 
     [Fact]
     public void Every_request_has_a_recorded_response_for_each_user()
     {
-        Assert.All(AccessPlay.Lines(), line => Assert.True(AccessPlay.Users.All(line.ContainsKey), $"{line["api"]}: record Kafka's response"));
+        Assert.All(AuthorizationReplay.ReadLines(), line => Assert.True(AuthorizationReplay.Users.All(line.ContainsKey), $"{line["api"]}: record Kafka's response"));
     }
 }

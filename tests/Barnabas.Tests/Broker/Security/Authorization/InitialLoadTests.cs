@@ -27,7 +27,7 @@ public sealed class InitialLoadTests : IDisposable
         var first = StartAsync(1);
         try
         {
-            Patiently.Until(IsListening);
+            Polling.Until(IsListening);
             foreach (var api in (string[])["Vote", "BeginQuorumEpoch", "EndQuorumEpoch", "FetchSnapshot"])
             {
                 Assert.Equal((api, ErrorCode.ClusterAuthorizationFailed), (api, Send("alice", api)));
@@ -47,7 +47,7 @@ public sealed class InitialLoadTests : IDisposable
     [InlineData("User:admin", true), InlineData("User:admin;User:node", false)]
     public void Controller_missing_from_super_users_is_reported_although_ACLs_allow_it(string superUsers, bool isReported)
     {
-        var problem = Barnabas.Broker.Security.Authorization.NodeRights.ElectionProblem(
+        var problem = Barnabas.Broker.Security.Authorization.NodeAuthorizationCheck.CheckControllerIsSuperUser(
             Configure(1, superUsers), new Barnabas.Cluster.Security.Principal("User", "node"));
         Assert.Equal(isReported, problem?.Contains("Add User:node to super.users") == true);
     }
@@ -71,13 +71,13 @@ public sealed class InitialLoadTests : IDisposable
 
     private ErrorCode Send(string user, string api)
     {
-        using var connection = new AccessConnection(_ports[0], user).LogIn(new PlainMechanism(user, "secret"));
+        using var connection = new JsonKafkaConnection(_ports[0], user).Authenticate(new PlainMechanism(user, "secret"));
         using var request = JsonDocument.Parse("{}");
-        return (ErrorCode)connection.Ask(api, 0, request.RootElement).GetProperty("errorCode").GetInt16();
+        return (ErrorCode)connection.Send(api, 0, request.RootElement).GetProperty("errorCode").GetInt16();
     }
 
     private Task<BrokerNode> StartAsync(int id) =>
-        Task.Run(() => BrokerNode.StartAsync(new BrokerNodeSetup { Config = Configure(id, "User:node") }));
+        Task.Run(() => BrokerNode.StartAsync(new BrokerNodeOptions { Config = Configure(id, "User:node") }));
 
     private BrokerConfig Configure(int id, string superUsers) => ConfigLoader.Load(new ConfigInputs
     {
@@ -95,7 +95,7 @@ public sealed class InitialLoadTests : IDisposable
             ["sasl.mechanism.controller.protocol"] = "PLAIN",
             ["listener.name.controller.plain.sasl.jaas.config"] = "org.apache.kafka.common.security.plain.PlainLoginModule required "
                 + "username=node password=secret user_node=secret user_alice=secret;",
-            ["authorizer.class.name"] = AccessConfig.Standard,
+            ["authorizer.class.name"] = AuthorizationConfig.StandardAuthorizer,
             ["allow.everyone.if.no.acl.found"] = "true",
             ["super.users"] = superUsers,
         },

@@ -15,7 +15,7 @@ public sealed class BearerServerTests : IDisposable
     private readonly TokenIssuer _issuer = new();
     private readonly PumpHost _clock = new();
     private readonly List<string> _reports = [];
-    private int _fetched;
+    private int _fetchCount;
     private bool _isDown;
     private byte[]? _document;
 
@@ -23,8 +23,8 @@ public sealed class BearerServerTests : IDisposable
     [InlineData("RS256"), InlineData("PS512"), InlineData("ES256")]
     public void Valid_token_is_accepted_until_it_expires(string algorithm)
     {
-        var accepted = ScramServerTests.Accepted(Hear(NewKeys(), _issuer.Token(algorithm)));
-        Assert.Equal(("alice", TestUsers.NowMs + 600_000), (accepted.Who.Name, accepted.ExpiresAtMs));
+        var accepted = ScramServerTests.AssertAccepted(Authenticate(CreateKeys(), _issuer.Token(algorithm)));
+        Assert.Equal(("alice", TestUsers.NowMs + 600_000), (accepted.Principal.Name, accepted.ExpiresAtMs));
     }
 
     [Theory]
@@ -40,53 +40,53 @@ public sealed class BearerServerTests : IDisposable
         var good = _issuer.Token();
         var token = flaw switch
         {
-            "old" => _issuer.Token(endS: -31),
+            "old" => _issuer.Token(expiresInSeconds: -31),
             "issuer" => _issuer.Token(issuer: "https://evil.example.org"),
             "audience" => _issuer.Token(audience: "mail"),
             "slash" => _issuer.Token(audience: "kafka/"),
             "encrypted" => $"{good.Split('.')[0]}.AAAA.AAAA.AAAA.AAAA",
             "secret" => _issuer.Token("HS256", keyId: "no"),
-            "no text" => Saying($"\"exp\":{NowS + 600},\"iat\":{NowS},\"scope\":[\"\\uD800\"]"),
+            "no text" => SignWithClaims($"\"exp\":{NowS + 600},\"iat\":{NowS},\"scope\":[\"\\uD800\"]"),
             "user" => _issuer.Token(user: ""),
             "changed" => string.Join('.', good.Split('.')[0], _issuer.Token(user: "admin").Split('.')[1], good.Split('.')[2]),
-            "crit" => _issuer.Token(more: "\"crit\":[\"b64\"]"),
+            "crit" => _issuer.Token(extraHeader: "\"crit\":[\"b64\"]"),
             "confused" => _issuer.Token("ES256", keyId: _issuer.KeyId),
             "unsigned" => good[..(good.LastIndexOf('.') + 1)],
             "garbage" => "a.b",
-            "endless" => Saying($"\"iat\":{NowS}"),
-            "ageless" => Saying($"\"exp\":{NowS + 60}"),
-            "early" => Saying($"\"exp\":{NowS + 600},\"iat\":{NowS + 31}"),
-            "later" => Saying($"\"exp\":{NowS + 600},\"iat\":{NowS},\"nbf\":{NowS + 31}"),
+            "endless" => SignWithClaims($"\"iat\":{NowS}"),
+            "ageless" => SignWithClaims($"\"exp\":{NowS + 60}"),
+            "early" => SignWithClaims($"\"exp\":{NowS + 600},\"iat\":{NowS + 31}"),
+            "later" => SignWithClaims($"\"exp\":{NowS + 600},\"iat\":{NowS},\"nbf\":{NowS + 31}"),
             "enc" => _issuer.Token(keyId: "enc"),
             _ => _issuer.Token(flaw),
         };
-        var server = new BearerServer(Rules, NewKeys());
-        var told = Assert.IsType<SaslVerdict.More>(Talk(server, token));
-        Assert.Equal("{\"status\":\"invalid_token\"}", Encoding.UTF8.GetString(told.Answer));
-        Assert.Contains(reason, ScramServerTests.Refused(server.Hear([1], TestUsers.NowMs)).Reason);
+        var server = new BearerServer(Rules, CreateKeys());
+        var challenge = Assert.IsType<SaslResult.Challenge>(Exchange(server, token));
+        Assert.Equal("{\"status\":\"invalid_token\"}", Encoding.UTF8.GetString(challenge.Message));
+        Assert.Contains(reason, ScramServerTests.AssertRejected(server.Evaluate([1], TestUsers.NowMs)).Reason);
     }
 
     [Fact]
     public void Authorization_ID_must_match_the_token_subject()
     {
-        var words = Encoding.UTF8.GetString(new BearerMechanism(() => _issuer.Token()).Begin().Next([])!);
-        SaslVerdict HearAs(string user)
+        var message = Encoding.UTF8.GetString(new BearerMechanism(() => _issuer.Token()).Begin().Next([])!);
+        SaslResult AuthenticateAs(string user)
         {
-            var (server, said) = (new BearerServer(Rules, NewKeys()), Encoding.UTF8.GetBytes($"n,a={user},{words[words.IndexOf('\u0001')..]}"));
-            ((SaslVerdict.Later)server.Hear(said, TestUsers.NowMs)).Work(() => { });
-            return server.Hear(said, TestUsers.NowMs);
+            var (server, input) = (new BearerServer(Rules, CreateKeys()), Encoding.UTF8.GetBytes($"n,a={user},{message[message.IndexOf('\u0001')..]}"));
+            ((SaslResult.Deferred)server.Evaluate(input, TestUsers.NowMs)).Work(() => { });
+            return server.Evaluate(input, TestUsers.NowMs);
         }
 
-        ScramServerTests.Accepted(HearAs("alice"));
-        Assert.Equal("the client requested the authorization ID of another user", ScramServerTests.Refused(HearAs("admin")).Reason);
+        ScramServerTests.AssertAccepted(AuthenticateAs("alice"));
+        Assert.Equal("the client requested the authorization ID of another user", ScramServerTests.AssertRejected(AuthenticateAs("admin")).Reason);
     }
 
     [Fact]
     public void Scope_claim_may_be_an_array()
     {
-        var token = Saying($"\"scope\":[\"read\",7,\"write\"],\"exp\":{NowS + 600},\"iat\":{NowS}");
-        ScramServerTests.Accepted(Talk(new BearerServer(Rules with { Scope = ["read", "write"] }, NewKeys()), token));
-        Assert.IsType<SaslVerdict.More>(Talk(new BearerServer(Rules with { Scope = ["admin"] }, NewKeys()), token));
+        var token = SignWithClaims($"\"scope\":[\"read\",7,\"write\"],\"exp\":{NowS + 600},\"iat\":{NowS}");
+        ScramServerTests.AssertAccepted(Exchange(new BearerServer(Rules with { Scope = ["read", "write"] }, CreateKeys()), token));
+        Assert.IsType<SaslResult.Challenge>(Exchange(new BearerServer(Rules with { Scope = ["admin"] }, CreateKeys()), token));
     }
 
     /// <summary>Short RSA keys can be factored.</summary>
@@ -103,33 +103,33 @@ public sealed class BearerServerTests : IDisposable
     public void Keys_stay_valid_during_an_outage_and_unknown_keys_are_fetched_at_most_once_a_minute()
     {
         _isDown = true;
-        var keys = NewKeys();
-        Assert.IsType<SaslVerdict.More>(Hear(keys, _issuer.Token()));
-        Assert.Equal((1, 1), (_fetched, _reports.Count));
+        var keys = CreateKeys();
+        Assert.IsType<SaslResult.Challenge>(Authenticate(keys, _issuer.Token()));
+        Assert.Equal((1, 1), (_fetchCount, _reports.Count));
 
         // The keys are fetched soon after the issuer recovers.
         _isDown = false;
         _clock.Advance(10_000);
-        Assert.IsType<SaslVerdict.Accepted>(Hear(keys, _issuer.Token()));
+        Assert.IsType<SaslResult.Accepted>(Authenticate(keys, _issuer.Token()));
         _isDown = true;
         _clock.Advance(3_600_000);
-        Assert.IsType<SaslVerdict.Accepted>(Hear(keys, _issuer.Token()));
-        Assert.Equal(3, _fetched);
+        Assert.IsType<SaslResult.Accepted>(Authenticate(keys, _issuer.Token()));
+        Assert.Equal(3, _fetchCount);
 
         // The issuer rotates its key.
         (_isDown, _issuer.KeyId) = (false, "two");
         _clock.Advance(10_000);
-        Assert.IsType<SaslVerdict.Accepted>(Hear(keys, _issuer.Token()));
-        Assert.Equal(4, _fetched);
+        Assert.IsType<SaslResult.Accepted>(Authenticate(keys, _issuer.Token()));
+        Assert.Equal(4, _fetchCount);
         for (var i = 0; i < 100; i++)
         {
-            Assert.IsType<SaslVerdict.More>(Hear(keys, _issuer.Token(keyId: $"made-up-{i}")));
+            Assert.IsType<SaslResult.Challenge>(Authenticate(keys, _issuer.Token(keyId: $"made-up-{i}")));
         }
 
-        Assert.Equal(4, _fetched);
+        Assert.Equal(4, _fetchCount);
         _clock.Advance(60_000);
-        Hear(keys, _issuer.Token(keyId: "made-up"));
-        Assert.Equal(5, _fetched);
+        Authenticate(keys, _issuer.Token(keyId: "made-up"));
+        Assert.Equal(5, _fetchCount);
     }
 
     [Theory]
@@ -137,44 +137,44 @@ public sealed class BearerServerTests : IDisposable
     [ConfigKey("sasl.oauthbearer.jwks.endpoint.refresh.ms")]
     public void Withdrawn_key_is_rejected_after_the_refresh_interval_without_any_authentication_in_between(long refreshMs, bool isEmpty)
     {
-        var (keys, token) = (NewKeys(refreshMs), _issuer.Token());
-        Assert.IsType<SaslVerdict.Accepted>(Hear(keys, token));
+        var (keys, token) = (CreateKeys(refreshMs), _issuer.Token());
+        Assert.IsType<SaslResult.Accepted>(Authenticate(keys, token));
         _issuer.KeyId = "two";
         _document = isEmpty ? """{"keys":[]}"""u8.ToArray() : null;
         _clock.Advance(refreshMs);
-        Assert.Equal(2, _fetched);
+        Assert.Equal(2, _fetchCount);
 
         _isDown = true;
-        Assert.IsType<SaslVerdict.More>(Hear(keys, token));
+        Assert.IsType<SaslResult.Challenge>(Authenticate(keys, token));
     }
 
     [Fact]
     [ConfigKey("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms")]
     public void Failed_refresh_is_retried_until_the_node_stops()
     {
-        var (keys, token) = (NewKeys(), _issuer.Token());
-        Hear(keys, token);
+        var (keys, token) = (CreateKeys(), _issuer.Token());
+        Authenticate(keys, token);
         _isDown = true;
         _clock.Advance(3_600_000);
         (_isDown, _issuer.KeyId) = (false, "two");
         _clock.Advance(10_000);
-        Assert.Equal(3, _fetched);
-        Assert.IsType<SaslVerdict.More>(Hear(keys, token));
+        Assert.Equal(3, _fetchCount);
+        Assert.IsType<SaslResult.Challenge>(Authenticate(keys, token));
 
         keys.Stop();
         _clock.Pump();
         _clock.Advance(3_600_000);
-        Assert.Equal(3, _fetched);
+        Assert.Equal(3, _fetchCount);
     }
 
     [Fact]
     public void Unsigned_tokens_are_accepted_only_without_a_JWKS_endpoint()
     {
         var token = _issuer.Token("none");
-        Assert.IsType<SaslVerdict.Accepted>(Talk(new BearerServer(new BearerRules(), keys: null), token));
-        Assert.IsType<SaslVerdict.More>(Talk(new BearerServer(new BearerRules(), keys: null), _issuer.Token()));
-        Assert.IsType<SaslVerdict.More>(Talk(new BearerServer(new BearerRules { Scope = ["read", "admin"] }, keys: null), token));
-        Assert.IsType<SaslVerdict.Accepted>(Talk(new BearerServer(new BearerRules { Scope = ["read", "write"] }, keys: null), token));
+        Assert.IsType<SaslResult.Accepted>(Exchange(new BearerServer(new BearerRules(), keys: null), token));
+        Assert.IsType<SaslResult.Challenge>(Exchange(new BearerServer(new BearerRules(), keys: null), _issuer.Token()));
+        Assert.IsType<SaslResult.Challenge>(Exchange(new BearerServer(new BearerRules { Scope = ["read", "admin"] }, keys: null), token));
+        Assert.IsType<SaslResult.Accepted>(Exchange(new BearerServer(new BearerRules { Scope = ["read", "write"] }, keys: null), token));
     }
 
     /// <summary>Clients create unsigned tokens at the moment of authentication, and no clock skew is allowed for them.</summary>
@@ -182,40 +182,40 @@ public sealed class BearerServerTests : IDisposable
     public void Token_is_valid_from_its_fractional_issue_time()
     {
         var nowMs = (NowS * 1000) + 600;
-        var token = UnsignedToken.Write(new Dictionary<string, string> { ["unsecuredLoginStringClaim_sub"] = "dave" }, nowMs);
-        ScramServerTests.Accepted(new BearerServer(new BearerRules { SkewMs = 0 }, keys: null).Hear(new BearerMechanism(() => token).Begin().Next([])!, nowMs));
+        var token = UnsignedToken.Create(new Dictionary<string, string> { ["unsecuredLoginStringClaim_sub"] = "dave" }, nowMs);
+        ScramServerTests.AssertAccepted(new BearerServer(new BearerRules { SkewMs = 0 }, keys: null).Evaluate(new BearerMechanism(() => token).Begin().Next([])!, nowMs));
     }
 
     public void Dispose() => _issuer.Dispose();
 
     private static long NowS => TestUsers.NowMs / 1000;
 
-    private string Saying(string times) => _issuer.Sign(
+    private string SignWithClaims(string times) => _issuer.Sign(
         $$"""{"alg":"ES256","kid":"ec-{{_issuer.KeyId}}"}""", $$"""{"sub":"alice","iss":"https://id.example.org","aud":"kafka",{{times}}}""", "ES256");
 
-    private static SaslVerdict Talk(BearerServer server, string token)
+    private static SaslResult Exchange(BearerServer server, string token)
     {
-        var words = new BearerMechanism(() => token).Begin().Next([])!;
-        var verdict = server.Hear(words, TestUsers.NowMs);
-        if (verdict is SaslVerdict.Later later)
+        var message = new BearerMechanism(() => token).Begin().Next([])!;
+        var result = server.Evaluate(message, TestUsers.NowMs);
+        if (result is SaslResult.Deferred later)
         {
-            later.Work(() => verdict = server.Hear(words, TestUsers.NowMs));
+            later.Work(() => result = server.Evaluate(message, TestUsers.NowMs));
         }
 
-        return verdict;
+        return result;
     }
 
-    private SaslVerdict Hear(SigningKeys keys, string token)
+    private SaslResult Authenticate(SigningKeys keys, string token)
     {
-        var verdict = Talk(new BearerServer(Rules, keys), token);
+        var result = Exchange(new BearerServer(Rules, keys), token);
         _clock.Pump();
-        return verdict;
+        return result;
     }
 
-    private SigningKeys NewKeys(long refreshMs = 3_600_000) => new(
+    private SigningKeys CreateKeys(long refreshMs = 3_600_000) => new(
         done =>
         {
-            _fetched++;
+            _fetchCount++;
             done(_isDown ? null : _document ?? _issuer.Keys, _isDown ? "it is away" : null);
         },
         new Loop("keys", _clock, _clock), _clock, refreshMs, retryMs: 10_000, _reports.Add);

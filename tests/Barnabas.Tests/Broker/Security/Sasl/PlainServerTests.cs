@@ -10,7 +10,7 @@ public sealed class PlainServerTests
     [Theory]
     [InlineData("\0alice\0s3cret", "alice"), InlineData("alice\0alice\0s3cret", "alice"), InlineData("\0ä,=\0€", "ä,=")]
     [InlineData("\0ä,=\0â\u0082¬", "ä,=")]
-    public void Correct_password_is_accepted(string words, string who) => Assert.Equal(who, ScramServerTests.Accepted(Hear(words)).Who.Name);
+    public void Correct_password_is_accepted(string message, string user) => Assert.Equal(user, ScramServerTests.AssertAccepted(Authenticate(message)).Principal.Name);
 
     /// <summary>CVE-2017-12610: a user could impersonate another.</summary>
     [Theory]
@@ -21,12 +21,12 @@ public sealed class PlainServerTests
     [InlineData("admin\0alice\0s3cret", "Authentication failed: Client requested an authorization id that is different from username")]
     [InlineData("alice s3cret", "Invalid SASL/PLAIN response: expected 3 tokens, got 1")]
     [InlineData("\0alice\0s3cret\0", "Invalid SASL/PLAIN response: expected 3 tokens, got 4")]
-    public void Invalid_credentials_are_rejected(string words, string? told)
+    public void Invalid_credentials_are_rejected(string message, string? clientMessage)
     {
-        var refused = ScramServerTests.Refused(Hear(words));
-        Assert.Equal(told, refused.Told);
-        Assert.DoesNotContain("s3cret", refused.Reason);
+        var rejected = ScramServerTests.AssertRejected(Authenticate(message));
+        Assert.Equal(clientMessage, rejected.ClientMessage);
+        Assert.DoesNotContain("s3cret", rejected.Reason);
     }
 
-    private static SaslVerdict Hear(string words) => new PlainServer(Passwords).Hear(Encoding.UTF8.GetBytes(words), 0);
+    private static SaslResult Authenticate(string message) => new PlainServer(Passwords).Evaluate(Encoding.UTF8.GetBytes(message), 0);
 }

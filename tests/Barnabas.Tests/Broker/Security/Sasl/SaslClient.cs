@@ -16,37 +16,37 @@ internal static class SaslClient
         new(hash ?? ScramHash.Sha512, user, password, () => Guid.NewGuid().ToString("N"), isToken);
 
     /// <summary>Runs the handshake and the SASL exchange, and returns the last response, including any error.</summary>
-    public static SaslAuthenticateResponse LogIn(this TestClient client, ISaslMechanism mechanism, short version = 2)
+    public static SaslAuthenticateResponse Authenticate(this TestClient client, ISaslMechanism mechanism, short version = 2)
     {
         Assert.Equal(ErrorCode.None, client.Call<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = mechanism.Name }, 1).ErrorCode);
-        var (talk, answer) = (mechanism.Begin(), new SaslAuthenticateResponse());
-        while (answer.ErrorCode == ErrorCode.None && talk.Next(answer.AuthBytes) is { } words)
+        var (conversation, response) = (mechanism.Begin(), new SaslAuthenticateResponse());
+        while (response.ErrorCode == ErrorCode.None && conversation.Next(response.AuthBytes) is { } token)
         {
-            answer = client.Call<SaslAuthenticateResponse>(new SaslAuthenticateRequest { AuthBytes = words }, version);
+            response = client.Call<SaslAuthenticateResponse>(new SaslAuthenticateRequest { AuthBytes = token }, version);
         }
 
-        return answer;
+        return response;
     }
 
     /// <summary>
     /// Authenticates as clients before Kafka 1.0 do, with raw tokens after the handshake. Returns false if the broker closes the
     /// connection.
     /// </summary>
-    public static bool LogInBare(this TestClient client, ISaslMechanism mechanism)
+    public static bool AuthenticateWithRawTokens(this TestClient client, ISaslMechanism mechanism)
     {
         Assert.Equal(ErrorCode.None, client.Call<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = mechanism.Name }, 0).ErrorCode);
-        var talk = mechanism.Begin();
-        byte[]? answer = [];
-        while (answer is not null && talk.Next(answer) is { } words)
+        var conversation = mechanism.Begin();
+        byte[]? response = [];
+        while (response is not null && conversation.Next(response) is { } token)
         {
-            var frame = new byte[sizeof(int) + words.Length];
-            BinaryPrimitives.WriteInt32BigEndian(frame, words.Length);
-            words.CopyTo(frame, sizeof(int));
+            var frame = new byte[sizeof(int) + token.Length];
+            BinaryPrimitives.WriteInt32BigEndian(frame, token.Length);
+            token.CopyTo(frame, sizeof(int));
             client.Send(frame);
-            answer = client.Receive();
+            response = client.Receive();
         }
 
-        return answer is not null;
+        return response is not null;
     }
 
     /// <summary>Whether the broker responds to a request that requires authentication.</summary>

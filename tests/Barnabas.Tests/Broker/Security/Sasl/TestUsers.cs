@@ -22,15 +22,15 @@ internal sealed class TestUsers
 
     public TestUsers(params (string Name, string Password)[] users)
     {
-        foreach (var record in users.SelectMany(user => FirstUser.Records(user.Name, user.Password)))
+        foreach (var record in users.SelectMany(user => BootstrapUser.CreateRecords(user.Name, user.Password)))
         {
-            Kept = Kept.With((UserScramCredentialRecord)record.Message);
+            Image = Image.With((UserScramCredentialRecord)record.Message);
         }
 
-        Users = new ScramUsers(() => Kept, () => ClusterId, Keys, new Loop("slow", _host, _host));
+        Users = new ScramUsers(() => Image, () => ClusterId, Keys, new Loop("slow", _host, _host));
     }
 
-    public KeptImage Kept { get; set; } = KeptImage.Empty;
+    public SecurityImage Image { get; set; } = SecurityImage.Empty;
 
     public string ClusterId { get; init; } = "cluster";
 
@@ -41,40 +41,40 @@ internal sealed class TestUsers
     /// <summary>Adds a token with the given expiry time, and returns its HMAC in base64.</summary>
     public string AddToken(string id, string owner, long endMs)
     {
-        Kept = Kept.With(new DelegationTokenRecord
+        Image = Image.With(new DelegationTokenRecord
         {
             TokenId = id, Owner = $"User:{owner}", Requester = $"User:{owner}", Renewers = [], IssueTimestamp = 1, MaxTimestamp = endMs, ExpirationTimestamp = endMs,
         });
-        return Convert.ToBase64String(Keys.Of(id));
+        return Convert.ToBase64String(Keys.ComputeHmac(id));
     }
 
     /// <summary>Runs an exchange between a client and a server until it succeeds or fails.</summary>
-    public SaslVerdict Talk(ISaslServer server, ISaslMechanism client, Func<string, string>? change = null)
+    public SaslResult Exchange(ISaslServer server, ISaslMechanism client, Func<string, string>? change = null)
     {
-        var talk = client.Begin();
+        var conversation = client.Begin();
         byte[] challenge = [];
         while (true)
         {
-            var words = talk.Next(challenge);
-            words = change is null ? words! : Encoding.UTF8.GetBytes(change(Encoding.UTF8.GetString(words!)));
-            var verdict = server.Hear(words, NowMs);
-            if (verdict is SaslVerdict.Later later)
+            var message = conversation.Next(challenge);
+            message = change is null ? message! : Encoding.UTF8.GetBytes(change(Encoding.UTF8.GetString(message!)));
+            var result = server.Evaluate(message, NowMs);
+            if (result is SaslResult.Deferred later)
             {
                 later.Work(() => { });
                 _host.Pump();
-                verdict = server.Hear(words, NowMs);
+                result = server.Evaluate(message, NowMs);
             }
 
-            switch (verdict)
+            switch (result)
             {
-                case SaslVerdict.More more:
-                    challenge = more.Answer;
+                case SaslResult.Challenge more:
+                    challenge = more.Message;
                     break;
-                case SaslVerdict.Accepted accepted:
-                    Assert.Null(talk.Next(accepted.Answer));
+                case SaslResult.Accepted accepted:
+                    Assert.Null(conversation.Next(accepted.FinalMessage));
                     return accepted;
                 default:
-                    return verdict;
+                    return result;
             }
         }
     }

@@ -36,14 +36,14 @@ internal sealed class TokenIssuer : IDisposable
     }
 
     /// <summary>Creates a token with the given claims. The expiry is in seconds from the tests' fixed time.</summary>
-    public string Token(string algorithm = "RS256", long endS = 600, string user = "alice", string issuer = "https://id.example.org", string audience = "kafka",
-        string? keyId = null, string more = "")
+    public string Token(string algorithm = "RS256", long expiresInSeconds = 600, string user = "alice", string issuer = "https://id.example.org", string audience = "kafka",
+        string? keyId = null, string extraHeader = "")
     {
         var nowS = TestUsers.NowMs / 1000;
         keyId ??= algorithm[0] == 'E' ? "ec-" + KeyId : KeyId;
         return Sign(
-            $$"""{"alg":"{{algorithm}}","kid":"{{keyId}}"{{(more.StartsWith("\"crit", StringComparison.Ordinal) ? "," + more : "")}}}""",
-            $$"""{"sub":"{{user}}","iss":"{{issuer}}","aud":["other","{{audience}}"],"scope":"read write","iat":{{nowS - 5}},"exp":{{nowS + endS}}}""", algorithm);
+            $$"""{"alg":"{{algorithm}}","kid":"{{keyId}}"{{(extraHeader.StartsWith("\"crit", StringComparison.Ordinal) ? "," + extraHeader : "")}}}""",
+            $$"""{"sub":"{{user}}","iss":"{{issuer}}","aud":["other","{{audience}}"],"scope":"read write","iat":{{nowS - 5}},"exp":{{nowS + expiresInSeconds}}}""", algorithm);
     }
 
     /// <summary>Signs a header and claims without validating them.</summary>
@@ -74,8 +74,8 @@ internal sealed class TokenIssuer : IDisposable
     private string Certificate()
     {
         var now = DateTimeOffset.UtcNow;
-        using var own = new CertificateRequest("CN=issuer", _rsa, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1).CreateSelfSigned(now, now.AddDays(1));
-        return Convert.ToBase64String(own.RawData);
+        using var certificate = new CertificateRequest("CN=issuer", _rsa, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1).CreateSelfSigned(now, now.AddDays(1));
+        return Convert.ToBase64String(certificate.RawData);
     }
 
     private static string Encode(byte[] bytes) => Base64Url.EncodeToString(bytes);

@@ -17,7 +17,7 @@ internal sealed class TokenServer : IDisposable
 
     private readonly HttpListener _listener = new();
     private readonly TokenIssuer _issuer = new();
-    private readonly List<string> _questions = [];
+    private readonly List<string> _requests = [];
     private readonly string _address = $"http://127.0.0.1:{Ports.Take()}/";
     private readonly Task _serving;
 
@@ -28,36 +28,36 @@ internal sealed class TokenServer : IDisposable
         _serving = Serve();
     }
 
-    public string TokensAt => _address + "token";
+    public string TokenUrl => _address + "token";
 
-    public string KeysAt => _address + "keys";
+    public string JwksUrl => _address + "keys";
 
     /// <summary>Whether the server responds with HTTP 503.</summary>
-    public bool IsAway { get; set; }
+    public bool IsUnavailable { get; set; }
 
     /// <summary>The token requests received so far, each with its method, content type, credentials and form.</summary>
-    public IReadOnlyList<string> Questions
+    public IReadOnlyList<string> Requests
     {
         get
         {
-            lock (_questions)
+            lock (_requests)
             {
-                return [.. _questions];
+                return [.. _requests];
             }
         }
     }
 
     /// <summary>The settings of a node that validates this server's tokens.</summary>
-    public string[] Checks =>
+    public string[] ValidationSettings =>
     [
-        "sasl.enabled.mechanisms=OAUTHBEARER", $"sasl.oauthbearer.jwks.endpoint.url={KeysAt}", $"sasl.oauthbearer.expected.issuer={Issuer}",
+        "sasl.enabled.mechanisms=OAUTHBEARER", $"sasl.oauthbearer.jwks.endpoint.url={JwksUrl}", $"sasl.oauthbearer.expected.issuer={Issuer}",
         $"sasl.oauthbearer.expected.audience={Audience}",
     ];
 
     /// <summary>Returns the settings of a node that authenticates with this server's tokens.</summary>
-    public string[] Shows(string client) =>
+    public string[] GetClientSettings(string client) =>
     [
-        "sasl.mechanism.inter.broker.protocol=OAUTHBEARER", "sasl.mechanism.controller.protocol=OAUTHBEARER", $"sasl.oauthbearer.token.endpoint.url={TokensAt}",
+        "sasl.mechanism.inter.broker.protocol=OAUTHBEARER", "sasl.mechanism.controller.protocol=OAUTHBEARER", $"sasl.oauthbearer.token.endpoint.url={TokenUrl}",
         $"sasl.oauthbearer.client.credentials.client.id={client}", $"sasl.oauthbearer.client.credentials.client.secret={Secret}",
     ];
 
@@ -75,11 +75,11 @@ internal sealed class TokenServer : IDisposable
             try
             {
                 var context = await _listener.GetContextAsync();
-                var (status, answer) = IsAway ? (503, "away"u8.ToArray()) : context.Request.Url!.AbsolutePath == "/keys" ? (200, _issuer.Keys) : Give(context.Request);
+                var (status, body) = IsUnavailable ? (503, "away"u8.ToArray()) : context.Request.Url!.AbsolutePath == "/keys" ? (200, _issuer.Keys) : IssueToken(context.Request);
                 context.Response.StatusCode = status;
-                context.Response.Close(answer, willBlock: true);
+                context.Response.Close(body, willBlock: true);
             }
-            catch (Exception fault) when (fault is HttpListenerException or ObjectDisposedException)
+            catch (Exception exception) when (exception is HttpListenerException or ObjectDisposedException)
             {
                 if (!_listener.IsListening)
                 {
@@ -89,19 +89,19 @@ internal sealed class TokenServer : IDisposable
         }
     }
 
-    private (int Status, byte[] Answer) Give(HttpListenerRequest request)
+    private (int Status, byte[] Body) IssueToken(HttpListenerRequest request)
     {
         using var reader = new StreamReader(request.InputStream);
         var form = reader.ReadToEnd();
-        var shown = request.Headers["Authorization"] is { } header ? Encoding.UTF8.GetString(Convert.FromBase64String(header["Basic ".Length..])) : ":";
-        lock (_questions)
+        var credentials = request.Headers["Authorization"] is { } header ? Encoding.UTF8.GetString(Convert.FromBase64String(header["Basic ".Length..])) : ":";
+        lock (_requests)
         {
-            _questions.Add($"{request.HttpMethod} {request.ContentType} {shown} {form}");
+            _requests.Add($"{request.HttpMethod} {request.ContentType} {credentials} {form}");
         }
 
-        var (colon, fields) = (shown.IndexOf(':'), HttpUtility.ParseQueryString(form));
+        var (colon, fields) = (credentials.IndexOf(':'), HttpUtility.ParseQueryString(form));
         var (client, isKnown) = request.Headers["Authorization"] is null ? (fields["client_id"], fields["client_assertion"] == Assertion)
-            : (shown[..colon], shown[(colon + 1)..] == Secret);
+            : (credentials[..colon], credentials[(colon + 1)..] == Secret);
         if (!isKnown)
         {
             return (401, """{"error":"invalid_client","error_description":"who is that?"}"""u8.ToArray());

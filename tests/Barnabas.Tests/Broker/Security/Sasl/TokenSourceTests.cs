@@ -16,21 +16,21 @@ public sealed class TokenSourceTests : IDisposable
     [Fact]
     public async Task Provider_issues_a_token_only_for_valid_credentials()
     {
-        var config = new OwnTokenConfig { At = new Uri(_provider.TokensAt), ClientId = "node", ClientSecret = TokenServer.Secret, Scope = "a b" };
+        var config = new NodeTokenConfig { Endpoint = new Uri(_provider.TokenUrl), ClientId = "node", ClientSecret = TokenServer.Secret, Scope = "a b" };
         var (text, problem) = await Fetch(config);
         Assert.Null(problem);
         Assert.True(BearerToken.TryRead(text!, out var token));
-        Assert.Equal("node", token.Text("sub"));
-        Assert.EndsWith("grant_type=client_credentials&scope=a+b", Assert.Single(_provider.Questions));
-        Assert.Equal((null, $"{_provider.TokensAt} returned HTTP 401: invalid_client"), await Fetch(config with { ClientSecret = "wrong" }));
-        Assert.Equal((null, $"the response of {_provider.KeysAt} contains no token"), await Fetch(config with { At = new Uri(_provider.KeysAt) }));
+        Assert.Equal("node", token.GetString("sub"));
+        Assert.EndsWith("grant_type=client_credentials&scope=a+b", Assert.Single(_provider.Requests));
+        Assert.Equal((null, $"{_provider.TokenUrl} returned HTTP 401: invalid_client"), await Fetch(config with { ClientSecret = "wrong" }));
+        Assert.Equal((null, $"the response of {_provider.JwksUrl} contains no token"), await Fetch(config with { Endpoint = new Uri(_provider.JwksUrl) }));
     }
 
     /// <summary>Kubernetes rewrites token files, and editors add a trailing newline.</summary>
     [Fact]
     public async Task Token_file_is_read_on_every_fetch()
     {
-        var config = new OwnTokenConfig { At = new Uri(_folder.At("token")) };
+        var config = new NodeTokenConfig { Endpoint = new Uri(_folder.At("token")) };
         Assert.Contains("token", (await Fetch(config)).Problem);
         foreach (var text in (string[])["a.b.c", "d.e.f"])
         {
@@ -45,10 +45,10 @@ public sealed class TokenSourceTests : IDisposable
         _folder.Dispose();
     }
 
-    private static Task<(string? Text, string? Problem)> Fetch(OwnTokenConfig config)
+    private static Task<(string? Text, string? Problem)> Fetch(NodeTokenConfig config)
     {
         var fetched = new TaskCompletionSource<(string?, string?)>(TaskCreationOptions.RunContinuationsAsynchronously);
-        TokenSource.Of(config, SystemClock.Instance)((text, problem) => fetched.SetResult((text, problem)));
-        return fetched.Task.WaitAsync(Patiently.Limit);
+        TokenSource.Create(config, SystemClock.Instance)((text, problem) => fetched.SetResult((text, problem)));
+        return fetched.Task.WaitAsync(Polling.Limit);
     }
 }

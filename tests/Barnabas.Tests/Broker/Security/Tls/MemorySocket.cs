@@ -7,7 +7,7 @@ namespace Barnabas.Tests.Broker.Security.Tls;
 /// <param name="from">The bytes that the other end has sent.</param>
 /// <param name="to">The bytes that this end sends.</param>
 /// <param name="change">Transforms the sent bytes, or null to leave them unchanged.</param>
-internal sealed class MemorySocket(Queue<byte> from, Queue<byte> to, Func<byte[], byte[]>? change) : IWireSocket
+internal sealed class MemorySocket(Queue<byte> from, Queue<byte> to, Func<byte[], byte[]>? change) : ITransportSocket
 {
     public IPEndPoint RemoteEndPoint { get; } = new(IPAddress.Loopback, 1);
 
@@ -26,14 +26,14 @@ internal sealed class MemorySocket(Queue<byte> from, Queue<byte> to, Func<byte[]
             buffer[count++] = next;
         }
 
-        return count > 0 ? count : WireResult.WouldBlock;
+        return count > 0 ? count : TransportResult.WouldBlock;
     }
 
     public int Send(ReadOnlySpan<byte> bytes, bool more)
     {
         if (IsBroken)
         {
-            return WireResult.Broken;
+            return TransportResult.Broken;
         }
 
         foreach (var each in change is null ? bytes : change(bytes.ToArray()))

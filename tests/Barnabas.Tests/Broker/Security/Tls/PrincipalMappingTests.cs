@@ -15,7 +15,7 @@ public sealed class PrincipalMappingTests
     public void Rules_map_subjects_as_Kafka_does()
     {
         var rows = File.ReadAllLines(Checkout.At("tests/Barnabas.Tests/Broker/Security/Tls/kafka-rules.tsv")).Select(line => line.Split('\t')).ToList();
-        var wrong = rows.Where(row => NameOf(row[0], row[1]) != row[2]).Select(row => $"{row[0]} of {row[1]}: Kafka {row[2]}, ours {NameOf(row[0], row[1])}").ToList();
+        var wrong = rows.Where(row => MapSubject(row[0], row[1]) != row[2]).Select(row => $"{row[0]} of {row[1]}: Kafka {row[2]}, ours {MapSubject(row[0], row[1])}").ToList();
         Assert.True(wrong.Count == 0, string.Join('\n', wrong));
         Assert.True(rows.Count > 20);
     }
@@ -27,13 +27,13 @@ public sealed class PrincipalMappingTests
         Assert.StartsWith("file, line 3: ssl.principal.mapping.rules: 'RULE:^a$/x' is not a valid rule", message);
     }
 
-    private static string NameOf(string rules, string subject)
+    private static string MapSubject(string rules, string subject)
     {
         try
         {
-            return PrincipalMapping.Read(rules, "test").NameOf(subject);
+            return PrincipalMapping.Read(rules, "test").GetPrincipalName(subject);
         }
-        catch (UnnamedException)
+        catch (PrincipalMappingException)
         {
             return "!";
         }

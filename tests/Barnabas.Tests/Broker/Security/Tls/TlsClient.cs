@@ -13,19 +13,19 @@ internal sealed class TlsClient : IDisposable
 {
     private readonly SslStream _stream;
 
-    public TlsClient(IPEndPoint at, X509Certificate2? certificate = null, Func<Stream, Stream>? through = null, Action<SslClientAuthenticationOptions>? configure = null)
+    public TlsClient(IPEndPoint endPoint, X509Certificate2? certificate = null, Func<Stream, Stream>? through = null, Action<SslClientAuthenticationOptions>? configure = null)
     {
         Socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true, ReceiveTimeout = 30_000 };
-        Socket.Connect(at);
+        Socket.Connect(endPoint);
         Stream network = new NetworkStream(Socket, ownsSocket: true);
         _stream = new SslStream(through is null ? network : through(network));
         var options = new SslClientAuthenticationOptions
         {
             TargetHost = "localhost",
-            RemoteCertificateValidationCallback = (_, shown, chain, _) =>
+            RemoteCertificateValidationCallback = (_, serverCertificate, chain, _) =>
             {
-                Shown = [.. chain!.ChainPolicy.ExtraStore.Select(one => one.Subject)];
-                (Server, Thumbprint) = (shown!.Subject, shown.GetCertHashString());
+                ChainSubjects = [.. chain!.ChainPolicy.ExtraStore.Select(issuer => issuer.Subject)];
+                (Server, Thumbprint) = (serverCertificate!.Subject, serverCertificate.GetCertHashString());
                 return true;
             },
             ClientCertificateContext = certificate is null ? null : SslStreamCertificateContext.Create(certificate, null, offline: true),
@@ -43,18 +43,18 @@ internal sealed class TlsClient : IDisposable
     public string Thumbprint { get; private set; } = "";
 
     /// <summary>The subjects of the chain that the server sent.</summary>
-    public string[] Shown { get; private set; } = [];
+    public string[] ChainSubjects { get; private set; } = [];
 
     /// <summary>The negotiated cipher suite.</summary>
     public string Cipher => _stream.NegotiatedCipherSuite.ToString();
 
     /// <summary>Returns a ClientHello record.</summary>
-    public static byte[] Greeting()
+    public static byte[] CreateClientHello()
     {
-        using var said = new MemoryStream();
-        using var stream = new SslStream(said, leaveInnerStreamOpen: true);
+        using var output = new MemoryStream();
+        using var stream = new SslStream(output, leaveInnerStreamOpen: true);
         Assert.ThrowsAny<IOException>(() => stream.AuthenticateAsClient("localhost"));
-        var bytes = said.ToArray();
+        var bytes = output.ToArray();
         return bytes[..(5 + BinaryPrimitives.ReadUInt16BigEndian(bytes.AsSpan(3)))];
     }
 

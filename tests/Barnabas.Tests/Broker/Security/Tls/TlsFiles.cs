@@ -13,9 +13,9 @@ internal sealed class TlsFiles : IDisposable
     private readonly Dictionary<string, string> _settings = [];
     private readonly MemoryStream _log = new();
 
-    public TlsFiles(TestAuthority authority, TestCertificate? own = null, params (string Key, string Value)[] settings)
+    public TlsFiles(TestCertificateAuthority authority, TestCertificateOptions? options = null, params (string Key, string Value)[] settings)
     {
-        File.WriteAllText(KeyStore, authority.Store(own));
+        File.WriteAllText(KeyStore, authority.IssueKeystore(options));
         File.WriteAllText(TrustStore, authority.Pem);
         _settings["listeners"] = "SSL://127.0.0.1:0";
         _settings["inter.broker.listener.name"] = "SSL";
@@ -26,16 +26,16 @@ internal sealed class TlsFiles : IDisposable
             _settings[key] = value;
         }
 
-        Source = new TlsSource("listener SSL", "localhost", Of, new OperatorLog(_log, isJson: false, LogLevel.Info));
+        Source = new TlsSource("listener SSL", "localhost", GetSettings, new OperatorLog(_log, isJson: false, LogLevel.Info));
         Source.Open(Config, DateTimeOffset.UtcNow);
-        Listener = new ListenerTls(Source, PrincipalMapping.Of(Config, "SSL"), new AuthorityUses());
+        Listener = new ListenerTls(Source, PrincipalMapping.ForListener(Config, "SSL"), new CaUsageTracker());
     }
 
     public string KeyStore => _folder.At("node.pem");
 
     public string TrustStore => _folder.At("trusted.pem");
 
-    public BrokerConfig Config => BrokerConfig.Of(_settings);
+    public BrokerConfig Config => BrokerConfig.FromSettings(_settings);
 
     public TlsSource Source { get; }
 
@@ -46,5 +46,5 @@ internal sealed class TlsFiles : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    private static TlsSettings Of(BrokerConfig config) => TlsSettings.OfListener(config, config.Listeners.First(listener => listener.UsesTls));
+    private static TlsSettings GetSettings(BrokerConfig config) => TlsSettings.ForListener(config, config.Listeners.First(listener => listener.UsesTls));
 }

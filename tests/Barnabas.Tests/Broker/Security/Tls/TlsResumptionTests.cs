@@ -18,12 +18,12 @@ public sealed class TlsResumptionTests
     [InlineData("TLSv1.3")]
     public void Clients_with_certificates_get_no_session_ID_or_ticket(string version)
     {
-        var authority = new TestAuthority();
+        var authority = new TestCertificateAuthority();
         using var files = new TlsFiles(authority, null, ("ssl.client.auth", "required"), ("ssl.enabled.protocols", version));
-        var (own, trusted) = (CertificateStore.Read(Encoding.UTF8.GetBytes(authority.Store()), null), CertificateStore.Read(Encoding.UTF8.GetBytes(authority.Pem), null));
-        using var links = TlsContext.ForClient(new TlsSettings(null, null, version, ""), own, trusted);
+        var (keystore, trusted) = (CertificateStore.Read(Encoding.UTF8.GetBytes(authority.IssueKeystore()), null), CertificateStore.Read(Encoding.UTF8.GetBytes(authority.Pem), null));
+        using var clientContext = TlsContext.ForClient(new TlsSettings(null, null, version, ""), keystore, trusted);
         var (toServer, toClient, sent) = (new Queue<byte>(), new Queue<byte>(), new List<byte>());
-        var client = new TlsSession(links, new MemorySocket(toClient, toServer, null), "localhost");
+        var client = new TlsSession(clientContext, new MemorySocket(toClient, toServer, null), "localhost");
         var server = new TlsSession(files.Source.Context, new MemorySocket(toServer, toClient, bytes =>
         {
             sent.AddRange(bytes);
@@ -31,13 +31,13 @@ public sealed class TlsResumptionTests
         }), null);
         for (var turns = 0; client.Handshake() != TlsStep.Done; turns++)
         {
-            Assert.True(turns < 10 && server.Handshake() != TlsStep.Failed, server.Fault);
+            Assert.True(turns < 10 && server.Handshake() != TlsStep.Failed, server.FailureReason);
         }
 
         // In TLS 1.3, anything that the server sends from here on would be an encrypted session ticket.
-        var told = sent.Count;
+        var sentDuringHandshake = sent.Count;
         Assert.Equal(TlsStep.Done, server.Handshake());
-        Assert.True(version != "TLSv1.3" || sent.Count == told, $"{sent.Count - told} bytes after the handshake");
+        Assert.True(version != "TLSv1.3" || sent.Count == sentDuringHandshake, $"{sent.Count - sentDuringHandshake} bytes after the handshake");
         if (version == "TLSv1.2")
         {
             Assert.Equal(0, sent[SessionIdAt]);
@@ -47,7 +47,7 @@ public sealed class TlsResumptionTests
             }
         }
 
-        client.Close(saysGoodbye: false);
-        server.Close(saysGoodbye: false);
+        client.Close(sendCloseNotify: false);
+        server.Close(sendCloseNotify: false);
     }
 }

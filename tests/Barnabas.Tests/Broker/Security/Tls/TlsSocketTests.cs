@@ -17,13 +17,13 @@ namespace Barnabas.Tests.Broker.Security.Tls;
 /// <summary>Checks that frames pass through TLS unchanged, on every transport.</summary>
 public sealed class TlsSocketTests
 {
-    public static TheoryData<WireKind> Kinds => Wires.Kinds;
+    public static TheoryData<TransportKind> Kinds => Transports.Kinds;
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Frames_of_every_size_round_trip(WireKind kind)
+    public async Task Frames_of_every_size_round_trip(TransportKind kind)
     {
-        using var files = new TlsFiles(new TestAuthority());
+        using var files = new TlsFiles(new TestCertificateAuthority());
         await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)), tls: files.Listener);
         using var client = new TlsClient(server.Listener.EndPoint);
         var random = new Random(5);
@@ -33,7 +33,7 @@ public sealed class TlsSocketTests
             random.NextBytes(body);
             client.Send(TestClient.Frame(ApiKey.Heartbeat, 0, size, body));
             var reply = client.Receive();
-            Assert.Equal(size, TestClient.CorrelationIdOf(reply));
+            Assert.Equal(size, TestClient.GetCorrelationId(reply));
             Assert.True(reply.AsSpan(4).SequenceEqual(body));
         }
 
@@ -43,10 +43,10 @@ public sealed class TlsSocketTests
     /// <summary>OpenSSL buffers more bytes than one read consumes, and the socket does not signal them.</summary>
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Pipelined_frames_all_get_a_response(WireKind kind)
+    public async Task Pipelined_frames_all_get_a_response(TransportKind kind)
     {
         const int Frames = 3000;
-        using var files = new TlsFiles(new TestAuthority());
+        using var files = new TlsFiles(new TestCertificateAuthority());
         await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)), tls: files.Listener);
         using var client = new TlsClient(server.Listener.EndPoint);
         byte[] all = [.. Enumerable.Range(0, Frames).SelectMany(i => TestClient.Frame(ApiKey.Heartbeat, 0, i, new byte[i % 97]))];
@@ -54,7 +54,7 @@ public sealed class TlsSocketTests
         for (var i = 0; i < Frames; i++)
         {
             var reply = client.Receive();
-            Assert.Equal((i, 4 + (i % 97)), (TestClient.CorrelationIdOf(reply), reply!.Length));
+            Assert.Equal((i, 4 + (i % 97)), (TestClient.GetCorrelationId(reply), reply!.Length));
         }
 
         await sending;
@@ -62,10 +62,10 @@ public sealed class TlsSocketTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Full_duplex_traffic_with_a_slow_reader_loses_nothing(WireKind kind)
+    public async Task Full_duplex_traffic_with_a_slow_reader_loses_nothing(TransportKind kind)
     {
         const int Frames = 60;
-        using var files = new TlsFiles(new TestAuthority());
+        using var files = new TlsFiles(new TestCertificateAuthority());
         await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)), tls: files.Listener);
         using var client = new TlsClient(server.Listener.EndPoint);
         var body = new byte[700_001];
@@ -83,7 +83,7 @@ public sealed class TlsSocketTests
         for (var i = 0; i < Frames; i++)
         {
             var reply = client.Receive();
-            Assert.Equal(i, TestClient.CorrelationIdOf(reply));
+            Assert.Equal(i, TestClient.GetCorrelationId(reply));
             Assert.True(reply.AsSpan(4).SequenceEqual(body));
         }
 
@@ -92,20 +92,20 @@ public sealed class TlsSocketTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task File_slices_are_sent_completely(WireKind kind)
+    public async Task File_slices_are_sent_completely(TransportKind kind)
     {
         using var folder = new TempFolder();
         var content = new byte[3_000_000];
         new Random(3).NextBytes(content);
         File.WriteAllBytes(folder.At("log"), content);
         using var file = new FileDisk().Open(folder.At("log"), FileOpen.Read);
-        var handler = new HandlerOf(ApiKey.Heartbeat, request =>
+        var handler = new DelegateHandler(ApiKey.Heartbeat, request =>
         {
             request.Reply.WriteInt32(7);
             request.AddSlice(file, 1, content.Length - 1, new NoLease());
             request.Complete();
         });
-        using var files = new TlsFiles(new TestAuthority());
+        using var files = new TlsFiles(new TestCertificateAuthority());
         await using var server = new TestServer(kind, TestServer.Table(handler), tls: files.Listener);
         using var client = new TlsClient(server.Listener.EndPoint);
         for (var i = 0; i < 5; i++)
@@ -117,20 +117,20 @@ public sealed class TlsSocketTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Client_that_sends_one_byte_at_a_time_is_served(WireKind kind)
+    public async Task Client_that_sends_one_byte_at_a_time_is_served(TransportKind kind)
     {
-        using var files = new TlsFiles(new TestAuthority());
+        using var files = new TlsFiles(new TestCertificateAuthority());
         await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)), tls: files.Listener);
-        using var client = new TlsClient(server.Listener.EndPoint, through: stream => new Trickle(stream));
+        using var client = new TlsClient(server.Listener.EndPoint, through: stream => new OneByteWriteStream(stream));
         client.Send(TestClient.Frame(ApiKey.Heartbeat, 0, 5, [1, 2, 3]));
         Assert.Equal([0, 0, 0, 5, 1, 2, 3], client.Receive());
     }
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Server_shutdown_closes_TLS_cleanly(WireKind kind)
+    public async Task Server_shutdown_closes_TLS_cleanly(TransportKind kind)
     {
-        using var files = new TlsFiles(new TestAuthority());
+        using var files = new TlsFiles(new TestCertificateAuthority());
         await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)), tls: files.Listener);
         using var client = new TlsClient(server.Listener.EndPoint);
         client.Send(TestClient.Frame(ApiKey.Heartbeat, 0, 5, new byte[400_000]));
@@ -146,23 +146,23 @@ public sealed class TlsSocketTests
     [InlineData("TLSv1.2"), InlineData("TLSv1.3")]
     public async Task Send_after_close_notify_and_reset_fails_immediately(string version)
     {
-        var authority = new TestAuthority();
+        var authority = new TestCertificateAuthority();
         using var files = new TlsFiles(authority, null, ("ssl.enabled.protocols", version));
-        using var links = TlsContext.ForClient(new TlsSettings(null, null, version, ""), null, CertificateStore.Read(Encoding.UTF8.GetBytes(authority.Pem), null));
+        using var clientContext = TlsContext.ForClient(new TlsSettings(null, null, version, ""), null, CertificateStore.Read(Encoding.UTF8.GetBytes(authority.Pem), null));
         var (toServer, toClient) = (new Queue<byte>(), new Queue<byte>());
         var socket = new MemorySocket(toServer, toClient, change: null);
-        var (client, server) = (new TlsSession(links, new MemorySocket(toClient, toServer, change: null), "localhost"), new TlsSession(files.Source.Context, socket, null));
-        for (var steps = (TlsStep.Waits, TlsStep.Waits); steps != (TlsStep.Done, TlsStep.Done);)
+        var (client, server) = (new TlsSession(clientContext, new MemorySocket(toClient, toServer, change: null), "localhost"), new TlsSession(files.Source.Context, socket, null));
+        for (var steps = (TlsStep.Pending, TlsStep.Pending); steps != (TlsStep.Done, TlsStep.Done);)
         {
             steps = (client.Handshake(), server.Handshake());
             Assert.DoesNotContain(TlsStep.Failed, (TlsStep[])[steps.Item1, steps.Item2]);
         }
 
-        client.Close(saysGoodbye: true);
-        Assert.Equal(WireResult.Ended, server.Receive(new byte[100]));
+        client.Close(sendCloseNotify: true);
+        Assert.Equal(TransportResult.Ended, server.Receive(new byte[100]));
         socket.IsBroken = true;
-        Assert.Equal(WireResult.Broken, await Task.Run(() => server.Send([1, 2, 3], more: false)).WaitAsync(Patiently.Limit));
-        server.Close(saysGoodbye: true);
+        Assert.Equal(TransportResult.Broken, await Task.Run(() => server.Send([1, 2, 3], more: false)).WaitAsync(Polling.Limit));
+        server.Close(sendCloseNotify: true);
     }
 
     [Theory]
@@ -171,12 +171,12 @@ public sealed class TlsSocketTests
     [InlineData(SslProtocols.Tls12, "TLSv1.3", false)]
     [InlineData(SslProtocols.Tls13, "TLSv1.2", false)]
     [ConfigKey("ssl.enabled.protocols")]
-    public async Task Only_enabled_TLS_versions_are_negotiated(SslProtocols version, string enabled, bool isTaken)
+    public async Task Only_enabled_TLS_versions_are_negotiated(SslProtocols version, string enabled, bool isAccepted)
     {
-        using var files = new TlsFiles(new TestAuthority(), null, ("ssl.enabled.protocols", enabled));
-        await using var server = new TestServer(Wires.Any, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)), tls: files.Listener);
+        using var files = new TlsFiles(new TestCertificateAuthority(), null, ("ssl.enabled.protocols", enabled));
+        await using var server = new TestServer(Transports.Any, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)), tls: files.Listener);
         void Connect() => new TlsClient(server.Listener.EndPoint, configure: options => options.EnabledSslProtocols = version).Dispose();
-        if (isTaken)
+        if (isAccepted)
         {
             Connect();
             return;
@@ -192,8 +192,8 @@ public sealed class TlsSocketTests
     [ConfigKey("ssl.cipher.suites")]
     public async Task Only_configured_cipher_suites_are_negotiated(string named, string used)
     {
-        using var files = new TlsFiles(new TestAuthority(), null, ("ssl.cipher.suites", named));
-        await using var server = new TestServer(Wires.Any, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)), tls: files.Listener);
+        using var files = new TlsFiles(new TestCertificateAuthority(), null, ("ssl.cipher.suites", named));
+        await using var server = new TestServer(Transports.Any, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)), tls: files.Listener);
         using var client = new TlsClient(server.Listener.EndPoint);
         Assert.Equal(used, client.Cipher);
     }
@@ -211,7 +211,7 @@ public sealed class TlsSocketTests
     }
 
     /// <summary>Writes one byte at a time. Owned by its connection.</summary>
-    private sealed class Trickle(Stream inner) : Stream
+    private sealed class OneByteWriteStream(Stream inner) : Stream
     {
         public override bool CanRead => true;
 

@@ -13,23 +13,23 @@ public sealed class TlsSourceTests
     [Fact]
     public async Task New_certificate_is_loaded_once_it_matches_its_key_without_closing_connections()
     {
-        var authority = new TestAuthority();
-        using var files = new TlsFiles(authority, new TestCertificate { Subject = "CN=old" });
-        await using var server = new TestServer(Wires.Any, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)), tls: files.Listener);
+        var authority = new TestCertificateAuthority();
+        using var files = new TlsFiles(authority, new TestCertificateOptions { Subject = "CN=old" });
+        await using var server = new TestServer(Transports.Any, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)), tls: files.Listener);
         using var before = new TlsClient(server.Listener.EndPoint);
         Assert.Equal("CN=old", before.Server);
 
         // Some tools write the key first and the certificate later.
-        var (old, next) = (File.ReadAllText(files.KeyStore), authority.Store(new TestCertificate { Subject = "CN=new" }));
+        var (old, next) = (File.ReadAllText(files.KeyStore), authority.IssueKeystore(new TestCertificateOptions { Subject = "CN=new" }));
         File.WriteAllText(files.KeyStore, next[..next.IndexOf("-----BEGIN CERT", StringComparison.Ordinal)] + old[old.IndexOf("-----BEGIN CERT", StringComparison.Ordinal)..]);
-        files.Source.Look(files.Config, Now);
-        files.Source.Look(files.Config, Now);
+        files.Source.Reload(files.Config, Now);
+        files.Source.Reload(files.Config, Now);
         Assert.Single(files.Log.Split("keeping the previous certificates"), line => line.Contains("does not match the first certificate", StringComparison.Ordinal));
-        Assert.Equal("CN=old", Shown(server));
+        Assert.Equal("CN=old", GetServerSubject(server));
 
         File.WriteAllText(files.KeyStore, next);
-        files.Source.Look(files.Config, Now);
-        Assert.Equal("CN=new", Shown(server));
+        files.Source.Reload(files.Config, Now);
+        Assert.Equal("CN=new", GetServerSubject(server));
         Assert.Contains("loaded new certificates", files.Log);
         before.Send(TestClient.Frame(ApiKey.Heartbeat, 0, 1, [1]));
         Assert.NotNull(before.Receive());
@@ -39,13 +39,13 @@ public sealed class TlsSourceTests
     [InlineData(29, true)]
     [InlineData(32, false)]
     [InlineData(-1, true)]
-    public void Certificate_expiry_is_logged_daily_from_thirty_days_before(int days, bool isTold)
+    public void Certificate_expiry_is_logged_daily_from_thirty_days_before(int days, bool isLogged)
     {
-        using var files = new TlsFiles(new TestAuthority(), new TestCertificate { Lasts = TimeSpan.FromDays(days) });
-        files.Source.Look(files.Config, Now);
-        Assert.Equal(isTold ? 1 : 0, files.Log.Split("renew it").Length - 1);
-        files.Source.Look(files.Config, Now.AddDays(1));
-        Assert.Equal(isTold ? 2 : 0, files.Log.Split("renew it").Length - 1);
+        using var files = new TlsFiles(new TestCertificateAuthority(), new TestCertificateOptions { Validity = TimeSpan.FromDays(days) });
+        files.Source.Reload(files.Config, Now);
+        Assert.Equal(isLogged ? 1 : 0, files.Log.Split("renew it").Length - 1);
+        files.Source.Reload(files.Config, Now.AddDays(1));
+        Assert.Equal(isLogged ? 2 : 0, files.Log.Split("renew it").Length - 1);
     }
 
     [Theory]
@@ -54,7 +54,7 @@ public sealed class TlsSourceTests
     [InlineData("localhost", "1.3.6.1.5.5.7.3.1", null)]
     public void Certificate_that_clients_would_reject_is_logged_at_startup(string host, string? usage, string? warning)
     {
-        using var files = new TlsFiles(new TestAuthority(), new TestCertificate { Host = host, Usages = usage is null ? [] : [usage] });
+        using var files = new TlsFiles(new TestCertificateAuthority(), new TestCertificateOptions { Host = host, Usages = usage is null ? [] : [usage] });
         Assert.Equal(warning is not null, files.Log.Contains("clients will reject it", StringComparison.Ordinal));
         Assert.Contains(warning ?? "", files.Log);
     }
@@ -69,7 +69,7 @@ public sealed class TlsSourceTests
     [ConfigKey("ssl.truststore.location")]
     public void Invalid_TLS_configuration_is_rejected_with_a_one_line_message(string key, string value, string problem)
     {
-        var message = Assert.Throws<StartupException>(() => new TlsFiles(new TestAuthority(), null, ("ssl.client.auth", "required"), (key, value))).Message;
+        var message = Assert.Throws<StartupException>(() => new TlsFiles(new TestCertificateAuthority(), null, ("ssl.client.auth", "required"), (key, value))).Message;
         Assert.Contains(problem, message);
         Assert.DoesNotContain('\n', message);
     }
@@ -80,20 +80,20 @@ public sealed class TlsSourceTests
     [ConfigKey("ssl.truststore.certificates")]
     public async Task Certificates_can_be_configured_inline()
     {
-        var authority = new TestAuthority();
-        var store = authority.Store(new TestCertificate { Subject = "CN=inline" });
+        var authority = new TestCertificateAuthority();
+        var store = authority.IssueKeystore(new TestCertificateOptions { Subject = "CN=inline" });
         var at = store.IndexOf("-----BEGIN CERT", StringComparison.Ordinal);
         using var files = new TlsFiles(
             authority, null, ("ssl.keystore.location", ""), ("ssl.keystore.key", store[..at]), ("ssl.keystore.certificate.chain", store[at..].ReplaceLineEndings(" ")),
             ("ssl.truststore.location", ""), ("ssl.truststore.certificates", authority.Pem), ("ssl.client.auth", "required"));
-        await using var server = new TestServer(Wires.Any, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)), tls: files.Listener);
+        await using var server = new TestServer(Transports.Any, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)), tls: files.Listener);
         using var client = new TlsClient(server.Listener.EndPoint, authority.Issue());
         client.Send(TestClient.Frame(ApiKey.Heartbeat, 0, 1, [1]));
         Assert.NotNull(client.Receive());
         Assert.Equal("CN=inline", client.Server);
     }
 
-    private static string Shown(TestServer server)
+    private static string GetServerSubject(TestServer server)
     {
         using var client = new TlsClient(server.Listener.EndPoint);
         return client.Server;

@@ -8,25 +8,25 @@ namespace Barnabas.Tests.Cluster.Controller.Scripts;
 /// <summary>
 /// Runs a script of broker and admin requests against a controller, and records each response and the partitions that changed.
 /// </summary>
-internal sealed class ControllerScript(IPlayedController controller)
+internal sealed class ControllerScript(IScriptedController controller)
 {
     private readonly Dictionary<int, long> _epochs = [];
-    private ulong _starts;
+    private ulong _incarnations;
 
     /// <summary>Runs the script's unindented lines, and returns them, each followed by its results.</summary>
-    public List<string> Play(IEnumerable<string> script)
+    public List<string> Run(IEnumerable<string> script)
     {
-        var played = new List<string>();
+        var transcript = new List<string>();
         foreach (var line in script.Where(line => line[0] != ' '))
         {
             var before = Partitions();
-            played.Add(line);
-            played.AddRange(Play(line.Split(' ')).Select(answer => $"  {answer}"));
-            played.AddRange(Partitions().Where(partition => before.GetValueOrDefault(partition.Key) != partition.Value)
+            transcript.Add(line);
+            transcript.AddRange(Run(line.Split(' ')).Select(response => $"  {response}"));
+            transcript.AddRange(Partitions().Where(partition => before.GetValueOrDefault(partition.Key) != partition.Value)
                 .Select(partition => $"  {partition.Key} {partition.Value}"));
         }
 
-        return played;
+        return transcript;
     }
 
     private SortedDictionary<string, string> Partitions()
@@ -34,28 +34,28 @@ internal sealed class ControllerScript(IPlayedController controller)
         var image = controller.Image;
         var partitions = from topic in image.Topics.All
                          from index in Enumerable.Range(0, topic.Partitions.Length)
-                         select KeyValuePair.Create($"{topic.Name}-{index}", Text(topic.Partitions[index]));
+                         select KeyValuePair.Create($"{topic.Name}-{index}", Format(topic.Partitions[index]));
         return new(partitions.ToDictionary(), StringComparer.Ordinal);
     }
 
-    private static string Text(PartitionImage partition)
+    private static string Format(PartitionImage partition)
     {
-        Assert.Equal(partition.Replicas.Select(DirectoryOf), partition.Directories);
-        return $"{Text(partition.Replicas)} adding {Text(partition.AddingReplicas)} removing {Text(partition.RemovingReplicas)} "
-            + $"leader {partition.Leader} in {partition.LeaderEpoch}.{partition.PartitionEpoch} isr {Text(partition.Isr)} "
-            + $"eligible {Text(partition.EligibleLeaderReplicas)}{(partition.IsRecovering ? " recovering" : "")}";
+        Assert.Equal(partition.Replicas.Select(GetDirectoryId), partition.Directories);
+        return $"{Format(partition.Replicas)} adding {Format(partition.AddingReplicas)} removing {Format(partition.RemovingReplicas)} "
+            + $"leader {partition.Leader} in {partition.LeaderEpoch}.{partition.PartitionEpoch} isr {Format(partition.Isr)} "
+            + $"eligible {Format(partition.EligibleLeaderReplicas)}{(partition.IsRecovering ? " recovering" : "")}";
     }
 
-    private IEnumerable<string> Play(string[] words) => words[0] switch
+    private IEnumerable<string> Run(string[] words) => words[0] switch
     {
-        "start" => Start(Number(words[1])),
-        "fence" => Beat(Number(words[1]), wantsFence: true, wantsShutDown: false),
-        "unfence" => Beat(Number(words[1]), wantsFence: false, wantsShutDown: false),
-        "leave" => Beat(Number(words[1]), wantsFence: false, wantsShutDown: true),
+        "start" => Start(ParseNumber(words[1])),
+        "fence" => SendHeartbeat(ParseNumber(words[1]), wantsFence: true, wantsShutDown: false),
+        "unfence" => SendHeartbeat(ParseNumber(words[1]), wantsFence: false, wantsShutDown: false),
+        "leave" => SendHeartbeat(ParseNumber(words[1]), wantsFence: false, wantsShutDown: true),
         "create" => Create(words[1], words[2..]),
-        "extend" => Extend(words[1], Number(words[2]), words[3..]),
+        "extend" => Extend(words[1], ParseNumber(words[2]), words[3..]),
         "set" => Set(words[1], words[2], words[3]),
-        "isr" => SayIsr(words[1], Numbers(words[2])),
+        "isr" => AlterIsr(words[1], ParseNumbers(words[2])),
         "reassign" => Reassign(words[1..], mayChangeFactor: true),
         "replace" => Reassign(words[1..], mayChangeFactor: false),
         "list" => List(words[1]),
@@ -64,31 +64,31 @@ internal sealed class ControllerScript(IPlayedController controller)
 
     private IEnumerable<string> Start(int id)
     {
-        var answer = controller.Ask<BrokerRegistrationResponse>(new BrokerRegistrationRequest
+        var response = controller.Send<BrokerRegistrationResponse>(new BrokerRegistrationRequest
         {
             BrokerId = id,
             ClusterId = QuorumFixture.ClusterId,
-            IncarnationId = new Uuid(77, ++_starts),
-            LogDirs = [DirectoryOf(id)],
+            IncarnationId = new Uuid(77, ++_incarnations),
+            LogDirs = [GetDirectoryId(id)],
             Listeners = [new() { Name = "PLAINTEXT", Host = "localhost", Port = 9092 }],
             Features = [.. Barnabas.Cluster.Controller.SupportedFeatures.All.Select(feature => new BrokerRegistrationRequest.Feature
             {
                 Name = feature.Name, MinSupportedVersion = feature.Lowest, MaxSupportedVersion = feature.Highest,
             })],
         });
-        Assert.Equal(ErrorCode.None, answer.ErrorCode);
-        _epochs[id] = answer.BrokerEpoch;
-        return Beat(id, wantsFence: false, wantsShutDown: false);
+        Assert.Equal(ErrorCode.None, response.ErrorCode);
+        _epochs[id] = response.BrokerEpoch;
+        return SendHeartbeat(id, wantsFence: false, wantsShutDown: false);
     }
 
-    private IEnumerable<string> Beat(int id, bool wantsFence, bool wantsShutDown)
+    private IEnumerable<string> SendHeartbeat(int id, bool wantsFence, bool wantsShutDown)
     {
-        var answer = controller.Ask<BrokerHeartbeatResponse>(new BrokerHeartbeatRequest
+        var response = controller.Send<BrokerHeartbeatResponse>(new BrokerHeartbeatRequest
         {
             BrokerId = id, BrokerEpoch = _epochs[id], CurrentMetadataOffset = controller.Image.EndOffset - 1, WantFence = wantsFence,
             WantShutDown = wantsShutDown,
         });
-        Assert.Equal(ErrorCode.None, answer.ErrorCode);
+        Assert.Equal(ErrorCode.None, response.ErrorCode);
         return [];
     }
 
@@ -100,10 +100,10 @@ internal sealed class ControllerScript(IPlayedController controller)
             NumPartitions = -1,
             ReplicationFactor = -1,
             Assignments = [.. partitions.Select((ids, i) =>
-                new CreateTopicsRequest.CreatableReplicaAssignment { PartitionIndex = i, BrokerIds = Numbers(ids) })],
+                new CreateTopicsRequest.CreatableReplicaAssignment { PartitionIndex = i, BrokerIds = ParseNumbers(ids) })],
         };
-        var result = controller.Ask<CreateTopicsResponse>(new CreateTopicsRequest { Topics = [topic] }).Topics[0];
-        return [Text(result.ErrorCode, result.ErrorMessage)];
+        var result = controller.Send<CreateTopicsResponse>(new CreateTopicsRequest { Topics = [topic] }).Topics[0];
+        return [Format(result.ErrorCode, result.ErrorMessage)];
     }
 
     private IEnumerable<string> Extend(string name, int count, string[] partitions)
@@ -111,23 +111,23 @@ internal sealed class ControllerScript(IPlayedController controller)
         var topic = new CreatePartitionsRequest.CreatePartitionsTopic
         {
             Name = name, Count = count,
-            Assignments = [.. partitions.Select(ids => new CreatePartitionsRequest.CreatePartitionsAssignment { BrokerIds = Numbers(ids) })],
+            Assignments = [.. partitions.Select(ids => new CreatePartitionsRequest.CreatePartitionsAssignment { BrokerIds = ParseNumbers(ids) })],
         };
-        var result = controller.Ask<CreatePartitionsResponse>(new CreatePartitionsRequest { TimeoutMs = 60_000, Topics = [topic] }).Results[0];
-        return [Text(result.ErrorCode, result.ErrorMessage)];
+        var result = controller.Send<CreatePartitionsResponse>(new CreatePartitionsRequest { TimeoutMs = 60_000, Topics = [topic] }).Results[0];
+        return [Format(result.ErrorCode, result.ErrorMessage)];
     }
 
     private IEnumerable<string> Set(string topic, string key, string value)
     {
-        var answer = controller.Ask<IncrementalAlterConfigsResponse>(new IncrementalAlterConfigsRequest
+        var response = controller.Send<IncrementalAlterConfigsResponse>(new IncrementalAlterConfigsRequest
         {
             Resources = [new() { ResourceType = 2, ResourceName = topic, Configs = [new() { Name = key, Value = value }] }],
         });
-        Assert.Equal(ErrorCode.None, answer.Responses[0].ErrorCode);
+        Assert.Equal(ErrorCode.None, response.Responses[0].ErrorCode);
         return [];
     }
 
-    private IEnumerable<string> SayIsr(string name, List<int> isr)
+    private IEnumerable<string> AlterIsr(string name, List<int> isr)
     {
         var (topic, index) = Find(name);
         var partition = topic.Partitions[index];
@@ -136,56 +136,56 @@ internal sealed class ControllerScript(IPlayedController controller)
             return ["nobody leads"];
         }
 
-        var wish = new AlterPartitionRequest.PartitionData
+        var proposal = new AlterPartitionRequest.PartitionData
         {
             PartitionIndex = index, LeaderEpoch = partition.LeaderEpoch, PartitionEpoch = partition.PartitionEpoch,
             NewIsrWithEpochs = isr.ConvertAll(id => new AlterPartitionRequest.BrokerState { BrokerId = id, BrokerEpoch = _epochs[id] }),
         };
-        var answer = controller.Ask<AlterPartitionResponse>(new AlterPartitionRequest
+        var response = controller.Send<AlterPartitionResponse>(new AlterPartitionRequest
         {
-            BrokerId = partition.Leader, BrokerEpoch = _epochs[partition.Leader], Topics = [new() { TopicId = topic.Id, Partitions = [wish] }],
+            BrokerId = partition.Leader, BrokerEpoch = _epochs[partition.Leader], Topics = [new() { TopicId = topic.Id, Partitions = [proposal] }],
         });
-        return [Text(answer.Topics[0].Partitions[0].ErrorCode, null)];
+        return [Format(response.Topics[0].Partitions[0].ErrorCode, null)];
     }
 
     // The arguments are pairs of a partition and its target replicas. "-" cancels a reassignment.
     private IEnumerable<string> Reassign(string[] words, bool mayChangeFactor)
     {
-        var answer = controller.Ask<AlterPartitionReassignmentsResponse>(new AlterPartitionReassignmentsRequest
+        var response = controller.Send<AlterPartitionReassignmentsResponse>(new AlterPartitionReassignmentsRequest
         {
             AllowReplicationFactorChange = mayChangeFactor,
             Topics = [.. words.Chunk(2).Select(pair => new AlterPartitionReassignmentsRequest.ReassignableTopic
             {
                 Name = pair[0].Split('-')[0],
-                Partitions = [new() { PartitionIndex = Number(pair[0].Split('-')[1]), Replicas = pair[1] == "-" ? null : Numbers(pair[1]) }],
+                Partitions = [new() { PartitionIndex = ParseNumber(pair[0].Split('-')[1]), Replicas = pair[1] == "-" ? null : ParseNumbers(pair[1]) }],
             })],
         });
-        return [$"{Text(answer.ErrorCode, answer.ErrorMessage)} {answer.AllowReplicationFactorChange}", .. from topic in answer.Responses
+        return [$"{Format(response.ErrorCode, response.ErrorMessage)} {response.AllowReplicationFactorChange}", .. from topic in response.Responses
             from partition in topic.Partitions
-            select $"{topic.Name}-{partition.PartitionIndex} {Text(partition.ErrorCode, partition.ErrorMessage)}"];
+            select $"{topic.Name}-{partition.PartitionIndex} {Format(partition.ErrorCode, partition.ErrorMessage)}"];
     }
 
     private IEnumerable<string> List(string name)
     {
-        var answer = controller.Ask<ListPartitionReassignmentsResponse>(new ListPartitionReassignmentsRequest
+        var response = controller.Send<ListPartitionReassignmentsResponse>(new ListPartitionReassignmentsRequest
         {
-            Topics = name == "*" ? null : [new() { Name = name.Split('-')[0], PartitionIndexes = Numbers(name.Split('-')[1]) }],
+            Topics = name == "*" ? null : [new() { Name = name.Split('-')[0], PartitionIndexes = ParseNumbers(name.Split('-')[1]) }],
         });
-        return [Text(answer.ErrorCode, answer.ErrorMessage), .. from topic in answer.Topics
+        return [Format(response.ErrorCode, response.ErrorMessage), .. from topic in response.Topics
             from partition in topic.Partitions
-            select $"{topic.Name}-{partition.PartitionIndex} {Text(partition.Replicas)} adding {Text(partition.AddingReplicas)} "
-                + $"removing {Text(partition.RemovingReplicas)}"];
+            select $"{topic.Name}-{partition.PartitionIndex} {Format(partition.Replicas)} adding {Format(partition.AddingReplicas)} "
+                + $"removing {Format(partition.RemovingReplicas)}"];
     }
 
-    private (TopicImage Topic, int Index) Find(string name) => (controller.Image.Topics.Find(name.Split('-')[0])!, Number(name.Split('-')[1]));
+    private (TopicImage Topic, int Index) Find(string name) => (controller.Image.Topics.Find(name.Split('-')[0])!, ParseNumber(name.Split('-')[1]));
 
-    private static Uuid DirectoryOf(int id) => new(77, (ulong)id);
+    private static Uuid GetDirectoryId(int id) => new(77, (ulong)id);
 
-    private static string Text(ErrorCode error, string? message) => $"{(short)error}: {message ?? "-"}";
+    private static string Format(ErrorCode error, string? message) => $"{(short)error}: {message ?? "-"}";
 
-    private static string Text(IReadOnlyCollection<int> ids) => ids.Count == 0 ? "-" : string.Join(',', ids);
+    private static string Format(IReadOnlyCollection<int> ids) => ids.Count == 0 ? "-" : string.Join(',', ids);
 
-    private static int Number(string text) => int.Parse(text, CultureInfo.InvariantCulture);
+    private static int ParseNumber(string text) => int.Parse(text, CultureInfo.InvariantCulture);
 
-    private static List<int> Numbers(string text) => text == "none" ? [] : [.. text.Split(',').Select(Number)];
+    private static List<int> ParseNumbers(string text) => text == "none" ? [] : [.. text.Split(',').Select(ParseNumber)];
 }

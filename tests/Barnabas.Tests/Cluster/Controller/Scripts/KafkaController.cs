@@ -6,15 +6,15 @@ using Barnabas.Shared;
 namespace Barnabas.Tests.Cluster.Controller.Scripts;
 
 /// <summary>An Apache Kafka 4.3.1 controller without brokers, in a separate process. Its metadata is read from its log.</summary>
-internal sealed class KafkaController : IPlayedController, IDisposable
+internal sealed class KafkaController : IScriptedController, IDisposable
 {
     private readonly string _root = Directory.CreateTempSubdirectory("kafka-controller-").FullName;
-    private readonly Peer _peer;
+    private readonly KafkaServerProcess _server;
     private readonly WireClient _client;
 
     public KafkaController(params string[] features)
     {
-        var port = Peer.FreePort();
+        var port = KafkaServerProcess.TakeFreePort();
         var properties = Path.Join(_root, "controller.properties");
         File.WriteAllText(properties, $"""
             process.roles=controller
@@ -27,8 +27,8 @@ internal sealed class KafkaController : IPlayedController, IDisposable
             broker.session.timeout.ms=600000
             auto.leader.rebalance.enable=false
             """);
-        Peer.Run(["storage", "format", "--standalone", "-t", QuorumFixture.ClusterId, "-c", properties, .. features.SelectMany(level => new[] { "--feature", level })]);
-        _peer = Peer.Start(properties, port);
+        KafkaServerProcess.Run(["storage", "format", "--standalone", "-t", QuorumFixture.ClusterId, "-c", properties, .. features.SelectMany(level => new[] { "--feature", level })]);
+        _server = KafkaServerProcess.Start(properties, port);
         _client = new WireClient(port);
     }
 
@@ -42,20 +42,20 @@ internal sealed class KafkaController : IPlayedController, IDisposable
                 Path.Join(_root, "data", MetadataLog.DirectoryName, "00000000000000000000.log"), FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
             var bytes = new byte[log.Length];
             log.ReadExactly(bytes);
-            new MetadataReading(images).Read(bytes);
+            new MetadataImageReader(images).Read(bytes);
             return images.Latest;
         }
     }
 
     /// <inheritdoc/>
-    public TResponse Ask<TResponse>(IMessage request)
+    public TResponse Send<TResponse>(IMessage request)
         where TResponse : class, IMessage<TResponse> =>
         _client.Call<TResponse>(request, request.Schema.Versions.Highest);
 
     public void Dispose()
     {
         _client.Dispose();
-        _peer.Dispose();
+        _server.Dispose();
         Directory.Delete(_root, recursive: true);
     }
 }

@@ -14,7 +14,7 @@ public sealed class MoveEndTests : IDisposable
     public MoveEndTests()
     {
         _topic = _fixture.CreateTopic("t");
-        _fixture.Told.Clear();
+        _fixture.ReportedAssignments.Clear();
         _fixture.Fill(12);
     }
 
@@ -23,12 +23,12 @@ public sealed class MoveEndTests : IDisposable
     [Fact]
     public void Records_appended_before_the_controller_responds_are_all_moved()
     {
-        var move = _fixture.MoveUntilAsked(_fixture.B);
+        var move = _fixture.MoveUntilAssigning(_fixture.B);
         _fixture.Fill(10);
-        _fixture.Answer();
+        _fixture.Respond();
         _fixture.Advance(1);
-        Assert.Equal((0, "t-0"), (_fixture.Held("a").Length, _fixture.Held("b").Single()));
-        Assert.True(MovesFixture.IsWhole(_fixture.Find()!, 22));
+        Assert.Equal((0, "t-0"), (_fixture.ListDirectory("a").Length, _fixture.ListDirectory("b").Single()));
+        Assert.True(MovesFixture.IsComplete(_fixture.Find()!, 22));
 
         // A reader that still holds the old view must retry.
         Assert.True(move.Source.View.IsClosed);
@@ -40,7 +40,7 @@ public sealed class MoveEndTests : IDisposable
     {
         var synced = new HashSet<string>();
         _fixture.Disk.Before = (call, path) => synced.UnionWith(call == "sync" ? [path] : []);
-        _fixture.MoveUntilAsked(_fixture.B);
+        _fixture.MoveUntilAssigning(_fixture.B);
         var files = Directory.GetFiles(_fixture.At("b"), "*.log", SearchOption.AllDirectories);
         Assert.Equal(3, files.Length);
         Assert.Superset(files.ToHashSet(), synced);
@@ -49,18 +49,18 @@ public sealed class MoveEndTests : IDisposable
     [Fact]
     public void Rejected_assignment_keeps_the_replica_and_reports_its_old_directory()
     {
-        var move = _fixture.MoveUntilAsked(_fixture.B);
-        _fixture.Answer(ErrorCode.UnknownServerError);
+        var move = _fixture.MoveUntilAssigning(_fixture.B);
+        _fixture.Respond(ErrorCode.UnknownServerError);
         AssertStays(move);
-        Assert.Equal([_fixture.A.Id], _fixture.Told.Select(told => told.DirectoryId));
+        Assert.Equal([_fixture.A.Id], _fixture.ReportedAssignments.Select(assignment => assignment.DirectoryId));
     }
 
     [Fact]
     public void Move_cancelled_while_waiting_for_the_controller_is_aborted()
     {
-        var move = _fixture.MoveUntilAsked(_fixture.B);
-        Assert.Equal(ErrorCode.None, _fixture.Ask(_fixture.A));
-        _fixture.Answer();
+        var move = _fixture.MoveUntilAssigning(_fixture.B);
+        Assert.Equal(ErrorCode.None, _fixture.RequestMove(_fixture.A));
+        _fixture.Respond();
         AssertStays(move);
     }
 
@@ -68,7 +68,7 @@ public sealed class MoveEndTests : IDisposable
     public void Move_cancelled_while_copying_leaves_no_files()
     {
         var move = _fixture.MoveSlowly(_fixture.B);
-        Assert.Equal(ErrorCode.None, _fixture.Ask(_fixture.A));
+        Assert.Equal(ErrorCode.None, _fixture.RequestMove(_fixture.A));
         _fixture.Advance(200);
         AssertStays(move);
     }
@@ -79,7 +79,7 @@ public sealed class MoveEndTests : IDisposable
         var move = _fixture.MoveSlowly(_fixture.B);
         _fixture.B.Health.Fail("the test", new IOException("the test"));
         _fixture.Advance(200);
-        Assert.Empty(_fixture.Now);
+        Assert.Empty(_fixture.InProgress);
         Assert.Same(move.Source, _fixture.Find());
         Assert.Equal(ErrorCode.None, _fixture.Append());
     }
@@ -92,8 +92,8 @@ public sealed class MoveEndTests : IDisposable
         _fixture.Disk.Before = (call, path) => synced.AddRange(call == "sync" ? [path] : []);
         _fixture.A.Health.Fail("the test", new IOException("the test"));
         _fixture.Advance(200);
-        Assert.Empty(_fixture.Now);
-        Assert.EndsWith("-future", Assert.Single(_fixture.Held("b")));
+        Assert.Empty(_fixture.InProgress);
+        Assert.EndsWith("-future", Assert.Single(_fixture.ListDirectory("b")));
 
         // The directory shuts down cleanly, so the next startup trusts its contents.
         Assert.Contains(synced, path => path.Contains("-future", StringComparison.Ordinal) && path.EndsWith(".log"));
@@ -101,8 +101,8 @@ public sealed class MoveEndTests : IDisposable
         _fixture.Stop();
         _fixture.Start();
         _fixture.Advance(1);
-        Assert.Equal((0, "t-0"), (_fixture.Held("a").Length, _fixture.Held("b").Single()));
-        Assert.True(MovesFixture.IsWhole(_fixture.Find()!, 12));
+        Assert.Equal((0, "t-0"), (_fixture.ListDirectory("a").Length, _fixture.ListDirectory("b").Single()));
+        Assert.True(MovesFixture.IsComplete(_fixture.Find()!, 12));
     }
 
     [Fact]
@@ -117,7 +117,7 @@ public sealed class MoveEndTests : IDisposable
 
         _fixture.BytesPerSecond = long.MaxValue;
         _fixture.Advance(200);
-        Assert.Empty(_fixture.Now);
+        Assert.Empty(_fixture.InProgress);
         Assert.Equal((false, true), (_fixture.A.IsOnline, _fixture.B.IsOnline));
         Assert.Equal(ErrorCode.KafkaStorageError, _fixture.Find()!.Failure!.Error);
     }
@@ -146,7 +146,7 @@ public sealed class MoveEndTests : IDisposable
         MovesFixture.OnShard(move.Source, () =>
         {
             move.Source.Log.TruncateTo(1);
-            move.Source.LogWasCut();
+            move.Source.OnLogTruncated();
         });
         _fixture.BytesPerSecond = long.MaxValue;
         _fixture.Advance(200);
@@ -157,14 +157,14 @@ public sealed class MoveEndTests : IDisposable
     [Fact]
     public void Shutdown_neither_completes_nor_aborts_a_move()
     {
-        var move = _fixture.MoveUntilAsked(_fixture.B);
+        var move = _fixture.MoveUntilAssigning(_fixture.B);
         _fixture.StopMoves();
-        Assert.Empty(_fixture.Told);
+        Assert.Empty(_fixture.ReportedAssignments);
         Assert.Same(move.Source, _fixture.Find());
-        _fixture.Answer();
+        _fixture.Respond();
         _fixture.Advance(1);
         Assert.Null(move.Source.Failure);
-        Assert.EndsWith("-future", Assert.Single(_fixture.Held("b")));
+        Assert.EndsWith("-future", Assert.Single(_fixture.ListDirectory("b")));
     }
 
     [Fact]
@@ -179,36 +179,36 @@ public sealed class MoveEndTests : IDisposable
     [Fact]
     public void Topic_deletion_at_the_end_of_a_move_removes_both_logs()
     {
-        var move = _fixture.MoveUntilAsked(_fixture.B);
-        _fixture.Answer();
+        var move = _fixture.MoveUntilAssigning(_fixture.B);
+        _fixture.Respond();
         _fixture.StepUntil(() => move.Source.Failure is not null);
         _fixture.DeleteTopic(_topic);
         _fixture.StepUntil(() => move.Stage == MoveStage.Ended);
-        Assert.Equal(["t-0"], _fixture.Held("b"));
+        Assert.Equal(["t-0"], _fixture.ListDirectory("b"));
         AssertNothingIsLeft();
     }
 
     [Fact]
     public void Failed_final_rename_keeps_the_replica_in_its_source_directory()
     {
-        var move = _fixture.MoveUntilAsked(_fixture.B);
+        var move = _fixture.MoveUntilAssigning(_fixture.B);
         FailPromotion();
-        _fixture.Answer();
+        _fixture.Respond();
         _fixture.Advance(1);
         Assert.True(move.HasFrozen);
         Assert.Equal((true, false), (_fixture.A.IsOnline, _fixture.B.IsOnline));
         Assert.Same(_fixture.A.Health, _fixture.Find()!.Shard.Health);
         Assert.Equal(ErrorCode.None, _fixture.Append());
-        Assert.True(MovesFixture.IsWhole(_fixture.Find()!, 13));
-        Assert.Equal([_fixture.A.Id], _fixture.Told.Select(told => told.DirectoryId));
+        Assert.True(MovesFixture.IsComplete(_fixture.Find()!, 13));
+        Assert.Equal([_fixture.A.Id], _fixture.ReportedAssignments.Select(assignment => assignment.DirectoryId));
     }
 
     [Fact]
     public void Replica_stays_offline_if_both_directories_fail_at_the_end_of_a_move()
     {
-        var move = _fixture.MoveUntilAsked(_fixture.B);
+        var move = _fixture.MoveUntilAssigning(_fixture.B);
         FailPromotion();
-        _fixture.Answer();
+        _fixture.Respond();
         _fixture.StepUntil(() => move.Source.Failure is not null);
         _fixture.A.Health.Fail("the test", new IOException("the test"));
         _fixture.Advance(1);
@@ -218,13 +218,13 @@ public sealed class MoveEndTests : IDisposable
     [Fact]
     public void Replica_that_is_offline_before_the_final_copy_is_not_moved()
     {
-        var move = _fixture.MoveUntilAsked(_fixture.B);
+        var move = _fixture.MoveUntilAssigning(_fixture.B);
         var other = new ReplicaFailure(ErrorCode.NotLeaderOrFollower, "the test");
         MovesFixture.OnShard(move.Source, () => move.Source.Fail(other));
-        _fixture.Answer();
+        _fixture.Respond();
         _fixture.Advance(1);
         Assert.Same(other, _fixture.Find()!.Failure);
-        Assert.Empty(_fixture.Held("b"));
+        Assert.Empty(_fixture.ListDirectory("b"));
         Assert.False(move.HasFrozen);
     }
 
@@ -239,18 +239,18 @@ public sealed class MoveEndTests : IDisposable
         var files = Directory.GetFiles(_fixture.At("a/t-0"), "*.log").Order().ToArray();
         Assert.Equal(0, new FileInfo(files[^1]).Length);
         var bytes = File.ReadAllBytes(files[^2]);
-        File.WriteAllBytes(files[^2], bytes[..^(int)LogFixture.HeadersOf(bytes)[^1].SizeBytes]);
+        File.WriteAllBytes(files[^2], bytes[..^(int)LogFixture.ParseHeaders(bytes)[^1].SizeBytes]);
 
         _fixture.Start();
         _fixture.Pump();
         var view = _fixture.Find()!.View;
         Assert.Equal((11L, 12L), (LogFixture.ReadAll(view, 0)[^1].NextOffset, view.LogEndOffset));
-        Assert.Equal(ErrorCode.None, _fixture.Ask(_fixture.B));
+        Assert.Equal(ErrorCode.None, _fixture.RequestMove(_fixture.B));
         _fixture.Advance(1);
         Assert.Same(_fixture.A.Health, _fixture.Find()!.Shard.Health);
         Assert.Equal(ErrorCode.None, _fixture.Append());
         _fixture.Advance(600);
-        Assert.Equal((0, "t-0"), (_fixture.Held("a").Length, _fixture.Held("b").Single()));
+        Assert.Equal((0, "t-0"), (_fixture.ListDirectory("a").Length, _fixture.ListDirectory("b").Single()));
         Assert.Equal(13, _fixture.Find()!.View.LogEndOffset);
     }
 
@@ -259,7 +259,7 @@ public sealed class MoveEndTests : IDisposable
     {
         if (atTheEnd)
         {
-            _fixture.MoveUntilAsked(_fixture.B);
+            _fixture.MoveUntilAssigning(_fixture.B);
         }
         else
         {
@@ -268,9 +268,9 @@ public sealed class MoveEndTests : IDisposable
 
         MovesFixture.OnShard(_fixture.Find()!, () => Assert.Equal((ErrorCode.None, 12L), _fixture.Find()!.DeleteRecords(-1)));
         _fixture.BytesPerSecond = long.MaxValue;
-        _fixture.Answer();
+        _fixture.Respond();
         _fixture.Advance(200);
-        Assert.Equal((0, "t-0"), (_fixture.Held("a").Length, _fixture.Held("b").Single()));
+        Assert.Equal((0, "t-0"), (_fixture.ListDirectory("a").Length, _fixture.ListDirectory("b").Single()));
         Assert.Equal((12L, 12L), (_fixture.Find()!.View.LogStartOffset, _fixture.Find()!.View.LogEndOffset));
         Assert.Equal(ErrorCode.None, _fixture.Append());
     }
@@ -278,21 +278,21 @@ public sealed class MoveEndTests : IDisposable
     [Fact]
     public void Jobs_on_the_old_files_run_before_the_old_directory_is_removed()
     {
-        _fixture.MoveUntilAsked(_fixture.B);
-        _fixture.Answer();
+        _fixture.MoveUntilAssigning(_fixture.B);
+        _fixture.Respond();
         _fixture.Pump(all: false);
-        Assert.Equal(["t-0"], _fixture.Held("b"));
-        Assert.Equal(["t-0"], _fixture.Held("a"));
+        Assert.Equal(["t-0"], _fixture.ListDirectory("b"));
+        Assert.Equal(["t-0"], _fixture.ListDirectory("a"));
         _fixture.Advance(1);
-        Assert.Empty(_fixture.Held("a"));
+        Assert.Empty(_fixture.ListDirectory("a"));
     }
 
     private void AssertStays(ReplicaMove move)
     {
         _fixture.Advance(1);
-        Assert.Empty(_fixture.Now);
+        Assert.Empty(_fixture.InProgress);
         Assert.Same(move.Source, _fixture.Find());
-        Assert.Empty(_fixture.Held("b"));
+        Assert.Empty(_fixture.ListDirectory("b"));
         Assert.Equal((1, 0), (_fixture.A.PartitionCount, _fixture.B.PartitionCount));
         Assert.True(move.View!.IsClosed);
         Assert.Equal(ErrorCode.None, _fixture.Append());
@@ -301,9 +301,9 @@ public sealed class MoveEndTests : IDisposable
     private void AssertNothingIsLeft()
     {
         _fixture.Advance(1);
-        Assert.Empty(_fixture.Now);
-        Assert.Empty(_fixture.Held("a"));
-        Assert.Empty(_fixture.Held("b"));
+        Assert.Empty(_fixture.InProgress);
+        Assert.Empty(_fixture.ListDirectory("a"));
+        Assert.Empty(_fixture.ListDirectory("b"));
         Assert.Equal((0, 0), (_fixture.A.PartitionCount, _fixture.B.PartitionCount));
     }
 

@@ -28,12 +28,12 @@ public sealed class MovedCleaningTests : IDisposable
         var cleanedBefore = _fixture.Find()!.View.FirstDirtyOffset;
         Assert.InRange(cleanedBefore, 1, 24);
         Write();
-        _fixture.MoveUntilAsked(_fixture.B);
+        _fixture.MoveUntilAssigning(_fixture.B);
         Clean();
         Assert.True(_fixture.Find()!.View.FirstDirtyOffset > cleanedBefore);
-        _fixture.Answer();
+        _fixture.Respond();
         _fixture.Advance(1);
-        Assert.Equal((0, "t-0"), (_fixture.Held("a").Length, _fixture.Held("b").Single()));
+        Assert.Equal((0, "t-0"), (_fixture.ListDirectory("a").Length, _fixture.ListDirectory("b").Single()));
         Assert.Equal(cleanedBefore, _fixture.Find()!.View.FirstDirtyOffset);
     }
 
@@ -53,8 +53,8 @@ public sealed class MovedCleaningTests : IDisposable
     {
         var log = _fixture.Find()!.Log;
         CompactedLog.Flush(log);
-        var order = new CompactionOrder(_fixture.Config, _fixture.Host.WallMs, CompactedLog.Small, new KeyHash(1, 2));
-        using var job = log.Compaction.Begin(CompactionPlan.Make(log.View, _fixture.Config, _fixture.Host.WallMs)!, order)!;
+        var order = new CompactionOptions(_fixture.Config, _fixture.Host.WallMs, CompactedLog.Small, new KeyHash(1, 2));
+        using var job = log.Compaction.Begin(CompactionPlan.Create(log.View, _fixture.Config, _fixture.Host.WallMs)!, order)!;
         CompactedLog.Run(log, job);
     });
 }

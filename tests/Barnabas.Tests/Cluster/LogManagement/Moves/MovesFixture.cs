@@ -47,7 +47,7 @@ internal sealed class MovesFixture : IDisposable
     public PumpHost Host { get; private set; } = new();
 
     /// <summary>Runs the log maintenance loops.</summary>
-    public PumpHost UpkeepHost { get; private set; } = new();
+    public PumpHost MaintenanceHost { get; private set; } = new();
 
     public LogConfig Config { get; set; } = LogConfig.Default with { SegmentBytes = 1 << 20, FileDeleteDelayMs = 0 };
 
@@ -60,20 +60,20 @@ internal sealed class MovesFixture : IDisposable
     public long BytesPerSecond { get; set; } = long.MaxValue;
 
     /// <summary>Whether the controller withholds its responses to directory assignments.</summary>
-    public bool IsControllerAway { get; set; }
+    public bool WithholdsResponses { get; set; }
 
     /// <summary>The withheld assignment requests, with their callbacks.</summary>
-    public List<(ReplicaAssignment Assignment, Action<ErrorCode> Answer)> Asked { get; } = [];
+    public List<(ReplicaAssignment Assignment, Action<ErrorCode> Respond)> PendingAssignments { get; } = [];
 
     /// <summary>The directory assignments that were reported outside of a move.</summary>
-    public List<ReplicaAssignment> Told { get; } = [];
+    public List<ReplicaAssignment> ReportedAssignments { get; } = [];
 
     public List<string> Reports { get; } = [];
 
     /// <summary>Whether changes arrive as snapshots instead of records.</summary>
     public bool PublishesSnapshots { get; set; }
 
-    public IReadOnlyList<ReplicaMove> Now => Replicas.Moves.Now;
+    public IReadOnlyList<ReplicaMove> InProgress => Replicas.Moves.InProgress;
 
     /// <summary>Returns the replica of a topic's partition 0.</summary>
     public Replica? Find(string topic = "t") => Replicas.Table.Find(topic, 0);
@@ -81,13 +81,13 @@ internal sealed class MovesFixture : IDisposable
     public string At(string name) => _folder.At(name);
 
     /// <summary>Returns the names of all subdirectories, including future and deleted logs.</summary>
-    public string[] Held(string directory) =>
+    public string[] ListDirectory(string directory) =>
         [.. Directory.GetDirectories(At(directory)).Select(d => Path.GetFileName(d)!).Order()];
 
     /// <summary>Runs until only timers remain. If <paramref name="all"/> is false, log maintenance does not run.</summary>
     public void Pump(bool all = true)
     {
-        for (var turns = 0; Host.Step() || (all && UpkeepHost.Step()); turns++)
+        for (var turns = 0; Host.Step() || (all && MaintenanceHost.Step()); turns++)
         {
             Assert.True(turns < 100_000, "the loops never become idle");
         }
@@ -187,44 +187,44 @@ internal sealed class MovesFixture : IDisposable
     public static void OnShard(Replica replica, Action action) => replica.Shard.Loop.PostOrRun(new ActionTask(action));
 
     /// <summary>Requests a move and returns the result of the request.</summary>
-    public ErrorCode Ask(ReplicaDirectory to, string topic = "t", int partition = 0)
+    public ErrorCode RequestMove(ReplicaDirectory to, string topic = "t", int partition = 0)
     {
-        var answer = ErrorCode.UnknownServerError;
-        Replicas.Move(new TopicPartition(topic, partition), to.Files.Path, error => answer = error);
-        StepUntil(() => answer != ErrorCode.UnknownServerError);
-        return answer;
+        var response = ErrorCode.UnknownServerError;
+        Replicas.Move(new TopicPartition(topic, partition), to.Files.Path, error => response = error);
+        StepUntil(() => response != ErrorCode.UnknownServerError);
+        return response;
     }
 
     /// <summary>Starts a move and runs it until it waits for the controller.</summary>
-    public ReplicaMove MoveUntilAsked(ReplicaDirectory to)
+    public ReplicaMove MoveUntilAssigning(ReplicaDirectory to)
     {
-        IsControllerAway = true;
-        Assert.Equal(ErrorCode.None, Ask(to));
+        WithholdsResponses = true;
+        Assert.Equal(ErrorCode.None, RequestMove(to));
         Pump();
-        Assert.Single(Asked);
-        return Now.Single();
+        Assert.Single(PendingAssignments);
+        return InProgress.Single();
     }
 
     /// <summary>Responds to all withheld assignment requests.</summary>
-    public void Answer(ErrorCode error = ErrorCode.None)
+    public void Respond(ErrorCode error = ErrorCode.None)
     {
-        IsControllerAway = false;
-        foreach (var (assignment, answer) in Asked)
+        WithholdsResponses = false;
+        foreach (var (assignment, response) in PendingAssignments)
         {
-            Decide(assignment, answer, error);
+            Decide(assignment, response, error);
         }
 
-        Asked.Clear();
+        PendingAssignments.Clear();
     }
 
     /// <summary>Starts a move that is throttled so that only its first chunk is copied.</summary>
     public ReplicaMove MoveSlowly(ReplicaDirectory to)
     {
         BytesPerSecond = 1;
-        Assert.Equal(ErrorCode.None, Ask(to));
+        Assert.Equal(ErrorCode.None, RequestMove(to));
         Pump();
-        Assert.True(Now.Single().View!.LogEndOffset is > 0 and var end && end < Now.Single().Source.View.LogEndOffset);
-        return Now.Single();
+        Assert.True(InProgress.Single().View!.LogEndOffset is > 0 and var end && end < InProgress.Single().Source.View.LogEndOffset);
+        return InProgress.Single();
     }
 
     /// <summary>Opens the directories and their logs, as broker startup does.</summary>
@@ -234,15 +234,15 @@ internal sealed class MovesFixture : IDisposable
         B = Open("b", 1);
         BytesPerSecond = long.MaxValue;
         var directories = new ReplicaDirectories([A, B], [], _ => false);
-        _moves = new ReplicaMoves(new ReplicaMovesSetup
+        _moves = new ReplicaMoves(new ReplicaMovesDependencies
         {
-            Loop = new Loop("moves", Host, Host, turnTasksMax: 1),
+            Loop = new Loop("moves", Host, Host, maxTasksPerTurn: 1),
             BytesPerSecond = () => BytesPerSecond,
             Assign = (assignment, done) =>
             {
-                if (IsControllerAway)
+                if (WithholdsResponses)
                 {
-                    Asked.Add((assignment, done));
+                    PendingAssignments.Add((assignment, done));
                 }
                 else
                 {
@@ -252,22 +252,22 @@ internal sealed class MovesFixture : IDisposable
             Randomness = new Randomness(1),
             Report = Reports.Add,
         });
-        Replicas = new LocalReplicas(new LocalReplicasSetup
+        Replicas = new LocalReplicas(new LocalReplicasDependencies
         {
             NodeId = 1,
             Loop = new Loop("replicas", Host, Host),
             Removals = new Loop("removals", Host, Host),
             Directories = directories,
             Moves = _moves,
-            Assign = Told.AddRange,
-            ConfigOf = (_, _) => Config,
+            Assign = ReportedAssignments.AddRange,
+            GetConfig = (_, _) => Config,
             Randomness = new Randomness(2),
             Report = Reports.Add,
         });
         List<FoundLog> found = [];
         foreach (var directory in directories.All)
         {
-            directory.Files.Begin();
+            directory.Files.ClearCleanShutdown();
             found.AddRange(directory.Files.Partitions.Select(
                 p => new FoundLog(p.TopicId, directory.Files.OpenLog(p, Config, Host.WallMs).Log, directory)));
         }
@@ -308,14 +308,14 @@ internal sealed class MovesFixture : IDisposable
     }
 
     /// <summary>Creates an empty future log for partition 0, as a previous run could have left. Call while stopped.</summary>
-    public void LeaveCopy(string directory, Uuid topic, ulong unique)
+    public void CreateFutureLog(string directory, Uuid topic, ulong unique)
     {
         using var files = LogDirectory.Open(Disk, At(directory), new Uuid(9, 9));
         files.CreateFuture(new TopicPartition("t", 0), topic, new Uuid(5, unique), Config, 0, Host.WallMs).Log.Close();
     }
 
     /// <summary>Truncates a directory's only log. Call while stopped.</summary>
-    public void Cut(string directory, long offset)
+    public void Truncate(string directory, long offset)
     {
         using var files = LogDirectory.Open(Disk, At(directory), new Uuid(9, 9));
         var log = files.OpenLog(files.Partitions.Single(), Config, Host.WallMs).Log;
@@ -326,7 +326,7 @@ internal sealed class MovesFixture : IDisposable
     /// <summary>Simulates a crash.</summary>
     public void Crash()
     {
-        foreach (var move in Now)
+        foreach (var move in InProgress)
         {
             move.Copy?.Log.Abandon();
         }
@@ -341,11 +341,11 @@ internal sealed class MovesFixture : IDisposable
 
         // Discard all pending work.
         Host = new PumpHost { WallMs = Host.WallMs };
-        UpkeepHost = new PumpHost { WallMs = Host.WallMs };
+        MaintenanceHost = new PumpHost { WallMs = Host.WallMs };
     }
 
     /// <summary>Whether the log contains exactly the appended records.</summary>
-    public static bool IsWhole(Replica replica, int records)
+    public static bool IsComplete(Replica replica, int records)
     {
         var offset = 0L;
         foreach (var batch in LogFixture.ReadAll(replica.View, 0))
@@ -366,14 +366,14 @@ internal sealed class MovesFixture : IDisposable
         _folder.Dispose();
     }
 
-    private void Decide(ReplicaAssignment assignment, Action<ErrorCode> answer, ErrorCode error)
+    private void Decide(ReplicaAssignment assignment, Action<ErrorCode> response, ErrorCode error)
     {
         if (error == ErrorCode.None && _image.Topics.Find(assignment.TopicId) is not null)
         {
             Publish(Records.Change(assignment.TopicId, assignment.Partition, change => change.Directories = [assignment.DirectoryId]));
         }
 
-        answer(error);
+        response(error);
     }
 
     private ReplicaDirectory Open(string name, int ordinal)
@@ -384,9 +384,9 @@ internal sealed class MovesFixture : IDisposable
             directory.Health, new ReplicaFailure(ErrorCode.KafkaStorageError, e.Message)));
         var shards = new ShardSet([Host], Host, health, ordinal);
         directory = new ReplicaDirectory(files, health, shards);
-        var upkeep = new Loop($"upkeep {name}", UpkeepHost, Host);
-        var disk = new UpkeepDisk(health, () => { }, () => { }, () => { }, () => { });
-        shards.UseUpkeep(new LogUpkeep(upkeep, () => Replicas.Table.Snapshot(health), new UpkeepTimes(), disk));
+        var maintenance = new Loop($"upkeep {name}", MaintenanceHost, Host);
+        var disk = new MaintenanceDisk(health, () => { }, () => { }, () => { }, () => { });
+        shards.SetMaintenance(new LogMaintenance(maintenance, () => Replicas.Table.Snapshot(health), new MaintenanceIntervals(), disk));
         return directory;
     }
 }

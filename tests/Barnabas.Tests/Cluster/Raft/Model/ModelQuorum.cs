@@ -13,14 +13,14 @@ internal readonly record struct ModelEntry(int Epoch, int Number, VoterSet? Vote
 internal sealed class ModelQuorum
 {
     // Faults end at HealedMs. A stable leader must exist by ElectedMs.
-    private const long HealedMs = 12_000, ElectedMs = HealedMs + 10_000, AnnoyedMs = ElectedMs + 7000;
+    private const long HealedMs = 12_000, ElectedMs = HealedMs + 10_000, PartitionEndMs = ElectedMs + 7000;
     private readonly PriorityQueue<Action, (long, int)> _events = new();
     private readonly Dictionary<int, int> _leaders = [];
     private readonly Dictionary<(int Voter, int Epoch), int> _votes = [];
     private readonly List<ModelEntry> _committed = [];
 
     private readonly List<int> _committedIn = [];
-    private readonly long[,] _cutUntilMs;
+    private readonly long[,] _partitionedUntilMs;
     private int _eventCount, _entryCount;
 
     private ModelQuorum(ulong seed, QuorumBug bug, bool changesVoters)
@@ -28,8 +28,8 @@ internal sealed class ModelQuorum
         Random = new Randomness(seed);
         Bug = bug;
         Voters = new ModelVoter[!changesVoters && Random.Chance(0.5) ? 3 : 5];
-        FirstVoters = !changesVoters ? null : new VoterSet([.. Enumerable.Range(0, 2 + Random.Next(4)).Select(ModelVoter.VoterOf)]);
-        _cutUntilMs = new long[Voters.Length, Voters.Length];
+        InitialVoters = !changesVoters ? null : new VoterSet([.. Enumerable.Range(0, 2 + Random.Next(4)).Select(ModelVoter.CreateVoter)]);
+        _partitionedUntilMs = new long[Voters.Length, Voters.Length];
         for (var id = 0; id < Voters.Length; id++)
         {
             Voters[id] = new ModelVoter(this, id);
@@ -44,7 +44,7 @@ internal sealed class ModelQuorum
     public ModelVoter[] Voters { get; }
 
     /// <summary>The initial voters of a dynamic quorum; null for a static quorum.</summary>
-    public VoterSet? FirstVoters { get; }
+    public VoterSet? InitialVoters { get; }
 
     public long NowMs { get; private set; }
 
@@ -60,7 +60,7 @@ internal sealed class ModelQuorum
     public int LeaderCount => _leaders.Count;
 
     /// <summary>Whether a successor was elected promptly after the leader's final shutdown.</summary>
-    public bool HadHeir { get; private set; }
+    public bool HadPromptSuccessor { get; private set; }
 
     /// <summary>Runs the simulation for a seed. Throws if an invariant is violated.</summary>
     public static ModelQuorum Run(ulong seed, QuorumBug bug = QuorumBug.None, bool changesVoters = false)
@@ -71,30 +71,30 @@ internal sealed class ModelQuorum
             voter.Start();
         }
 
-        quorum.After(quorum.Random.Next(1000), quorum.Trouble);
+        quorum.After(quorum.Random.Next(1000), quorum.InjectFault);
         if (changesVoters)
         {
             quorum.After(quorum.Random.Next(1000), quorum.ChangeVoters);
         }
 
-        quorum.PlayUntil(HealedMs);
+        quorum.RunUntil(HealedMs);
         foreach (var voter in quorum.Voters.Where(voter => !voter.IsUp))
         {
             voter.Start();
         }
 
-        quorum.PlayUntil(ElectedMs);
-        quorum.Annoy();
-        quorum.Succeed();
+        quorum.RunUntil(ElectedMs);
+        quorum.PartitionOneVoter();
+        quorum.StopLeader();
         return quorum;
     }
 
     public void After(long delayMs, Action action) => _events.Enqueue(action, (NowMs + delayMs, _eventCount++));
 
     /// <summary>Delivers a message, which may also be delayed, dropped or duplicated.</summary>
-    public void Carry(int from, int to, Action arrive)
+    public void Deliver(int from, int to, Action arrive)
     {
-        if (from != to && (_cutUntilMs[from, to] > NowMs || (!IsHealed && Random.Chance(0.03))))
+        if (from != to && (_partitionedUntilMs[from, to] > NowMs || (!IsHealed && Random.Chance(0.03))))
         {
             return;
         }
@@ -108,25 +108,25 @@ internal sealed class ModelQuorum
 
     public ModelEntry NewEntry(int epoch, VoterSet? voters = null) => new(epoch, _entryCount++, voters);
 
-    public void Leads(ModelVoter voter)
+    public void OnElected(ModelVoter voter)
     {
         var epoch = voter.Raft!.State.Epoch;
-        Hold(_leaders.TryAdd(epoch, voter.Id) || _leaders[epoch] == voter.Id, $"both {_leaders[epoch]} and {voter.Id} lead epoch {epoch}");
+        Require(_leaders.TryAdd(epoch, voter.Id) || _leaders[epoch] == voter.Id, $"both {_leaders[epoch]} and {voter.Id} lead epoch {epoch}");
 
         // A node that learns of its election late may already have been succeeded, so only earlier epochs count.
         var committed = _committed.Take(_committedIn.FindLastIndex(by => by < epoch) + 1).ToList();
-        Hold(
+        Require(
             voter.Log.Count >= committed.Count && voter.Log.Take(committed.Count).SequenceEqual(committed),
             $"{voter.Id} leads epoch {epoch} and lacks committed entries");
     }
 
-    public void Votes(int voter, int epoch, int candidate) => Hold(
+    public void OnVote(int voter, int epoch, int candidate) => Require(
         _votes.TryAdd((voter, epoch), candidate) || _votes[(voter, epoch)] == candidate,
         $"{voter} voted for {_votes[(voter, epoch)]} and {candidate} in epoch {epoch}");
 
-    public void Commits(ModelVoter voter, long before, long highWatermark)
+    public void OnCommit(ModelVoter voter, long before, long highWatermark)
     {
-        Hold(highWatermark > before, $"the high watermark of {voter.Id} fell from {before} to {highWatermark}");
+        Require(highWatermark > before, $"the high watermark of {voter.Id} fell from {before} to {highWatermark}");
         for (var offset = (int)before; offset < highWatermark; offset++)
         {
             if (offset == _committed.Count)
@@ -135,47 +135,47 @@ internal sealed class ModelQuorum
                 _committedIn.Add(voter.Raft!.State.Epoch);
             }
 
-            Hold(_committed[offset] == voter.Log[offset], $"{voter.Id} committed a different entry at offset {offset}");
+            Require(_committed[offset] == voter.Log[offset], $"{voter.Id} committed a different entry at offset {offset}");
         }
     }
 
-    public void Hold(bool condition, string otherwise)
+    public void Require(bool condition, string message)
     {
         if (!condition)
         {
-            throw new QuorumFault($"after {NowMs} ms {otherwise}");
+            throw new QuorumInvariantException($"after {NowMs} ms {message}");
         }
     }
 
     // A voter that is partitioned only from the leader must not depose it.
-    private void Annoy()
+    private void PartitionOneVoter()
     {
-        Hold(Voters.Count(voter => voter.Leads) == 1, $"there is not exactly one leader after {ElectedMs - HealedMs} ms without faults: "
-            + string.Join(", ", Voters.Select(voter => voter.Text)));
+        Require(Voters.Count(voter => voter.Leads) == 1, $"there is not exactly one leader after {ElectedMs - HealedMs} ms without faults: "
+            + string.Join(", ", Voters.Select(voter => voter.Description)));
         var leader = Voters.Single(voter => voter.Leads);
         var (epoch, committed) = (leader.Raft!.State.Epoch, _committed.Count);
         var other = (leader.Id + 1 + Random.Next(Voters.Length - 1)) % Voters.Length;
-        _cutUntilMs[other, leader.Id] = _cutUntilMs[leader.Id, other] = NowMs + 5000;
-        PlayUntil(AnnoyedMs);
-        Hold(leader.Leads && leader.Raft.State.Epoch == epoch, $"{other} deposed {leader.Id}, the leader of epoch {epoch}");
-        Hold(_committed.Count > committed, "nothing was committed although the quorum was healthy");
-        Hold(
+        _partitionedUntilMs[other, leader.Id] = _partitionedUntilMs[leader.Id, other] = NowMs + 5000;
+        RunUntil(PartitionEndMs);
+        Require(leader.Leads && leader.Raft.State.Epoch == epoch, $"{other} deposed {leader.Id}, the leader of epoch {epoch}");
+        Require(_committed.Count > committed, "nothing was committed although the quorum was healthy");
+        Require(
             Voters.All(voter => voter.Raft!.State == new Barnabas.Cluster.Raft.QuorumState(epoch, leader.Id, null) && voter.Raft.HighWatermark > committed),
             "a voter does not follow the leader although the quorum was healthy");
     }
 
     // A graceful shutdown usually leads to an election before the followers' fetch timeout.
-    private void Succeed()
+    private void StopLeader()
     {
         var leader = Voters.Single(voter => voter.Leads);
         leader.Stop();
-        PlayUntil(AnnoyedMs + 500);
-        HadHeir = Voters.Any(voter => voter.Leads);
-        PlayUntil(AnnoyedMs + (HadHeir ? 500 : 8000));
-        Hold(Voters.Count(voter => voter.Leads) == 1, $"no leader was elected after {leader.Id} resigned");
+        RunUntil(PartitionEndMs + 500);
+        HadPromptSuccessor = Voters.Any(voter => voter.Leads);
+        RunUntil(PartitionEndMs + (HadPromptSuccessor ? 500 : 8000));
+        Require(Voters.Count(voter => voter.Leads) == 1, $"no leader was elected after {leader.Id} resigned");
     }
 
-    private void PlayUntil(long endMs)
+    private void RunUntil(long endMs)
     {
         while (_events.TryPeek(out _, out var at) && at.Item1 <= endMs)
         {
@@ -208,7 +208,7 @@ internal sealed class ModelQuorum
 
     private long Delay() => IsHealed || !Random.Chance(0.03) ? 1 + Random.Next(20) : Random.Next(4000);
 
-    private void Trouble()
+    private void InjectFault()
     {
         if (IsHealed)
         {
@@ -227,37 +227,37 @@ internal sealed class ModelQuorum
                 break;
             case 2 when leader is not null:
                 // The partitioned leader keeps appending entries that no follower receives.
-                CutOff(leader.Id);
+                Isolate(leader.Id);
                 break;
             case 3:
-                CutOff(voter.Id);
+                Isolate(voter.Id);
                 break;
             default:
-                _cutUntilMs[voter.Id, Random.Next(Voters.Length)] = Math.Min(HealedMs, NowMs + Random.Next(5000));
+                _partitionedUntilMs[voter.Id, Random.Next(Voters.Length)] = Math.Min(HealedMs, NowMs + Random.Next(5000));
                 break;
         }
 
-        After(Random.Next(2000), Trouble);
+        After(Random.Next(2000), InjectFault);
     }
 
     // The partition blocks outgoing messages, incoming messages or both.
-    private void CutOff(int id)
+    private void Isolate(int id)
     {
-        var (ways, untilMs) = (1 + Random.Next(3), Math.Min(HealedMs, NowMs + Random.Next(6000)));
+        var (directions, untilMs) = (1 + Random.Next(3), Math.Min(HealedMs, NowMs + Random.Next(6000)));
         for (var other = 0; other < Voters.Length; other++)
         {
-            if ((ways & 1) != 0)
+            if ((directions & 1) != 0)
             {
-                _cutUntilMs[id, other] = untilMs;
+                _partitionedUntilMs[id, other] = untilMs;
             }
 
-            if ((ways & 2) != 0)
+            if ((directions & 2) != 0)
             {
-                _cutUntilMs[other, id] = untilMs;
+                _partitionedUntilMs[other, id] = untilMs;
             }
         }
     }
 }
 
 /// <summary>The exception that is thrown when a quorum invariant is violated.</summary>
-internal sealed class QuorumFault(string message) : Exception(message);
+internal sealed class QuorumInvariantException(string message) : Exception(message);

@@ -7,18 +7,18 @@ namespace Barnabas.Tests.Cluster.Raft.Model;
 
 /// <summary>
 /// One node of a <see cref="ModelQuorum"/>: the production <see cref="RaftNode"/> over an in-memory log that may lose its tail in a crash.
-/// It replicates by fetching, as <c>LogFollower</c> does.
+/// It replicates by fetching, as <c>MetadataFetcher</c> does.
 /// </summary>
 internal sealed class ModelVoter(ModelQuorum quorum, int id)
 {
     private const int RetryMs = 50, FetchTimeoutMs = 700;
-    private readonly Voter _self = VoterOf(id);
+    private readonly Voter _self = CreateVoter(id);
     private QuorumState _stored = QuorumState.Initial;
     private QuorumState? _storing;
     private long _highWatermark, _dueMs;
     private int _storedCount, _syncing = -1;
-    private int _life, _question;
-    private bool _wantsSync, _isAsking;
+    private int _incarnation, _fetchId;
+    private bool _wantsSync, _isFetching;
 
     public int Id => id;
 
@@ -33,17 +33,17 @@ internal sealed class ModelVoter(ModelQuorum quorum, int id)
     public bool Leads { get; private set; }
 
     /// <summary>A description of the node's state, for failure messages.</summary>
-    public string Text => $"{id} is {Raft!.Role} in epoch {Raft.State.Epoch} with {Log.Count} entries up to epoch {LastEpoch} and knows the voters "
+    public string Description => $"{id} is {Raft!.Role} in epoch {Raft.State.Epoch} with {Log.Count} entries up to epoch {LastEpoch} and knows the voters "
         + string.Join('/', Raft.Voters.Voters.Select(voter => voter.Key.Id));
 
     public void Start()
     {
-        _life++;
-        (_highWatermark, _dueMs, _syncing, _wantsSync, _isAsking, Leads) = (0, long.MaxValue, -1, false, false, false);
-        var fixedVoters = quorum.FirstVoters is null ? new VoterSet([.. quorum.Voters.Select(voter => VoterOf(voter.Id))]) : VoterSet.Empty;
-        var setup = new RaftSetup(_self, fixedVoters) { Seed = quorum.Random.NextUInt64() };
+        _incarnation++;
+        (_highWatermark, _dueMs, _syncing, _wantsSync, _isFetching, Leads) = (0, long.MaxValue, -1, false, false, false);
+        var fixedVoters = quorum.InitialVoters is null ? new VoterSet([.. quorum.Voters.Select(voter => CreateVoter(voter.Id))]) : VoterSet.Empty;
+        var setup = new RaftSettings(_self, fixedVoters) { Seed = quorum.Random.NextUInt64() };
         Raft = new RaftNode(setup, new RaftStart(_stored, Log.Count, LastEpoch, new VoterHistory(), 0));
-        if (quorum.FirstVoters is { } first)
+        if (quorum.InitialVoters is { } first)
         {
             Raft.Quorum.Add(-1, first);
             Raft.Quorum.Add(-1, kraftVersion: 1);
@@ -86,10 +86,10 @@ internal sealed class ModelVoter(ModelQuorum quorum, int id)
 
         var kept = _storedCount + quorum.Random.Next(Log.Count - _storedCount + 1);
         Log.RemoveRange(kept, Log.Count - kept);
-        var life = _life;
+        var incarnation = _incarnation;
         quorum.After(quorum.Random.Next(quorum.Random.Chance(0.5) ? 100 : 4000), () =>
         {
-            if (life == _life)
+            if (incarnation == _incarnation)
             {
                 Start();
             }
@@ -99,10 +99,10 @@ internal sealed class ModelVoter(ModelQuorum quorum, int id)
     /// <summary>Adds or removes a voter on this leader. The leader may reject the change.</summary>
     public void ChangeVoters(int other, bool isVoter)
     {
-        var (changes, voter, voters) = (Raft!.VoterChanges!, VoterOf(other), Raft.Voters);
-        if (quorum.Bug == QuorumBug.TwoChangesAtOnce && Raft.ToldHighWatermark >= 0 && (!isVoter || voters.Voters.Length > 1))
+        var (changes, voter, voters) = (Raft!.VoterChanges!, CreateVoter(other), Raft.Voters);
+        if (quorum.Bug == QuorumBug.TwoChangesAtOnce && Raft.ReportedHighWatermark >= 0 && (!isVoter || voters.Voters.Length > 1))
         {
-            changes.Write(isVoter ? voters.Without(voters.Find(voter.Key)!) : voters.Plus(voter), quorum.NowMs);
+            changes.Write(isVoter ? voters.Without(voters.Find(voter.Key)!) : voters.Add(voter), quorum.NowMs);
         }
         else if (isVoter)
         {
@@ -118,15 +118,15 @@ internal sealed class ModelVoter(ModelQuorum quorum, int id)
 
     private int LastEpoch => Log.Count == 0 ? 0 : Log[^1].Epoch;
 
-    public static Voter VoterOf(int id) => new(new ReplicaKey(id, new Uuid(7, (ulong)id)), [], 0, 1);
+    public static Voter CreateVoter(int id) => new(new ReplicaKey(id, new Uuid(7, (ulong)id)), [], 0, 1);
 
     // The action is dropped if the node restarts first.
     private void Later(long delayMs, Action action)
     {
-        var life = _life;
+        var incarnation = _incarnation;
         quorum.After(delayMs, () =>
         {
-            if (life == _life && IsUp)
+            if (incarnation == _incarnation && IsUp)
             {
                 action();
             }
@@ -138,7 +138,7 @@ internal sealed class ModelVoter(ModelQuorum quorum, int id)
         if (Leads)
         {
             Log.Add(quorum.NewEntry(Raft!.State.Epoch));
-            Raft.Appended(1);
+            Raft.OnAppended(1);
             Drain();
         }
 
@@ -149,7 +149,7 @@ internal sealed class ModelVoter(ModelQuorum quorum, int id)
     {
         while (Raft!.Next() is { } effect)
         {
-            CarryOut(effect);
+            Execute(effect);
         }
 
         if (_wantsSync && _syncing < 0)
@@ -166,7 +166,7 @@ internal sealed class ModelVoter(ModelQuorum quorum, int id)
             }
         }
 
-        if (!_isAsking && !Raft.IsLeader && (Raft.IsAtRest || quorum.Bug == QuorumBug.FollowerNotStored))
+        if (!_isFetching && !Raft.IsLeader && (Raft.IsIdle || quorum.Bug == QuorumBug.FollowerNotStored))
         {
             Fetch();
         }
@@ -178,7 +178,7 @@ internal sealed class ModelVoter(ModelQuorum quorum, int id)
         Drain();
     }
 
-    private void CarryOut(RaftEffect effect)
+    private void Execute(RaftEffect effect)
     {
         switch (effect.Kind)
         {
@@ -187,11 +187,11 @@ internal sealed class ModelVoter(ModelQuorum quorum, int id)
                 break;
             case RaftEffectKind.Append:
                 Check(RecordBatchHeader.TryRead(effect.Batch.Span, out var header) && header.BaseOffset == Log.Count);
-                var said = new SaidVoters();
-                MetadataBatches.Read(effect.Batch.Span, 0, said);
+                var collector = new VoterSetCollector();
+                MetadataBatches.Read(effect.Batch.Span, 0, collector);
                 for (var i = 0; i <= header.LastOffsetDelta; i++)
                 {
-                    Log.Add(quorum.NewEntry(header.PartitionLeaderEpoch, said.At.GetValueOrDefault(Log.Count)));
+                    Log.Add(quorum.NewEntry(header.PartitionLeaderEpoch, collector.At.GetValueOrDefault(Log.Count)));
                 }
 
                 break;
@@ -199,13 +199,13 @@ internal sealed class ModelVoter(ModelQuorum quorum, int id)
                 _wantsSync = true;
                 if (Leads && quorum.Bug == QuorumBug.LeaderNotStored && Raft!.StoredOffset < Log.Count)
                 {
-                    Raft.LogStored(Log.Count, quorum.NowMs);
+                    Raft.OnLogStored(Log.Count, quorum.NowMs);
                 }
 
                 break;
             case RaftEffectKind.Lead:
                 Leads = true;
-                quorum.Leads(this);
+                quorum.OnElected(this);
                 if (!quorum.IsHealed && quorum.Random.Chance(0.3))
                 {
                     // Crash before the other voters have the leader's whole log.
@@ -217,14 +217,14 @@ internal sealed class ModelVoter(ModelQuorum quorum, int id)
                 Leads = false;
                 break;
             case RaftEffectKind.Commit:
-                quorum.Commits(this, _highWatermark, effect.Offset);
+                quorum.OnCommit(this, _highWatermark, effect.Offset);
                 _highWatermark = effect.Offset;
                 break;
             case RaftEffectKind.Send:
                 Send(effect.Message!, quorum.Voters[effect.To!.Key.Id]);
                 break;
-            case RaftEffectKind.Answer:
-                effect.Asker!(effect.Reply!);
+            case RaftEffectKind.Reply:
+                effect.Respond!(effect.Reply!);
                 break;
         }
     }
@@ -241,7 +241,7 @@ internal sealed class ModelVoter(ModelQuorum quorum, int id)
         if (quorum.Bug == QuorumBug.VoteToldEarly)
         {
             // The planted bug reports the state as stored before it is on disk.
-            Raft!.StateStored(quorum.NowMs);
+            Raft!.OnStateStored(quorum.NowMs);
             Later(DiskMs(), () => _stored = state);
             return;
         }
@@ -249,7 +249,7 @@ internal sealed class ModelVoter(ModelQuorum quorum, int id)
         Later(DiskMs(), () =>
         {
             (_stored, _storing) = (state, null);
-            Raft!.StateStored(quorum.NowMs);
+            Raft!.OnStateStored(quorum.NowMs);
             Drain();
         });
     }
@@ -263,7 +263,7 @@ internal sealed class ModelVoter(ModelQuorum quorum, int id)
             _syncing = -1;
             if (_storedCount > Raft!.StoredOffset)
             {
-                Raft.LogStored(_storedCount, quorum.NowMs);
+                Raft.OnLogStored(_storedCount, quorum.NowMs);
             }
 
             Drain();
@@ -274,107 +274,107 @@ internal sealed class ModelVoter(ModelQuorum quorum, int id)
 
     private void Send(RaftMessage message, ModelVoter to)
     {
-        if (message is VoteWish { IsPreVote: false })
+        if (message is VoteMessage { IsPreVote: false })
         {
-            quorum.Votes(id, message.Epoch, id);
+            quorum.OnVote(id, message.Epoch, id);
         }
 
-        if (message is VoteWish { IsPreVote: true } && quorum.Bug == QuorumBug.PreVoteBumpsEpoch)
+        if (message is VoteMessage { IsPreVote: true } && quorum.Bug == QuorumBug.PreVoteBumpsEpoch)
         {
             message = message with { Epoch = message.Epoch + 1 };
         }
 
-        var life = _life;
-        quorum.Carry(id, to.Id, () => to.Take(message, reply =>
+        var incarnation = _incarnation;
+        quorum.Deliver(id, to.Id, () => to.Receive(message, reply =>
         {
-            if (message is VoteWish { IsPreVote: false } && reply.IsGranted)
+            if (message is VoteMessage { IsPreVote: false } && reply.IsGranted)
             {
-                quorum.Votes(to.Id, message.Epoch, id);
+                quorum.OnVote(to.Id, message.Epoch, id);
             }
 
-            quorum.Carry(to.Id, id, () =>
+            quorum.Deliver(to.Id, id, () =>
             {
-                if (life == _life && IsUp)
+                if (incarnation == _incarnation && IsUp)
                 {
-                    Raft!.Answered(message, to._self.Key, reply, quorum.NowMs);
+                    Raft!.HandleReply(message, to._self.Key, reply, quorum.NowMs);
                     Drain();
                 }
             });
         }));
     }
 
-    private void Take(RaftMessage message, Action<RaftReply> asker)
+    private void Receive(RaftMessage message, Action<RaftReply> respond)
     {
         if (!IsUp)
         {
             return;
         }
 
-        if (message is VoteWish wish && quorum.Bug == QuorumBug.LogsNotCompared)
+        if (message is VoteMessage request && quorum.Bug == QuorumBug.LogsNotCompared)
         {
-            message = wish with { LastEpoch = int.MaxValue };
+            message = request with { LastEpoch = int.MaxValue };
         }
 
-        var isDefended = message is VoteWish { IsPreVote: true } && quorum.Bug == QuorumBug.LeaderNotDefended && !Raft!.IsLeader;
-        Raft!.Take(message, _self.Key, isDefended ? reply => asker(reply with { IsGranted = true }) : asker, quorum.NowMs);
+        var isDefended = message is VoteMessage { IsPreVote: true } && quorum.Bug == QuorumBug.LeaderNotDefended && !Raft!.IsLeader;
+        Raft!.HandleRequest(message, _self.Key, isDefended ? reply => respond(reply with { IsGranted = true }) : respond, quorum.NowMs);
         Drain();
     }
 
     // Fetches from the known leader, or from a random node, which may know the leader.
     private void Fetch()
     {
-        _isAsking = true;
-        var question = ++_question;
+        _isFetching = true;
+        var fetchId = ++_fetchId;
         var known = Raft!.State.LeaderId;
         var to = quorum.Voters[known >= 0 && known != id && quorum.Random.Chance(0.8) ? known : quorum.Random.Next(quorum.Voters.Length)];
-        var (epoch, offset, lastEpoch, life) = (Raft.State.Epoch, Log.Count, LastEpoch, _life);
-        quorum.Carry(id, to.Id, () =>
+        var (epoch, offset, lastEpoch, incarnation) = (Raft.State.Epoch, Log.Count, LastEpoch, _incarnation);
+        quorum.Deliver(id, to.Id, () =>
         {
-            if (to.IsUp && to.Give(_self.Key, epoch, offset, lastEpoch) is var answer)
+            if (to.IsUp && to.HandleFetch(_self.Key, epoch, offset, lastEpoch) is var response)
             {
-                quorum.Carry(to.Id, id, () =>
+                quorum.Deliver(to.Id, id, () =>
                 {
-                    if (life == _life && IsUp && question == _question)
+                    if (incarnation == _incarnation && IsUp && fetchId == _fetchId)
                     {
-                        Follow(answer, offset);
+                        Follow(response, offset);
                     }
                 });
             }
         });
-        AskAgain(FetchTimeoutMs);
+        ScheduleFetch(FetchTimeoutMs);
     }
 
     // The retry is dropped if a response arrives first.
-    private void AskAgain(long delayMs)
+    private void ScheduleFetch(long delayMs)
     {
-        var question = _question;
+        var fetchId = _fetchId;
         Later(delayMs, () =>
         {
-            if (question == _question)
+            if (fetchId == _fetchId)
             {
-                _question++;
-                _isAsking = false;
+                _fetchId++;
+                _isFetching = false;
                 Drain();
             }
         });
     }
 
-    private Answer Give(ReplicaKey from, int epoch, int offset, int lastEpoch)
+    private ModelFetchResult HandleFetch(ReplicaKey from, int epoch, int offset, int lastEpoch)
     {
         var (state, leads) = (Raft!.State, Raft.IsLeader);
         if (!leads || epoch != state.Epoch)
         {
-            return new Answer(state.Epoch, state.LeaderId, IsRefused: true, -1, -1, []);
+            return new ModelFetchResult(state.Epoch, state.LeaderId, IsRejected: true, -1, -1, []);
         }
 
         // Find where the last epoch that both logs may share ends in this log.
         var end = Log.FindLastIndex(entry => entry.Epoch <= lastEpoch) + 1;
         if (offset > end || (offset > 0 && Log[offset - 1].Epoch != lastEpoch))
         {
-            return new Answer(state.Epoch, id, false, Math.Min(offset - 1, end), -1, []);
+            return new ModelFetchResult(state.Epoch, id, false, Math.Min(offset - 1, end), -1, []);
         }
 
-        Raft.Fetched(from, offset, quorum.NowMs);
+        Raft.OnFetch(from, offset, quorum.NowMs);
         if (quorum.Bug == QuorumBug.OldEpochCounted)
         {
             var stored = Raft.Followers!.List(quorum.NowMs).Select(log => log.EndOffset).Append(Raft.StoredOffset).OrderDescending();
@@ -382,29 +382,29 @@ internal sealed class ModelVoter(ModelQuorum quorum, int id)
         }
 
         Drain();
-        return new Answer(state.Epoch, id, false, -1, Raft.ToldHighWatermark, Log.GetRange(offset, Math.Min(1 + quorum.Random.Next(4), Log.Count - offset)));
+        return new ModelFetchResult(state.Epoch, id, false, -1, Raft.ReportedHighWatermark, Log.GetRange(offset, Math.Min(1 + quorum.Random.Next(4), Log.Count - offset)));
     }
 
-    private void Follow(Answer answer, int offset)
+    private void Follow(ModelFetchResult response, int offset)
     {
-        _question++;
+        _fetchId++;
         var nowMs = quorum.NowMs;
-        if (!Raft!.EpochSeen(answer.Epoch, answer.LeaderId, nowMs) || answer.IsRefused || !Raft.LeaderAnswered(answer.Epoch, answer.LeaderId, nowMs)
+        if (!Raft!.OnEpochSeen(response.Epoch, response.LeaderId, nowMs) || response.IsRejected || !Raft.OnLeaderResponse(response.Epoch, response.LeaderId, nowMs)
             || offset != Log.Count)
         {
-            AskAgain(RetryMs);
+            ScheduleFetch(RetryMs);
             Drain();
             return;
         }
 
-        if (answer.CutTo >= 0)
+        if (response.TruncateTo >= 0)
         {
-            quorum.Hold(answer.CutTo >= _highWatermark, $"{id} has to truncate committed entries");
-            Log.RemoveRange(answer.CutTo, Log.Count - answer.CutTo);
+            quorum.Require(response.TruncateTo >= _highWatermark, $"{id} has to truncate committed entries");
+            Log.RemoveRange(response.TruncateTo, Log.Count - response.TruncateTo);
             _storedCount = Math.Min(_storedCount, Log.Count);
             _syncing = Math.Min(_syncing, Log.Count);
             var before = Raft.Voters;
-            Raft.LogCut(Log.Count, LastEpoch);
+            Raft.OnLogTruncated(Log.Count, LastEpoch);
             if (quorum.Bug == QuorumBug.CutVotersKept)
             {
                 Raft.Quorum.Add(Log.Count - 1, before);
@@ -412,13 +412,13 @@ internal sealed class ModelVoter(ModelQuorum quorum, int id)
         }
         else
         {
-            Log.AddRange(answer.Entries);
+            Log.AddRange(response.Entries);
             ReadVoters(offset);
-            Raft.Copied(Log.Count, LastEpoch, answer.HighWatermark);
+            Raft.OnReplicated(Log.Count, LastEpoch, response.HighWatermark);
         }
 
         // Kafka's leader holds a fetch until it has new records; the model's follower polls instead.
-        AskAgain(answer.CutTo < 0 && answer.Entries.Count == 0 ? quorum.Random.Next(200) : 0);
+        ScheduleFetch(response.TruncateTo < 0 && response.Entries.Count == 0 ? quorum.Random.Next(200) : 0);
         Drain();
     }
 
@@ -433,10 +433,10 @@ internal sealed class ModelVoter(ModelQuorum quorum, int id)
         }
     }
 
-    private void Check(bool condition) => quorum.Hold(condition, $"{id} appended at an offset other than its log end");
+    private void Check(bool condition) => quorum.Require(condition, $"{id} appended at an offset other than its log end");
 
     /// <summary>Collects the voter sets in a batch, by offset.</summary>
-    private sealed class SaidVoters : IMetadataReader
+    private sealed class VoterSetCollector : IMetadataReader
     {
         public Dictionary<int, VoterSet> At { get; } = [];
 
@@ -455,5 +455,5 @@ internal sealed class ModelVoter(ModelQuorum quorum, int id)
         }
     }
 
-    private sealed record Answer(int Epoch, int LeaderId, bool IsRefused, int CutTo, long HighWatermark, List<ModelEntry> Entries);
+    private sealed record ModelFetchResult(int Epoch, int LeaderId, bool IsRejected, int TruncateTo, long HighWatermark, List<ModelEntry> Entries);
 }

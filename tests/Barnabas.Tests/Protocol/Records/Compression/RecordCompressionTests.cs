@@ -10,7 +10,7 @@ namespace Barnabas.Tests.Protocol.Records.Compression;
 /// <summary>Tests the codecs, including the unusual framing that Kafka 4.3.1 was observed to accept or reject.</summary>
 public sealed class RecordCompressionTests
 {
-    private const int Cap = 1 << 24;
+    private const int MaxOutputBytes = 1 << 24;
     private static readonly byte[] Text = Enumerable.Range(0, 3000).SelectMany(i => BitConverter.GetBytes(i / 7)).ToArray();
 
     public static TheoryData<CompressionType> Codecs =>
@@ -66,18 +66,18 @@ public sealed class RecordCompressionTests
     {
         var body = Compress(codec, Text);
         var random = new Random(9);
-        for (var turn = 0; turn < 3000; turn++)
+        for (var iteration = 0; iteration < 3000; iteration++)
         {
-            var wrong = (byte[])body.Clone();
+            var mutated = (byte[])body.Clone();
             for (var flips = random.Next(1, 4); flips > 0; flips--)
             {
-                wrong[random.Next(wrong.Length)] ^= (byte)(1 << random.Next(8));
+                mutated[random.Next(mutated.Length)] ^= (byte)(1 << random.Next(8));
             }
 
             using var output = new ByteWriter();
             try
             {
-                RecordCompression.Decompress(codec, wrong, output, 1 << 20);
+                RecordCompression.Decompress(codec, mutated, output, 1 << 20);
             }
             catch (MalformedException)
             {
@@ -105,7 +105,7 @@ public sealed class RecordCompressionTests
     {
         using var output = new ByteWriter();
         Assert.False(RecordCompression.IsKnown((CompressionType)5));
-        Assert.Equal(ErrorCode.UnsupportedCompressionType, RecordCompression.Decompress((CompressionType)5, Text, output, Cap));
+        Assert.Equal(ErrorCode.UnsupportedCompressionType, RecordCompression.Decompress((CompressionType)5, Text, output, MaxOutputBytes));
     }
 
     [Fact]
@@ -210,8 +210,8 @@ public sealed class RecordCompressionTests
     {
         var body = Compress(CompressionType.Lz4, Text);
         body[4] = flags;
-        var fault = Assert.Throws<MalformedException>(() => Decompress(CompressionType.Lz4, body));
-        Assert.Contains("dependent", fault.Message, StringComparison.Ordinal);
+        var exception = Assert.Throws<MalformedException>(() => Decompress(CompressionType.Lz4, body));
+        Assert.Contains("dependent", exception.Message, StringComparison.Ordinal);
     }
 
     private static byte[] Compress(CompressionType codec, byte[] plain, int level = CompressionLevels.Default)
@@ -224,7 +224,7 @@ public sealed class RecordCompressionTests
     private static byte[] Decompress(CompressionType codec, byte[] body)
     {
         using var output = new ByteWriter();
-        Assert.Equal(ErrorCode.None, RecordCompression.Decompress(codec, body, output, Cap));
+        Assert.Equal(ErrorCode.None, RecordCompression.Decompress(codec, body, output, MaxOutputBytes));
         return output.Written.ToArray();
     }
 }

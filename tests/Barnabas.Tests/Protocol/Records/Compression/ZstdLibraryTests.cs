@@ -18,7 +18,7 @@ public sealed unsafe class ZstdLibraryTests
     {
         var native = NativeZstd.TryLoad();
         Assert.NotNull(native);
-        Assert.Same(native.GetType(), ZstdLibrary.Best.GetType());
+        Assert.Same(native.GetType(), ZstdLibrary.Preferred.GetType());
         AssertWorks(native, new ManagedZstd());
         AssertWorks(new ManagedZstd(), native);
     }
@@ -67,10 +67,10 @@ public sealed unsafe class ZstdLibraryTests
     private static byte[] Read(ZstdLibrary library, byte[] body)
     {
         using var output = new ByteWriter();
-        var inflater = new ZstdInflater(library);
+        var inflater = new ZstdDecompressor(library);
         fixed (byte* input = body)
         {
-            inflater.Take(input, body.Length);
+            inflater.Reset(input, body.Length);
             while (inflater.Read(output))
             {
             }

@@ -1,0 +1,54 @@
+using System.CommandLine;
+using Barnabas.App.Commands.Security;
+using Barnabas.App.Output;
+using Barnabas.Broker.Config;
+using Barnabas.Client;
+
+namespace Barnabas.App.Commands;
+
+/// <summary>Runs a command, and turns its expected failures into a message and an exit code. Stateless.</summary>
+internal static class CommandRunner
+{
+    /// <summary>The exit codes that shells report for SIGINT, SIGPIPE and SIGTERM.</summary>
+    public const int Interrupted = 130, BrokenPipe = 141, Terminated = 143;
+
+    /// <summary>After a signal, the time that a command has to commit and to leave its group.</summary>
+    public static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>Sets the action of a command.</summary>
+    public static void SetCheckedAction(this Command command, Func<ParseResult, CancellationToken, Task<int>> action) => command.SetAction(
+        (parsed, cancellationToken) => RunAsync(
+            () => action(parsed, cancellationToken), exception => AuthorizationHint.Explain(exception, parsed), cancellationToken));
+
+    /// <summary>Runs an action, and returns the exit code of the process.</summary>
+    /// <param name="action">The work of the command.</param>
+    /// <param name="explain">Returns the message for an error of the cluster.</param>
+    /// <param name="cancellationToken">Cancelled by a signal.</param>
+    public static async Task<int> RunAsync(
+        Func<Task<int>> action, Func<BarnabasException, string> explain, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await action().ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
+        {
+            return Interrupted;
+        }
+        catch (BarnabasException exception)
+        {
+            return ErrorOutput.Report(explain(exception));
+        }
+        catch (Exception exception) when (IsExpected(exception))
+        {
+            return Report(exception);
+        }
+    }
+
+    /// <summary>True for a failure that input or the environment causes, and whose message is written for the user.</summary>
+    public static bool IsExpected(Exception exception) => exception is BarnabasException or ArgumentException or IOException
+        or InvalidDataException or UnauthorizedAccessException or PlatformNotSupportedException or StartupException;
+
+    /// <summary>Prints an expected failure, and returns the exit code. A broken pipe is normal in a pipeline, and prints nothing.</summary>
+    public static int Report(Exception exception) => exception is BrokenPipeException ? BrokenPipe : ErrorOutput.Report(exception.Message);
+}

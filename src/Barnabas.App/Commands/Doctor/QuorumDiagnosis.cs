@@ -1,0 +1,73 @@
+using Barnabas.Client;
+using Barnabas.Client.Administering;
+
+namespace Barnabas.App.Commands.Doctor;
+
+/// <summary>Finds voters that do not contribute to the controller quorum. Stateless.</summary>
+internal static class QuorumDiagnosis
+{
+    private const string About = "controllers";
+    private const int MaxAttempts = 4;
+
+    // A live node fetches twice a second.
+    private static readonly TimeSpan MaxFetchAge = TimeSpan.FromSeconds(3), RetryDelay = TimeSpan.FromSeconds(1);
+
+    // Several election timeouts.
+    private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(20);
+
+    /// <summary>Describes the quorum, and again for a few seconds if a voter is missing: a new leader has not seen every voter yet.</summary>
+    public static async Task<List<Finding>> RunAsync(Admin admin, CancellationToken cancellationToken)
+    {
+        for (var attempt = 1; ; attempt++)
+        {
+            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            timeout.CancelAfter(LeaderTimeout);
+            try
+            {
+                var findings = Examine(await admin.Quorum.DescribeAsync(timeout.Token).ConfigureAwait(false));
+                if (findings.Count == 0 || attempt == MaxAttempts)
+                {
+                    return findings;
+                }
+            }
+            catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+            {
+                return [new(About, $"no active controller responded within {LeaderTimeout.TotalSeconds} s, so leaders and topics cannot "
+                    + "change: start the controllers that are down, and check their logs")];
+            }
+            catch (BarnabasException e)
+            {
+                return [new(About, $"the controller quorum was not checked: {e.Message}", IsProblem: false)];
+            }
+
+            await Task.Delay(RetryDelay, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    private static List<Finding> Examine(QuorumInfo quorum)
+    {
+        // All times are from the leader's clock, and the leader's own entry has its current time.
+        var now = quorum.Voters.Concat(quorum.Observers).Max(node => node.LastFetched);
+        bool IsFetching(QuorumNode node) => now - node.LastFetched <= MaxFetchAge;
+        var findings = new List<Finding>();
+        var working = quorum.Voters.Count(voter => voter.Id == quorum.Leader || IsFetching(voter));
+        var risk = $"only {working} of {quorum.Voters.Count} voters are available";
+        foreach (var voter in quorum.Voters.Where(voter => voter.Id != quorum.Leader))
+        {
+            var successor = quorum.Observers.FirstOrDefault(node => node.Id == voter.Id && IsFetching(node) && !(node.LastFetched < voter.LastFetched));
+            if (successor is not null)
+            {
+                findings.Add(new(About, $"controller {voter.Id} has lost its metadata directory {voter.DirectoryId} and only observes the "
+                    + "quorum, so it has no vote: restart it with controller.quorum.auto.join.enable=true, or run 'kafka-metadata-quorum.sh "
+                    + $"remove-controller --controller-id {voter.Id} --controller-directory-id {voter.DirectoryId}' and then 'add-controller'"));
+            }
+            else if (!IsFetching(voter))
+            {
+                findings.Add(new(About, $"controller {voter.Id} is a voter but does not replicate the metadata, so {risk}: start it, or "
+                    + "check its log if it is running"));
+            }
+        }
+
+        return findings;
+    }
+}

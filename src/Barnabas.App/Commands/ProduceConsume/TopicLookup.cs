@@ -1,0 +1,80 @@
+using System.Text.RegularExpressions;
+using Barnabas.Base;
+using Barnabas.Base.Text;
+using Barnabas.Client;
+using Barnabas.Client.Administering;
+
+namespace Barnabas.App.Commands.ProduceConsume;
+
+/// <summary>Resolves the topic names of a command line, and suggests a similar name for an unknown topic. Stateless.</summary>
+internal static class TopicLookup
+{
+    /// <summary>Returns the partitions that have a leader. Requests for the other partitions would fail.</summary>
+    public static TopicPartition[] GetPartitionsWithLeader(TopicInfo topic) =>
+        [.. topic.Partitions.Where(partition => partition.Leader is not null).Select(partition => new TopicPartition(topic.Name, partition.Partition))];
+
+    /// <summary>Returns all partitions of the topics, or only the given partition of each topic.</summary>
+    /// <exception cref="ArgumentException">A topic has no such partition.</exception>
+    public static TopicPartition[] SelectPartitions(List<TopicInfo> topics, int? only) =>
+        topics.Find(topic => only >= topic.Partitions.Count) is { } smaller
+            ? throw new ArgumentException($"--partition {only}: {smaller.Name} has the partitions 0 to {smaller.Partitions.Count - 1}")
+            : [.. topics.SelectMany(topic => topic.Partitions, (topic, partition) => new TopicPartition(topic.Name, partition.Partition))
+                .Where(partition => only is null || partition.Partition == only)];
+
+    /// <summary>The topics with these names, each once.</summary>
+    /// <exception cref="ArgumentException">A topic does not exist, and <paramref name="skipsMissing"/> is false.</exception>
+    public static async Task<List<TopicInfo>> FindAllAsync(
+        Admin admin, IEnumerable<string> names, CancellationToken cancellationToken, bool skipsMissing = false)
+    {
+        var topics = new List<TopicInfo>();
+        foreach (var name in names.Distinct())
+        {
+            try
+            {
+                topics.Add(await (skipsMissing ? admin.Topics.DescribeAsync(name, cancellationToken)
+                    : FindAsync(admin, name, cancellationToken)).ConfigureAwait(false));
+            }
+            catch (BarnabasException exception) when (skipsMissing && exception.Error == ErrorCode.UnknownTopicOrPartition)
+            {
+                // The caller wants only existing topics.
+            }
+        }
+
+        return topics;
+    }
+
+    /// <summary>The topics, other than internal ones, whose whole names match one of some regular expressions.</summary>
+    /// <exception cref="ArgumentException">An expression is invalid, or no topic matches.</exception>
+    public static async Task<List<TopicInfo>> MatchAsync(Admin admin, string[] patterns, CancellationToken cancellationToken)
+    {
+        var topics = await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false);
+        try
+        {
+            var expressions = Array.ConvertAll(
+                patterns, pattern => new Regex($@"\A(?:{new Regex(pattern)})\z", RegexOptions.None, TimeSpan.FromSeconds(1)));
+            var matching = topics.Where(topic => !topic.IsInternal && expressions.Any(regex => regex.IsMatch(topic.Name))).ToList();
+            return matching.Count > 0 ? matching : throw new ArgumentException(
+                $"no topic matches '{string.Join("' or '", patterns)}'; an expression must match the whole name, as 'orders.*' does");
+        }
+        catch (RegexMatchTimeoutException exception)
+        {
+            throw new ArgumentException($"matching '{exception.Pattern}' takes too long; simplify the expression", exception);
+        }
+    }
+
+    /// <summary>Describes a topic.</summary>
+    /// <exception cref="ArgumentException">The topic does not exist.</exception>
+    public static async Task<TopicInfo> FindAsync(Admin admin, string name, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await admin.Topics.DescribeAsync(name, cancellationToken).ConfigureAwait(false);
+        }
+        catch (BarnabasException exception) when (exception.Error == ErrorCode.UnknownTopicOrPartition)
+        {
+            var topics = await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false);
+            throw new ArgumentException($"there is no topic '{name}'; " + (NearestName.Find(name, topics.Select(topic => topic.Name)) is { } nearest
+                ? $"did you mean '{nearest}'?" : $"create it with 'barnabas topic create {name}'"));
+        }
+    }
+}

@@ -1,0 +1,166 @@
+using System.Globalization;
+using System.Xml;
+using Barnabas.App.Records;
+using Barnabas.Base;
+using Barnabas.Client;
+using Barnabas.Client.Administering;
+
+namespace Barnabas.App.KafkaScripts;
+
+/// <summary><c>kafka-consumer-groups --reset-offsets</c>: computes and applies new offsets. Stateless.</summary>
+internal static class GroupOffsetReset
+{
+    /// <summary>The options that select the new offsets.</summary>
+    public static IReadOnlyList<string> Strategies => ["to-earliest", "to-latest", "to-current", "to-offset", "shift-by", "to-datetime", "by-duration", "from-file"];
+
+    /// <summary>Creates the action for the command line.</summary>
+    /// <exception cref="ArgumentException">The options are missing or conflict.</exception>
+    public static GroupAction Reset(ToolOptions arguments)
+    {
+        var strategy = arguments.GetAction([.. Strategies]);
+        if (strategy != "from-file" && arguments.Has("topic") == arguments.Has("all-topics"))
+        {
+            throw new ArgumentException("--reset-offsets needs one of --topic and --all-topics");
+        }
+
+        if (arguments.Has("execute") && arguments.Has("dry-run"))
+        {
+            throw new ArgumentException("--execute cannot be combined with --dry-run; use one of them");
+        }
+
+        return async (admin, groups, output, cancellationToken) =>
+        {
+            var files = strategy == "from-file" ? await ReadFileAsync(admin, arguments, groups, cancellationToken).ConfigureAwait(false) : null;
+            var table = new ToolTable(("GROUP", 15), ("TOPIC", 15), ("PARTITION", 10), ("NEW-OFFSET", 15));
+            var exported = new StringWriter { NewLine = "\n" };
+            foreach (var group in groups)
+            {
+                if (await GetStateAsync(admin, group, cancellationToken).ConfigureAwait(false) is not (GroupState.Empty or GroupState.Dead) and var state)
+                {
+                    output.WriteLine($"\nError: Assignments can only be reset if the group '{group}' is inactive, but the current state is {state}.");
+                    continue;
+                }
+
+                if (files?.ContainsKey(group) == false)
+                {
+                    output.WriteLine($"\nError: No reset plan for group {group} found");
+                    continue;
+                }
+
+                var plan = await PlanAsync(admin, group, strategy, files?[group] ?? [], arguments, output, cancellationToken).ConfigureAwait(false);
+                if (arguments.Has("execute") && plan.Count > 0)
+                {
+                    await admin.Groups.SetOffsetsAsync(group, plan.ToDictionary(pair => pair.Key, pair => new GroupOffset(pair.Value)), cancellationToken).ConfigureAwait(false);
+                }
+
+                foreach (var (partition, offset) in plan.OrderBy(pair => pair.Key))
+                {
+                    table.Add(group, partition.Topic, partition.Partition, offset);
+                    exported.WriteLine($"{(groups.Count > 1 ? $"{group}," : "")}{partition.Topic},{partition.Partition},{offset}");
+                }
+            }
+
+            output.WriteLine(arguments.Has("export") ? $"{exported}" : "");
+            if (!arguments.Has("export"))
+            {
+                table.Write(output);
+            }
+
+            if (!arguments.Has("execute") && !arguments.Has("dry-run"))
+            {
+                Console.Error.WriteLine($"barnabas: nothing was changed at {arguments.Client.Brokers}; add --execute to apply this plan");
+            }
+        };
+    }
+
+    private static async Task<Dictionary<string, Dictionary<TopicPartition, long>>> ReadFileAsync(
+        Admin admin, ToolOptions arguments, IReadOnlyList<string> groups, CancellationToken cancellationToken)
+    {
+        try
+        {
+            using var file = InputFile.Open(arguments.GetValue("from-file")!, new InputOptions { SplitsAtCarriageReturn = true });
+            var onlyGroup = arguments.GetValues("group") is [var only] ? only : null;
+            var rows = await OffsetFile.ReadAsync(file, onlyGroup, cancellationToken).ConfigureAwait(false);
+            foreach (var group in groups.Where(rows.ContainsKey))
+            {
+                await OffsetFile.CheckPartitionsAsync(admin, file.Name, rows[group], cancellationToken).ConfigureAwait(false);
+            }
+
+            return rows.ToDictionary(group => group.Key, group => group.Value.ToDictionary(row => row.Key, row => row.Value.Offset));
+        }
+        catch (Exception exception) when (exception is InvalidDataException or IOException)
+        {
+            // Kafka's tool exits with 0 here, and a script would continue with the old offsets.
+            throw new ArgumentException(exception.Message, exception);
+        }
+    }
+
+    private static async Task<Dictionary<TopicPartition, long>> PlanAsync(
+        Admin admin, string group, string strategy, Dictionary<TopicPartition, long> fileOffsets, ToolOptions arguments, TextWriter output,
+        CancellationToken cancellationToken)
+    {
+        var committed = await admin.Groups.GetOffsetsAsync(group, cancellationToken).ConfigureAwait(false);
+        TopicPartition[] partitions = [.. strategy == "from-file" ? fileOffsets.Keys : arguments.Has("all-topics") ? committed.Keys : await ResolvePartitionsAsync(admin, arguments, cancellationToken).ConfigureAwait(false)];
+        var starts = await admin.Topics.GetBeginningOffsetsAsync(partitions, cancellationToken).ConfigureAwait(false);
+        var ends = await admin.Topics.GetEndOffsetsAsync(partitions, cancellationToken).ConfigureAwait(false);
+        var times = ReadTime(strategy, arguments) is { } time ? await admin.Topics.GetOffsetsForTimeAsync(partitions, time, cancellationToken).ConfigureAwait(false) : ends;
+        foreach (var partition in partitions.Where(partition => !times.ContainsKey(partition)))
+        {
+            output.WriteLine($"\nWarn: Partition {partition.Partition} from topic {partition.Topic} is empty. Falling back to latest known offset.");
+        }
+
+        var number = strategy is "to-offset" or "shift-by" ? ParseNumber(arguments.GetValue(strategy)!, strategy) : 0;
+        return partitions.Distinct().ToDictionary(partition => partition, partition => (long)Int128.Clamp(
+            strategy switch
+            {
+                "to-earliest" => starts[partition],
+                "to-offset" => number,
+                "shift-by" => (Int128)number + (committed.GetValueOrDefault(partition)
+                    ?? throw new ArgumentException($"Cannot shift offset for partition {partition} since there is no current committed offset")).Offset,
+                "to-current" => committed.GetValueOrDefault(partition)?.Offset ?? ends[partition],
+                "from-file" => fileOffsets[partition],
+                _ => times.GetValueOrDefault(partition, ends[partition]),
+            },
+            starts[partition], ends[partition]));
+    }
+
+    private static async Task<IReadOnlyList<TopicPartition>> ResolvePartitionsAsync(Admin admin, ToolOptions arguments, CancellationToken cancellationToken)
+    {
+        var (known, unknown) = await TopicScope.FindAsync(admin, arguments.GetValues("topic"), cancellationToken).ConfigureAwait(false);
+        return unknown.Count == 0 ? known : throw new InvalidDataException(new JavaStyleError(ErrorCode.UnknownTopicOrPartition).Message);
+    }
+
+    private static async Task<GroupState> GetStateAsync(Admin admin, string group, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return (await admin.Groups.DescribeAsync(group, cancellationToken).ConfigureAwait(false)).State;
+        }
+        catch (BarnabasException exception) when (exception.Error == ErrorCode.GroupIdNotFound)
+        {
+            return GroupState.Dead;
+        }
+    }
+
+    private static DateTimeOffset? ReadTime(string strategy, ToolOptions arguments)
+    {
+        var text = arguments.GetValue(strategy) ?? "";
+        try
+        {
+            return strategy switch
+            {
+                "by-duration" => DateTimeOffset.UtcNow - XmlConvert.ToTimeSpan(text),
+                "to-datetime" when text.Contains('T', StringComparison.Ordinal) && RecordTime.TryParse(text, out var ms) => DateTimeOffset.FromUnixTimeMilliseconds(ms),
+                "to-datetime" => throw new InvalidDataException($"--to-datetime {text}: expected a time such as 2026-01-31T10:00:00.000"),
+                _ => null,
+            };
+        }
+        catch (Exception exception) when (exception is FormatException or OverflowException or ArgumentOutOfRangeException)
+        {
+            throw new InvalidDataException($"--by-duration {text}: expected an ISO 8601 duration such as P1DT2H or PT30M");
+        }
+    }
+
+    private static long ParseNumber(string text, string option) => long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) ? number
+        : throw new InvalidDataException($"Cannot parse argument '{text}' of option {option}");
+}

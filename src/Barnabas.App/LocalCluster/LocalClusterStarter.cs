@@ -1,0 +1,80 @@
+using System.Diagnostics;
+using System.Net;
+using Barnabas.App.Start;
+using Barnabas.Broker.Config;
+using Barnabas.Broker.LocalCluster;
+using Barnabas.Broker.Logging;
+
+namespace Barnabas.App.LocalCluster;
+
+/// <summary>
+/// Starts a local cluster with one child process per node. <see cref="BrokerStarter"/> is the equivalent for a single node. Stateless.
+/// </summary>
+internal static class LocalClusterStarter
+{
+    // The time for leadership transfer at shutdown. Without a controller majority, the transfer never completes.
+    private static readonly TimeSpan LeaveTimeout = TimeSpan.FromSeconds(1.5);
+
+    /// <summary>Starts the nodes, and returns when all are ready.</summary>
+    /// <param name="arguments">The command line.</param>
+    /// <param name="config">The configuration that the arguments give a single node.</param>
+    /// <param name="log">Receives the logs of the nodes.</param>
+    /// <exception cref="StartupException">The configuration does not allow a local cluster, or a node failed to start.</exception>
+    public static StartedBroker Start(StartArguments arguments, BrokerConfig config, OperatorLog log)
+    {
+        var plan = LocalClusterPlan.Create(config, arguments.Nodes);
+        NodeProcess[] nodes = [.. plan.Nodes.Select(node => new NodeProcess(node, CreateStartInfo(arguments, plan, node), log))];
+
+        // The nodes must not outlive an abrupt exit of this process.
+        AppDomain.CurrentDomain.ProcessExit += (_, _) => Array.ForEach(nodes, node => node.Kill());
+        Task[] runs = [.. nodes.Select(node => node.RunAsync())];
+        var ready = Task.WhenAll(nodes.Select(node => node.Ready));
+        if (Task.WhenAny([ready, .. runs]).GetAwaiter().GetResult() != ready)
+        {
+            var first = nodes[Array.FindIndex(runs, run => run.IsCompleted)];
+            StopAsync(nodes, runs, leaveTimeout: TimeSpan.Zero).GetAwaiter().GetResult();
+            throw new StartupException(first.StartupError is { Length: > 0 } startupError ? startupError : "a node exited during startup without an error message");
+        }
+
+        return new StartedBroker([.. plan.Nodes.Select(node => node.Client)], () => StopAsync(nodes, runs, LeaveTimeout), WaitForFailureAsync(runs))
+        {
+            Nodes = nodes.Length,
+            Http = [.. ready.Result.OfType<IPEndPoint>()],
+        };
+    }
+
+    // All nodes transfer their leadership before any controller stops, because the transfer needs a quorum.
+    private static async Task StopAsync(NodeProcess[] nodes, Task[] runs, TimeSpan leaveTimeout)
+    {
+        Array.ForEach(nodes, node => node.Leave());
+        var left = Task.WhenAll(nodes.Zip(runs, (node, run) => Task.WhenAny(node.Left, run)));
+        await Task.WhenAny(left, Task.Delay(leaveTimeout)).ConfigureAwait(false);
+        Array.ForEach(nodes, node => node.Close());
+        await Task.WhenAll(runs).ConfigureAwait(false);
+    }
+
+    private static async Task<Exception> WaitForFailureAsync(Task[] runs)
+    {
+        await Task.WhenAll(runs).ConfigureAwait(false);
+        return new StartupException("all nodes have exited");
+    }
+
+    private static StartArguments CreateNodeArguments(StartArguments arguments, LocalClusterNode node) => arguments with
+    {
+        Nodes = 1, Data = null, Listen = null, Quiet = false, Settings = [.. arguments.Settings ?? [], .. node.Settings],
+    };
+
+    private static ProcessStartInfo CreateStartInfo(StartArguments arguments, LocalClusterPlan plan, LocalClusterNode node)
+    {
+        // A managed build may run as `dotnet barnabas.dll`.
+        var program = Environment.ProcessPath!;
+        string[] first = Path.GetFileNameWithoutExtension(program) == "dotnet" ? [Environment.GetCommandLineArgs()[0]] : [];
+        var startInfo = new ProcessStartInfo(program, [.. first, "start", StartArguments.MemberOption, .. CreateNodeArguments(arguments, node).ToCommandLine()])
+        {
+            RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
+        };
+        startInfo.Environment["CLUSTER_ID"] = plan.ClusterId;
+        startInfo.Environment.Remove(ServiceManager.Variable);
+        return startInfo;
+    }
+}

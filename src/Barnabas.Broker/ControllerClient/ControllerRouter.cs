@@ -1,0 +1,131 @@
+using Barnabas.Base;
+using Barnabas.Base.Bytes;
+using Barnabas.Base.Loops;
+using Barnabas.Broker.Config;
+using Barnabas.Broker.Peers;
+using Barnabas.Broker.Raft;
+using Barnabas.Cluster.Security;
+using Barnabas.Messages;
+
+namespace Barnabas.Broker.ControllerClient;
+
+/// <summary>
+/// Routes requests to the active controller of a multi-node cluster. It retries after connection failures and leader changes until the
+/// timeout, so a request may be executed twice, as with Kafka's brokers. Owned by the metadata loop.
+/// </summary>
+internal sealed class ControllerRouter
+{
+    private const long RequestTimeoutMs = 30_000, HeartbeatTimeoutMs = 2_000, RetryMs = 50;
+
+    private readonly QuorumDriver _quorum;
+    private readonly ControllerChannel _local;
+    private readonly PeerConnectionPool _connections;
+    private PeerConnection? _connection;
+    private bool _isClosed;
+
+    public ControllerRouter(QuorumDriver quorum, QuorumPeers peers, ControllerChannel local, int nodeId)
+    {
+        _quorum = quorum;
+        _local = local;
+        _connections = new PeerConnectionPool(peers.Transport, quorum.Loop, peers.Randomness, $"{nodeId}") { Authentication = peers.Credentials };
+    }
+
+    /// <summary>See <see cref="ControllerChannel.Send"/>.</summary>
+    public void Send<TResponse>(IMessage request, short version, long timeoutMs, Action<ErrorCode, TResponse?> done, Caller? caller)
+        where TResponse : class, IMessage<TResponse> =>
+        Attempt(new PendingRequest<TResponse>(request, version, _quorum.Loop.DueIn(timeoutMs), done, caller));
+
+    /// <summary>Closes the connection and fails all pending requests.</summary>
+    public void Close()
+    {
+        _isClosed = true;
+        _connection?.Close();
+    }
+
+    private void Attempt<TResponse>(PendingRequest<TResponse> pending)
+        where TResponse : class, IMessage<TResponse>
+    {
+        var remainingMs = (pending.DueUs - _quorum.Loop.NowUs) / 1000;
+        if (_isClosed || remainingMs <= 0)
+        {
+            pending.Done(_isClosed ? ErrorCode.NotController : ErrorCode.RequestTimedOut, null);
+        }
+        else if (_quorum.Node.Raft.IsLeader)
+        {
+            _local.Decide<TResponse>(pending.Request, pending.Version, remainingMs, (error, response) => OnResult(pending, error, response), pending.Caller);
+        }
+        else if (_quorum.Leader is { } leader)
+        {
+            // Heartbeats have a short timeout, which detects a hung controller and moves all pending requests to its successor.
+            ConnectTo(leader).Send(CreateCall(pending), Math.Min(remainingMs, pending.Request is BrokerHeartbeatRequest ? HeartbeatTimeoutMs : RequestTimeoutMs));
+        }
+        else
+        {
+            RetryLater(pending);
+        }
+    }
+
+    private void RetryLater<TResponse>(PendingRequest<TResponse> pending)
+        where TResponse : class, IMessage<TResponse> => new LoopTimer(_quorum.Loop, () => Attempt(pending)).Set(RetryMs);
+
+    private PeerConnection ConnectTo(HostAndPort leader)
+    {
+        if (_connection?.Peer != leader)
+        {
+            _connection?.Close();
+            _connection = new PeerConnection(_connections, leader);
+        }
+
+        return _connection;
+    }
+
+    private PeerCall CreateCall<TResponse>(PendingRequest<TResponse> pending)
+        where TResponse : class, IMessage<TResponse>
+    {
+        // This node's own requests are sent directly. A client's request is wrapped in an Envelope that carries its principal.
+        if (pending.Caller is not { } caller)
+        {
+            return new PeerCall<TResponse>(pending.Request, (response, _) => OnResult(pending, GetRetriableError(response), response)) { MaxVersion = pending.Version };
+        }
+
+        using var frame = new ByteWriter();
+        FrameCodec.WriteRequest(frame, pending.Request, pending.Version, 0, caller.ClientId);
+        var envelope = new EnvelopeRequest
+        {
+            RequestData = frame.Written.ToArray(), RequestPrincipal = ForwardedPrincipal.Write(caller.Principal), ClientHostAddress = caller.Address.GetAddressBytes(),
+        };
+        return new PeerCall<EnvelopeResponse>(envelope, (response, _) => OnResult(
+            pending,
+            response?.ErrorCode ?? ErrorCode.NetworkException,
+            response?.ResponseData is { } data ? FrameCodec.DecodeResponse<TResponse>(data, pending.Version, out var _) : null));
+    }
+
+    private void OnResult<TResponse>(PendingRequest<TResponse> pending, ErrorCode error, TResponse? response)
+        where TResponse : class, IMessage<TResponse>
+    {
+        if (error is ErrorCode.NetworkException or ErrorCode.NotController)
+        {
+            RetryLater(pending);
+        }
+        else
+        {
+            pending.Done(response is null && error == ErrorCode.None ? ErrorCode.UnknownServerError : error, response);
+        }
+    }
+
+    // Returns the retriable error of a response to a broker's own request. Each of these APIs reports it for the whole request.
+    private static ErrorCode GetRetriableError(IMessage? response) => response switch
+    {
+        null => ErrorCode.NetworkException,
+        BrokerRegistrationResponse { ErrorCode: ErrorCode.NotController or ErrorCode.InconsistentClusterId }
+            or BrokerHeartbeatResponse { ErrorCode: ErrorCode.NotController }
+            or ControllerRegistrationResponse { ErrorCode: ErrorCode.NotController }
+            or AllocateProducerIdsResponse { ErrorCode: ErrorCode.NotController }
+            or AssignReplicasToDirsResponse { ErrorCode: ErrorCode.NotController }
+            or AlterPartitionResponse { ErrorCode: ErrorCode.NotController }
+            or CreateTopicsResponse { Topics: [{ ErrorCode: ErrorCode.NotController }, ..] } => ErrorCode.NotController,
+        _ => ErrorCode.None,
+    };
+
+    private sealed record PendingRequest<TResponse>(IMessage Request, short Version, long DueUs, Action<ErrorCode, TResponse?> Done, Caller? Caller);
+}

@@ -1,0 +1,34 @@
+using Barnabas.Base;
+using Barnabas.Broker.Config;
+using Barnabas.Broker.Logging;
+using Barnabas.Cluster.Controller;
+using Barnabas.Messages;
+
+namespace Barnabas.Broker.ControllerClient;
+
+/// <summary>
+/// Logs why automatic topic creation failed, once per cause, because clients see only a retriable error. Owned by the metadata loop.
+/// </summary>
+internal sealed class TopicCreationWarnings(OperatorLog log, Func<BrokerConfig> config)
+{
+    private readonly HashSet<(string Factor, ErrorCode Error)> _logged = [];
+
+    /// <summary>Records the result of an attempt.</summary>
+    public void Record(string topic, ErrorCode error, string? reason)
+    {
+        var definition = InternalTopics.Find(topic);
+        var factorKey = definition?.ReplicationFactorKey ?? "default.replication.factor";
+        var impact = $"{definition?.Feature ?? "its clients"} are waiting for it";
+
+        // Losing a race to create the topic is not a failure, and an invalid name is the client's mistake.
+        if (error is ErrorCode.None or ErrorCode.TopicAlreadyExists or ErrorCode.InvalidTopicException || !_logged.Add((factorKey, error)))
+        {
+            return;
+        }
+
+        log.Warn("metadata", error == ErrorCode.InvalidReplicationFactor
+            ? $"cannot create topic {topic}, and {impact}: {factorKey} is {config().Text(factorKey)}, which exceeds the number of brokers; set it to 1 "
+                + "and restart"
+            : $"cannot create topic {topic}, and {impact}: {reason ?? error.ToString()}");
+    }
+}

@@ -1,0 +1,385 @@
+using Barnabas.Base;
+using Barnabas.Base.Loops;
+using Barnabas.Broker.Handlers.Partitions;
+using Barnabas.Broker.Metrics;
+using Barnabas.Broker.Network;
+using Barnabas.Broker.Quotas;
+using Barnabas.Broker.Replication;
+using Barnabas.Broker.Security.Authorization;
+using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Replication;
+using Barnabas.Log;
+using Barnabas.Messages.Views;
+namespace Barnabas.Broker.Handlers.Fetching;
+
+/// <summary>
+/// The state of one Fetch request from parsing to response. Reads the log views, and parks if there is too little data. Owned by its
+/// connection's loop. Pooled together with its buffers.
+/// </summary>
+internal sealed class FetchOperation : FetchWait, ICancelListener
+{
+    private readonly WorkPool<FetchOperation> _pool;
+    private readonly PartitionFinder _partitions;
+    private readonly FetchSessionCache _sessions;
+    private readonly ColdReads _cold;
+    private readonly BrokerTraffic? _traffic;
+    private readonly FetchPartitionReads _reads = new();
+    private readonly List<FetchPartition> _sessionlessPartitions = [];
+    private readonly ColdReadTask _coldReadTask;
+    private Request _request = null!;
+    private Permissions? _permissions;
+    private FetchSession? _session;
+    private int _sessionlessCount;
+    private int _maxWaitMs;
+    private bool _parked;
+    private bool _applied;
+
+    public FetchOperation(
+        WorkPool<FetchOperation> pool, PartitionFinder partitions, FetchSessionCache sessions, ColdReads cold, BrokerTraffic? traffic)
+    {
+        _sessions = sessions;
+        _traffic = traffic;
+        _pool = pool;
+        _partitions = partitions;
+        _cold = cold;
+        _coldReadTask = new ColdReadTask(this);
+    }
+
+    /// <summary>Starts processing a request.</summary>
+    public void Begin(Request request, int maxWaitMs, int minBytes, int maxBytes, ReadLimit limit)
+    {
+        _request = request;
+        _permissions = request.Connection.Listener.Handlers.Authorizer?.GetPermissions(request);
+        _maxWaitMs = maxWaitMs;
+        _session = null;
+        _sessionlessCount = 0;
+        _parked = false;
+        _applied = false;
+        _reads.Begin(minBytes, maxBytes, limit);
+    }
+
+    /// <summary>
+    /// Allows followers to serve this consumer. If its location is given, the leader redirects it to a preferred read replica.
+    /// </summary>
+    public void AllowFollowerReads(ConsumerLocation? location) => (_reads.ReadsFollowers, _reads.ConsumerLocation) = (true, location);
+
+    /// <summary>Uses the partitions of a session that the caller holds or, if it is null, those added with <see cref="AddSessionlessPartition"/>.</summary>
+    public void UseSession(FetchSession? session, bool isIncremental)
+    {
+        _session = session;
+        _reads.IncludesAllPartitions = !isIncremental;
+    }
+
+    /// <summary>Adds a partition to a fetch without a session.</summary>
+    public FetchPartition AddSessionlessPartition(Uuid topicId, ReadOnlySpan<byte> name, int partition)
+    {
+        if (_sessionlessCount == _sessionlessPartitions.Count)
+        {
+            _sessionlessPartitions.Add(new FetchPartition());
+        }
+
+        var added = _sessionlessPartitions[_sessionlessCount++];
+        added.Reset(topicId, name, partition);
+        return added;
+    }
+
+    /// <summary>Fails the request with a top-level error.</summary>
+    public void Reject(ErrorCode error)
+    {
+        var request = _request;
+        FetchResponseEncoder.WriteError(request, error);
+        Release();
+        request.Complete();
+    }
+
+    /// <summary>
+    /// Fails a request whose session has already been updated, with an error for every requested partition, as Kafka does.
+    /// </summary>
+    public void Reject(in FetchRequestView view, ErrorCode error)
+    {
+        FetchResponseEncoder.WriteError(_request, view, error);
+        Finish(hasResponse: true);
+    }
+
+    /// <summary>Whether any requested partition exists, on this broker or another.</summary>
+    public bool AnyPartitionExists()
+    {
+        CollectPartitions();
+        return _reads.AnyPartitionExists;
+    }
+
+    /// <summary>Responds immediately if enough data is available, and parks otherwise.</summary>
+    public void Serve()
+    {
+        _request.Loop.CheckOwned();
+        CollectPartitions();
+        if (_maxWaitMs <= 0 || _request.IsShuttingDown || _reads.Count == 0 || _reads.CanComplete())
+        {
+            Respond();
+            return;
+        }
+
+        Park();
+    }
+
+    /// <summary>
+    /// Serves a follower's fetch after the shards have recorded the follower's progress. In the common case that its position is unchanged,
+    /// no shard is involved.
+    /// </summary>
+    public void Serve((int Id, long Epoch) follower, ReplicationThrottle? throttle, Action<Replica> onFollowerCaughtUp)
+    {
+        CollectPartitions();
+        _reads.SetThrottle(throttle, follower.Id, _request.Loop);
+        var pending = 1;
+        Dictionary<PartitionShard, FollowerFetchTask>? tasks = null;
+        for (var i = 0; i < _reads.Count; i++)
+        {
+            var partition = _reads.GetPartition(i);
+            var position = new FollowerPosition(
+                partition.CurrentLeaderEpoch, partition.FetchOffset, partition.LastFetchedEpoch, partition.FollowerLogStartOffset);
+            if (partition.Replica is not { } replica
+                || !_partitions.IsFollower(replica.TopicId, partition.Partition, follower.Id, follower.Epoch))
+            {
+                partition.Note = null;
+            }
+            else if ((partition.Note ??= new FollowerFetchState()).Update(replica, position))
+            {
+                if (!(tasks ??= []).TryGetValue(replica.Shard, out var task))
+                {
+                    tasks.Add(replica.Shard, task = new FollowerFetchTask(replica.Shard, follower, onFollowerCaughtUp, End));
+                }
+
+                task.Add(partition.Note);
+            }
+        }
+
+        if (tasks is null)
+        {
+            Serve();
+            return;
+        }
+
+        pending += tasks.Count;
+        foreach (var task in tasks.Values)
+        {
+            task.Shard.Loop.PostOrRun(task);
+        }
+
+        End();
+
+        // Runs in the turn of the shard that finishes last.
+        void End()
+        {
+            if (Interlocked.Decrement(ref pending) == 0)
+            {
+                _request.Loop.Post(new ActionTask(Serve));
+            }
+        }
+    }
+
+    /// <inheritdoc/>
+    public void OnShutdown(Request request) => OnCanceled(request);
+
+    /// <inheritdoc/>
+    public void OnCanceled(Request request)
+    {
+        if (!IsWoken)
+        {
+            OnWoken();
+        }
+    }
+
+    /// <inheritdoc/>
+    protected override void OnWoken()
+    {
+        if (ShouldComplete())
+        {
+            End();
+        }
+    }
+
+    private void CollectPartitions()
+    {
+        _reads.Clear();
+        if (_session is null)
+        {
+            for (var i = 0; i < _sessionlessCount; i++)
+            {
+                _reads.Add(_sessionlessPartitions[i]);
+            }
+        }
+        else
+        {
+            for (var node = _session.Partitions.First; node is not null; node = node.Next)
+            {
+                _reads.Add(node.Value);
+            }
+        }
+
+        _reads.ResolveReplicas(_partitions, _request.ApiVersion >= FetchResponseEncoder.FirstVersionById);
+        if (_permissions is not null)
+        {
+            _reads.Validate(_permissions);
+        }
+    }
+
+    private void Park()
+    {
+        _parked = true;
+        for (var i = 0; i < _reads.Count; i++)
+        {
+            Watch(_request.Loop, _reads.GetPartition(i).Replica!, _reads.IsFromReplica);
+        }
+
+        Park(_request.Loop, _maxWaitMs);
+        _request.TryPark(this);
+        if (ShouldComplete())
+        {
+            End();
+        }
+        else
+        {
+            MarkApplied();
+        }
+    }
+
+    private void MarkApplied()
+    {
+        if (!_applied)
+        {
+            _applied = true;
+            _request.MarkApplied();
+        }
+    }
+
+    private bool ShouldComplete() => IsTimedOut || _request.IsCancelled || _request.IsShuttingDown || _reads.CanComplete();
+
+    private void End()
+    {
+        _request.Unpark();
+        Unpark();
+        Respond();
+    }
+
+    private void Respond()
+    {
+        _request.Loop.CheckOwned();
+        if (_request.IsCancelled)
+        {
+            Finish(hasResponse: false);
+            return;
+        }
+
+        if (_request.Allowance?.Fetched?.GetWaitUs(_request.Loop.NowUs) > 0)
+        {
+            RespondThrottled();
+            return;
+        }
+
+        if (_reads.TryRead())
+        {
+            WriteResponse();
+            return;
+        }
+
+        // The read would block, so it runs on the background pool. Nothing else accesses this object until the read completes.
+        MarkApplied();
+        _coldReadTask.Post();
+    }
+
+    // The client has exceeded its quota, so it receives an empty response with the throttle time. As in Kafka, a session that this request
+    // created is discarded, because the client received none of its partitions.
+    private void RespondThrottled()
+    {
+        if (_session is { } created && _reads.IncludesAllPartitions)
+        {
+            _sessions.Remove(created.Id);
+        }
+
+        _request.IsThrottledFetch = true;
+        FetchResponseEncoder.WriteError(_request, ErrorCode.None, _reads.IncludesAllPartitions ? 0 : _session!.Id);
+        Finish(hasResponse: true);
+    }
+
+    private void WriteResponse()
+    {
+        if (!_parked && _maxWaitMs > 0 && !_request.IsShuttingDown && _reads.Count > 0 && _reads.ShouldWaitAfterEmptyRead())
+        {
+            Park();
+            return;
+        }
+
+        if (_traffic is { } traffic)
+        {
+            _reads.RecordTraffic(traffic);
+        }
+
+        _reads.ChargeThrottle();
+        FetchResponseEncoder.Write(_request, _reads, _session, _partitions);
+        Finish(hasResponse: true);
+    }
+
+    private void Finish(bool hasResponse)
+    {
+        var request = _request;
+
+        // Completing the request may start the session's next fetch, so release everything first.
+        _reads.Release();
+        _session?.Leave();
+        Release();
+        if (hasResponse)
+        {
+            request.Complete();
+        }
+        else
+        {
+            request.CompleteWithoutReply();
+        }
+    }
+
+    private void Release()
+    {
+        _reads.Clear();
+        _session = null;
+        _permissions = null;
+        _request = null!;
+        _pool.Return(this);
+    }
+
+    /// <summary>
+    /// Reads uncached records on the background pool, then responds on the connection's loop. Owned by the fetch, which nothing else
+    /// accesses meanwhile.
+    /// </summary>
+    private sealed class ColdReadTask(FetchOperation work) : LoopTask
+    {
+        private bool _isDone;
+
+        public void Post()
+        {
+            _isDone = false;
+            work._cold.Post(this);
+        }
+
+        public override void Run()
+        {
+            if (!_isDone)
+            {
+                using (new BackgroundQuotaScope(work._request))
+                {
+                    work._reads.Read(work._cold);
+                }
+
+                _isDone = true;
+                work._request.Loop.Post(this);
+            }
+            else if (work._request.IsCancelled)
+            {
+                work.Finish(hasResponse: false);
+            }
+            else
+            {
+                work.WriteResponse();
+            }
+        }
+    }
+}

@@ -1,0 +1,358 @@
+using Barnabas.Base;
+using Barnabas.Base.Loops;
+using Barnabas.Broker.Handlers.Partitions;
+using Barnabas.Broker.Metrics;
+using Barnabas.Broker.Replication;
+using Barnabas.Broker.Security.Authorization;
+using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Replication;
+using Barnabas.Cluster.Security.Authorization;
+using Barnabas.Log;
+using Barnabas.Log.Epochs;
+namespace Barnabas.Broker.Handlers.Fetching;
+
+/// <summary>The partitions of one fetch, in response order, and the result of reading each. Owned by its <see cref="FetchOperation"/>.</summary>
+internal sealed class FetchPartitionReads
+{
+    private FetchPartition[] _requested = new FetchPartition[8];
+    private FetchPartitionResult[] _reads = new FetchPartitionResult[8];
+    private int _minBytes;
+    private int _maxBytes;
+    private ReadLimit _limit;
+    private PartitionFinder _partitions = null!;
+    private ReplicationThrottle? _throttle;
+    private int _followerId;
+    private Loop _loop = null!;
+
+    public int Count { get; private set; }
+
+    /// <summary>Whether the response includes every partition, instead of only those that changed.</summary>
+    public bool IncludesAllPartitions { get; set; } = true;
+
+    /// <summary>Whether a follower may serve the fetch.</summary>
+    public bool ReadsFollowers { get; set; }
+
+    /// <summary>The consumer's location if it should be redirected to a preferred read replica, otherwise null.</summary>
+    public ConsumerLocation? ConsumerLocation { get; set; }
+
+    /// <summary>Whether the isolation level is read_committed, which requires the list of aborted transactions.</summary>
+    public bool ReadsCommitted => _limit == ReadLimit.LastStable;
+
+    /// <summary>Whether the fetch comes from a follower.</summary>
+    public bool IsFromReplica => _limit == ReadLimit.LogEnd;
+
+    /// <summary>Whether any requested partition exists, on this broker or another.</summary>
+    public bool AnyPartitionExists =>
+        Array.Exists(_requested, partition => partition is { Replica: not null } or { MissingReplicaError: ErrorCode.NotLeaderOrFollower });
+
+    /// <summary>Starts a new fetch.</summary>
+    /// <param name="minBytes">The fetch waits until this many bytes are available.</param>
+    /// <param name="maxBytes">The maximum size of the response.</param>
+    /// <param name="limit">The offset up to which the client may read. It also distinguishes followers from consumers.</param>
+    public void Begin(int minBytes, int maxBytes, ReadLimit limit)
+    {
+        _minBytes = minBytes;
+        _maxBytes = maxBytes;
+        _limit = limit;
+        IncludesAllPartitions = true;
+        ReadsFollowers = false;
+        ConsumerLocation = null;
+        _throttle = null;
+    }
+
+    /// <summary>Sets the replication throttle for a follower's fetch. Null means no limit.</summary>
+    public void SetThrottle(ReplicationThrottle? throttle, int followerId, Loop loop) => (_throttle, _followerId, _loop) = (throttle, followerId, loop);
+
+    public FetchPartition GetPartition(int index) => _requested[index];
+
+    public ref FetchPartitionResult GetResult(int index) => ref _reads[index];
+
+    public void Add(FetchPartition partition)
+    {
+        if (Count == _requested.Length)
+        {
+            Array.Resize(ref _requested, Count * 2);
+            Array.Resize(ref _reads, Count * 2);
+        }
+
+        _requested[Count++] = partition;
+    }
+
+    /// <summary>
+    /// Resolves the replicas that are not cached. <paramref name="byId"/> specifies whether the client identifies topics by ID.
+    /// </summary>
+    public void ResolveReplicas(PartitionFinder partitions, bool byId)
+    {
+        _partitions = partitions;
+        for (var i = 0; i < Count; i++)
+        {
+            _requested[i].ResolveReplica(partitions, byId);
+        }
+    }
+
+    /// <summary>Removes the partitions that the client may not read. A follower is authorized for all partitions or for none.</summary>
+    public void Validate(Permissions permissions)
+    {
+        var isAuthorizedFollower = IsFromReplica && permissions.Authorize(AccessOperation.ClusterAction);
+        for (var i = 0; i < Count && !isAuthorizedFollower; i++)
+        {
+            _requested[i].Authorize(permissions, mayRead: !IsFromReplica);
+        }
+    }
+
+    /// <summary>
+    /// Whether the fetch can complete: there are enough bytes, an error, a diverging log or a preferred read replica. Does not access the
+    /// disk.
+    /// </summary>
+    public bool CanComplete()
+    {
+        long bytes = 0;
+        for (var i = 0; i < Count; i++)
+        {
+            var partition = _requested[i];
+            if (partition.Replica?.View is not { } view || Validate(partition, view) is not (ErrorCode.None, null))
+            {
+                return true;
+            }
+
+            if (FindPreferredReadReplica(partition) is not null)
+            {
+                return true;
+            }
+
+            if (IsThrottled(partition))
+            {
+                continue;
+            }
+
+            // As in Kafka, a client that is reading an older segment never waits, even if its minimum size exceeds what one response can
+            // hold.
+            if (view.IsSegmentsBehind(partition.WaitOffset, _limit))
+            {
+                return true;
+            }
+
+            bytes += Math.Min(view.GetAvailableBytes(partition.WaitOffset, _limit), partition.MaxBytes);
+            if (bytes >= _minBytes && bytes > 0)
+            {
+                return true;
+            }
+        }
+
+        return bytes >= _minBytes;
+    }
+
+    /// <summary>
+    /// Whether the fetch should wait after a read that returned nothing although <see cref="CanComplete"/> was true. This happens when the
+    /// readable offsets contain no records. The fetch then waits for offsets after that gap.
+    /// </summary>
+    public bool ShouldWaitAfterEmptyRead()
+    {
+        for (var i = 0; i < Count; i++)
+        {
+            ref var read = ref _reads[i];
+            if (read.Error != ErrorCode.None || read.RecordBytes > 0 || read.Diverging is not null || read.PreferredReadReplica is not null || read.IsThrottled || read.Slice.IsTooSmall)
+            {
+                return false;
+            }
+        }
+
+        for (var i = 0; i < Count; i++)
+        {
+            _requested[i].OnGapFound(_reads[i].View!.GetOffset(_limit));
+        }
+
+        return _minBytes > 0;
+    }
+
+    /// <summary>
+    /// Reads every partition from memory and the page cache, and leases the records until they are passed to the reply. Returns false and
+    /// holds nothing if a read would block on the disk.
+    /// </summary>
+    public bool TryRead() => TryRead(null, _maxBytes);
+
+    /// <summary>
+    /// Reads every partition, blocking on the disk if necessary so that sending does not block. Must not run on an I/O loop.
+    /// </summary>
+    public void Read(ColdReads cold) => TryRead(cold, Math.Min(_maxBytes, ColdReads.MaxResponseBytes));
+
+    /// <summary>Updates the traffic metrics. Must run before the records are passed to the reply.</summary>
+    public void RecordTraffic(BrokerTraffic traffic)
+    {
+        for (var i = 0; i < Count; i++)
+        {
+            if (_requested[i].Replica is { } replica)
+            {
+                traffic.GetTopic(replica).RecordFetch(_reads[i].RecordBytes, _reads[i].Error);
+            }
+        }
+    }
+
+    /// <summary>Charges the records to the replication throttle. Must run before they are passed to the reply.</summary>
+    public void ChargeThrottle()
+    {
+        for (var i = 0; _throttle is { } throttle && i < Count; i++)
+        {
+            if (_reads[i].RecordBytes > 0)
+            {
+                throttle.RecordBytes(_requested[i].Replica!, _followerId, _reads[i].RecordBytes, _loop.NowUs);
+            }
+        }
+    }
+
+    /// <summary>Releases all records that were read.</summary>
+    public void Release() => Release(Count);
+
+    private void Release(int count)
+    {
+        for (var i = 0; i < count; i++)
+        {
+            _reads[i].Release();
+        }
+    }
+
+    private bool TryRead(ColdReads? cold, int remainingBytes)
+    {
+        var isFirst = true;
+        for (var i = 0; i < Count; i++)
+        {
+            ref var read = ref _reads[i];
+            read = default;
+            if (!TryReadPartition(_requested[i], ref read, cold, remainingBytes, isFirst))
+            {
+                Release(i);
+                return false;
+            }
+
+            if (read.RecordBytes > 0)
+            {
+                remainingBytes = Math.Max(0, remainingBytes - read.RecordBytes);
+                isFirst = false;
+            }
+
+            read.IsIncluded = IncludesAllPartitions || HasChanged(_requested[i], read);
+        }
+
+        return true;
+    }
+
+    /// <summary>Removes all partitions. Their records must have been released.</summary>
+    public void Clear()
+    {
+        Array.Clear(_requested, 0, Count);
+        Array.Clear(_reads, 0, Count);
+        Count = 0;
+    }
+
+    private bool TryReadPartition(FetchPartition partition, ref FetchPartitionResult read, ColdReads? cold, int bytesLeft, bool isFirst)
+    {
+        if (partition.Replica is not { } replica)
+        {
+            read.Error = partition.MissingReplicaError;
+            return true;
+        }
+
+        try
+        {
+            return TryReadLog(partition, ref read, cold, bytesLeft, isFirst);
+        }
+        catch (IOException e)
+        {
+            read.Release();
+            replica.ReadFailed(e);
+            read.Error = ErrorCode.KafkaStorageError;
+            read.View = null;
+            return true;
+        }
+    }
+
+    private bool TryReadLog(FetchPartition partition, ref FetchPartitionResult read, ColdReads? cold, int bytesLeft, bool isFirst)
+    {
+        // The segment of an outdated view may be closed. Retry with the current view.
+        LogSlice slice;
+        do
+        {
+            var view = partition.Replica!.View;
+            (read.Error, read.Diverging) = Validate(partition, view);
+            read.View = read.Error == ErrorCode.None ? view : null;
+            read.PreferredReadReplica = read.View is null ? null : FindPreferredReadReplica(partition);
+            read.IsThrottled = read.View is not null && IsThrottled(partition);
+            if (read.View is null || read.Diverging is not null || read.PreferredReadReplica is not null || read.IsThrottled)
+            {
+                return true;
+            }
+
+            var maxBytes = Math.Min(partition.MaxBytes, bytesLeft);
+            if (cold is not null)
+            {
+                slice = view.Slice(partition.FetchOffset, maxBytes, _limit, isFirst);
+            }
+            else if (!view.TrySlice(partition.FetchOffset, maxBytes, _limit, isFirst, out slice))
+            {
+                return false;
+            }
+        }
+        while (slice.IsStale);
+        read.Error = slice.ErrorCode;
+        read.Records = slice.Bytes;
+        read.Slice = slice;
+        if (read.Error != ErrorCode.None)
+        {
+            read.View = null;
+        }
+        else if (!read.Records.IsEmpty && cold?.Read(read.Records) is { } bytes)
+        {
+            read.Cold = bytes;
+            read.Records.Release();
+            read.Records = default;
+        }
+
+        return true;
+    }
+
+    /// <summary>
+    /// Validates a fetch position against a view, and returns an error, the diverging epoch or neither. Waiting and reading share this
+    /// method, so that a fetch never waits despite an error or wakes without a result.
+    /// </summary>
+    private (ErrorCode Error, EpochEntry? Diverging) Validate(FetchPartition partition, LogView view)
+    {
+        var error = partition.Replica!.CheckLeader(partition.CurrentLeaderEpoch);
+        if (error != ErrorCode.None && !(ReadsFollowers && error == ErrorCode.NotLeaderOrFollower && partition.Replica.Failure is null))
+        {
+            return (error, null);
+        }
+
+        if (IsFromReplica)
+        {
+            return partition.Note is { } note ? (note.Error, note.Diverging) : (ErrorCode.NotLeaderOrFollower, null);
+        }
+
+        if (partition.LastFetchedEpoch > view.Epochs.Latest)
+        {
+            return (ErrorCode.OffsetOutOfRange, null);
+        }
+
+        if (partition.LastFetchedEpoch >= 0)
+        {
+            var end = view.Epochs.GetEndOffset(partition.LastFetchedEpoch, view.LogEndOffset);
+            if (end.Epoch != partition.LastFetchedEpoch || end.StartOffset < partition.FetchOffset)
+            {
+                return (ErrorCode.None, end);
+            }
+        }
+
+        return (partition.FetchOffset < view.LogStartOffset || partition.FetchOffset > view.LogEndOffset
+            ? ErrorCode.OffsetOutOfRange
+            : ErrorCode.None, null);
+    }
+
+    // Only the leader redirects. A consumer that fetches from a follower has already been redirected.
+    private int? FindPreferredReadReplica(FetchPartition partition) =>
+        ConsumerLocation is { } place && partition.Replica!.State.IsLeader ? _partitions.FindPreferredReadReplica(place, partition.Replica, partition.FetchOffset) : null;
+
+    private bool IsThrottled(FetchPartition partition) => _throttle is { } throttle && throttle.GetPauseUs(partition.Replica!, _followerId, _loop.NowUs) > 0;
+
+    private static bool HasChanged(FetchPartition partition, in FetchPartitionResult read) =>
+        read.Error != ErrorCode.None || read.RecordBytes > 0 || read.Diverging is not null || read.PreferredReadReplica is not null
+        || read.View!.HighWatermark != partition.SentHighWatermark || read.View.LogStartOffset != partition.SentLogStartOffset;
+}

@@ -1,0 +1,51 @@
+using Barnabas.Base;
+using Barnabas.Log;
+using Barnabas.Log.Epochs;
+using Barnabas.Log.Segments;
+
+namespace Barnabas.Broker.Handlers.Fetching;
+
+/// <summary>The result of reading one partition of a fetch.</summary>
+internal struct FetchPartitionResult
+{
+    public ErrorCode Error;
+
+    /// <summary>The log view that was read, or null if this broker does not host the partition.</summary>
+    public LogView? View;
+
+    /// <summary>The records. The read holds a reference until the reply takes ownership.</summary>
+    public FileSlice Records;
+
+    /// <summary>The records if they were read from disk, instead of <see cref="Records"/>. The same ownership applies.</summary>
+    public ColdBytes? Cold;
+
+    /// <summary>The location of the records in the log, used to look up the aborted transactions in their range.</summary>
+    public LogSlice Slice;
+
+    /// <summary>The last epoch that both logs share, and its end offset in this log. Null if the logs do not diverge.</summary>
+    public EpochEntry? Diverging;
+
+    /// <summary>The preferred read replica, or null.</summary>
+    public int? PreferredReadReplica;
+
+    /// <summary>Whether the follower receives no records because it is throttled.</summary>
+    public bool IsThrottled;
+
+    /// <summary>The number of record bytes passed to the reply.</summary>
+    public int Length;
+
+    /// <summary>Whether the response includes the partition.</summary>
+    public bool IsIncluded;
+
+    /// <summary>The number of record bytes that this read holds.</summary>
+    public readonly int RecordBytes => Cold?.Length ?? Records.Length;
+
+    /// <summary>Releases the records.</summary>
+    public void Release()
+    {
+        Records.Release();
+        Records = default;
+        Cold?.Release();
+        Cold = null;
+    }
+}

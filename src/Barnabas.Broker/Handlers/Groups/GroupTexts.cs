@@ -1,7 +1,0 @@
-namespace Barnabas.Broker.Handlers.Groups;
-
-/// <summary>Group error messages that match Kafka's, because some clients display them.</summary>
-internal static class GroupTexts
-{
-    public const string UnsupportedVersion = "The version of API is not supported.";
-}

@@ -1,0 +1,161 @@
+using Barnabas.Base;
+using Barnabas.Cluster.Partitions;
+using Barnabas.Log;
+using Barnabas.Log.Epochs;
+using Barnabas.Log.Lookups;
+using Barnabas.Messages;
+
+namespace Barnabas.Broker.Handlers.Partitions;
+
+/// <summary>One partition of a ListOffsets request and its result. Owned by the connection's loop, and then by the lookup loop.</summary>
+internal sealed class ListOffsetsLookup(
+    string topic, ListOffsetsRequest.ListOffsetsPartition requested, ListOffsetsResponse.ListOffsetsPartitionResponse result)
+{
+    public string Topic => topic;
+
+    public int Partition => requested.PartitionIndex;
+
+    public int LeaderEpoch => requested.CurrentLeaderEpoch;
+
+    public long Timestamp => requested.Timestamp;
+
+    /// <summary>Whether the request lists the partition more than once, for which Kafka returns an error.</summary>
+    public bool IsDuplicate { get; set; }
+
+    /// <summary>The replica to query. Set before the lookup.</summary>
+    public Replica Replica { get; set; } = null!;
+
+    /// <summary>Whether the leader cannot report the latest offset yet.</summary>
+    public bool IsLatestUnknown { get; set; }
+
+    /// <summary>The current error code.</summary>
+    public ErrorCode Error => result.ErrorCode;
+
+    public void Fail(ErrorCode error) => result.ErrorCode = error;
+
+    /// <summary>Clears the leader epoch, for versions without that field.</summary>
+    public void ClearLeaderEpoch() => result.LeaderEpoch = LeaderEpochs.UndefinedEpoch;
+
+    /// <summary>Searches the log files. Blocks, so it must run on the lookup loop.</summary>
+    public void LookUp(ReadLimit limit)
+    {
+        try
+        {
+            var found = Read(out var view);
+            if (found is { } record && record.Offset < view.GetOffset(limit))
+            {
+                SetResult(record);
+            }
+            else if (Replica.Failure is { } failure)
+            {
+                // The log was closed during the lookup, so the empty result is not reliable.
+                Fail(failure.Error);
+            }
+            else if (IsLatestUnknown)
+            {
+                Fail(ErrorCode.OffsetNotAvailable);
+            }
+            else
+            {
+                SetResult(null);
+            }
+        }
+        catch (IOException e)
+        {
+            Replica.ReadFailed(e);
+            Fail(ErrorCode.KafkaStorageError);
+        }
+    }
+
+    private TimestampedOffset? Read(out LogView view)
+    {
+        while (true)
+        {
+            view = Replica.View;
+            var found = Timestamp == SpecialOffsets.MaxTimestamp
+                ? LogLookup.MaxTimestamp(view)
+                : LogLookup.ByTimestamp(view, Timestamp);
+
+            // The matching segment may have been deleted or compacted meanwhile. In that case, retry with the current view.
+            if (found is not null || Replica.View.HasAllSegmentsOf(view))
+            {
+                return found;
+            }
+        }
+    }
+
+    /// <summary>Sets the result. Null means that there is no matching record.</summary>
+    public void SetResult(TimestampedOffset? found)
+    {
+        if (found is { } record)
+        {
+            result.Timestamp = record.TimestampMs;
+            result.Offset = record.Offset;
+            result.LeaderEpoch = record.LeaderEpoch;
+        }
+    }
+}
+
+/// <summary>
+/// The distinct partitions of a ListOffsets request, grouped by topic in request order. Owned by the connection's loop, and then by the
+/// lookup loop.
+/// </summary>
+internal sealed class ListOffsetsLookupSet
+{
+    private ListOffsetsLookupSet()
+    {
+    }
+
+    public List<ListOffsetsLookup> All { get; } = [];
+
+    /// <summary>The response that contains the results of all lookups.</summary>
+    public ListOffsetsResponse Response { get; } = new();
+
+    public static ListOffsetsLookupSet From(ListOffsetsRequest request)
+    {
+        var lookups = new ListOffsetsLookupSet();
+        var topics = new Dictionary<string, ListOffsetsResponse.ListOffsetsTopicResponse>(StringComparer.Ordinal);
+        var known = new Dictionary<(string Topic, int Partition), ListOffsetsLookup>();
+        foreach (var topic in request.Topics)
+        {
+            foreach (var requested in topic.Partitions)
+            {
+                if (known.TryGetValue((topic.Name, requested.PartitionIndex), out var first))
+                {
+                    first.IsDuplicate = true;
+                    continue;
+                }
+
+                if (!topics.TryGetValue(topic.Name, out var results))
+                {
+                    results = new() { Name = topic.Name };
+                    topics.Add(topic.Name, results);
+                    lookups.Response.Topics.Add(results);
+                }
+
+                var result = new ListOffsetsResponse.ListOffsetsPartitionResponse { PartitionIndex = requested.PartitionIndex };
+                var lookup = new ListOffsetsLookup(topic.Name, requested, result);
+                results.Partitions.Add(result);
+                known.Add((topic.Name, requested.PartitionIndex), lookup);
+                lookups.All.Add(lookup);
+            }
+        }
+
+        return lookups;
+    }
+
+    /// <summary>Clears the leader epochs, for versions without that field.</summary>
+    public void ClearLeaderEpochs() => All.ForEach(lookup => lookup.ClearLeaderEpoch());
+
+    /// <summary>Replaces an error code that the request's version does not support.</summary>
+    public void ReplaceError(ErrorCode error, ErrorCode replacement)
+    {
+        foreach (var lookup in All)
+        {
+            if (lookup.Error == error)
+            {
+                lookup.Fail(replacement);
+            }
+        }
+    }
+}

@@ -1,0 +1,254 @@
+using Barnabas.Base.Loops;
+using Barnabas.Base.Seams;
+using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Dynamic;
+using Barnabas.Broker.Logging;
+using Barnabas.Broker.Membership;
+using Barnabas.Broker.Node;
+using Barnabas.Broker.Platform.Disk;
+using Barnabas.Cluster.Controller;
+using Barnabas.Cluster.LogManagement;
+using Barnabas.Cluster.LogManagement.Moves;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Partitions;
+using Barnabas.Log.Directories;
+namespace Barnabas.Broker.LogManagement;
+
+/// <summary>The dependencies of a broker's partition logs.</summary>
+/// <param name="Directories">The data directories.</param>
+/// <param name="Config">The current configuration.</param>
+/// <param name="Threads">Runs the loops.</param>
+/// <param name="Clock">The broker's clock.</param>
+/// <param name="Randomness">Generates the names of renamed partition directories.</param>
+/// <param name="Lifecycle">Reports failed directories to the controller.</param>
+/// <param name="Reports">Reports the directories of replicas to the controller.</param>
+/// <param name="Log">The operator log.</param>
+/// <param name="Failed">Called on any thread with a fatal failure.</param>
+internal sealed record LogManagerDependencies(
+    NodeDirectories Directories, LiveConfig Config, INodeThreads Threads, IClock Clock, Randomness Randomness, BrokerLifecycle Lifecycle,
+    DirectoryReporter Reports, OperatorLog Log, Action<Exception> Failed);
+
+/// <summary>
+/// Opens, maintains and closes a broker's partition logs, with their shards, replicas and cleaner. Owned by the caller that starts and
+/// stops the node; a directory can fail on any thread.
+/// </summary>
+internal sealed class LogManager : IMetadataSubscriber
+{
+    private const long ShortageQuietUs = 600_000_000;
+    private readonly LogManagerDependencies _dependencies;
+    private readonly ReplicaFailure _stopping = new(Base.ErrorCode.NotLeaderOrFollower, "the broker is shutting down");
+    private readonly DirectoryMaintenance[] _maintenance;
+    private readonly ReplicaMoves _moves;
+    private readonly LogCleaner _cleaner;
+    private long _nextShortageUs = long.MinValue;
+    private bool _hasFailed;
+
+    public LogManager(LogManagerDependencies dependencies)
+    {
+        _dependencies = dependencies;
+        Directories = new ReplicaDirectories(
+            [.. dependencies.Directories.Logs.Select((files, i) => CreateDirectory(files, i))],
+            dependencies.Directories.Offline.Keys,
+            path => dependencies.Config.Broker.IsCordoned(path));
+        _moves = new ReplicaMoves(new ReplicaMovesDependencies
+        {
+            // A turn copies at most a few MiB, because other work shares the background threads.
+            Loop = new Loop("moves", dependencies.Threads.Background, dependencies.Clock, maxTasksPerTurn: 4),
+            BytesPerSecond = () =>
+                dependencies.Config.Broker.LongOrNull("replica.alter.log.dirs.io.max.bytes.per.second") ?? long.MaxValue,
+            Assign = (assignment, done) => dependencies.Reports.Assign([assignment], done),
+            Randomness = dependencies.Randomness.Split(),
+            Report = message => dependencies.Log.Warn("replicas", message),
+        });
+        Replicas = new LocalReplicas(new LocalReplicasDependencies
+        {
+            Moves = _moves,
+            NodeId = dependencies.Config.Broker.NodeId,
+            Loop = new Loop("replicas", dependencies.Threads.Background, dependencies.Clock),
+            Removals = new Loop("removals", dependencies.Threads.NewDiskHost(), dependencies.Clock),
+            Directories = Directories,
+            Assign = dependencies.Reports.Assign,
+            GetConfig = dependencies.Config.GetLogConfig,
+            AllowsUncleanElection = dependencies.Config.AllowsUncleanElection,
+            Randomness = dependencies.Randomness,
+            Report = message => dependencies.Log.Warn("replicas", message),
+        });
+        _maintenance = [.. Directories.All.Select(CreateMaintenance)];
+        _cleaner = new LogCleaner(
+            Replicas.Table,
+            () => dependencies.Config.Cleaner,
+            new CleanerDependencies(
+                dependencies.Randomness.Split(),
+                () => new Loop("cleaner", dependencies.Threads.Cleaning, dependencies.Clock, maxTasksPerTurn: 1),
+                () => Array.ForEach(_maintenance, maintenance => maintenance.Maintenance.WriteCleanerOffsets()),
+                message => dependencies.Log.Error("cleaner", message)));
+    }
+
+    public ReplicaDirectories Directories { get; }
+
+    public LocalReplicas Replicas { get; }
+
+    /// <inheritdoc/>
+    public void OnMetadata(MetadataDelta delta) => Replicas.OnMetadata(delta);
+
+    /// <summary>
+    /// Opens the existing logs, applies the metadata image and starts maintenance; then runs <paramref name="loaded"/>. If the node fails
+    /// while the logs are opened, nothing is started.
+    /// </summary>
+    public void Load(MetadataImage image, Action loaded) => new StartupLogLoader(_dependencies, Replicas, Directories, Fail).Run(image, logs =>
+    {
+        if (Volatile.Read(ref _hasFailed))
+        {
+            loaded();
+            return;
+        }
+
+        Replicas.Start(logs, image, () =>
+        {
+            Array.ForEach(_maintenance, maintenance => maintenance.Maintenance.Start());
+            if (_dependencies.Config.Broker.Logs.CleanerEnabled)
+            {
+                _cleaner.Start();
+            }
+
+            loaded();
+        });
+    });
+
+    /// <summary>
+    /// Stops every replica, closes its log and writes the checkpoints. <paramref name="closed"/> receives the directories that closed
+    /// cleanly, on a thread that may block.
+    /// </summary>
+    public void Close(Action<IReadOnlyList<LogDirectory>> closed)
+    {
+        // The cleaner stops first, and may be waiting for maintenance that is waiting for disk space. The moves stop next, so that
+        // completed moves are applied before the replicas are listed.
+        Array.ForEach(_maintenance, maintenance => maintenance.Maintenance.StopWaitingForSpace());
+        AsyncSteps.RunInSequence(
+            [
+                _cleaner.Stop,
+                _moves.Stop,
+                Replicas.Stop,
+                done => AsyncSteps.RunConcurrently(Replicas.Table.Snapshot().Select(Retire), done),
+                done => AsyncSteps.RunConcurrently(_maintenance.Select<DirectoryMaintenance, Action<Action>>(maintenance => maintenance.Maintenance.Stop), done),
+            ],
+            () => CloseLogs(closed));
+    }
+
+    /// <summary>Returns an error if no online directory has space for a new partition. Any thread may call it.</summary>
+    public ApiError CheckFreeSpace() => Directories.All.All(d => !d.IsOnline || d.Health.FreeSpace.IsFull)
+        ? new ApiError(Base.ErrorCode.KafkaStorageError, "The disk is full: free some space, then try again.")
+        : ApiError.None;
+
+    private ReplicaDirectory CreateDirectory(LogDirectory files, int ordinal)
+    {
+        var disk = _dependencies.Threads.NewDiskHost();
+        var health = new DirectoryHealth(files.Path, (operation, error) => OnDirectoryFailed(files, operation, error));
+        health.SlowDisk.Changed = elapsedUs => OnDiskSpeedChanged(files, elapsedUs);
+        health.ResourceExhausted = OnShortage;
+        ILoopHost[] hosts = [.. _dependencies.Threads.Io.Select(host => new SlowDiskLoopHost(health.SlowDisk, host, disk))];
+        var shards = new ShardSet(hosts, _dependencies.Clock, health, ordinal);
+        for (var i = 0; i < ShardSet.Count; i++)
+        {
+            shards[i].MaxLagMs = _dependencies.Config.Broker.Logs.MaxReplicaLagTimeMs;
+        }
+
+        return new ReplicaDirectory(files, health, shards);
+    }
+
+    private DirectoryMaintenance CreateMaintenance(ReplicaDirectory directory)
+    {
+        var config = _dependencies.Config;
+        var space = new FreeSpaceMonitor(
+            directory.Files,
+            directory.Health.FreeSpace,
+            () => config.Broker.Long("barnabas.disk.reserve.bytes"),
+            message => _dependencies.Log.Warn("storage", message));
+
+        // Maintenance has a dedicated thread, because a flush can take seconds and a few directories would starve the metadata log of
+        // background threads. One task per turn lets checkpoints run however many flushes are waiting.
+        var loop = new Loop($"upkeep {directory.Files.Path}", _dependencies.Threads.NewDiskHost(), _dependencies.Clock, maxTasksPerTurn: 1);
+        return new DirectoryMaintenance(directory, Replicas.Table, loop, GetMaintenanceIntervals(config.Broker), space);
+    }
+
+    private static MaintenanceIntervals GetMaintenanceIntervals(BrokerConfig config) => new()
+    {
+        RetentionCheckMs = config.Logs.RetentionCheckIntervalMs,
+        InitialDelayMs = config.Logs.InitialTaskDelayMs,
+        RecoveryCheckpointMs = config.Logs.RecoveryPointIntervalMs,
+        LogStartCheckpointMs = config.Logs.LogStartIntervalMs,
+        HighWatermarkCheckpointMs = config.Logs.HighWatermarkIntervalMs,
+        ProducerExpiryCheckMs = config.Transactions.ProducerIdCheckIntervalMs,
+    };
+
+    private Action<Action> Retire(Replica replica) => done => replica.Shard.Loop.Post(new ActionTask(() =>
+    {
+        replica.Retire(_stopping);
+        done();
+    }));
+
+    private void CloseLogs(Action<IReadOnlyList<LogDirectory>> closed)
+    {
+        var replicas = Replicas.Table.Snapshot();
+        _dependencies.Threads.RunInParallel(
+            replicas.Count,
+            i => Array.Find(_maintenance, maintenance => maintenance.Directory.Health == replicas[i].Shard.Health)!.CloseLog(replicas[i]),
+            () => closed([.. _maintenance.Where(TryCloseDirectory).Select(maintenance => maintenance.Directory.Files)]));
+    }
+
+    private bool TryCloseDirectory(DirectoryMaintenance maintenance)
+    {
+        if (maintenance.TryClose(out var error))
+        {
+            return true;
+        }
+
+        if (error is not null)
+        {
+            _dependencies.Log.Error("storage", $"{maintenance.Directory.Files.Path} could not be closed cleanly; it will be recovered at the next startup", error);
+        }
+
+        return false;
+    }
+
+    // Called on any thread. Logs once for as long as the shortage lasts.
+    private void OnShortage(ResourceExhaustedException shortage)
+    {
+        var nowUs = _dependencies.Clock.MonotonicUs;
+        if (nowUs >= Interlocked.Exchange(ref _nextShortageUs, nowUs + ShortageQuietUs))
+        {
+            _dependencies.Log.Warn("storage", $"{shortage.Message}; retrying; {DescriptorReserve.Advice}");
+        }
+    }
+
+    private void OnDiskSpeedChanged(LogDirectory files, long elapsedUs) => _dependencies.Log.Warn("storage", elapsedUs > 0
+        ? $"a write to {files.Path} took {elapsedUs / 1000} ms; its partitions run on a dedicated thread until the disk is fast again"
+        : $"{files.Path} is fast again");
+
+    // Called on any thread, once per directory.
+    private void OnDirectoryFailed(LogDirectory files, string operation, IOException error)
+    {
+        var isFatal = files == _dependencies.Directories.Metadata || !Directories.All.Any(d => d.IsOnline);
+        _dependencies.Log.Error(
+            "storage",
+            $"{operation} failed: {error.Message}; {files.Path} is offline"
+            + (isFatal ? ", and the node cannot continue without it"
+                : "; the other directories remain online. Repair the disk, then restart the broker"));
+        var directory = Directories.All.First(d => d.Files == files);
+        Replicas.FailAll(directory.Health, new ReplicaFailure(Base.ErrorCode.KafkaStorageError, error.Message));
+        if (isFatal)
+        {
+            Fail(error);
+        }
+        else
+        {
+            _dependencies.Lifecycle.ReportOffline(directory.Id);
+        }
+    }
+
+    private void Fail(Exception cause)
+    {
+        Volatile.Write(ref _hasFailed, true);
+        _dependencies.Failed(cause);
+    }
+}

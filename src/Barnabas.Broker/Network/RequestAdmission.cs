@@ -1,0 +1,87 @@
+namespace Barnabas.Broker.Network;
+
+/// <summary>
+/// Limits the request bytes in memory and the number of unapplied requests across all connections of a network. While a limit is reached,
+/// sockets are not read. Any thread may use it; each loop owns its list of waiting connections.
+/// </summary>
+internal sealed class RequestAdmission(long maxBytes, int maxRequests)
+{
+    private NetworkLoop[] _loops = [];
+    private object? _frameOverLimit;
+    private long _bytes;
+    private int _requests;
+    private int _waiting;
+
+    /// <summary>The request bytes held in memory.</summary>
+    public long Bytes => Volatile.Read(ref _bytes);
+
+    /// <summary>The number of requests that have started but are not applied.</summary>
+    public int Requests => Volatile.Read(ref _requests);
+
+    /// <summary>Whether the byte limit is reached, so that no new frame may be read.</summary>
+    public bool IsAtByteLimit => Bytes >= maxBytes;
+
+    /// <summary>Whether the request limit is reached, so that no new request may start.</summary>
+    public bool IsAtRequestLimit => Requests >= maxRequests;
+
+    /// <summary>Sets the loops to wake when capacity is released. Call it before the first connection.</summary>
+    public void SetLoops(NetworkLoop[] loops) => _loops = loops;
+
+    /// <summary>Counts bytes that have already arrived, regardless of the limit.</summary>
+    public void AddBytes(long bytes) => Interlocked.Add(ref _bytes, bytes);
+
+    /// <summary>
+    /// Reserves memory for more of a partial frame. If partial frames hold all the capacity, none could ever complete, so the first caller
+    /// may exceed the limit until it calls <see cref="ReleaseBytes"/>.
+    /// </summary>
+    public bool TryAddBytes(long bytes, object frame)
+    {
+        if (Bytes + bytes <= maxBytes || Volatile.Read(ref _frameOverLimit) == frame
+            || Interlocked.CompareExchange(ref _frameOverLimit, frame, null) is null)
+        {
+            AddBytes(bytes);
+            return true;
+        }
+
+        return false;
+    }
+
+    /// <summary>Releases bytes, and the frame's permission to exceed the limit if it has it.</summary>
+    public void ReleaseBytes(long bytes, object? frame)
+    {
+        if (frame is not null)
+        {
+            Interlocked.CompareExchange(ref _frameOverLimit, null, frame);
+        }
+
+        Interlocked.Add(ref _bytes, -bytes);
+        WakeWaiting();
+    }
+
+    /// <summary>Counts a request that was not applied immediately.</summary>
+    public void AddRequest() => Interlocked.Increment(ref _requests);
+
+    /// <summary>Releases a request that has been applied.</summary>
+    public void ReleaseRequest()
+    {
+        Interlocked.Decrement(ref _requests);
+        WakeWaiting();
+    }
+
+    /// <summary>
+    /// Requests a wake-up at the next release. The caller must check the limits again afterwards, because a release may have happened in
+    /// between.
+    /// </summary>
+    public void AnnounceWaiting() => Interlocked.Exchange(ref _waiting, 1);
+
+    private void WakeWaiting()
+    {
+        if (Volatile.Read(ref _waiting) != 0 && Interlocked.Exchange(ref _waiting, 0) != 0)
+        {
+            foreach (var loop in _loops)
+            {
+                loop.WakeStalled();
+            }
+        }
+    }
+}

@@ -1,0 +1,24 @@
+using Barnabas.Cluster.LogManagement;
+using Barnabas.Cluster.Raft;
+using Barnabas.Log;
+
+namespace Barnabas.Broker.Node;
+
+/// <summary>
+/// Overrides the configured log settings. The simulator uses smaller sizes than the configuration allows, so that a short run rolls,
+/// compacts and deletes segments. Immutable.
+/// </summary>
+internal sealed record LogOverrides
+{
+    /// <summary>Overrides nothing.</summary>
+    public static LogOverrides None { get; } = new();
+
+    /// <summary>Adjusts a topic's log settings.</summary>
+    public Func<LogConfig, LogConfig> Log { get; init; } = config => config;
+
+    /// <summary>Adjusts the log cleaner's settings.</summary>
+    public Func<CleanerSettings, CleanerSettings> Cleaner { get; init; } = settings => settings;
+
+    /// <summary>Adjusts the metadata log's settings.</summary>
+    public Func<MetadataLogConfig, MetadataLogConfig> MetadataLog { get; init; } = config => config;
+}

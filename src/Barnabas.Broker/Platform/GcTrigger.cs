@@ -1,0 +1,41 @@
+namespace Barnabas.Broker.Platform;
+
+/// <summary>
+/// Forces a generation 0 collection after every <see cref="BudgetBytes"/> of allocation. By default the runtime's budget is the size of the
+/// last-level cache, which on a shared server keeps hundreds of megabytes resident. It is process-wide, so only the standalone program
+/// enables it, never an embedded broker. Thread-safe.
+/// </summary>
+public static class GcTrigger
+{
+    /// <summary>
+    /// The bytes allocated between collections. Produce and fetch requests allocate almost nothing, so mainly administrative work reaches
+    /// this.
+    /// </summary>
+    public const long BudgetBytes = 8 << 20;
+
+    private static long _nextBytes = long.MaxValue;
+
+    /// <summary>Enables the checks on the broker's threads.</summary>
+    public static void Start() => Volatile.Write(ref _nextBytes, GC.GetTotalAllocatedBytes() + BudgetBytes);
+
+    /// <summary>
+    /// Collects if the budget is used up. Call it at the end of a thread iteration, when the thread holds no temporary objects.
+    /// </summary>
+    internal static void CollectIfDue()
+    {
+        var next = Volatile.Read(ref _nextBytes);
+        if (next == long.MaxValue)
+        {
+            return;
+        }
+
+        var allocated = GC.GetTotalAllocatedBytes();
+        if (allocated < next || Interlocked.CompareExchange(ref _nextBytes, allocated + BudgetBytes, next) != next)
+        {
+            return;
+        }
+
+        GC.Collect(0, GCCollectionMode.Forced, blocking: true);
+        MemoryMonitor.Update();
+    }
+}

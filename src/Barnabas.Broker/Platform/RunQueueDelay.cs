@@ -1,0 +1,60 @@
+using System.Buffers.Text;
+
+namespace Barnabas.Broker.Platform;
+
+/// <summary>
+/// Measures how long the calling thread was runnable but waiting for a CPU, which distinguishes a slow call from a busy host. Linux only.
+/// The state is per thread.
+/// </summary>
+internal static class RunQueueDelay
+{
+    // The file contains the run time in nanoseconds, the wait time in nanoseconds, and the number of time slices.
+    private const string Source = "/proc/thread-self/schedstat";
+
+    private const long ResetIntervalMs = 1000;
+
+    [ThreadStatic]
+    private static long lastWaitNs, lastReadMs;
+
+    /// <summary>
+    /// Resets the calling thread's count once per second, so that <see cref="TakeUs"/> covers at most that long. Call it at the end of each
+    /// thread iteration.
+    /// </summary>
+    public static void ResetIfDue()
+    {
+        if (Environment.TickCount64 - lastReadMs >= ResetIntervalMs)
+        {
+            TakeUs();
+        }
+    }
+
+    /// <summary>
+    /// Returns the calling thread's wait time since the last call or reset, or 0 if it is unavailable. It reads a kernel file, so avoid
+    /// frequent calls.
+    /// </summary>
+    public static long TakeUs()
+    {
+        lastReadMs = Environment.TickCount64;
+        if (!OperatingSystem.IsLinux() || ReadNs() is not { } ns)
+        {
+            return 0;
+        }
+
+        var newNs = ns - lastWaitNs;
+        lastWaitNs = ns;
+        return newNs / 1000;
+    }
+
+    private static long? ReadNs()
+    {
+        try
+        {
+            var text = File.ReadAllBytes(Source).AsSpan();
+            return Utf8Parser.TryParse(text[(text.IndexOf((byte)' ') + 1)..], out long ns, out _) ? ns : null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return null; // Some kernels lack the file, and some sandboxes hide it.
+        }
+    }
+}

@@ -1,0 +1,40 @@
+using Barnabas.Base.Loops;
+using Barnabas.Cluster.Partitions;
+
+namespace Barnabas.Broker.Replication;
+
+/// <summary>
+/// At shutdown, waits until the followers have the records acknowledged with acks=1. This runs before controlled shutdown is requested, so
+/// it also works with a Kafka controller. Owned by its loop.
+/// </summary>
+internal sealed class ShutdownReplicationWait
+{
+    // Containers are killed 10 s after the stop signal, and most of the shutdown is still ahead.
+    private const long MaxWaitMs = 1_000;
+
+    private readonly Loop _loop;
+    private readonly LoopTimer _limit;
+    private Action<bool>? _done;
+
+    public ShutdownReplicationWait(Loop loop) => (_loop, _limit) = (loop, new LoopTimer(loop, () => End(isReplicated: false)));
+
+    /// <summary>Starts waiting. <paramref name="done"/> receives whether the followers caught up. Call once, from any thread.</summary>
+    public void Begin(IEnumerable<Replica> replicas, Action<bool> done) => _loop.Post(new ActionTask(() =>
+    {
+        _done = done;
+        _limit.Set(MaxWaitMs);
+        AsyncSteps.RunConcurrently(replicas.Select(WaitForReplication), () => _loop.Post(new ActionTask(() => End(isReplicated: true))));
+    }));
+
+    /// <summary>Stops waiting. Thread-safe.</summary>
+    public void Cancel() => _loop.Post(new ActionTask(() => End(isReplicated: false)));
+
+    private static Action<Action> WaitForReplication(Replica replica) => replicated => replica.Shard.Loop.Post(new ActionTask(() => replica.HandOver(replicated)));
+
+    private void End(bool isReplicated)
+    {
+        _limit.Cancel();
+        (var done, _done) = (_done, null);
+        done?.Invoke(isReplicated);
+    }
+}

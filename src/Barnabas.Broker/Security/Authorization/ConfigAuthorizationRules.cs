@@ -1,0 +1,70 @@
+using Barnabas.Base;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Security.Authorization;
+using Barnabas.Messages;
+
+namespace Barnabas.Broker.Security.Authorization;
+
+/// <summary>
+/// The authorization rules for configuration requests. Topics and groups are authorized individually; other resources on the cluster.
+/// Stateless.
+/// </summary>
+internal static class ConfigAuthorizationRules
+{
+    public static RequestAuthorizer Describe(Permissions permissions, DescribeConfigsRequest request)
+    {
+        var denied = Denials.RemoveDenied(request.Resources, resource => Authorize(permissions, AccessOperation.DescribeConfigs, resource.ResourceType, resource.ResourceName));
+        return denied.Count == 0 ? RequestAuthorizer.Allowed : RequestAuthorizer.WithAmendment<DescribeConfigsResponse>(response => response.Results.AddRange(
+            denied.ConvertAll(resource => new DescribeConfigsResponse.DescribeConfigsResult
+            {
+                ErrorCode = GetErrorCode(resource.ResourceType),
+                ErrorMessage = Denials.GetMessage(GetErrorCode(resource.ResourceType)),
+                ResourceType = resource.ResourceType,
+                ResourceName = resource.ResourceName,
+            })));
+    }
+
+    public static RequestAuthorizer Alter(Permissions permissions, AlterConfigsRequest request)
+    {
+        var denied = Denials.RemoveDenied(request.Resources, resource => Authorize(permissions, AccessOperation.AlterConfigs, resource.ResourceType, resource.ResourceName));
+        return denied.Count == 0 ? RequestAuthorizer.Allowed : RequestAuthorizer.WithAmendment<AlterConfigsResponse>(response => response.Responses.AddRange(
+            denied.ConvertAll(resource => new AlterConfigsResponse.AlterConfigsResourceResponse
+            {
+                ErrorCode = GetErrorCode(resource.ResourceType),
+                ErrorMessage = Denials.GetMessage(GetErrorCode(resource.ResourceType)),
+                ResourceType = resource.ResourceType,
+                ResourceName = resource.ResourceName,
+            })));
+    }
+
+    public static RequestAuthorizer Alter(Permissions permissions, IncrementalAlterConfigsRequest request)
+    {
+        var denied = Denials.RemoveDenied(request.Resources, resource => Authorize(permissions, AccessOperation.AlterConfigs, resource.ResourceType, resource.ResourceName));
+        return denied.Count == 0 ? RequestAuthorizer.Allowed : RequestAuthorizer.WithAmendment<IncrementalAlterConfigsResponse>(response => response.Responses.AddRange(
+            denied.ConvertAll(resource => new IncrementalAlterConfigsResponse.AlterConfigsResourceResponse
+            {
+                ErrorCode = GetErrorCode(resource.ResourceType),
+                ErrorMessage = Denials.GetMessage(GetErrorCode(resource.ResourceType)),
+                ResourceType = resource.ResourceType,
+                ResourceName = resource.ResourceName,
+            })));
+    }
+
+    // The handler rejects unknown resource types.
+    private static bool Authorize(Permissions permissions, AccessOperation operation, sbyte type, string name) => GetResourceKind(type) switch
+    {
+        ResourceKind.Unknown => true,
+        ResourceKind.Cluster => permissions.Authorize(operation),
+        var kind => permissions.Authorize(operation, kind, name),
+    };
+
+    private static ErrorCode GetErrorCode(sbyte type) => Denials.GetErrorCode(GetResourceKind(type));
+
+    private static ResourceKind GetResourceKind(sbyte type) => (ConfigKind)type switch
+    {
+        ConfigKind.Topic => ResourceKind.Topic,
+        ConfigKind.Group => ResourceKind.Group,
+        ConfigKind.Broker or ConfigKind.BrokerLogger or ConfigKind.ClientMetrics => ResourceKind.Cluster,
+        _ => ResourceKind.Unknown,
+    };
+}

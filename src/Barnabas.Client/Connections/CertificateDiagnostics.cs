@@ -1,0 +1,54 @@
+using System.Net.Security;
+using System.Security.Authentication;
+using System.Security.Cryptography.X509Certificates;
+
+namespace Barnabas.Client.Connections;
+
+/// <summary>Observes the validation of a broker's certificate, in order to explain a rejection. Owned by the connecting thread.</summary>
+internal sealed class CertificateDiagnostics
+{
+    private string? _rejection;
+
+    /// <summary>Wraps the validation callback of the options without changing its result.</summary>
+    public CertificateDiagnostics(SslClientAuthenticationOptions options)
+    {
+        var (validate, host) = (options.RemoteCertificateValidationCallback, options.TargetHost);
+        options.RemoteCertificateValidationCallback = (sender, certificate, chain, errors) =>
+        {
+            var isValid = validate?.Invoke(sender, certificate, chain, errors) ?? errors == SslPolicyErrors.None;
+            _rejection = isValid ? null : DescribeRejection(errors, certificate as X509Certificate2, chain, host);
+            return isValid;
+        };
+    }
+
+    /// <summary>Returns the handshake's exception, or one with a specific reason if the certificate was rejected.</summary>
+    public AuthenticationException Explain(AuthenticationException error) => _rejection is null ? error : new AuthenticationException(_rejection, error);
+
+    private static string? DescribeRejection(SslPolicyErrors errors, X509Certificate2? certificate, X509Chain? chain, string? host)
+    {
+        if (certificate is null)
+        {
+            return null;
+        }
+
+        var status = (chain?.ChainStatus ?? []).Aggregate(X509ChainStatusFlags.NoError, (all, each) => all | each.Status);
+        return status.HasFlag(X509ChainStatusFlags.NotTimeValid)
+                ? $"the broker's certificate is expired or not yet valid: it is valid from {certificate.NotBefore:yyyy-MM-dd HH:mm} to {certificate.NotAfter:yyyy-MM-dd HH:mm}"
+            : (status & (X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.PartialChain)) != 0 && !HasTrustedElement(chain!)
+                ? "the broker's certificate is not signed by a trusted CA; set ssl.ca.location to the file with its CA certificate"
+            : errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch)
+                ? $"the broker's certificate is for {GetHostNames(certificate)}, not for {host}; connect to one of those names, or reissue the certificate"
+            : $"the broker's certificate was rejected: {status}";
+    }
+
+    /// <summary>.NET reports no trusted root for a chain that ends at a trusted intermediate CA.</summary>
+    private static bool HasTrustedElement(X509Chain chain) =>
+        chain.ChainElements.Any(element => chain.ChainPolicy.CustomTrustStore.Contains(element.Certificate));
+
+    private static string GetHostNames(X509Certificate2 certificate)
+    {
+        var names = certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>()
+            .SelectMany(names => names.EnumerateDnsNames().Concat(names.EnumerateIPAddresses().Select(address => address.ToString()))).ToList();
+        return names.Count > 0 ? string.Join(", ", names) : "no host";
+    }
+}

@@ -1,0 +1,116 @@
+using Barnabas.Base.Loops;
+
+namespace Barnabas.Client.Connections;
+
+/// <summary>
+/// The dedicated thread of a client's loop, which runs its timers and the turns that did not run inline. It is not a thread-pool thread,
+/// because applications can exhaust the pool. Safe on any thread.
+/// </summary>
+internal sealed class ClientLoopThread : ILoopHost
+{
+    private readonly object _lock = new();
+    private readonly Thread _thread;
+    private long _sleepsUntilUs;
+    private bool _hasTurn, _isStopping, _hasStopped;
+
+    /// <summary>Starts the thread, which runs until <see cref="Stop"/>.</summary>
+    public ClientLoopThread(string name)
+    {
+        Loop = new Loop(name, this, ClientClock.Instance);
+        _thread = new Thread(Run) { Name = name, IsBackground = true };
+        _thread.Start();
+    }
+
+    public Loop Loop { get; }
+
+    /// <inheritdoc/>
+    public void Schedule(Loop loop)
+    {
+        lock (_lock)
+        {
+            if (!_hasStopped)
+            {
+                _hasTurn = true;
+                Monitor.Pulse(_lock);
+                return;
+            }
+        }
+
+        // Connections can still return calls after the client is disposed.
+        ThreadPool.UnsafeQueueUserWorkItem(static late => late.RunTurn(), loop, preferLocal: false);
+    }
+
+    /// <inheritdoc/>
+    public void DueChanged(Loop loop)
+    {
+        // Wake the thread only for an earlier deadline. An occasional early wake-up costs less than one for each request's timer.
+        if (loop.NextDueUs < Volatile.Read(ref _sleepsUntilUs))
+        {
+            lock (_lock)
+            {
+                Monitor.Pulse(_lock);
+            }
+        }
+    }
+
+    /// <summary>Stops the thread after its current turn, without waiting.</summary>
+    public void Stop()
+    {
+        lock (_lock)
+        {
+            _isStopping = true;
+            Monitor.Pulse(_lock);
+        }
+    }
+
+    private void Run()
+    {
+        while (WaitForWork() is { } hasTurn)
+        {
+            if (hasTurn)
+            {
+                Loop.RunTurn();
+            }
+            else
+            {
+                Loop.Tick();
+            }
+        }
+    }
+
+    /// <summary>Waits for work. Returns true for a turn, false for due timers, and null to stop.</summary>
+    private bool? WaitForWork()
+    {
+        lock (_lock)
+        {
+            while (true)
+            {
+                if (_hasTurn)
+                {
+                    _hasTurn = false;
+                    return true;
+                }
+
+                if (_isStopping)
+                {
+                    _hasStopped = true;
+                    return null;
+                }
+
+                // Publish before reading the due time, so that a thread that then sets an earlier timer sees this value and wakes this
+                // thread.
+                Volatile.Write(ref _sleepsUntilUs, long.MaxValue);
+                Interlocked.MemoryBarrier();
+                var dueUs = Loop.NextDueUs;
+                var remainingUs = dueUs == long.MaxValue ? long.MaxValue : dueUs - ClientClock.Instance.MonotonicUs;
+                if (remainingUs <= 0)
+                {
+                    return false;
+                }
+
+                Volatile.Write(ref _sleepsUntilUs, dueUs);
+                Monitor.Wait(_lock, remainingUs == long.MaxValue ? Timeout.Infinite : (int)Math.Min((remainingUs / 1000) + 1, int.MaxValue));
+            }
+        }
+    }
+}

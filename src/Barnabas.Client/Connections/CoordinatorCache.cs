@@ -1,0 +1,69 @@
+using Barnabas.Base;
+using Barnabas.Messages;
+
+namespace Barnabas.Client.Connections;
+
+/// <summary>Caches the coordinators of groups and transactional IDs. Owned by the client's loop.</summary>
+internal sealed class CoordinatorCache(ClientCore core)
+{
+    private readonly Dictionary<RequestTarget.Coordinator, BrokerAddress> _known = [];
+    private readonly Dictionary<RequestTarget.Coordinator, List<Action<CallFailure?>>> _waiting = [];
+
+    /// <summary>
+    /// Returns the cached coordinator. Otherwise, starts a lookup that calls <paramref name="onResolved"/>, and returns null.
+    /// </summary>
+    public BrokerAddress? Find(RequestTarget.Coordinator target, Action<CallFailure?> onResolved)
+    {
+        if (_known.TryGetValue(target, out var address))
+        {
+            return address;
+        }
+
+        if (_waiting.TryGetValue(target, out var waiting))
+        {
+            waiting.Add(onResolved);
+            return null;
+        }
+
+        _waiting[target] = [onResolved];
+        new RetryingRequest<FindCoordinatorResponse>
+        {
+            Target = RequestTarget.Any,
+            CreateRequest = version => FindCoordinatorMessages.CreateRequest(target, version),
+            GetError = response => FindCoordinatorMessages.GetCoordinator(response).ErrorCode,
+            OnCompleted = (response, failure) => OnLookupCompleted(target, response, failure),
+        }.Start(core, core.Settings.RequestTimeoutMs);
+        return null;
+    }
+
+    /// <summary>Returns the coordinator's API versions, or null if it is not connected.</summary>
+    public BrokerApiVersions? GetApiVersions(RequestTarget.Coordinator target) =>
+        _known.TryGetValue(target, out var address) ? core.Endpoints.GetOrAdd(address).Connection?.ApiVersions : null;
+
+    /// <summary>Removes a coordinator from the cache, if it is still this broker.</summary>
+    public void Invalidate(RequestTarget.Coordinator target, BrokerAddress broker)
+    {
+        if (_known.TryGetValue(target, out var known) && known == broker)
+        {
+            _known.Remove(target);
+        }
+    }
+
+    /// <summary>Empties the cache.</summary>
+    public void Clear() => _known.Clear();
+
+    private void OnLookupCompleted(RequestTarget.Coordinator target, FindCoordinatorResponse? response, CallFailure? failure)
+    {
+        if (failure is null)
+        {
+            var found = FindCoordinatorMessages.GetCoordinator(response!);
+            _known[target] = new BrokerAddress(found.Host, found.Port);
+        }
+
+        _waiting.Remove(target, out var waiting);
+        foreach (var onResolved in waiting!)
+        {
+            onResolved(failure);
+        }
+    }
+}

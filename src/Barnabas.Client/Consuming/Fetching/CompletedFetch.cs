@@ -1,0 +1,50 @@
+using Barnabas.Base.Bytes;
+using Barnabas.Client.Consuming.Offsets;
+using Barnabas.Messages.Views;
+
+namespace Barnabas.Client.Consuming.Fetching;
+
+/// <summary>
+/// The batches of one partition in one fetch response, referenced in place. Owned by the client's loop, or by the read loop while it reads
+/// them.
+/// </summary>
+internal sealed class CompletedFetch
+{
+    private readonly BufferLease _frame;
+    private readonly int _recordsPosition;
+
+    /// <summary>Takes ownership of one reference to the frame.</summary>
+    public CompletedFetch(PartitionRun run, BufferLease frame, int recordsPosition, int length, AbortedTransaction[] aborted)
+    {
+        Run = run;
+        _frame = frame;
+        _recordsPosition = recordsPosition;
+        Length = length;
+        Aborted = aborted;
+    }
+
+    public PartitionRun Run { get; }
+
+    /// <summary>The size of the complete batches, before decompression.</summary>
+    public int Length { get; }
+
+    /// <summary>The aborted transactions, under <c>read_committed</c>.</summary>
+    public AbortedTransaction[] Aborted { get; }
+
+    /// <summary>The first offset to deliver, which can be in the middle of a batch.</summary>
+    public required long Position { get; set; }
+
+    /// <summary>The leader epoch of the record before <see cref="Position"/>, or -1 if it is unknown.</summary>
+    public required int PositionEpoch { get; set; }
+
+    /// <summary>The offset after the last batch.</summary>
+    public required long EndOffset { get; init; }
+
+    /// <summary>The leader epoch of the last batch.</summary>
+    public required int EndEpoch { get; init; }
+
+    public ReadOnlySpan<byte> Records => _frame.Span.Slice(_recordsPosition, Length);
+
+    /// <summary>Releases the frame. Call it exactly once.</summary>
+    public void Release() => _frame.Release();
+}

@@ -1,0 +1,147 @@
+using Barnabas.Base;
+using Barnabas.Base.Loops;
+using Barnabas.Client.Connections;
+using Barnabas.Messages;
+
+namespace Barnabas.Client.Consuming.Membership;
+
+/// <summary>Gives a group member access to its coordinator and to topic metadata. Owned by the client's loop.</summary>
+/// <param name="core">The client.</param>
+/// <param name="groupId">The group ID.</param>
+/// <param name="tick">Called when the member's timer fires.</param>
+/// <param name="fail">Receives non-retriable metadata errors.</param>
+internal sealed class GroupMemberHost(ClientCore core, string groupId, Action tick, Action<CallFailure> fail) : IMemberHost
+{
+    private const short FirstVersionWithTopicIdLookup = 12;
+
+    /// <summary>Version 0 of ConsumerGroupHeartbeat is the preview in Kafka 3.7 to 3.9.</summary>
+    private const short FirstStableHeartbeatVersion = 1;
+
+    private readonly RequestTarget _coordinator = new RequestTarget.Coordinator(CoordinatorKind.Group, groupId);
+    private readonly LoopTimer _tick = new(core.Loop, tick);
+
+    public long NowMs => core.Loop.NowUs / 1000;
+
+    public void TickAt(long dueMs)
+    {
+        if (dueMs == long.MaxValue)
+        {
+            _tick.Cancel();
+        }
+        else
+        {
+            core.Loop.Timers.Set(_tick, dueMs * 1000);
+        }
+    }
+
+    public void Send<TResponse>(IMessage request, long timeoutMs, Action<TResponse?, CallFailure?> done)
+        where TResponse : class, IMessage<TResponse>
+    {
+        RetryingRequest<TResponse>? pending = null;
+        pending = new RetryingRequest<TResponse>
+        {
+            Target = _coordinator,
+
+            // JoinGroup blocks its connection until all members have joined, so LeaveGroup must use another connection.
+            Use = request is LeaveGroupRequest ? ConnectionUse.Shared : ConnectionUse.Group,
+            MinVersion = request is ConsumerGroupHeartbeatRequest ? FirstStableHeartbeatVersion : (short)0,
+            CreateRequest = _ => request,
+            GetError = GetCoordinatorError,
+            AttemptTimeoutMs = request is JoinGroupRequest or SyncGroupRequest ? (int)Math.Min(timeoutMs, int.MaxValue) : 0,
+            OnAttempt = error =>
+            {
+                // The lost response may have carried an assignment, which the coordinator repeats only for a full heartbeat. The member
+                // sends one after a failure.
+                if (request is ConsumerGroupHeartbeatRequest { MemberEpoch: > 0 } && error.IsRetriable())
+                {
+                    pending!.Abort(new CallFailure(error, $"ConsumerGroupHeartbeat failed: {error.ProtocolName()}"));
+                }
+            },
+            OnCompleted = (response, failure) => done(failure is null ? response : null, failure),
+        };
+        pending.Start(core, timeoutMs);
+    }
+
+    public void DescribeTopics(IReadOnlyCollection<string> topics, Action<IReadOnlyDictionary<string, IReadOnlyList<IReadOnlyCollection<string>>>> callback)
+    {
+        // Keep the topics in the metadata, to detect changes.
+        foreach (var topic in topics)
+        {
+            core.Metadata.AddTopic(topic);
+        }
+
+        RequestMetadata([.. topics.Select(topic => new MetadataRequest.MetadataRequestTopic { Name = topic })], response =>
+        {
+            if (response.Topics.Any(topic => topic.ErrorCode != ErrorCode.None))
+            {
+                core.Metadata.Refresh();
+            }
+
+            var racks = response.Brokers.ToDictionary(broker => broker.NodeId, broker => broker.Rack);
+            callback(response.Topics.Where(topic => topic.ErrorCode == ErrorCode.None).ToDictionary(
+                topic => topic.Name!,
+                topic => (IReadOnlyList<IReadOnlyCollection<string>>)[.. topic.Partitions.OrderBy(partition => partition.PartitionIndex).Select(
+                    partition => partition.ReplicaNodes.Select(node => racks.GetValueOrDefault(node)).OfType<string>().Distinct().ToArray())]));
+        });
+    }
+
+    public void ResolveTopicNames(IReadOnlyCollection<Uuid> ids, Action<IReadOnlyDictionary<Uuid, string>> callback)
+    {
+        var names = core.Metadata.View.Topics.Values.Where(topic => ids.Contains(topic.Id)).ToDictionary(topic => topic.Id, topic => topic.Name);
+        Uuid[] unknown = [.. ids.Where(id => !names.ContainsKey(id))];
+        if (unknown.Length == 0)
+        {
+            callback(names);
+            return;
+        }
+
+        RequestMetadata([.. unknown.Select(id => new MetadataRequest.MetadataRequestTopic { TopicId = id, Name = null })], response =>
+        {
+            foreach (var topic in response.Topics.Where(topic => topic.ErrorCode == ErrorCode.None && topic.Name is not null))
+            {
+                names[topic.TopicId] = topic.Name!;
+            }
+
+            callback(names);
+        });
+    }
+
+    /// <summary>Returns the errors that call for a retry, possibly at another coordinator. The member handles all other errors.</summary>
+    private static ErrorCode GetCoordinatorError<TResponse>(TResponse response)
+    {
+        var error = response switch
+        {
+            JoinGroupResponse join => join.ErrorCode,
+            SyncGroupResponse sync => sync.ErrorCode,
+            HeartbeatResponse heartbeat => heartbeat.ErrorCode,
+            LeaveGroupResponse leave => leave.ErrorCode,
+            ConsumerGroupHeartbeatResponse heartbeat => heartbeat.ErrorCode,
+            _ => ErrorCode.None,
+        };
+        return error is ErrorCode.NotCoordinator or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress ? error : ErrorCode.None;
+    }
+
+    /// <summary>Requests metadata, and retries indefinitely, because the member cannot continue without it.</summary>
+    private void RequestMetadata(List<MetadataRequest.MetadataRequestTopic> topics, Action<MetadataResponse> callback) => new RetryingRequest<MetadataResponse>
+    {
+        Target = RequestTarget.Any,
+        MinVersion = topics.Exists(topic => topic.Name is null) ? FirstVersionWithTopicIdLookup : (short)0,
+        CreateRequest = _ => new MetadataRequest { Topics = topics, AllowAutoTopicCreation = false },
+        GetError = response => response.ErrorCode,
+        OnCompleted = (response, failure) =>
+        {
+            if (failure is null)
+            {
+                callback(response!);
+            }
+            else if (failure.Error.IsRetriable())
+            {
+                new LoopTimer(core.Loop, () => RequestMetadata(topics, callback)).Set(core.Settings.RetryBackoffMs);
+            }
+            else
+            {
+                fail(failure);
+            }
+        },
+    }.Start(core, core.Settings.RequestTimeoutMs);
+}

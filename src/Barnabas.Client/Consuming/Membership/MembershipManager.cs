@@ -1,0 +1,135 @@
+using Barnabas.Base.Loops;
+using Barnabas.Client.Connections;
+
+namespace Barnabas.Client.Consuming.Membership;
+
+/// <summary>
+/// Drives a consumer's group membership: joins on the first read, passes on the subscription, and enforces <c>max.poll.interval.ms</c>.
+/// Owned by the client's loop.
+/// </summary>
+internal sealed class MembershipManager
+{
+    private readonly ClientCore _core;
+    private readonly ConsumerSettings _settings;
+    private readonly Func<(long IdleMs, string Activity)> _getReaderStatus;
+    private readonly Action<Action> _commit;
+    private readonly Action<CallFailure> _fail;
+    private readonly LoopTimer _pollTimer;
+    private string[] _topics = [];
+    private string? _pattern;
+    private TopicPattern? _matcher;
+    private bool _hasJoined, _hasTimedOut, _hasWarned;
+    private int _timeouts;
+
+    /// <summary>Creates the membership without joining.</summary>
+    /// <param name="core">The client.</param>
+    /// <param name="settings">The consumer's settings.</param>
+    /// <param name="listener">Receives assignment changes.</param>
+    /// <param name="getReaderStatus">Returns the time since the last read, or 0 while a read is waiting, and a description for warnings.</param>
+    /// <param name="commit">Commits the processed records, then calls its argument.</param>
+    public MembershipManager(
+        ClientCore core, ConsumerSettings settings, IAssignmentListener listener, Func<(long IdleMs, string Activity)> getReaderStatus, Action<Action> commit)
+    {
+        (_core, _settings, _getReaderStatus, _commit, _fail) = (core, settings, getReaderStatus, commit, listener.Fail);
+        var host = new GroupMemberHost(core, settings.Member!.GroupId, () => Member!.Tick(), listener.Fail);
+        Member = settings.UsesConsumerProtocol
+            ? new ConsumerMembership(settings.Member, host, listener)
+            : new ClassicMembership(settings.Member, host, listener);
+        _pollTimer = new LoopTimer(core.Loop, CheckPollInterval);
+    }
+
+    public GroupMembership Member { get; }
+
+    /// <summary>Subscribes to topic names or to a pattern.</summary>
+    /// <inheritdoc cref="TopicPattern(ClientCore, string, bool, Action{string[]}, Action{CallFailure})" path="/exception"/>
+    public void Subscribe(string[] topics, string? pattern)
+    {
+        // With the consumer protocol, the broker matches the pattern.
+        var matcher = pattern is null || _settings.UsesConsumerProtocol
+            ? null
+            : new TopicPattern(_core, pattern, _settings.ExcludeInternalTopics, found => Member.Subscribe(found, null), _fail);
+        _matcher?.Close();
+        (_topics, _pattern, _matcher) = (topics, pattern, matcher);
+        if (_hasJoined)
+        {
+            ApplySubscription();
+        }
+    }
+
+    /// <summary>Handles a read: joins on the first one, and rejoins after the poll interval was exceeded.</summary>
+    public void OnRead()
+    {
+        _hasWarned = false;
+        if (!_hasJoined)
+        {
+            _hasJoined = true;
+            _pollTimer.Set(_settings.MaxPollIntervalMs / 2);
+            ApplySubscription();
+        }
+        else if (_hasTimedOut)
+        {
+            _hasTimedOut = false;
+            _pollTimer.Set(_settings.MaxPollIntervalMs / 2);
+            Member.ResumeAfterPollTimeout();
+        }
+    }
+
+    /// <summary>Passes new topic metadata to the member.</summary>
+    public void OnTopicsChanged()
+    {
+        var topics = _core.Metadata.View.Topics;
+        if (_hasJoined && Member.OnTopicsChanged(name => topics.TryGetValue(name, out var topic) ? topic.Partitions.Length : null))
+        {
+            _core.Metadata.Refresh();
+        }
+    }
+
+    /// <summary>Leaves the group permanently.</summary>
+    public void Leave(Action onLeft)
+    {
+        _pollTimer.Cancel();
+        _matcher?.Close();
+        Member.Leave(onLeft);
+    }
+
+    private void ApplySubscription()
+    {
+        if (_matcher is null)
+        {
+            Member.Subscribe(_topics, _pattern);
+        }
+        else
+        {
+            _matcher.Refresh();
+        }
+    }
+
+    private void CheckPollInterval()
+    {
+        var (idleMs, activity) = _getReaderStatus();
+        if (idleMs >= _settings.MaxPollIntervalMs)
+        {
+            _hasTimedOut = true;
+            _core.Settings.OnWarning($"{activity} for {idleMs} ms: the consumer leaves its group until the next read. "
+                + "Do less work per record, or raise max.poll.interval.ms");
+            var timeout = ++_timeouts;
+            _commit(() =>
+            {
+                // During the commit, the application may have resumed reading, or even exceeded the interval again.
+                if (_hasTimedOut && timeout == _timeouts)
+                {
+                    Member.LeaveOnPollTimeout();
+                }
+            });
+            return;
+        }
+
+        if (idleMs >= _settings.MaxPollIntervalMs / 2 && !_hasWarned)
+        {
+            _hasWarned = true;
+            _core.Settings.OnWarning($"{activity} for {idleMs} ms; at {_settings.MaxPollIntervalMs} ms (max.poll.interval.ms) the consumer leaves its group");
+        }
+
+        _pollTimer.Set(idleMs < _settings.MaxPollIntervalMs / 2 ? (_settings.MaxPollIntervalMs / 2) - idleMs : _settings.MaxPollIntervalMs - idleMs);
+    }
+}

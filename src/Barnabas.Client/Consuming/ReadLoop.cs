@@ -1,0 +1,290 @@
+using System.Runtime.CompilerServices;
+using Barnabas.Base.Loops;
+using Barnabas.Client.Consuming.Fetching;
+using Barnabas.Client.Consuming.Offsets;
+using Barnabas.Client.Partitioners;
+using Barnabas.Client.Serialization;
+using Barnabas.Client.Telemetry;
+using Barnabas.Protocol.Records;
+
+namespace Barnabas.Client.Consuming;
+
+/// <summary>
+/// One read loop over a consumer's records, singly or in batches. Owned by the application code that iterates; a consumer has one at a
+/// time.
+/// </summary>
+internal sealed class ReadLoop<TKey, TValue> : IAsyncDisposable
+{
+    private readonly ConsumerCore _core;
+    private readonly IDeserializer<TKey> _keys;
+    private readonly IDeserializer<TValue> _values;
+    private readonly RecordCursor _cursor;
+    private readonly CancellationToken _cancellationToken;
+    private readonly CancellationTokenRegistration _registration;
+    private readonly ReadMode _mode;
+    private readonly OffsetTrackers? _trackers;
+    private int _delivered;
+    private long _batchBytes;
+    private bool _isDisposed, _copiesHeaders;
+
+    /// <summary>Claims the consumer's cursor.</summary>
+    /// <param name="core">The consumer.</param>
+    /// <param name="keys">The key deserializer.</param>
+    /// <param name="values">The value deserializer.</param>
+    /// <param name="mode">How records are marked as processed.</param>
+    /// <param name="trackers">Tracks the processed records for <see cref="ReadMode.Handlers"/>; otherwise null.</param>
+    /// <param name="cancellationToken">Ends the loop.</param>
+    public ReadLoop(
+        ConsumerCore core, IDeserializer<TKey> keys, IDeserializer<TValue> values, ReadMode mode, OffsetTrackers? trackers, CancellationToken cancellationToken)
+    {
+        (_core, _keys, _values, _mode, _trackers, _cancellationToken) = (core, keys, values, mode, trackers, cancellationToken);
+        _cursor = core.BeginReading(mode);
+        _copiesHeaders = mode != ReadMode.Records;
+        core.Waiter.CancellationToken = cancellationToken;
+        _registration = cancellationToken.UnsafeRegister(
+            _ => core.Loop.Post(new ActionTask(() => core.Buffer.End(new OperationCanceledException(cancellationToken)))), null);
+    }
+
+    /// <summary>The current record, which is valid after a successful move.</summary>
+    public ConsumeRecord<TKey, TValue> Current { get; private set; }
+
+    /// <summary>The hash of the current key, or null if the record has no key or no handlers are used.</summary>
+    public uint? KeyHash { get; private set; }
+
+    /// <summary>The size of the current key and value.</summary>
+    public int Bytes { get; private set; }
+
+    /// <summary>Marks the current record as processed, and moves to the next.</summary>
+    public ValueTask<bool> MoveNextAsync()
+    {
+        if (_cancellationToken.IsCancellationRequested)
+        {
+            return ValueTask.FromCanceled<bool>(_cancellationToken);
+        }
+
+        _core.LastReadMs = Environment.TickCount64;
+        MarkProcessed();
+        return TryMove() ? new ValueTask<bool>(true) : MoveToNextFetchAsync();
+    }
+
+    /// <summary>
+    /// Marks the previous records as processed, and fills the list with fetched records of one partition. Returns false at the end.
+    /// </summary>
+    public async ValueTask<bool> MoveNextAsync(List<ConsumeRecord<TKey, TValue>> records, int maxCount)
+    {
+        records.Clear();
+        _copiesHeaders = true;
+        if (!await MoveNextAsync().ConfigureAwait(false))
+        {
+            return false;
+        }
+
+        records.Add(Current);
+        _batchBytes = Bytes;
+        Fill(records, maxCount);
+        return true;
+    }
+
+    /// <summary>Completes the previous batch, and collects the next from all partitions. Returns null at the end.</summary>
+    /// <param name="maxCount">The maximum number of records.</param>
+    /// <param name="maxWaitMs">How long the first record waits for others.</param>
+    public async ValueTask<List<ConsumeRecord<TKey, TValue>>?> CollectAsync(int maxCount, long maxWaitMs)
+    {
+        List<ConsumeRecord<TKey, TValue>> records = [];
+        var (batch, dueMs) = (_core.Batch, 0L);
+        while (true)
+        {
+            if (records.Count == 0)
+            {
+                // Completes the delivered batch, or a range that held only markers and aborted records.
+                batch.Complete();
+                ReleaseBatch();
+                (_batchBytes, dueMs) = (0, 0);
+            }
+
+            _cancellationToken.ThrowIfCancellationRequested();
+            var isReady = _cursor.HasData && batch.TryHold(_cursor.Run) && FillBatch(records, maxCount);
+            if (!isReady && records.Count == 0 && _cursor.HasData)
+            {
+                batch.Deliver();
+                batch.Complete();
+                ReleaseBatch();
+            }
+
+            if (!isReady)
+            {
+                var nowMs = _core.LastReadMs = Environment.TickCount64;
+                dueMs = dueMs == 0 && records.Count > 0 ? nowMs + maxWaitMs : dueMs;
+                long? waitMs = records.Count == 0 ? null : Math.Max(0, dueMs - nowMs);
+                if (await _core.Waiter.RequestAsync(_core.Loop, DetachFetch(), batchWaitMs: waitMs).ConfigureAwait(false) is { } fetched)
+                {
+                    _cursor.Begin(fetched);
+                    continue;
+                }
+
+                if (records.Count == 0)
+                {
+                    return null;
+                }
+            }
+
+            // A partition can be lost or repositioned while the batch fills.
+            records.RemoveAll(record => record.Run.IsInvalid);
+            batch.Deliver();
+            if (records.Count > 0)
+            {
+                records.ForEach(record => record.Run.DeliveredTo = record.Offset + 1);
+                _core.LastReadMs = Environment.TickCount64;
+                return records;
+            }
+        }
+    }
+
+    /// <summary>Returns the unprocessed records, at which the next loop starts.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        if (_isDisposed)
+        {
+            return;
+        }
+
+        _isDisposed = true;
+        await _registration.DisposeAsync().ConfigureAwait(false);
+        await _core.Waiter.RequestAsync(_core.Loop, DetachFetch(), isLast: true).ConfigureAwait(false);
+        _core.EndReading();
+    }
+
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    private async ValueTask<bool> MoveToNextFetchAsync()
+    {
+        while (true)
+        {
+            // Transaction markers after the last record are processed together with it.
+            MarkProcessed();
+            if (await _core.Waiter.RequestAsync(_core.Loop, DetachFetch()).ConfigureAwait(false) is not { } fetched)
+            {
+                return false;
+            }
+
+            _core.LastReadMs = Environment.TickCount64;
+            _cursor.Begin(fetched);
+            if (TryMove())
+            {
+                return true;
+            }
+        }
+    }
+
+    private void ReleaseBatch()
+    {
+        if (_core.Batch.Release())
+        {
+            _core.OnHandlerFinished();
+        }
+    }
+
+    private bool FillBatch(List<ConsumeRecord<TKey, TValue>> records, int maxCount)
+    {
+        try
+        {
+            return Fill(records, maxCount);
+        }
+        finally
+        {
+            _core.Batch.Advance(_cursor.Run, _cursor.ReadTo, _cursor.ReadEpoch);
+        }
+    }
+
+    /// <summary>Adds records from the current fetched data. Returns true if the batch is full.</summary>
+    private bool Fill(List<ConsumeRecord<TKey, TValue>> records, int maxCount)
+    {
+        try
+        {
+            while (records.Count < Math.Min(maxCount, _core.Settings.MaxPollRecords) && _batchBytes <= _core.Settings.MaxBufferedBytes / 4)
+            {
+                if (!TryMove())
+                {
+                    return false;
+                }
+
+                records.Add(Current);
+                _batchBytes += Bytes;
+            }
+        }
+        catch (RecordException) when (records.Count > 0)
+        {
+            // The earlier records are delivered first. The next move reaches the same record and throws.
+        }
+
+        return true;
+    }
+
+    private void MarkProcessed()
+    {
+        if (_mode == ReadMode.Records)
+        {
+            _cursor.MarkProcessed();
+        }
+    }
+
+    private CompletedFetch? DetachFetch()
+    {
+        if (_delivered > 0)
+        {
+            ClientTelemetry.RecordConsumed(_cursor.Run.TopicPartition.Topic, _core.Settings.Member?.GroupId, _delivered);
+            _delivered = 0;
+        }
+
+        if (_trackers is not null && _cursor.HasData)
+        {
+            _trackers.GetOrAdd(_cursor.Run).AdvanceTo(_cursor.ReadTo, _cursor.ReadEpoch);
+        }
+
+        return _cursor.End(advanceAll: _mode != ReadMode.Records);
+    }
+
+    private bool TryMove()
+    {
+        if (!_cursor.TryNext(out var record))
+        {
+            return false;
+        }
+
+        var cursor = _cursor;
+        KeyHash = _trackers is not null && record.Key.HasValue ? Murmur2.Hash(record.Key.Span) : null;
+        Bytes = record.Key.Span.Length + record.Value.Span.Length;
+        Current = new ConsumeRecord<TKey, TValue>(
+            cursor.Run, cursor.Offset, cursor.Batch.PartitionLeaderEpoch, cursor.GetTimestamp(record), Deserialize(_keys, record.Key, record),
+            Deserialize(_values, record.Value, record), GetHeaders(record));
+        _delivered++;
+        if (_mode != ReadMode.Batches)
+        {
+            cursor.Run.DeliveredTo = cursor.Offset + 1;
+        }
+
+        return true;
+    }
+
+    private ConsumeHeaders GetHeaders(in Record record) =>
+        record.HeaderCount == 0 ? default
+        : _copiesHeaders ? new ConsumeHeaders(record.HeaderBytes, record.HeaderCount)
+        : new ConsumeHeaders(_cursor, _cursor.BatchNumber, _cursor.RecordPosition, record.HeaderCount);
+
+    private T Deserialize<T>(IDeserializer<T> deserializer, OptionalBytes bytes, in Record record)
+    {
+        try
+        {
+            return deserializer.Deserialize(bytes.Span, !bytes.HasValue);
+        }
+        catch (Exception error)
+        {
+            _cursor.Unread();
+            _cursor.Run.UnreadableTo = _cursor.Offset + 1;
+            throw new RecordException(
+                _cursor.Run.TopicPartition, _cursor.Offset, _cursor.Offset + 1, $"The {typeof(T).Name} cannot be deserialized: {error.Message}", error)
+            {
+                Key = record.Key.ToArray(), Value = record.Value.ToArray(),
+            };
+        }
+    }
+}

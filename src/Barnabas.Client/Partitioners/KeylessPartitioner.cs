@@ -1,0 +1,93 @@
+using Barnabas.Base;
+using Barnabas.Base.Seams;
+
+namespace Barnabas.Client.Partitioners;
+
+/// <summary>The partitioning strategy for records without a key.</summary>
+public enum KeylessSpread
+{
+    /// <summary>Fills a batch for one partition before choosing another, which yields larger batches and fewer requests.</summary>
+    Sticky,
+
+    /// <summary>Sends each record to the next partition in turn.</summary>
+    RoundRobin,
+}
+
+/// <summary>
+/// Chooses the partition for a topic's records without a key. Owned by the thread that appends the topic's records to batches.
+/// </summary>
+/// <param name="spread">The strategy.</param>
+/// <param name="batchBytes">The number of bytes after which the sticky strategy switches partitions.</param>
+/// <param name="random">The source of randomness.</param>
+internal sealed class KeylessPartitioner(KeylessSpread spread, int batchBytes, Randomness random)
+{
+    private int _current = -1;
+    private long _bytes;
+
+    /// <summary>Returns the partition for the next record.</summary>
+    /// <param name="queuedBytes">The unsent bytes of each partition, so that slow partitions receive less, or -1 for one without a
+    /// leader.</param>
+    public int Next(ReadOnlySpan<long> queuedBytes)
+    {
+        Check.That(queuedBytes.Length > 0);
+        if (spread == KeylessSpread.RoundRobin)
+        {
+            _current = GetNextWithLeader(_current < 0 ? random.Next(queuedBytes.Length) : _current, queuedBytes);
+        }
+        else if (_current < 0 || _current >= queuedBytes.Length || _bytes >= batchBytes || queuedBytes[_current] < 0)
+        {
+            _current = ChooseWeighted(queuedBytes);
+            _bytes = 0;
+        }
+
+        return _current;
+    }
+
+    /// <summary>Counts a record that was appended to the current partition.</summary>
+    public void OnAppended(int bytes) => _bytes += bytes;
+
+    /// <summary>Returns the next partition that has a leader or, if none has, simply the next partition.</summary>
+    private static int GetNextWithLeader(int last, ReadOnlySpan<long> queuedBytes)
+    {
+        for (var i = 1; i <= queuedBytes.Length; i++)
+        {
+            if (queuedBytes[(last + i) % queuedBytes.Length] >= 0)
+            {
+                return (last + i) % queuedBytes.Length;
+            }
+        }
+
+        return (last + 1) % queuedBytes.Length;
+    }
+
+    /// <summary>Chooses a random partition, with a probability that decreases with its number of queued batches.</summary>
+    private int ChooseWeighted(ReadOnlySpan<long> queuedBytes)
+    {
+        long maxQueued = 0, totalWeight = 0;
+        foreach (var queued in queuedBytes)
+        {
+            maxQueued = Math.Max(maxQueued, queued / batchBytes);
+        }
+
+        foreach (var queued in queuedBytes)
+        {
+            totalWeight += GetWeight(queued, maxQueued);
+        }
+
+        if (totalWeight == 0)
+        {
+            return random.Next(queuedBytes.Length);
+        }
+
+        var remaining = (long)(random.NextUInt64() % (ulong)totalWeight);
+        var partition = 0;
+        while ((remaining -= GetWeight(queuedBytes[partition], maxQueued)) >= 0)
+        {
+            partition++;
+        }
+
+        return partition;
+    }
+
+    private long GetWeight(long queued, long maxQueued) => queued < 0 ? 0 : maxQueued + 1 - (queued / batchBytes);
+}

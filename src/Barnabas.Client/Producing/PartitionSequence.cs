@@ -1,0 +1,102 @@
+using Barnabas.Base;
+
+namespace Barnabas.Client.Producing;
+
+/// <summary>
+/// The producer ID, epoch and next sequence number of one partition, with which its leader detects duplicates. Owned by the client's loop.
+/// </summary>
+internal sealed class PartitionSequence
+{
+    private long _producerId = -1;
+    private short _epoch;
+    private int _next;
+    private OutgoingBatch? _lastAcknowledged, _firstRejected;
+
+    /// <summary>
+    /// Whether the leader rejected a batch because an earlier one failed permanently. All batches in flight must return, and are then
+    /// resent under a new epoch, starting at sequence 0.
+    /// </summary>
+    public bool HasGap { get; private set; }
+
+    /// <summary>
+    /// Whether the leader has written a batch under this ID and epoch. Until then, it accepts any first sequence number, so only one batch
+    /// may be in flight.
+    /// </summary>
+    public bool IsConfirmed { get; private set; }
+
+    /// <summary>Returns false if the producer has a new ID or epoch, which this partition adopts once nothing is in flight.</summary>
+    public bool Matches(ProducerIdentity identity) => _producerId == identity.ProducerId && _epoch >= identity.Epoch;
+
+    /// <summary>Whether there is a gap and the epochs are exhausted, so that a new producer ID is needed.</summary>
+    public bool IsEpochExhausted => HasGap && _epoch == short.MaxValue;
+
+    /// <summary>Records that the leader has written a batch.</summary>
+    public void Confirm(OutgoingBatch batch)
+    {
+        IsConfirmed |= IsCurrent(batch);
+        if (_lastAcknowledged?.IsBefore(batch) != false)
+        {
+            _lastAcknowledged = batch;
+        }
+
+        if (IsAfterRejected(batch))
+        {
+            _firstRejected = null; // The leader had lost this producer's state, and accepted any sequence number.
+        }
+    }
+
+    /// <summary>
+    /// Records that a batch failed permanently. If it is certainly not in the log, neither is any later batch of its epoch.
+    /// </summary>
+    public void Abandon(OutgoingBatch batch)
+    {
+        if (IsConfirmed && IsCurrent(batch) && !batch.MayBeWritten && !IsAfterRejected(batch) && _lastAcknowledged!.IsBefore(batch))
+        {
+            _firstRejected = batch;
+        }
+    }
+
+    /// <summary>Records a permanent gap in the sequence numbers.</summary>
+    public void MarkGap() => HasGap = true;
+
+    /// <summary>
+    /// Assigns a sequence number to a batch that is sent for the first time or after a gap. Returns false if the batch needs a new number
+    /// but must not get one, because it could be duplicated or follow a later batch.
+    /// </summary>
+    /// <param name="batch">The next batch of the partition.</param>
+    /// <param name="producerId">The client's producer ID.</param>
+    /// <param name="epoch">The client's epoch. The partition's epoch can be higher.</param>
+    /// <param name="isAlone">Whether no other batch of the partition is in flight.</param>
+    public bool TryAssignSequence(OutgoingBatch batch, long producerId, short epoch, bool isAlone)
+    {
+        if (isAlone && (_producerId != producerId || epoch > _epoch))
+        {
+            (_producerId, _epoch, _next, HasGap, IsConfirmed) = (producerId, epoch, 0, false, false);
+        }
+        else if (HasGap)
+        {
+            Check.That(isAlone && _epoch < short.MaxValue);
+            (_epoch, _next, HasGap, IsConfirmed) = ((short)(_epoch + 1), 0, false, false);
+        }
+
+        if (IsCurrent(batch))
+        {
+            return true;
+        }
+
+        if (batch.Sequence >= 0
+            && ((batch.MayBeWritten && !IsAfterRejected(batch)) || (_lastAcknowledged is { } last && batch.IsBefore(last))))
+        {
+            return false;
+        }
+
+        (batch.ProducerId, batch.ProducerEpoch, batch.Sequence, batch.MayBeWritten) = (_producerId, _epoch, _next, false);
+        _next = (int)(((long)_next + batch.Count) & int.MaxValue);
+        return true;
+    }
+
+    private bool IsCurrent(OutgoingBatch batch) => batch.Sequence >= 0 && batch.ProducerId == _producerId && batch.ProducerEpoch == _epoch;
+
+    private bool IsAfterRejected(OutgoingBatch batch) => _firstRejected is { } rejected && rejected.ProducerId == batch.ProducerId
+        && rejected.ProducerEpoch == batch.ProducerEpoch && rejected.IsBefore(batch);
+}

@@ -1,0 +1,171 @@
+using Barnabas.Base;
+using Barnabas.Base.Loops;
+using Barnabas.Client.Connections;
+
+namespace Barnabas.Client.Producing;
+
+/// <summary>
+/// Holds records, in order, until the metadata of their topic or partition is known. Any thread may add a record. The client's loop moves
+/// them to their queues before other threads can append there, or fails them.
+/// </summary>
+internal sealed class UnroutedRecords
+{
+    private const int CheckIntervalMs = 100;
+    private readonly Lock _lock = new();
+    private readonly Dictionary<string, List<UnroutedRecord>> _records = new(StringComparer.Ordinal);
+    private readonly BatchSender _sender;
+    private readonly ProducerTopics _topics;
+    private readonly LoopTimer _timer;
+    private readonly List<Action> _onEmpty = [];
+
+    public UnroutedRecords(BatchSender sender, ProducerTopics topics)
+    {
+        _sender = sender;
+        _topics = topics;
+        _timer = new LoopTimer(sender.Core.Loop, Look);
+    }
+
+    /// <summary>Adds a record. Returns false if its partition has become known in the meantime. Safe on any thread.</summary>
+    public bool TryAdd(string topic, UnroutedRecord record)
+    {
+        lock (_lock)
+        {
+            if (_topics.Find(topic) is { } known && record.Partition < known.Partitions.Length)
+            {
+                return false;
+            }
+
+            if (!_records.TryGetValue(topic, out var records))
+            {
+                _records[topic] = records = [];
+            }
+
+            records.Add(record);
+            if (records.Count > 1)
+            {
+                return true;
+            }
+        }
+
+        _sender.Core.Run(() =>
+        {
+            _sender.Core.Metadata.AddTopic(topic);
+            _sender.Core.Metadata.Refresh();
+            _timer.Set(CheckIntervalMs);
+        });
+        return true;
+    }
+
+    /// <summary>Calls back as soon as no record is waiting for metadata. Call it on the loop.</summary>
+    public void WhenEmpty(Action callback)
+    {
+        _onEmpty.Add(callback);
+        Look();
+    }
+
+    /// <summary>
+    /// Moves the records whose partition is known, and fails those that timed out or cannot succeed. Call it on the loop.
+    /// </summary>
+    public void Look()
+    {
+        if (RouteAll())
+        {
+            _sender.Core.Metadata.Refresh();
+            _timer.Set(CheckIntervalMs);
+            return;
+        }
+
+        var callbacks = _onEmpty.ToArray();
+        _onEmpty.Clear();
+        Array.ForEach(callbacks, callback => callback());
+    }
+
+    /// <summary>Returns whether any records remain.</summary>
+    private bool RouteAll()
+    {
+        lock (_lock)
+        {
+            foreach (var (topic, records) in _records)
+            {
+                _sender.Core.Metadata.View.Topics.TryGetValue(topic, out var view);
+                Route(records, view);
+                FailExpired(records, topic, view);
+                if (records.Count == 0)
+                {
+                    _records.Remove(topic);
+                }
+            }
+
+            return _records.Count > 0;
+        }
+    }
+
+    /// <summary>Fails all records, and returns their number. Call it on the loop.</summary>
+    public int FailAll(CallFailure failure)
+    {
+        lock (_lock)
+        {
+            var all = _records.Values.SelectMany(records => records).ToArray();
+            _records.Clear();
+            Array.ForEach(all, record => Fail(record, failure));
+            return all.Length;
+        }
+    }
+
+    private void Route(List<UnroutedRecord> records, TopicView? view)
+    {
+        if (view is not { Partitions.Length: > 0 })
+        {
+            return;
+        }
+
+        // The queues of a new topic are published only after these records are appended, which preserves their order.
+        var queues = _topics.Find(view.Name) ?? _topics.Create(view.Name);
+        queues.ApplyMetadata(view);
+        foreach (var record in records.Where(record => record.Partition < queues.Partitions.Length))
+        {
+            var bytes = record.Bytes;
+            var queue = record.Partition < 0 ? queues.Choose(bytes) : queues.Partitions[record.Partition];
+            _sender.Memory.Release(record.SizeBytes);
+            Check.That(queue.TryAppend(bytes, isAdmitted: true, out var results, out var index));
+            record.Results.Partition = queue;
+            results.ForwardTo(index, record.Results);
+        }
+
+        records.RemoveAll(record => record.Partition < queues.Partitions.Length);
+        _topics.Publish(queues);
+    }
+
+    private void FailExpired(List<UnroutedRecord> records, string topic, TopicView? view)
+    {
+        var metadata = _sender.Core.Metadata;
+        var error = metadata.LastFailure?.Error ?? view?.Error ?? ErrorCode.None;
+        var timeoutMs = _sender.Settings.MaxBlockMs;
+
+        // A non-retriable error, such as an invalid topic name or a denied authorization, fails the records immediately.
+        var oldestUs = error == ErrorCode.None || error.IsRetriable() ? _sender.Core.Loop.NowUs - (timeoutMs * 1000) : metadata.LastRefreshUs;
+        if (records.RemoveAll(record => record.AddedUs <= oldestUs && Fail(record, CreateFailure(record))) > 0)
+        {
+            metadata.RemoveTopic(topic);
+        }
+
+        CallFailure CreateFailure(UnroutedRecord record) => view switch
+        {
+            _ when metadata.LastFailure is { } failure => failure with { Message = $"{topic}: the topic's metadata is unavailable: {failure.Message}" },
+            null => new(ErrorCode.RequestTimedOut, $"{topic}: no broker returned the topic's metadata in {timeoutMs} ms"),
+            { Error: ErrorCode.None } => new(
+                ErrorCode.UnknownTopicOrPartition, $"{topic} has {view.Partitions.Length} partitions, so partition {record.Partition} does not exist"),
+            { Error: ErrorCode.UnknownTopicOrPartition } => new(
+                error, $"{topic} does not exist, and was not created in {timeoutMs} ms: create it, or enable auto.create.topics.enable"),
+            _ => new(error, $"{topic}: {error.ProtocolName()}"),
+        };
+    }
+
+    private bool Fail(UnroutedRecord record, CallFailure failure)
+    {
+        _sender.Memory.Release(record.SizeBytes);
+        _sender.Transactions?.Fail(failure);
+        record.Results.Complete(0, 1, -1, failure);
+        return true;
+    }
+}

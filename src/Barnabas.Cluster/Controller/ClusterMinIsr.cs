@@ -1,0 +1,57 @@
+using System.Globalization;
+using Barnabas.Base;
+using Barnabas.Cluster.Controller.Partitions;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.StateMachines;
+namespace Barnabas.Cluster.Controller;
+
+/// <summary>
+/// Enforces a single cluster-wide <c>min.insync.replicas</c> while eligible leader replicas (ELR) are enabled, because ELR depends on that
+/// value. Stateless.
+/// </summary>
+internal static class ClusterMinIsr
+{
+    public const string Key = "min.insync.replicas";
+
+    /// <summary>Adds the records that enabling ELR requires: sets the cluster default and removes per-broker values.</summary>
+    public static void AddEnableElrRecords(ControllerStateMachine machine, Decision<MetadataRecord> decision)
+    {
+        var configs = machine.Image.Configs;
+        if (configs.Find(ConfigResource.ClusterDefault, Key) is null)
+        {
+            var value = machine.Settings.DefaultMinIsr.ToString(CultureInfo.InvariantCulture);
+            decision.Add(ConfigChanges.CreateRecord(ConfigResource.ClusterDefault, Key, value));
+        }
+
+        foreach (var config in configs.All)
+        {
+            if (IsSingleBroker(config.Resource) && config.Values.Find(Key) is not null)
+            {
+                decision.Add(ConfigChanges.CreateRecord(config.Resource, Key, null));
+            }
+        }
+    }
+
+    /// <summary>Rejects changes that set a per-broker value or remove the cluster default.</summary>
+    public static ApiError Check(
+        ControllerStateMachine machine, ConfigResource resource, IReadOnlyList<ConfigChange> changes, IReadOnlyDictionary<string, string> after)
+    {
+        if (!LeaderElection.IsElrEnabled(machine.Image))
+        {
+            return ApiError.None;
+        }
+
+        if (IsSingleBroker(resource) && changes.Any(change => change.Key == Key))
+        {
+            return CreateError("Broker-level min.insync.replicas cannot be altered while ELR is enabled.");
+        }
+
+        return resource == ConfigResource.ClusterDefault && machine.Image.Configs.Find(ConfigResource.ClusterDefault, Key) is not null && !after.ContainsKey(Key)
+            ? CreateError("Cluster-level min.insync.replicas cannot be removed while ELR is enabled.")
+            : ApiError.None;
+    }
+
+    private static bool IsSingleBroker(ConfigResource resource) => resource is { Kind: ConfigKind.Broker, Name.Length: > 0 };
+
+    private static ApiError CreateError(string message) => new(ErrorCode.InvalidConfig, message);
+}

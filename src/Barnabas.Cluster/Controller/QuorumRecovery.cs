@@ -1,0 +1,72 @@
+using Barnabas.Base;
+using Barnabas.Base.Bytes;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Raft;
+using Barnabas.Messages;
+using Barnabas.Protocol.Records;
+
+namespace Barnabas.Cluster.Controller;
+
+/// <summary>
+/// Makes one controller the only voter after a majority of the quorum is permanently lost. The lost voters may have committed more than
+/// this one, so epochs and producer IDs are advanced far enough never to be reused. Stateless; blocks, and requires exclusive access to the
+/// metadata directory.
+/// </summary>
+public static class QuorumRecovery
+{
+    /// <summary>
+    /// The increment for leader and partition epochs. Exceeds the number of changes to one partition that this log can be missing.
+    /// </summary>
+    public const int EpochStep = 10_000;
+
+    private const long ProducerIdStep = (long)EpochStep * ProducerIdBlocks.BlockLength;
+    private const int BatchRecords = 1_000;
+
+    /// <summary>Appends the recovery records to the metadata log. Everything in that log then counts as committed.</summary>
+    /// <exception cref="IOException">The disk failed. The quorum is unchanged, and recovery can be retried.</exception>
+    public static void Run(MetadataNodeDependencies dependencies, long nowMs)
+    {
+        var node = MetadataNode.Load(dependencies, new MetadataPublisher(), nowMs);
+        var (log, epoch) = (node.Replica.Log, node.Raft.State.Epoch + 1);
+        node.StateFile.Store(new QuorumState(epoch, -1, null), null);
+        using var bytes = new ByteWriter();
+        foreach (var records in CreateAdvanceRecords(node.Replica.Images.Latest).Chunk(BatchRecords))
+        {
+            bytes.Reset();
+            MetadataBatches.Write(bytes, log.EndOffset, epoch, records, nowMs);
+            log.Append(bytes.Written, nowMs);
+        }
+
+        // Written last, because a voter set takes effect as soon as it is in the log.
+        bytes.Reset();
+        MetadataBatches.WriteControl(bytes, log.EndOffset, epoch, batch =>
+        {
+            ControlRecords.Append(batch, nowMs, ControlRecordType.KRaftVersion, new KRaftVersionRecord { KRaftVersion = 1 }, 0);
+            ControlRecords.Append(batch, nowMs, ControlRecordType.KRaftVoters, new VoterSet([dependencies.Raft.Self]).ToRecord(), 0);
+        });
+        log.Append(bytes.Written, nowMs);
+        var flush = log.BeginFlush();
+        flush.Run();
+        log.CompleteFlush(flush);
+        log.Close();
+    }
+
+    private static IEnumerable<MetadataRecord> CreateAdvanceRecords(MetadataImage image)
+    {
+        var version = image.Features.MetadataVersion;
+        foreach (var topic in image.Topics.All)
+        {
+            for (var i = 0; i < topic.Partitions.Length; i++)
+            {
+                var partition = topic.Partitions[i];
+                yield return (partition with
+                {
+                    LeaderEpoch = partition.LeaderEpoch + EpochStep, PartitionEpoch = partition.PartitionEpoch + EpochStep,
+                }).ToRecord(topic.Id, i, version);
+            }
+        }
+
+        yield return new MetadataRecord(
+            ProducerIdsRecord.RecordType, 0, new ProducerIdsRecord { BrokerId = -1, BrokerEpoch = -1, NextProducerId = image.NextProducerId + ProducerIdStep });
+    }
+}

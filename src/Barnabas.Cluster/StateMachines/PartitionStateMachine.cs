@@ -1,0 +1,186 @@
+using Barnabas.Base;
+using Barnabas.Base.Loops;
+using Barnabas.Base.Seams;
+using Barnabas.Cluster.Partitions;
+
+namespace Barnabas.Cluster.StateMachines;
+
+/// <summary>
+/// Hosts a state machine on a partition: loads it when this node becomes leader, unloads it when leadership is lost, and releases replies
+/// as the high watermark advances. Owned by the partition's shard.
+/// </summary>
+public sealed class PartitionStateMachine<TMachine, TRecord> : ReplicaStateMachine
+    where TMachine : class, IStateMachine<TRecord>
+    where TRecord : class
+{
+    private const int ChunkBytes = 512 * 1024;
+    private const long ProgressIntervalUs = 5_000_000, RetryUs = 500_000;
+
+    private readonly Replica _replica;
+    private readonly PartitionJournal<TRecord> _journal;
+    private readonly PartitionReplay<TRecord> _replay;
+    private readonly RecordCodec<TRecord> _codec;
+    private readonly Loop _background;
+    private readonly Action<string> _report;
+    private int _leaderEpoch = -1;
+    private int _load;
+    private long _loadBeganUs, _progressDueUs;
+
+    /// <summary>
+    /// Creates an unloaded state machine; <see cref="OnStateChanged"/> starts the load. <paramref name="background"/> is a loop that may block on
+    /// the disk. <paramref name="report"/> is called on the shard if the log cannot be replayed.
+    /// </summary>
+    public PartitionStateMachine(
+        Replica replica, TMachine machine, RecordCodec<TRecord> codec, StateMachineErrors errors, Loop background, Action<string> report)
+    {
+        _replica = replica;
+        _background = background;
+        _report = report;
+        _codec = codec;
+        _journal = new PartitionJournal<TRecord>(replica, codec);
+        _replay = new PartitionReplay<TRecord>(replica, codec, ChunkBytes);
+        Host = new StateMachineHost<TMachine, TRecord>(machine, _journal, errors) { Torn = () => Unload(ErrorCode.KafkaStorageError) };
+    }
+
+    /// <summary>Reports the progress of a long load on the shard, every five seconds and at the end.</summary>
+    public Action<string> Progress { get; init; } = static _ => { };
+
+    public StateMachineHost<TMachine, TRecord> Host { get; }
+
+    /// <summary>The owning loop.</summary>
+    public Loop Loop => _replica.Shard.Loop;
+
+    /// <inheritdoc/>
+    public override void OnStateChanged(ReplicaState state)
+    {
+        if (state.IsLeader && state.LeaderEpoch != _leaderEpoch && _replica.Failure is null)
+        {
+            // Another broker may have led in between.
+            Unload(ErrorCode.NotLeaderOrFollower);
+            _leaderEpoch = state.LeaderEpoch;
+            var start = _replica.View.LogStartOffset;
+            Host.BeginLoad(start);
+            if (start >= _journal.EndOffset)
+            {
+                // An empty partition loads synchronously, before any client can be directed to it.
+                Host.EndLoad(Loop.NowWallMs);
+                return;
+            }
+
+            _loadBeganUs = Loop.NowUs;
+            _progressDueUs = _loadBeganUs + ProgressIntervalUs;
+            ReadChunk(_load, start);
+        }
+        else if (!state.IsLeader)
+        {
+            Unload(ErrorCode.NotLeaderOrFollower);
+        }
+    }
+
+    /// <inheritdoc/>
+    public override void OnHighWatermarkAdvanced()
+    {
+        _journal.ReleaseWritten();
+        Host.Release();
+    }
+
+    /// <inheritdoc/>
+    public override void OnTransactionEnded(long producerId, bool isCommit, long offset)
+    {
+        if (_codec.ReadTransactionEnd(producerId, isCommit) is { } record)
+        {
+            Host.ReplayExternal(record, offset);
+        }
+    }
+
+    /// <inheritdoc/>
+    public override void OnFailed(ErrorCode error) => Unload(error);
+
+    /// <summary>Called when the partition is removed from this node.</summary>
+    public override void OnRemoved()
+    {
+        Unload(ErrorCode.NotLeaderOrFollower);
+        _journal.Dispose();
+    }
+
+    /// <summary>Fails all waiting operations and abandons any load, at shutdown. Call on the owning loop.</summary>
+    public void Stop(ErrorCode error) => Unload(error);
+
+    private void Unload(ErrorCode error)
+    {
+        _leaderEpoch = -1;
+        _load++;
+        Host.Unload(error);
+    }
+
+    private void ReadChunk(int load, long offset) => _background.Post(new ActionTask(() =>
+    {
+        try
+        {
+            var chunk = _replay.Read(offset);
+            Loop.Post(new ActionTask(() => ReplayChunk(load, chunk)));
+        }
+        catch (ResourceExhaustedException e)
+        {
+            _replica.ReadFailed(e);
+            _background.Post(new ActionTask(() => _background.Timers.Set(
+                new ActionTimer(() => ReadChunk(load, offset)), _background.NowUs + RetryUs)));
+        }
+        catch (Exception e) when (e is IOException or MalformedException)
+        {
+            if (e is IOException disk)
+            {
+                _replica.ReadFailed(disk);
+            }
+
+            Loop.Post(new ActionTask(() => FailLoad(load, e)));
+        }
+    }));
+
+    private void ReplayChunk(int load, ReplayedChunk<TRecord> chunk)
+    {
+        // During shutdown, the state machine is unloaded while chunks may still be in flight.
+        if (load != _load)
+        {
+            return;
+        }
+
+        foreach (var (record, offset) in chunk.Records)
+        {
+            Host.Load(record, offset);
+        }
+
+        if (chunk.IsLast && chunk.NextOffset >= _journal.EndOffset)
+        {
+            Host.EndLoad(Loop.NowWallMs);
+            if (_progressDueUs > _loadBeganUs + ProgressIntervalUs)
+            {
+                Progress($"loaded {_replica.Partition} in {(Loop.NowUs - _loadBeganUs) / 1000} ms");
+            }
+        }
+        else
+        {
+            ReportProgress(chunk.NextOffset);
+            ReadChunk(load, chunk.NextOffset);
+        }
+    }
+
+    private void ReportProgress(long offset)
+    {
+        if (Loop.NowUs >= _progressDueUs)
+        {
+            _progressDueUs = Loop.NowUs + ProgressIntervalUs;
+            Progress($"loading {_replica.Partition}: at offset {offset} of {_journal.EndOffset}");
+        }
+    }
+
+    // If the load was abandoned, as at shutdown, the log was closed under the reader and the error is expected.
+    private void FailLoad(int load, Exception cause)
+    {
+        if (load == _load)
+        {
+            _report($"cannot load {_replica.Partition}: {cause.Message}");
+            Host.Unload(ErrorCode.NotLeaderOrFollower);
+        }
+    }
+}

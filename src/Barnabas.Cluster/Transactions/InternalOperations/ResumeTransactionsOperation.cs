@@ -1,0 +1,36 @@
+using Barnabas.Base;
+using Barnabas.Cluster.StateMachines;
+using Barnabas.Cluster.Transactions.Records;
+
+namespace Barnabas.Cluster.Transactions.InternalOperations;
+
+/// <summary>
+/// Resumes writing markers for prepared transactions after a load. It completes only when all loaded records are committed. Owned by the
+/// coordinator's loop.
+/// </summary>
+internal sealed class ResumeTransactionsOperation(TransactionCoordinator coordinator) : InternalTransactionOperation
+{
+    private List<(Transaction Transaction, TransactionValue Decided)> _found = [];
+
+    /// <inheritdoc/>
+    public override void Decide(TransactionCoordinator machine, Decision<TransactionRecord> decision, long nowMs) => _found =
+    [
+        .. machine.All.Where(transaction => transaction.Value.State.IsPreparing()).OrderBy(transaction => transaction.Id, StringComparer.Ordinal)
+            .Select(transaction => (transaction, transaction.Value)),
+    ];
+
+    /// <inheritdoc/>
+    protected override void OnCompleted(ErrorCode error)
+    {
+        if (error != ErrorCode.None)
+        {
+            return;
+        }
+
+        // A transaction that changed since then may not be committed yet. The operation that changed it writes its markers.
+        foreach (var (transaction, _) in _found.Where(found => ReferenceEquals(found.Transaction.Value, found.Decided)))
+        {
+            coordinator.WriteMarkers(transaction);
+        }
+    }
+}

@@ -1,0 +1,52 @@
+using System.Diagnostics.CodeAnalysis;
+using Barnabas.Client;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Logging;
+
+namespace Barnabas.Extensions.Hosting;
+
+/// <summary>
+/// Creates client options from one cluster's configuration: the common settings, and those in a producer or consumer section. Immutable.
+/// </summary>
+internal sealed class HostedClientSettings(IEnumerable<KeyValuePair<string, string?>> settings)
+{
+    private const string ProducerPrefix = "producer.", ConsumerPrefix = "consumer.";
+
+    public ProducerOptions CreateProducerOptions(ILogger logger) => Set(new ProducerOptions(), ProducerPrefix, ConsumerPrefix, logger);
+
+    public ConsumerOptions CreateConsumerOptions(ILogger logger) => Set(new ConsumerOptions(), ConsumerPrefix, ProducerPrefix, logger);
+
+    /// <summary>Splits the index from the path of an array element.</summary>
+    private static (string Name, int Index) SplitIndex(string path) =>
+        path.LastIndexOf('.') is > 0 and var dot && int.TryParse(path.AsSpan(dot + 1), out var index) ? (path[..dot], index) : (path, -1);
+
+    private TOptions Set<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicProperties)] TOptions>(
+        TOptions options, string ownPrefix, string otherPrefix, ILogger logger)
+        where TOptions : ClientOptions
+    {
+        options.OnWarning = warning => Log.Notice(logger, warning);
+        options.OnInformation = text => Log.ClientEvent(logger, text);
+        var found = from setting in settings
+                    where setting.Value is not null
+                    let path = setting.Key.Replace(ConfigurationPath.KeyDelimiter, ".", StringComparison.Ordinal)
+                    where !path.StartsWith(otherPrefix, StringComparison.OrdinalIgnoreCase)
+                    let isOwn = path.StartsWith(ownPrefix, StringComparison.OrdinalIgnoreCase)
+                    let element = SplitIndex(isOwn ? path[ownPrefix.Length..] : path)
+                    orderby element.Index
+                    group (element.Index, Text: setting.Value!) by (IsOwn: isOwn, element.Name) into values
+
+                    // A client's own section overrides the common one. Within a section, a property's name overrides its former name,
+                    // which overrides the Kafka key.
+                    orderby values.Key.IsOwn, !options.IsKnownKey(values.Key.Name.ToLowerInvariant()),
+                        !OptionsBinder.IsAlias<TOptions>(values.Key.Name)
+                    select (values.Key.Name, Value: values.First().Index < 0
+                        ? values.First().Text
+                        : string.Join(',', values.Select(value => value.Text)));
+        foreach (var (name, value) in found)
+        {
+            OptionsBinder.Set(options, name, value);
+        }
+
+        return options;
+    }
+}

@@ -1,0 +1,108 @@
+using Barnabas.Base;
+using Barnabas.Broker;
+using Barnabas.Broker.Faults;
+using Barnabas.Client.Administering;
+using Barnabas.Client.Tests.Support;
+using Barnabas.Messages;
+
+namespace Barnabas.Client.Tests.Consuming;
+
+/// <summary>Checks that non-retriable errors end the read loop.</summary>
+[Collection(BrokersCollection.Name)]
+public sealed class NonRetriableErrorTests(BrokersFixture brokers)
+{
+    private static readonly TopicPartition Partition = new("t", 0);
+
+    [Theory]
+    [InlineData("assign")]
+    [InlineData("seek")]
+    [InlineData("subscribe")]
+    [InlineData("pattern")]
+    public async Task Wrong_password_ends_the_loop(string mode)
+    {
+        var port = brokers.Secure(BrokerKind.Barnabas).SaslPort;
+        await using var consumer = Consumers.Create(port, mode is "assign" or "seek" ? null : "g", options =>
+            (options.Security.Sasl, options.Security.Username, options.Security.Password) =
+            (SaslMechanism.ScramSha512, SecureListeners.User, "wrong"));
+        Start(consumer, mode);
+        Assert.Equal(ErrorCode.SaslAuthenticationFailed, (await consumer.FailsAsync()).Error);
+    }
+
+    [Theory]
+    [InlineData("assign", ApiKey.Metadata, ErrorCode.TopicAuthorizationFailed)]
+    [InlineData("seek", ApiKey.Metadata, ErrorCode.InvalidTopicException)]
+    [InlineData("subscribe", ApiKey.Metadata, ErrorCode.TopicAuthorizationFailed)]
+    [InlineData("assign", ApiKey.ListOffsets, ErrorCode.TopicAuthorizationFailed)]
+    [InlineData("assign", ApiKey.Fetch, ErrorCode.UnsupportedVersion)]
+    [InlineData("assign", ApiKey.OffsetFetch, ErrorCode.GroupAuthorizationFailed)]
+    [InlineData("assign", ApiKey.FindCoordinator, ErrorCode.GroupAuthorizationFailed)]
+    [InlineData("assign", ApiKey.OffsetCommit, ErrorCode.GroupAuthorizationFailed)]
+    public async Task Non_retriable_error_ends_the_loop_and_a_later_loop_recovers(string mode, ApiKey api, ErrorCode error)
+    {
+        await using var broker = await Consumers.StartBrokerAsync();
+        BrokersFixture.CreateTopic(broker.Port, Partition.Topic);
+        WrittenRecords.Write(broker.Port, Partition.Topic, 0, "a");
+        broker.Faults.Add(api, new RequestFault { Error = error }, int.MaxValue);
+        await using var consumer = Consumers.Create(broker.Port, "g", options => options.AutoCommitIntervalMs = 20);
+        Start(consumer, mode);
+        Assert.Equal(error, (await consumer.FailsAsync()).Error);
+        broker.Faults.Clear();
+        WrittenRecords.Write(broker.Port, Partition.Topic, 0, "b");
+
+        // Responses that were already in flight may end further loops.
+        Assert.Contains(await AttemptAsync().Take(100).FirstAsync(values => values.Count > 0), value => value == "b");
+
+        async IAsyncEnumerable<List<string>> AttemptAsync()
+        {
+            while (true)
+            {
+                List<string> values = [];
+                await Record.ExceptionAsync(async () => values = await consumer.TakeUntilAsync("b"));
+                yield return values;
+            }
+        }
+    }
+
+    [Fact]
+    public async Task Denied_offset_fetch_is_not_treated_as_a_missing_offset()
+    {
+        await using var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
+        {
+            Config = new Dictionary<string, string>
+            {
+                ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+                ["allow.everyone.if.no.acl.found"] = "true",
+            },
+        });
+        BrokersFixture.CreateTopic(broker.Port, Partition.Topic);
+        await using var admin = Admins.To(broker.Port);
+        await admin.Acls.AddAsync([new Acl(AclResource.Topic, Partition.Topic, "User:other", AclOperation.All)]);
+        await using var consumer = Consumers.Create(broker.Port, "g");
+        var error = await Assert.ThrowsAsync<BarnabasException>(() => consumer.GetCommittedOffsetAsync(Partition));
+        Assert.Equal(ErrorCode.TopicAuthorizationFailed, error.Error);
+        Assert.Contains("t-0", error.Message);
+        consumer.Assign(Partition);
+        Assert.Equal(ErrorCode.TopicAuthorizationFailed, (await consumer.FailsAsync()).Error);
+        Assert.Null(consumer.GetPosition(Partition));
+    }
+
+    private static void Start(Consumer<string, string> consumer, string mode)
+    {
+        switch (mode)
+        {
+            case "subscribe":
+                consumer.Subscribe(Partition.Topic);
+                break;
+            case "pattern":
+                consumer.SubscribePattern("t.*");
+                break;
+            case "assign":
+                consumer.Assign(Partition);
+                break;
+            default:
+                consumer.Assign(Partition);
+                consumer.Seek(Partition, 0);
+                break;
+        }
+    }
+}

@@ -1,0 +1,138 @@
+using Barnabas.Cluster.Groups;
+using Barnabas.Cluster.Partitions;
+using Barnabas.Log;
+using Barnabas.Simulation.Checkers;
+using Barnabas.Simulation.Replicas;
+
+namespace Barnabas.Simulation.Clusters;
+
+/// <summary>
+/// Checks the invariants of the quorum and of every partition, including internal ones, after every step. Owned by the world.
+/// </summary>
+/// <param name="world">Counts the events that a campaign must cover.</param>
+/// <param name="hasRecordsInFlight">Whether records are in flight to a partition of the topic.</param>
+internal sealed class WholeClusterChecker(WholeClusterWorld world, Func<int, bool> hasRecordsInFlight)
+{
+    public const string FollowerTruncated = "follower truncation", LeaderLostInFlight = "leader lost with records in flight", CoordinatorMoved = "group coordinator moved";
+    private readonly Dictionary<Replica, (LogView View, ReplicaState State)> _seen = [];
+    private readonly Dictionary<TopicPartition, ObservedPartition> _partitions = [];
+    private readonly Dictionary<int, int> _controllers = [];
+
+    /// <summary>The committed batches of each partition of the topic.</summary>
+    public CommittedLogModel[] Histories { get; } = [.. Enumerable.Range(0, WholeClusterWorld.Partitions).Select(_ => new CommittedLogModel())];
+
+    /// <summary>The node that leads the latest epoch of the only offsets partition, or 0.</summary>
+    public int GroupCoordinator { get; private set; }
+
+    /// <summary>Checks a host after a step that may have changed it.</summary>
+    public void Verify(ClusterHost host)
+    {
+        if (host.Node is not { } node || host.Disk.HasCrashed)
+        {
+            return;
+        }
+
+        host.CheckHealth();
+        if (node.QuorumLeaderEpoch is { } epoch && !_controllers.TryAdd(epoch, host.Id))
+        {
+            Invariant.SingleLeader.Require(_controllers[epoch] == host.Id, $"nodes {_controllers[epoch]} and {host.Id} both lead the quorum in epoch {epoch}");
+        }
+
+        foreach (var replica in node.Replicas)
+        {
+            var (view, state, before) = (replica.View, replica.State, _seen.GetValueOrDefault(replica));
+            if (!view.IsClosed && !(ReferenceEquals(view, before.View) && ReferenceEquals(state, before.State)))
+            {
+                _seen[replica] = (view, state);
+                host.Disk.IsInspected = true;
+                Verify(host.Id, replica, before.View);
+                host.Disk.IsInspected = false;
+            }
+        }
+    }
+
+    private void Verify(int node, Replica replica, LogView? before)
+    {
+        var (partition, view, state) = (replica.Partition, replica.View, replica.State);
+        if (!_partitions.TryGetValue(partition, out var observed))
+        {
+            _partitions.Add(partition, observed = new ObservedPartition());
+        }
+
+        if (view.LogEndOffset < before?.LogEndOffset)
+        {
+            world.Log($"node {node} truncates {partition} from {Describe(before)} to {Describe(view)}");
+        }
+
+        var from = before?.HighWatermark ?? 0;
+        Invariant.OffsetsMonotonic.Require(view.HighWatermark >= from, $"node {node}: the high watermark of {partition} fell from {from} to {view.HighWatermark}");
+
+        // Otherwise the node could still become leader of an intermediate epoch and append after those records.
+        var lastEpoch = view.Epochs.GetEpochAt(view.LogEndOffset - 1);
+        Invariant.EpochsMonotonic.Require(
+            lastEpoch <= state.LeaderEpoch, $"node {node} is in epoch {state.LeaderEpoch} of {partition} but has records of epoch {lastEpoch}");
+        if (state.IsLeader)
+        {
+            VerifyLeader(node, replica, observed);
+        }
+
+        observed.CommittedEnd = Math.Max(observed.CommittedEnd, view.HighWatermark);
+        if (partition.Topic != WholeClusterWorld.Topic)
+        {
+            return;
+        }
+
+        if (view.LogEndOffset < before?.LogEndOffset)
+        {
+            world.Faults.Add(FollowerTruncated);
+        }
+
+        if (from < view.HighWatermark)
+        {
+            Histories[partition.Partition].Verify(CommittedLogModel.Read(view, from, view.HighWatermark), $"{node}");
+        }
+    }
+
+    private void VerifyLeader(int node, Replica replica, ObservedPartition observed)
+    {
+        var (partition, epoch, end) = (replica.Partition, replica.State.LeaderEpoch, replica.View.LogEndOffset);
+        Invariant.SingleLeader.Require(
+            observed.Leaders.TryAdd(epoch, node) || observed.Leaders[epoch] == node, $"nodes {observed.Leaders[epoch]} and {node} both lead {partition} in epoch {epoch}");
+        if (epoch <= observed.LatestEpoch)
+        {
+            return;
+        }
+
+        Invariant.LeaderComplete.Require(
+            end >= observed.CommittedEnd, $"node {node} leads {partition} in epoch {epoch} with log end offset {end}, but {observed.CommittedEnd} was committed");
+        world.Log($"node {node} leads {partition} in epoch {epoch} with {Describe(replica.View)}, ISR {string.Join(' ', replica.State.Isr)}");
+        var hasMoved = observed.LatestEpoch >= 0 && observed.Leaders[observed.LatestEpoch] != node;
+        observed.LatestEpoch = epoch;
+        if (partition.Topic == GroupPartition.Topic)
+        {
+            GroupCoordinator = node;
+            if (hasMoved)
+            {
+                world.Faults.Add(CoordinatorMoved);
+            }
+        }
+        else if (hasMoved && partition.Topic == WholeClusterWorld.Topic && hasRecordsInFlight(partition.Partition))
+        {
+            world.Faults.Add(LeaderLostInFlight);
+        }
+    }
+
+    private static string Describe(LogView view) =>
+        $"{view.HighWatermark} of {view.LogEndOffset} ({string.Join(' ', view.Epochs.Entries.Select(entry => $"{entry.Epoch}@{entry.StartOffset}"))})";
+
+    /// <summary>The state of a partition as observed on all nodes so far. Owned by the checker.</summary>
+    private sealed class ObservedPartition
+    {
+        /// <summary>The leader of each epoch.</summary>
+        public Dictionary<int, int> Leaders { get; } = [];
+
+        public int LatestEpoch { get; set; } = -1;
+
+        public long CommittedEnd { get; set; }
+    }
+}

@@ -1,0 +1,49 @@
+using System.Text.Json;
+using Barnabas.Broker.Logging;
+using Barnabas.Simulation.Faults;
+
+namespace Barnabas.Simulation.Nodes;
+
+/// <summary>Captures the warnings and errors that a simulated node logs. Owned by the world.</summary>
+internal sealed class SimLogCapture : MemoryStream
+{
+    private readonly List<string> _reports = [], _handlerErrors = [], _warnings = [];
+
+    // When a single seed is replayed, log at debug level to include stack traces.
+    public SimLogCapture() => Log = new OperatorLog(
+        this, isJson: true, Environment.GetEnvironmentVariable("BARNABAS_SIM_SEED") is null ? LogLevel.Warn : LogLevel.Debug);
+
+    /// <summary>The log to which the node writes.</summary>
+    public OperatorLog Log { get; }
+
+    /// <summary>The warnings and errors about replicas and coordinators.</summary>
+    public IReadOnlyList<string> Reports => _reports;
+
+    /// <summary>All warnings and errors.</summary>
+    public IReadOnlyList<string> Warnings => _warnings;
+
+    /// <summary>The exceptions that handlers have thrown.</summary>
+    public IReadOnlyList<string> HandlerErrors => _handlerErrors;
+
+    /// <inheritdoc/>
+    public override void Write(ReadOnlySpan<byte> buffer)
+    {
+        using var line = JsonDocument.Parse(buffer.ToArray());
+        string Field(string name) => line.RootElement.TryGetProperty(name, out var value) ? value.GetString()! : "";
+        var (level, fault) = (Field("level"), Field("fault"));
+        if (level is "warn" or "error")
+        {
+            _warnings.Add(Field("message"));
+        }
+
+        switch (Field("source"))
+        {
+            case "replicas" or "cleaner" or "groups" or "transactions" when level is "warn" or "error":
+                _reports.Add(Field("message"));
+                break;
+            case "network" when level is "error" && !fault.Contains(nameof(SimCrashException), StringComparison.Ordinal):
+                _handlerErrors.Add($"{Field("message")}: {fault}");
+                break;
+        }
+    }
+}
