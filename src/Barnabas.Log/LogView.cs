@@ -91,7 +91,7 @@ public sealed class LogView
     /// Returns whether no segment of an earlier view has since been deleted, compacted or truncated. If so, a record that was not found in
     /// that view was not in the log.
     /// </summary>
-    public bool HasAllSegmentsOf(LogView earlier) =>
+    public bool ContainsAllSegments(LogView earlier) =>
         Segments.Length >= earlier.Segments.Length && Segments.AsSpan(0, earlier.Segments.Length).SequenceEqual(earlier.Segments);
 
     public long GetOffset(ReadLimit limit) => limit switch

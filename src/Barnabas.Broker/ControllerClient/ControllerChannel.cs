@@ -33,7 +33,7 @@ public sealed class ControllerChannel
 
     /// <summary>Returns a channel that follows the active controller to any node.</summary>
     internal static ControllerChannel Routed(QuorumDriver quorum, int nodeId, Authorizer? authorizer) =>
-        new(quorum, quorum.Setup.Peers is { } peers ? new ControllerRouter(quorum, peers, Local(quorum, authorizer), nodeId) : null, authorizer);
+        new(quorum, quorum.Dependencies.Peers is { } peers ? new ControllerRouter(quorum, peers, Local(quorum, authorizer), nodeId) : null, authorizer);
 
     /// <summary>
     /// Sends a request. A failure yields an error code and no response; after REQUEST_TIMED_OUT, the change may still take effect.
@@ -114,7 +114,7 @@ public sealed class ControllerChannel
         var loop = _quorum.Loop;
         ActionTimer? timer = null;
         var operation = new ControllerOperation<TResponse>(
-            (machine, decision) => (TResponse)ControllerApis.Decide(machine, request, version, caller, decision),
+            (stateMachine, decision) => (TResponse)ControllerApis.Decide(stateMachine, request, version, caller, decision),
             (error, response) =>
             {
                 loop.Timers.Cancel(timer!);

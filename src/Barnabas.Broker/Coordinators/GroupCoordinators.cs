@@ -47,21 +47,21 @@ public sealed class GroupCoordinators : PartitionCoordinators<GroupCoordinator, 
         {
             if (delta.Before.Topics.Find(id) is { } deleted && delta.After.Topics.Find(id) is null)
             {
-                ForEachLeader(machine => machine.Host.StateMachine.OnTopicDeleted(deleted.Name, deleted.Id));
+                ForEachLeader(stateMachine => stateMachine.Host.StateMachine.OnTopicDeleted(deleted.Name, deleted.Id));
             }
         }
     }
 
-    private protected override bool Contains(GroupCoordinator machine, string name) => machine.Contains(name);
+    private protected override bool Contains(GroupCoordinator stateMachine, string name) => stateMachine.Contains(name);
 
     private protected override PartitionStateMachine<GroupCoordinator, GroupRecord> Create(Replica replica, StateMachineErrors errors)
     {
         // Each partition has its own random stream, so that a draw in one partition does not affect another.
         var random = new Randomness(_seed + (ulong)replica.Partition.Partition);
         var coordinator = new GroupCoordinator(Config, replica.Shard.Loop, random, () => Image, _background);
-        var machine = new PartitionStateMachine<GroupCoordinator, GroupRecord>(
+        var stateMachine = new PartitionStateMachine<GroupCoordinator, GroupRecord>(
             replica, coordinator, new GroupRecordCodec(), errors, _background, _report) { Progress = Progress };
-        coordinator.Attach(operation => machine.Host.Submit(operation, machine.Loop.NowWallMs));
-        return machine;
+        coordinator.Attach(operation => stateMachine.Host.Submit(operation, stateMachine.Loop.NowWallMs));
+        return stateMachine;
     }
 }

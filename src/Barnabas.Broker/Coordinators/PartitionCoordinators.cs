@@ -9,11 +9,11 @@ namespace Barnabas.Broker.Coordinators;
 /// Routes operations to a broker's coordinators of one kind. Each local replica of their topic has a coordinator, which runs on the
 /// replica's shard. Immutable except for the state that the shards own; any thread may use it.
 /// </summary>
-/// <typeparam name="TMachine">The coordinator's state machine.</typeparam>
+/// <typeparam name="TStateMachine">The coordinator's state machine.</typeparam>
 /// <typeparam name="TRecord">The coordinator's record type.</typeparam>
 /// <typeparam name="TConfig">The coordinator's configuration.</typeparam>
-public abstract class PartitionCoordinators<TMachine, TRecord, TConfig>
-    where TMachine : class, IStateMachine<TRecord>
+public abstract class PartitionCoordinators<TStateMachine, TRecord, TConfig>
+    where TStateMachine : class, IStateMachine<TRecord>
     where TRecord : class
 {
     private static readonly StateMachineErrors Errors = new(
@@ -76,13 +76,13 @@ public abstract class PartitionCoordinators<TMachine, TRecord, TConfig>
     }
 
     /// <summary>Fails all waiting and future operations with NOT_COORDINATOR. Any thread may call it.</summary>
-    public void Stop() => ForEachLeader(machine => machine.Stop(ErrorCode.NotCoordinator));
+    public void Stop() => ForEachLeader(stateMachine => stateMachine.Stop(ErrorCode.NotCoordinator));
 
     /// <summary>Submits an operation to the coordinator for a key, or fails it if this broker is not that coordinator.</summary>
     /// <param name="name">The group ID or transactional ID.</param>
     /// <param name="operation">An operation that has not been submitted before.</param>
     /// <param name="submitted">Runs on any thread once the operation is decided or rejected.</param>
-    internal void Submit(string name, CoordinatorOperation<TMachine, TRecord, TConfig> operation, Action? submitted = null)
+    internal void Submit(string name, CoordinatorOperation<TStateMachine, TRecord, TConfig> operation, Action? submitted = null)
     {
         if (Admit(name, operation) is not { } replica)
         {
@@ -99,16 +99,16 @@ public abstract class PartitionCoordinators<TMachine, TRecord, TConfig>
     }
 
     /// <summary>Submits an operation to a replica's coordinator. Any thread may call it.</summary>
-    internal static void Submit(Replica replica, Operation<TMachine, TRecord> operation, Action? submitted) =>
+    internal static void Submit(Replica replica, Operation<TStateMachine, TRecord> operation, Action? submitted) =>
         replica.Shard.Loop.PostOrRun(new SubmitTask(replica, operation, submitted));
 
     /// <summary>Submits an operation to a replica's coordinator immediately. Call it on the replica's shard.</summary>
-    internal static void SubmitOnShard(Replica replica, Operation<TMachine, TRecord> operation)
+    internal static void SubmitOnShard(Replica replica, Operation<TStateMachine, TRecord> operation)
     {
         replica.Shard.Loop.CheckOwned();
-        if (FindCoordinator(replica) is { } machine)
+        if (FindCoordinator(replica) is { } stateMachine)
         {
-            machine.Host.Submit(operation, machine.Loop.NowWallMs);
+            stateMachine.Host.Submit(operation, stateMachine.Loop.NowWallMs);
         }
         else
         {
@@ -120,7 +120,7 @@ public abstract class PartitionCoordinators<TMachine, TRecord, TConfig>
     /// Returns the replica whose coordinator handles this key. If the operation is invalid or there is none, fails the operation and
     /// returns null. Any thread may call it.
     /// </summary>
-    internal Replica? Admit(string name, CoordinatorOperation<TMachine, TRecord, TConfig> operation)
+    internal Replica? Admit(string name, CoordinatorOperation<TStateMachine, TRecord, TConfig> operation)
     {
         if (operation.Precheck(Config) is var error and not ErrorCode.None)
         {
@@ -155,9 +155,9 @@ public abstract class PartitionCoordinators<TMachine, TRecord, TConfig>
     }
 
     // Rejects new keys with an error that clients retry.
-    private void SubmitIfKnown(string name, Replica replica, Operation<TMachine, TRecord> operation, Action? submitted)
+    private void SubmitIfKnown(string name, Replica replica, Operation<TStateMachine, TRecord> operation, Action? submitted)
     {
-        if (FindCoordinator(replica) is { Host.State: StateMachineStatus.Active } machine && !Contains(machine.Host.StateMachine, name))
+        if (FindCoordinator(replica) is { Host.State: StateMachineStatus.Active } stateMachine && !Contains(stateMachine.Host.StateMachine, name))
         {
             operation.Finish(ErrorCode.CoordinatorLoadInProgress);
         }
@@ -170,31 +170,31 @@ public abstract class PartitionCoordinators<TMachine, TRecord, TConfig>
     }
 
     /// <summary>Returns whether the coordinator has state for this key. Called on its shard.</summary>
-    private protected abstract bool Contains(TMachine machine, string name);
+    private protected abstract bool Contains(TStateMachine stateMachine, string name);
 
     /// <summary>Creates the coordinator of a partition. Called on the partition's shard.</summary>
-    private protected abstract PartitionStateMachine<TMachine, TRecord> Create(Replica replica, StateMachineErrors errors);
+    private protected abstract PartitionStateMachine<TStateMachine, TRecord> Create(Replica replica, StateMachineErrors errors);
 
     /// <summary>Runs an action on each coordinator that this broker leads, on that coordinator's shard. Any thread may call it.</summary>
-    private protected void ForEachLeader(Action<PartitionStateMachine<TMachine, TRecord>> action)
+    private protected void ForEachLeader(Action<PartitionStateMachine<TStateMachine, TRecord>> action)
     {
         foreach (var replica in GetLeaderReplicas())
         {
             replica.Shard.Loop.Post(new ActionTask(() =>
             {
-                if (FindCoordinator(replica) is { } machine)
+                if (FindCoordinator(replica) is { } stateMachine)
                 {
-                    action(machine);
+                    action(stateMachine);
                 }
             }));
         }
     }
 
-    private static PartitionStateMachine<TMachine, TRecord>? FindCoordinator(Replica replica) =>
-        replica.StateMachine as PartitionStateMachine<TMachine, TRecord>;
+    private static PartitionStateMachine<TStateMachine, TRecord>? FindCoordinator(Replica replica) =>
+        replica.StateMachine as PartitionStateMachine<TStateMachine, TRecord>;
 
     /// <summary>Carries an operation to its coordinator's loop. Owned by that loop once posted.</summary>
-    private sealed class SubmitTask(Replica replica, Operation<TMachine, TRecord> operation, Action? submitted) : LoopTask
+    private sealed class SubmitTask(Replica replica, Operation<TStateMachine, TRecord> operation, Action? submitted) : LoopTask
     {
         public override void Run()
         {

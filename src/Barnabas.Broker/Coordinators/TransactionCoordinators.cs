@@ -52,22 +52,22 @@ public sealed class TransactionCoordinators(TransactionCoordinatorsDependencies 
     /// <summary>The current level of the feature <c>transaction.version</c>.</summary>
     public short TransactionVersion => Image.Features.GetLevel(SupportedFeatures.TransactionVersion);
 
-    private protected override bool Contains(TransactionCoordinator machine, string name) => machine.Contains(name);
+    private protected override bool Contains(TransactionCoordinator stateMachine, string name) => stateMachine.Contains(name);
 
     private protected override PartitionStateMachine<TransactionCoordinator, TransactionRecord> Create(Replica replica, StateMachineErrors errors)
     {
         var coordinator = new TransactionCoordinator(Config, replica.Shard.Loop);
-        var machine = new PartitionStateMachine<TransactionCoordinator, TransactionRecord>(
+        var stateMachine = new PartitionStateMachine<TransactionCoordinator, TransactionRecord>(
             replica, coordinator, new TransactionRecordCodec(), errors, dependencies.Background, dependencies.Report) { Progress = Progress };
         coordinator.Attach(new TransactionDependencies
         {
-            Submit = operation => machine.Host.Submit(operation, machine.Loop.NowWallMs),
+            Submit = operation => stateMachine.Host.Submit(operation, stateMachine.Loop.NowWallMs),
             TransactionVersion = () => TransactionVersion,
             CoordinatorEpoch = () => replica.State.LeaderEpoch,
             NewProducerId = dependencies.NewProducerId,
             WriteMarkers = _markers.Write,
             Report = dependencies.Report,
         });
-        return machine;
+        return stateMachine;
     }
 }

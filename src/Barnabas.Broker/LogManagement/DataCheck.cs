@@ -14,9 +14,9 @@ namespace Barnabas.Broker.LogManagement;
 
 /// <summary>A problem that <see cref="DataCheck"/> found.</summary>
 /// <param name="Path">The affected file or directory.</param>
-/// <param name="Damage">What is wrong.</param>
+/// <param name="Description">What is wrong.</param>
 /// <param name="Start">What a starting broker does about it, as a predicate.</param>
-public sealed record DataProblem(string Path, string Damage, string Start);
+public sealed record DataProblem(string Path, string Description, string Start);
 
 /// <summary>
 /// Checks stored data for corruption. It runs the startup recovery on a disk that discards writes, and then also verifies the data that

@@ -34,13 +34,13 @@ internal sealed record LogManagerDependencies(
 /// </summary>
 internal sealed class LogManager : IMetadataSubscriber
 {
-    private const long ShortageQuietUs = 600_000_000;
+    private const long ExhaustionLogIntervalUs = 600_000_000;
     private readonly LogManagerDependencies _dependencies;
     private readonly ReplicaFailure _stopping = new(Base.ErrorCode.NotLeaderOrFollower, "the broker is shutting down");
     private readonly DirectoryMaintenance[] _maintenance;
     private readonly ReplicaMoves _moves;
     private readonly LogCleaner _cleaner;
-    private long _nextShortageUs = long.MinValue;
+    private long _nextExhaustionLogUs = long.MinValue;
     private bool _hasFailed;
 
     public LogManager(LogManagerDependencies dependencies)
@@ -145,7 +145,7 @@ internal sealed class LogManager : IMetadataSubscriber
         var disk = _dependencies.Threads.NewDiskHost();
         var health = new DirectoryHealth(files.Path, (operation, error) => OnDirectoryFailed(files, operation, error));
         health.SlowDisk.Changed = elapsedUs => OnDiskSpeedChanged(files, elapsedUs);
-        health.ResourceExhausted = OnShortage;
+        health.ResourceExhausted = OnResourceExhausted;
         ILoopHost[] hosts = [.. _dependencies.Threads.Io.Select(host => new SlowDiskLoopHost(health.SlowDisk, host, disk))];
         var shards = new ShardSet(hosts, _dependencies.Clock, health, ordinal);
         for (var i = 0; i < ShardSet.Count; i++)
@@ -212,12 +212,12 @@ internal sealed class LogManager : IMetadataSubscriber
     }
 
     // Called on any thread. Logs once for as long as the shortage lasts.
-    private void OnShortage(ResourceExhaustedException shortage)
+    private void OnResourceExhausted(ResourceExhaustedException exhaustion)
     {
         var nowUs = _dependencies.Clock.MonotonicUs;
-        if (nowUs >= Interlocked.Exchange(ref _nextShortageUs, nowUs + ShortageQuietUs))
+        if (nowUs >= Interlocked.Exchange(ref _nextExhaustionLogUs, nowUs + ExhaustionLogIntervalUs))
         {
-            _dependencies.Log.Warn("storage", $"{shortage.Message}; retrying; {DescriptorReserve.Advice}");
+            _dependencies.Log.Warn("storage", $"{exhaustion.Message}; retrying; {DescriptorReserve.Advice}");
         }
     }
 

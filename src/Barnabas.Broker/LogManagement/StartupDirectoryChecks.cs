@@ -34,7 +34,7 @@ internal sealed class StartupDirectoryChecks
         _loadedImage = driver.Node.Replica.Images.Latest;
         if (config.HasBroker && config.HasPeers)
         {
-            _restore = new RestoreDetector(dependencies.Disk, directories, _nodeId, driver.Setup.Node.Controller.IncarnationId, _loadedImage);
+            _restore = new RestoreDetector(dependencies.Disk, directories, _nodeId, driver.Dependencies.Node.Controller.IncarnationId, _loadedImage);
         }
     }
 

@@ -41,7 +41,7 @@ public sealed class BrokerLifecycle(
     /// broker's partitions, and its state may be stale. Any thread may read it.
     /// </summary>
     public bool HasValidSession => Volatile.Read(ref _isSingleNode)
-        || quorum.Setup.Clock.MonotonicUs - Volatile.Read(ref _confirmedUs) < sessionTimeoutMs * 1000;
+        || quorum.Dependencies.Clock.MonotonicUs - Volatile.Read(ref _confirmedUs) < sessionTimeoutMs * 1000;
 
     /// <summary>
     /// Registers the broker as fenced. While the previous incarnation's session is still active, retries for <paramref name="remainingMs"/>.
@@ -82,7 +82,7 @@ public sealed class BrokerLifecycle(
     {
         if (_isSingleNode)
         {
-            Volatile.Write(ref _confirmedUs, quorum.Setup.Clock.MonotonicUs);
+            Volatile.Write(ref _confirmedUs, quorum.Dependencies.Clock.MonotonicUs);
             Volatile.Write(ref _isSingleNode, false);
             if (_isHeartbeating)
             {
@@ -210,7 +210,7 @@ public sealed class BrokerLifecycle(
 
     private void SendHeartbeat(Action<ErrorCode, BrokerHeartbeatResponse?> done)
     {
-        var sentUs = quorum.Setup.Clock.MonotonicUs;
+        var sentUs = quorum.Dependencies.Clock.MonotonicUs;
         var request = new BrokerHeartbeatRequest
         {
             BrokerId = brokerId,

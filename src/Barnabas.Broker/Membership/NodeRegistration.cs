@@ -28,7 +28,7 @@ internal sealed class NodeRegistration(
         var request = new ControllerRegistrationRequest
         {
             ControllerId = config.NodeId,
-            IncarnationId = driver.Setup.Node.Controller.IncarnationId,
+            IncarnationId = driver.Dependencies.Node.Controller.IncarnationId,
             Listeners = [.. endpoints.Select(e => new ControllerRegistrationRequest.Listener
             {
                 Name = e.Name, Host = e.Host, Port = e.Port, SecurityProtocol = e.SecurityProtocol,
@@ -56,7 +56,7 @@ internal sealed class NodeRegistration(
         {
             BrokerId = config.NodeId,
             ClusterId = directories.Metadata.Meta.ClusterId,
-            IncarnationId = driver.Setup.Node.Controller.IncarnationId,
+            IncarnationId = driver.Dependencies.Node.Controller.IncarnationId,
             Rack = config.Text("broker.rack"),
             PreviousBrokerEpoch = directories.PreviousBrokerEpoch,
             LogDirs = [.. directories.Logs.Select(directory => directory.Id)],

@@ -276,7 +276,7 @@ public sealed class Request : LoopTask
     /// </summary>
     internal void ExemptIfBroker()
     {
-        if (Allowance is not null && Connection.Listener.Handlers.Authorizer?.GetPermissions(this).IsAllowed(AccessOperation.ClusterAction) != false)
+        if (Allowance is not null && Connection.Listener.Handlers.Authorizer?.GetPermissions(this).IsAllowed(AclOperationCode.ClusterAction) != false)
         {
             ExemptFromQuotas();
         }

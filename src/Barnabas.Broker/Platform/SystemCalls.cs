@@ -42,7 +42,7 @@ internal static unsafe partial class SystemCalls
     public static partial int EpollControl(int epoll, int operation, int descriptor, byte* epollEvent);
 
     [LibraryImport(LibC, EntryPoint = "epoll_wait", SetLastError = true)]
-    public static partial int EpollWait(int epoll, byte* events, int eventsMax, int timeoutMs);
+    public static partial int EpollWait(int epoll, byte* events, int maxEvents, int timeoutMs);
 
     [LibraryImport(LibC, EntryPoint = "eventfd", SetLastError = true)]
     public static partial int EventDescriptor(uint initial, int flags);

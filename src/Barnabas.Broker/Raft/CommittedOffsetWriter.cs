@@ -37,7 +37,7 @@ internal sealed class CommittedOffsetWriter(QuorumContext context, MetadataExecu
     {
         var (image, node) = (context.Publisher.Image, context.Node);
         if (image.EndOffset <= _written || image.EndOffset > node.Raft.StoredOffset || context.HasFailed
-            || !(context.Setup.HasPeers || context.HasOtherVoters))
+            || !(context.Dependencies.HasPeers || context.HasOtherVoters))
         {
             return;
         }

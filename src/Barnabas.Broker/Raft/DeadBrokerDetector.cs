@@ -68,7 +68,7 @@ internal sealed class DeadBrokerDetector(
         }
     }
 
-    private static string GetClientId(QuorumContext context) => $"controller-{context.Setup.Raft.Self.Key.Id}";
+    private static string GetClientId(QuorumContext context) => $"controller-{context.Dependencies.Raft.Self.Key.Id}";
 
     // The listener opens shortly after the broker is unfenced, so a refused connection is retried.
     private void Verify(int brokerId, BrokerAddress address, HostAndPort endpoint, long backoffMs)
@@ -120,7 +120,7 @@ internal sealed class DeadBrokerDetector(
                     if (error == PeerFailure.Refused && IsSilent())
                     {
                         decide(new ControllerOperation<object>(
-                            (machine, decision) => BrokerHeartbeats.FenceDead(machine, brokerId, broker.Epoch, decision), (_, _) => { }));
+                            (stateMachine, decision) => BrokerHeartbeats.FenceDead(stateMachine, brokerId, broker.Epoch, decision), (_, _) => { }));
                     }
                 });
             }

@@ -88,7 +88,7 @@ internal sealed class LeaderSearch
     /// <exception cref="IOException">There is no other controller.</exception>
     public void Reject((int Epoch, int Id) leader, HostAndPort address, string reason, bool hasOtherControllers)
     {
-        var message = $"the controller at {address} has another metadata history than {_context.Setup.MetadataDirectory}: {reason}. "
+        var message = $"the controller at {address} has another metadata history than {_context.Dependencies.MetadataDirectory}: {reason}. "
             + "The controllers were probably wiped or restored from an old copy. This node keeps its metadata and partitions, which may be "
             + "the only complete copy. Restore the controllers' directories, or see 'Conflicting metadata histories' in docs/operate/controller-quorum.md";
         if (!hasOtherControllers)
@@ -107,5 +107,5 @@ internal sealed class LeaderSearch
 
     public void Stop() => _failTimer.Cancel();
 
-    private void Report(string message) => _context.Setup.Report(message);
+    private void Report(string message) => _context.Dependencies.Report(message);
 }

@@ -111,7 +111,7 @@ internal sealed class MetadataFetchServer(QuorumContext context, MetadataExecuto
             if (!_hasReportedError)
             {
                 _hasReportedError = true;
-                context.Setup.Report($"cannot read the metadata log from offset {offset} for other nodes: {e.Message}");
+                context.Dependencies.Report($"cannot read the metadata log from offset {offset} for other nodes: {e.Message}");
             }
 
             return (ErrorCode.KafkaStorageError, []);

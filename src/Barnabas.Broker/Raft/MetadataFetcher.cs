@@ -85,7 +85,7 @@ internal sealed class MetadataFetcher
     public HostAndPort? Leader =>
         !Search.HasConflict && (_followed == CurrentLeader ? _leader : FindAddress(Raft.State.LeaderId)) is { } address && !Search.IsForeign(address) ? address : null;
 
-    private ReplicaKey Self => _context.Setup.Raft.Self.Key;
+    private ReplicaKey Self => _context.Dependencies.Raft.Self.Key;
 
     private RaftNode Raft => _context.Node.Raft;
 
@@ -330,7 +330,7 @@ internal sealed class MetadataFetcher
             return;
         }
 
-        var (node, validate) = (_context.Setup, _context.Node.Committed.CreateSnapshotValidator());
+        var (node, validate) = (_context.Dependencies, _context.Node.Committed.CreateSnapshotValidator());
         _executor.PostJob(() =>
         {
             var download = new SnapshotDownload(node.Disk, node.MetadataDirectory, id) { Validate = validate };
@@ -386,7 +386,7 @@ internal sealed class MetadataFetcher
         {
             _executor.Post(() =>
             {
-                _context.Setup.Report($"{e.Message}; downloading the snapshot again");
+                _context.Dependencies.Report($"{e.Message}; downloading the snapshot again");
                 TryNextServer();
             });
             return;

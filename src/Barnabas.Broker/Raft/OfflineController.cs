@@ -51,7 +51,7 @@ public static class OfflineController
     /// <summary>Makes the controller the only voter. Metadata that only the other controllers had is lost.</summary>
     /// <exception cref="StartupException">See <see cref="Inspect"/>.</exception>
     /// <exception cref="IOException">The disk failed. It is safe to retry.</exception>
-    public static void MakeOnlyVoter(BrokerConfig config)
+    public static void BecomeOnlyVoter(BrokerConfig config)
     {
         using var directory = Open(config);
         QuorumRecovery.Run(CreateNodeDependencies(config, directory, new FileDisk()), SystemClock.Instance.WallMs);

@@ -9,13 +9,13 @@ namespace Barnabas.Broker.Raft;
 /// The state that a <see cref="QuorumDriver"/> shares with its components. Only the driver sets it. Owned by the metadata loop, except where
 /// a member allows any thread.
 /// </summary>
-internal sealed class QuorumContext(MetadataNodeDependencies setup, Loop loop, IClock clock)
+internal sealed class QuorumContext(MetadataNodeDependencies dependencies, Loop loop, IClock clock)
 {
     private readonly long _startWallMs = clock.WallMs, _startUs = clock.MonotonicUs;
     private volatile QuorumStatus _status = QuorumStatus.None;
     private volatile bool _hasOtherVoters;
 
-    public MetadataNodeDependencies Setup => setup;
+    public MetadataNodeDependencies Dependencies => dependencies;
 
     /// <summary>The metadata loop.</summary>
     public Loop Loop => loop;
@@ -42,5 +42,5 @@ internal sealed class QuorumContext(MetadataNodeDependencies setup, Loop loop, I
     public long NowMs => _startWallMs + ((clock.MonotonicUs - _startUs) / 1000);
 
     /// <inheritdoc cref="QuorumDriver.Listener"/>
-    public string Listener => setup.Raft.Self.Endpoints is [var first, ..] ? first.Listener : "";
+    public string Listener => dependencies.Raft.Self.Endpoints is [var first, ..] ? first.Listener : "";
 }

@@ -30,7 +30,7 @@ public sealed record QuorumDriverDependencies(
 /// </summary>
 public sealed class QuorumDriver
 {
-    private readonly QuorumDriverDependencies _setup;
+    private readonly QuorumDriverDependencies _dependencies;
     private readonly QuorumContext _context;
     private readonly MetadataExecutor _executor;
     private readonly VoterAddresses _voterAddresses;
@@ -46,19 +46,19 @@ public sealed class QuorumDriver
     private bool _wantsSync, _isSyncing, _isStopped, _isRejecting;
 
     /// <summary>Creates a driver. Call <see cref="Load()"/> before starting it.</summary>
-    public QuorumDriver(QuorumDriverDependencies setup)
+    public QuorumDriver(QuorumDriverDependencies dependencies)
     {
-        _setup = setup;
-        _context = new QuorumContext(setup.Node, new Loop("metadata", setup.Host, setup.Clock), setup.Clock);
-        _executor = new MetadataExecutor(Loop, new Loop("metadata-sync", setup.Background, setup.Clock), setup.Node.Report, Fail);
-        _snapshots = new SnapshotScheduler(_context, _executor, new Loop("metadata-snapshot", setup.Background, setup.Clock));
-        _committed = new CommittedOffsetWriter(_context, _executor, new Loop("metadata-committed", setup.Background, setup.Clock));
-        ReadLoop = new Loop("metadata-reading", setup.Background, setup.Clock);
+        _dependencies = dependencies;
+        _context = new QuorumContext(dependencies.Node, new Loop("metadata", dependencies.Host, dependencies.Clock), dependencies.Clock);
+        _executor = new MetadataExecutor(Loop, new Loop("metadata-sync", dependencies.Background, dependencies.Clock), dependencies.Node.Report, Fail);
+        _snapshots = new SnapshotScheduler(_context, _executor, new Loop("metadata-snapshot", dependencies.Background, dependencies.Clock));
+        _committed = new CommittedOffsetWriter(_context, _executor, new Loop("metadata-committed", dependencies.Background, dependencies.Clock));
+        ReadLoop = new Loop("metadata-reading", dependencies.Background, dependencies.Clock);
         Fetches = new MetadataFetchServer(_context, _executor, ReadLoop, Drain);
         _voterAddresses = new VoterAddresses(_context);
         _timers = new ControllerTimers(_context, Decide);
         _tick = new LoopTimer(Loop, Tick);
-        if (setup.Peers is { } peers)
+        if (dependencies.Peers is { } peers)
         {
             _follower = new MetadataFetcher(_context, _executor, peers, _voterAddresses, Drain);
             _voterClient = new VoterClient(_context, peers, _follower.Search, _voterAddresses, OnReply);
@@ -66,7 +66,7 @@ public sealed class QuorumDriver
             _deadBrokers = new DeadBrokerDetector(_context, peers, _voterAddresses, Decide);
         }
 
-        VoterRequests = new VoterRequests(_context, setup.Peers, _voterClient, Drain);
+        VoterRequests = new VoterRequests(_context, dependencies.Peers, _voterClient, Drain);
     }
 
     /// <summary>The metadata loop.</summary>
@@ -102,7 +102,7 @@ public sealed class QuorumDriver
     /// <summary>Handles changes of the voter set.</summary>
     internal VoterRequests VoterRequests { get; }
 
-    internal QuorumDriverDependencies Setup => _setup;
+    internal QuorumDriverDependencies Dependencies => _dependencies;
 
     internal MetadataNode Node => _context.Node;
 
@@ -116,14 +116,14 @@ public sealed class QuorumDriver
     /// <exception cref="IOException">The disk failed, or the log is corrupt.</exception>
     /// <exception cref="MalformedException">A file has an unsupported format.</exception>
     /// <exception cref="QuorumException">The node has no peers and cannot lead its quorum alone.</exception>
-    public void Load() => _context.Node = Load(_setup.Node, Publisher, _setup.Clock.WallMs);
+    public void Load() => _context.Node = Load(_dependencies.Node, Publisher, _dependencies.Clock.WallMs);
 
-    private static MetadataNode Load(MetadataNodeDependencies setup, MetadataPublisher publisher, long nowMs)
+    private static MetadataNode Load(MetadataNodeDependencies dependencies, MetadataPublisher publisher, long nowMs)
     {
-        var node = MetadataNode.Load(setup, publisher, nowMs);
-        if (!setup.HasPeers)
+        var node = MetadataNode.Load(dependencies, publisher, nowMs);
+        if (!dependencies.HasPeers)
         {
-            ValidateSoleVoter(setup, node.Raft);
+            ValidateSoleVoter(dependencies, node.Raft);
         }
 
         return node;
@@ -131,21 +131,21 @@ public sealed class QuorumDriver
 
     /// <summary>Validates that a node without configured peers is the only voter of its quorum.</summary>
     /// <exception cref="QuorumException">The node is not a voter, or there are others.</exception>
-    internal static void ValidateSoleVoter(MetadataNodeDependencies setup, RaftNode raft)
+    internal static void ValidateSoleVoter(MetadataNodeDependencies dependencies, RaftNode raft)
     {
-        var self = setup.Raft.Self.Key;
+        var self = dependencies.Raft.Self.Key;
         if (raft.Voters.Find(self) is null)
         {
             var voters = string.Join(", ", raft.Voters.Voters.Select(voter => $"{voter.Key.Id} (directory {voter.Key.DirectoryId})"));
             throw new QuorumException(voters.Length == 0
-                ? $"{setup.LogDirectory} was formatted without a voter: list the other controllers in controller.quorum.bootstrap.servers, or format it with --standalone"
-                : $"node {self.Id} with directory {self.DirectoryId} is not a voter of the quorum in {setup.LogDirectory}: {voters}");
+                ? $"{dependencies.LogDirectory} was formatted without a voter: list the other controllers in controller.quorum.bootstrap.servers, or format it with --standalone"
+                : $"node {self.Id} with directory {self.DirectoryId} is not a voter of the quorum in {dependencies.LogDirectory}: {voters}");
         }
 
         if (raft.Voters.Voters.Length > 1)
         {
             throw new QuorumException(
-                $"{setup.LogDirectory} belongs to a quorum of {raft.Voters.Voters.Length} voters; list them in controller.quorum.bootstrap.servers");
+                $"{dependencies.LogDirectory} belongs to a quorum of {raft.Voters.Voters.Length} voters; list them in controller.quorum.bootstrap.servers");
         }
     }
 
@@ -156,7 +156,7 @@ public sealed class QuorumDriver
     public void Start(Action ready) => Post(() =>
     {
         _ready = ready;
-        if (_setup is { Node.HasPeers: true, Peers: { } peers })
+        if (_dependencies is { Node.HasPeers: true, Peers: { } peers })
         {
             new LoopTimer(Loop, () => WarnIfStillWaiting(peers)).Set(LeaderSearch.WarningDelayMs);
         }
@@ -210,7 +210,7 @@ public sealed class QuorumDriver
         else if (_isRejecting != failure is not null)
         {
             _isRejecting = failure is not null;
-            _setup.Node.Report(_isRejecting
+            _dependencies.Node.Report(_isRejecting
                 ? $"rejecting metadata changes, such as new topics and configurations, until the metadata log can be written: {failure!.Message}"
                 : "accepting metadata changes again");
         }
@@ -342,7 +342,7 @@ public sealed class QuorumDriver
         Node.Controller.BeginLoad(Node.Journal.EndOffset);
         Node.Controller.EndLoad(Loop.NowWallMs);
         Node.Controller.Submit(
-            new ControllerOperation<object>((machine, decision) => Activation.Decide(machine, Node.Bootstrap, decision), (_, _) => { }),
+            new ControllerOperation<object>((stateMachine, decision) => Activation.Decide(stateMachine, Node.Bootstrap, decision), (_, _) => { }),
             Loop.NowWallMs);
         _timers.Update();
         Post(() => _deadBrokers?.CheckAllBrokers());
@@ -377,7 +377,7 @@ public sealed class QuorumDriver
     {
         if (_ready is not null && !_isStopped && !_context.HasFailed)
         {
-            _setup.Node.Report($"waiting for an active controller; trying {string.Join(" and ", peers.Servers)}"
+            _dependencies.Node.Report($"waiting for an active controller; trying {string.Join(" and ", peers.Servers)}"
                 + (_follower!.IsNamedLeader ? "; their leader has this node's ID: check that no two nodes have the same node.id"
                     : Node.Raft.Voters.Voters.Length > 0 ? "" : "; no voter is known: one node must bootstrap the cluster as its only voter")
                 + _follower.Search.Hint);
@@ -437,7 +437,7 @@ public sealed class QuorumDriver
             Node.Controller.Unload(ErrorCode.NotController);
             VoterRequests.OnLeadershipLost();
             PublishStatus();
-            _setup.Failed(cause);
+            _dependencies.Failed(cause);
         }
     }
 }

@@ -30,7 +30,7 @@ internal sealed class SnapshotScheduler
         _timer = new ActionTimer(() => executor.RunGuarded(Begin));
     }
 
-    private MetadataLogConfig Config => _context.Setup.Log;
+    private MetadataLogConfig Config => _context.Dependencies.Log;
 
     /// <summary>Starts or schedules a snapshot after a commit.</summary>
     public void OnCommitted()
@@ -73,7 +73,7 @@ internal sealed class SnapshotScheduler
         _bytesAtSnapshot = _context.Node.Replica.Log.CommittedBytes;
         var (voters, level) = _context.Node.Raft.Quorum.GetBefore(id.EndOffset);
         var head = new SnapshotHead(image.TimestampMs, level, voters);
-        var (disk, directory) = (_context.Setup.Disk, _context.Setup.MetadataDirectory);
+        var (disk, directory) = (_context.Dependencies.Disk, _context.Dependencies.MetadataDirectory);
         _background.Post(new ActionTask(() => _executor.RunGuarded(() =>
         {
             try
@@ -94,7 +94,7 @@ internal sealed class SnapshotScheduler
     {
         if (!_isPostponed)
         {
-            _context.Setup.Report($"cannot write a metadata snapshot; retrying every minute: {cause.Message}");
+            _context.Dependencies.Report($"cannot write a metadata snapshot; retrying every minute: {cause.Message}");
         }
 
         _isPostponed = true;

@@ -17,7 +17,7 @@ internal sealed class VoterClient(
 {
     private const short PreVoteVersion = 2;
     private readonly PeerConnectionPool _connections = new(
-        peers.Transport, context.Loop, peers.Randomness, $"raft-client-{context.Setup.Raft.Self.Key.Id}")
+        peers.Transport, context.Loop, peers.Randomness, $"raft-client-{context.Dependencies.Raft.Self.Key.Id}")
     {
         Authentication = peers.Credentials,
     };
@@ -171,7 +171,7 @@ internal sealed class VoterClient(
         ],
         LeaderEndpoints =
         [
-            .. context.Setup.Raft.Self.Endpoints.Select(endpoint => new BeginQuorumEpochRequest.LeaderEndpoint
+            .. context.Dependencies.Raft.Self.Endpoints.Select(endpoint => new BeginQuorumEpochRequest.LeaderEndpoint
             {
                 Name = endpoint.Listener, Host = endpoint.Host, Port = endpoint.Port,
             }),
@@ -203,7 +203,7 @@ internal sealed class VoterClient(
         ],
         LeaderEndpoints =
         [
-            .. context.Setup.Raft.Self.Endpoints.Select(endpoint => new EndQuorumEpochRequest.LeaderEndpoint
+            .. context.Dependencies.Raft.Self.Endpoints.Select(endpoint => new EndQuorumEpochRequest.LeaderEndpoint
             {
                 Name = endpoint.Listener, Host = endpoint.Host, Port = endpoint.Port,
             }),

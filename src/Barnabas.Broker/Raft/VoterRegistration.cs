@@ -90,7 +90,7 @@ internal sealed class VoterRegistration
             or ErrorCode.UnknownLeaderEpoch ? null : $"the quorum leader rejected this controller as a voter: {error.ProtocolName()} {message}";
         if (warning is not null && warning != _lastWarning)
         {
-            _context.Setup.Report(warning);
+            _context.Dependencies.Report(warning);
         }
 
         _lastWarning = warning ?? _lastWarning;

@@ -168,11 +168,11 @@ internal sealed class VoterRequests(QuorumContext context, QuorumPeers? peers, V
         return ApiError.None;
     }
 
-    private bool IsOtherCluster(string? clusterId) => clusterId is not null && clusterId != context.Setup.Controller.ClusterId;
+    private bool IsOtherCluster(string? clusterId) => clusterId is not null && clusterId != context.Dependencies.Controller.ClusterId;
 
     private ApiError ValidateRequest(string? clusterId, ReplicaKey key) =>
         IsOtherCluster(clusterId) ? new ApiError(
-            ErrorCode.InconsistentClusterId, $"The request is for cluster {clusterId}, but this is cluster {context.Setup.Controller.ClusterId}")
+            ErrorCode.InconsistentClusterId, $"The request is for cluster {clusterId}, but this is cluster {context.Dependencies.Controller.ClusterId}")
         : !Raft.IsLeader ? NotLeader
         : key.Id < 0 || key.DirectoryId == Uuid.Zero ? new ApiError(ErrorCode.InvalidRequest, "A voter needs a valid node ID and directory ID")
         : ApiError.None;

@@ -151,7 +151,7 @@ public sealed class ReplicaAdmin
             ? ErrorCode.NotController
             : response.ErrorCode;
 
-    private async Task ElectAsync(sbyte electionType, IReadOnlyCollection<TopicPartition>? partitions, CancellationToken cancel)
+    private async Task ElectAsync(sbyte electionType, IReadOnlyCollection<TopicPartition>? partitions, CancellationToken cancellationToken)
     {
         var request = new ElectLeadersRequest
         {
@@ -160,7 +160,7 @@ public sealed class ReplicaAdmin
                 new ElectLeadersRequest.TopicPartitionsData { Topic = topic.Key, Partitions = [.. topic.Select(partition => partition.Partition)] })],
         };
         var reply = await _calls.SendAsync<ElectLeadersResponse>(
-            RequestTarget.AnyWithoutHedging, request, "election", response => (GetError(response), null), _calls.Begin(cancel))
+            RequestTarget.AnyWithoutHedging, request, "election", response => (GetError(response), null), _calls.Begin(cancellationToken))
             .ConfigureAwait(false);
         var failures = new AdminFailureCollector();
         foreach (var topic in reply.ReplicaElectionResults)

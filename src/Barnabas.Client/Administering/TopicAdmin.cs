@@ -137,7 +137,7 @@ public sealed class TopicAdmin
             partition.PartitionIndex, partition.LeaderId < 0 ? null : partition.LeaderId, partition.LeaderEpoch,
             [.. partition.ReplicaNodes ?? []], [.. partition.IsrNodes ?? []], [.. partition.OfflineReplicas ?? []]))]);
 
-    private async Task<IReadOnlyList<TopicInfo>> DescribeTopicsAsync(string[]? topics, CancellationToken cancel)
+    private async Task<IReadOnlyList<TopicInfo>> DescribeTopicsAsync(string[]? topics, CancellationToken cancellationToken)
     {
         var request = new MetadataRequest
         {
@@ -145,7 +145,7 @@ public sealed class TopicAdmin
             AllowAutoTopicCreation = false,
         };
         var reply = await _calls.SendAsync<MetadataResponse>(
-            RequestTarget.Any, request, response => response.ErrorCode, _calls.Begin(cancel)).ConfigureAwait(false);
+            RequestTarget.Any, request, response => response.ErrorCode, _calls.Begin(cancellationToken)).ConfigureAwait(false);
         var failures = new AdminFailureCollector();
         TopicInfo[] found = [.. (reply.Topics ?? []).Where(topic => failures.Check(topic.Name!, topic.ErrorCode)).Select(ToInfo)
             .OrderBy(topic => topic.Name, StringComparer.Ordinal)];
@@ -170,9 +170,9 @@ public sealed class TopicAdmin
     }
 
     private async Task<IReadOnlyDictionary<TopicPartition, long>> ListOffsetsAsync(
-        IReadOnlyCollection<TopicPartition> partitions, long time, CancellationToken cancel)
+        IReadOnlyCollection<TopicPartition> partitions, long time, CancellationToken cancellationToken)
     {
-        var deadline = _calls.Begin(cancel);
+        var deadline = _calls.Begin(cancellationToken);
         await _calls.FindLeadersAsync(partitions, deadline).ConfigureAwait(false);
         var found = await _calls.FindOffsetsAsync(partitions.Distinct().ToDictionary(partition => partition, _ => time), deadline).ConfigureAwait(false);
         return found.ToDictionary(pair => pair.Key, pair => pair.Value.Offset);

@@ -49,17 +49,17 @@ public sealed class UserAdmin
     }
 
     /// <summary>Lists the users with their mechanisms and iteration counts, sorted by name.</summary>
-    internal async Task<IReadOnlyList<(string Name, IReadOnlyList<(ScramHash Hash, int Iterations)> Hashes)>> DescribeAsync(CancellationToken cancel)
+    internal async Task<IReadOnlyList<(string Name, IReadOnlyList<(ScramHash Hash, int Iterations)> Hashes)>> DescribeAsync(CancellationToken cancellationToken)
     {
         var reply = await _calls.SendAsync<DescribeUserScramCredentialsResponse>(
             RequestTarget.Any, new DescribeUserScramCredentialsRequest { Users = null }, "users", response => (response.ErrorCode, response.ErrorMessage),
-            _calls.Begin(cancel)).ConfigureAwait(false);
+            _calls.Begin(cancellationToken)).ConfigureAwait(false);
         return [.. reply.Results.Select(user => (user.User, GetCredentials(user))).OrderBy(user => user.User, StringComparer.Ordinal)];
     }
 
     /// <summary>Changes a user's credentials atomically. Clusters accept only one change per user and request.</summary>
     /// <exception cref="PlatformNotSupportedException">The host has no cryptography library.</exception>
-    internal Task ChangeAsync(string name, IReadOnlyList<ScramChange> changes, CancellationToken cancel)
+    internal Task ChangeAsync(string name, IReadOnlyList<ScramChange> changes, CancellationToken cancellationToken)
     {
         var request = new AlterUserScramCredentialsRequest
         {
@@ -69,7 +69,7 @@ public sealed class UserAdmin
         };
         return _calls.SendAsync<AlterUserScramCredentialsResponse>(
             RequestTarget.AnyWithoutHedging, request, name, response => (AdminCalls.GetSingle(response.Results).ErrorCode, AdminCalls.GetSingle(response.Results).ErrorMessage),
-            _calls.Begin(cancel));
+            _calls.Begin(cancellationToken));
     }
 
     private static AlterUserScramCredentialsRequest.ScramCredentialUpsertion CreateUpsertion(string name, ScramChange change)

@@ -219,7 +219,7 @@ internal sealed class ProducerCore : IAsyncDisposable
             }
         }
 
-        _unrouted.Look();
+        _unrouted.CheckDeadlines();
         _sender.OnMetadataChanged();
     }
 }

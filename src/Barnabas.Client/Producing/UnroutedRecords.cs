@@ -22,7 +22,7 @@ internal sealed class UnroutedRecords
     {
         _sender = sender;
         _topics = topics;
-        _timer = new LoopTimer(sender.Core.Loop, Look);
+        _timer = new LoopTimer(sender.Core.Loop, CheckDeadlines);
     }
 
     /// <summary>Adds a record. Returns false if its partition has become known in the meantime. Safe on any thread.</summary>
@@ -60,13 +60,13 @@ internal sealed class UnroutedRecords
     public void WhenEmpty(Action callback)
     {
         _onEmpty.Add(callback);
-        Look();
+        CheckDeadlines();
     }
 
     /// <summary>
     /// Moves the records whose partition is known, and fails those that timed out or cannot succeed. Call it on the loop.
     /// </summary>
-    public void Look()
+    public void CheckDeadlines()
     {
         if (RouteAll())
         {

@@ -10,14 +10,14 @@ public static class Activation
     /// <summary>
     /// Aborts a metadata transaction that the previous leader left open, and writes the bootstrap records to an empty log.
     /// </summary>
-    public static object Decide(ControllerStateMachine machine, IReadOnlyList<MetadataRecord> bootstrap, Decision<MetadataRecord> decision)
+    public static object Decide(ControllerStateMachine stateMachine, IReadOnlyList<MetadataRecord> bootstrap, Decision<MetadataRecord> decision)
     {
-        if (machine.IsInTransaction)
+        if (stateMachine.IsInTransaction)
         {
             decision.Add(new MetadataRecord(AbortTransactionRecord.RecordType, 0, new AbortTransactionRecord { Reason = "failover" }));
         }
 
-        if (machine.Image.Features.HasMetadataVersion)
+        if (stateMachine.Image.Features.HasMetadataVersion)
         {
             return decision;
         }
@@ -38,7 +38,7 @@ public static class Activation
 
         if (bootstrap.Any(record => record.Message is FeatureLevelRecord { Name: SupportedFeatures.EligibleLeaderReplicas, FeatureLevel: > 0 }))
         {
-            ClusterMinIsr.AddEnableElrRecords(machine, decision);
+            ClusterMinIsr.AddEnableElrRecords(stateMachine, decision);
         }
 
         if (useTransaction)

@@ -14,12 +14,12 @@ internal static class ClusterMinIsr
     public const string Key = "min.insync.replicas";
 
     /// <summary>Adds the records that enabling ELR requires: sets the cluster default and removes per-broker values.</summary>
-    public static void AddEnableElrRecords(ControllerStateMachine machine, Decision<MetadataRecord> decision)
+    public static void AddEnableElrRecords(ControllerStateMachine stateMachine, Decision<MetadataRecord> decision)
     {
-        var configs = machine.Image.Configs;
+        var configs = stateMachine.Image.Configs;
         if (configs.Find(ConfigResource.ClusterDefault, Key) is null)
         {
-            var value = machine.Settings.DefaultMinIsr.ToString(CultureInfo.InvariantCulture);
+            var value = stateMachine.Settings.DefaultMinIsr.ToString(CultureInfo.InvariantCulture);
             decision.Add(ConfigChanges.CreateRecord(ConfigResource.ClusterDefault, Key, value));
         }
 
@@ -34,9 +34,9 @@ internal static class ClusterMinIsr
 
     /// <summary>Rejects changes that set a per-broker value or remove the cluster default.</summary>
     public static ApiError Check(
-        ControllerStateMachine machine, ConfigResource resource, IReadOnlyList<ConfigChange> changes, IReadOnlyDictionary<string, string> after)
+        ControllerStateMachine stateMachine, ConfigResource resource, IReadOnlyList<ConfigChange> changes, IReadOnlyDictionary<string, string> after)
     {
-        if (!LeaderElection.IsElrEnabled(machine.Image))
+        if (!LeaderElection.IsElrEnabled(stateMachine.Image))
         {
             return ApiError.None;
         }
@@ -46,7 +46,7 @@ internal static class ClusterMinIsr
             return CreateError("Broker-level min.insync.replicas cannot be altered while ELR is enabled.");
         }
 
-        return resource == ConfigResource.ClusterDefault && machine.Image.Configs.Find(ConfigResource.ClusterDefault, Key) is not null && !after.ContainsKey(Key)
+        return resource == ConfigResource.ClusterDefault && stateMachine.Image.Configs.Find(ConfigResource.ClusterDefault, Key) is not null && !after.ContainsKey(Key)
             ? CreateError("Cluster-level min.insync.replicas cannot be removed while ELR is enabled.")
             : ApiError.None;
     }

@@ -11,7 +11,7 @@ public static class ConfigChanges
 {
     /// <summary>Applies changes to individual keys.</summary>
     public static IncrementalAlterConfigsResponse Decide(
-        ControllerStateMachine machine, IncrementalAlterConfigsRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine, IncrementalAlterConfigsRequest request, Decision<MetadataRecord> decision)
     {
         var response = new IncrementalAlterConfigsResponse();
         foreach (var requested in request.Resources)
@@ -19,7 +19,7 @@ public static class ConfigChanges
             var resource = new ConfigResource((ConfigKind)requested.ResourceType, requested.ResourceName);
             var isDuplicate = request.Resources.Count(r => r.ResourceType == requested.ResourceType && r.ResourceName == requested.ResourceName) > 1;
             var changes = requested.Configs.ConvertAll(c => new ConfigChange(c.Name, (ConfigChangeKind)c.ConfigOperation, c.Value));
-            var error = isDuplicate ? DuplicateResource : Change(machine, resource, changes, request.ValidateOnly, decision);
+            var error = isDuplicate ? DuplicateResource : Change(stateMachine, resource, changes, request.ValidateOnly, decision);
             response.Responses.Add(new IncrementalAlterConfigsResponse.AlterConfigsResourceResponse
             {
                 ResourceType = requested.ResourceType,
@@ -34,7 +34,7 @@ public static class ConfigChanges
 
     /// <summary>Replaces the entire dynamic configuration of each resource.</summary>
     public static AlterConfigsResponse Decide(
-        ControllerStateMachine machine, AlterConfigsRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine, AlterConfigsRequest request, Decision<MetadataRecord> decision)
     {
         var response = new AlterConfigsResponse();
         foreach (var requested in request.Resources)
@@ -45,12 +45,12 @@ public static class ConfigChanges
             if (changes.TrueForAll(change => change.Value is not null))
             {
                 var kept = changes.Select(change => change.Key).ToHashSet(StringComparer.Ordinal);
-                changes.AddRange(machine.Image.Configs.GetValues(resource).Entries
+                changes.AddRange(stateMachine.Image.Configs.GetValues(resource).Entries
                     .Where(entry => !kept.Contains(entry.Key))
                     .Select(entry => new ConfigChange(entry.Key, ConfigChangeKind.Delete, null)));
             }
 
-            var error = isDuplicate ? DuplicateResource : Change(machine, resource, changes, request.ValidateOnly, decision);
+            var error = isDuplicate ? DuplicateResource : Change(stateMachine, resource, changes, request.ValidateOnly, decision);
             response.Responses.Add(new AlterConfigsResponse.AlterConfigsResourceResponse
             {
                 ResourceType = requested.ResourceType,
@@ -65,16 +65,16 @@ public static class ConfigChanges
 
     /// <summary>Validates the changes to one resource and adds their records.</summary>
     internal static ApiError Add(
-        ControllerStateMachine machine, ConfigResource resource, IReadOnlyList<ConfigChange> changes, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine, ConfigResource resource, IReadOnlyList<ConfigChange> changes, Decision<MetadataRecord> decision)
     {
-        var current = machine.Image.Configs.GetValues(resource);
-        var outcome = machine.Settings.ValidateConfig(resource, current, changes);
+        var current = stateMachine.Image.Configs.GetValues(resource);
+        var outcome = stateMachine.Settings.ValidateConfig(resource, current, changes);
         if (outcome.Error != ErrorCode.None)
         {
             return new ApiError(outcome.Error, outcome.Message);
         }
 
-        if (ClusterMinIsr.Check(machine, resource, changes, outcome.Values!) is { IsNone: false } error)
+        if (ClusterMinIsr.Check(stateMachine, resource, changes, outcome.Values!) is { IsNone: false } error)
         {
             return error;
         }
@@ -92,7 +92,7 @@ public static class ConfigChanges
         }
 
         // The ELR was computed with the old min.insync.replicas and is no longer valid.
-        if (changesMinIsr && LeaderElection.IsElrEnabled(machine.Image) && resource.Kind is ConfigKind.Topic or ConfigKind.Broker && decision.Count > before)
+        if (changesMinIsr && LeaderElection.IsElrEnabled(stateMachine.Image) && resource.Kind is ConfigKind.Topic or ConfigKind.Broker && decision.Count > before)
         {
             var topic = resource.Kind == ConfigKind.Topic ? resource.Name : "";
             decision.Add(new MetadataRecord(ClearElrRecord.RecordType, 0, new ClearElrRecord { TopicName = topic }));
@@ -111,13 +111,13 @@ public static class ConfigChanges
     private static readonly ApiError DuplicateResource = Invalid("Each resource must appear at most once.");
 
     private static ApiError Change(
-        ControllerStateMachine machine,
+        ControllerStateMachine stateMachine,
         ConfigResource resource,
         IReadOnlyList<ConfigChange> changes,
         bool validateOnly,
         Decision<MetadataRecord> decision)
     {
-        var error = CheckResource(machine, resource);
+        var error = CheckResource(stateMachine, resource);
         if (error.IsNone)
         {
             error = CheckKeys(changes);
@@ -129,7 +129,7 @@ public static class ConfigChanges
         }
 
         var before = decision.Count;
-        error = Add(machine, resource, changes, decision);
+        error = Add(stateMachine, resource, changes, decision);
         if (validateOnly || !error.IsNone)
         {
             decision.Truncate(before);
@@ -138,18 +138,18 @@ public static class ConfigChanges
         return error;
     }
 
-    private static ApiError CheckResource(ControllerStateMachine machine, ConfigResource resource)
+    private static ApiError CheckResource(ControllerStateMachine stateMachine, ConfigResource resource)
     {
         switch (resource.Kind)
         {
             case ConfigKind.Topic when resource.Name.Length == 0:
                 return Invalid("Default topic resources are not allowed.");
             case ConfigKind.Topic:
-                return machine.Image.Topics.Find(resource.Name) is null
+                return stateMachine.Image.Topics.Find(resource.Name) is null
                     ? new ApiError(ErrorCode.UnknownTopicOrPartition, $"The topic '{resource.Name}' does not exist.")
                     : ApiError.None;
             case ConfigKind.Broker when resource.Name.Length > 0:
-                return CheckBroker(machine, resource.Name);
+                return CheckBroker(stateMachine, resource.Name);
             case ConfigKind.Broker:
                 return ApiError.None;
             case ConfigKind.Group when resource.Name.Length == 0:
@@ -163,15 +163,15 @@ public static class ConfigChanges
         }
     }
 
-    private static ApiError CheckBroker(ControllerStateMachine machine, string name)
+    private static ApiError CheckBroker(ControllerStateMachine stateMachine, string name)
     {
         if (!int.TryParse(name, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var id))
         {
             return Invalid($"Node id must be an integer, but it is: {name}");
         }
 
-        return id != machine.Settings.NodeId && machine.Image.Brokers.Find(id) is null
-            ? Invalid($"Unexpected broker id, expected {machine.Settings.NodeId}, but received {id}")
+        return id != stateMachine.Settings.NodeId && stateMachine.Image.Brokers.Find(id) is null
+            ? Invalid($"Unexpected broker id, expected {stateMachine.Settings.NodeId}, but received {id}")
             : ApiError.None;
     }
 

@@ -26,54 +26,54 @@ public static class ControllerApis
     /// from a cluster node.
     /// </summary>
     public static IMessage Decide(
-        ControllerStateMachine machine, IMessage request, short version, Caller? caller, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine, IMessage request, short version, Caller? caller, Decision<MetadataRecord> decision)
     {
         if (caller is null || !ControllerMutationQuota.AppliesTo(request))
         {
-            return Dispatch(machine, request, version, caller, decision);
+            return Dispatch(stateMachine, request, version, caller, decision);
         }
 
-        var account = machine.Settings.GetPartitionAccount(caller.Principal.Name, caller.ClientId, machine.NowUs);
-        machine.PartitionQuota = ControllerMutationQuota.Create(account, request, version, machine.NowUs);
+        var account = stateMachine.Settings.GetPartitionAccount(caller.Principal.Name, caller.ClientId, stateMachine.NowUs);
+        stateMachine.PartitionQuota = ControllerMutationQuota.Create(account, request, version, stateMachine.NowUs);
         try
         {
-            var response = Dispatch(machine, request, version, caller, decision);
-            machine.PartitionQuota.SetThrottleTime(response);
+            var response = Dispatch(stateMachine, request, version, caller, decision);
+            stateMachine.PartitionQuota.SetThrottleTime(response);
             return response;
         }
         finally
         {
-            machine.PartitionQuota = ControllerMutationQuota.None;
+            stateMachine.PartitionQuota = ControllerMutationQuota.None;
         }
     }
 
     private static IMessage Dispatch(
-        ControllerStateMachine machine, IMessage request, short version, Caller? caller, Decision<MetadataRecord> decision) => request switch
+        ControllerStateMachine stateMachine, IMessage request, short version, Caller? caller, Decision<MetadataRecord> decision) => request switch
         {
-            CreateTopicsRequest typed => TopicCreation.Decide(machine, typed, decision),
-            DeleteTopicsRequest typed => TopicDeletion.Decide(machine, typed, version, decision),
-            CreatePartitionsRequest typed => PartitionCreation.Decide(machine, typed, decision),
-            AlterConfigsRequest typed => ConfigChanges.Decide(machine, typed, decision),
-            IncrementalAlterConfigsRequest typed => ConfigChanges.Decide(machine, typed, decision),
-            ElectLeadersRequest typed => ManualElections.Decide(machine, typed, decision),
-            AlterPartitionReassignmentsRequest typed => PartitionReassignments.Decide(machine, typed, decision),
-            ListPartitionReassignmentsRequest typed => PartitionReassignments.List(machine, typed),
-            CreateAclsRequest typed => AclChanges.Decide(machine, typed, decision),
-            DeleteAclsRequest typed => AclChanges.Decide(machine, typed, decision),
-            AlterClientQuotasRequest typed => QuotaChanges.Decide(machine, typed, decision),
-            AlterUserScramCredentialsRequest typed => ScramChanges.Decide(machine, typed, decision),
-            CreateDelegationTokenRequest typed => TokenChanges.Decide(machine, typed, GetPrincipal(caller), decision),
-            RenewDelegationTokenRequest typed => TokenChanges.Decide(machine, typed, GetPrincipal(caller), decision),
-            ExpireDelegationTokenRequest typed => TokenChanges.Decide(machine, typed, GetPrincipal(caller), decision),
-            UpdateFeaturesRequest typed => FeatureUpdates.Decide(machine, typed, version, decision),
-            BrokerRegistrationRequest typed => BrokerRegistrations.Register(machine, typed, decision),
-            BrokerHeartbeatRequest typed => BrokerHeartbeats.Decide(machine, typed, decision),
-            UnregisterBrokerRequest typed => BrokerRegistrations.Unregister(machine, typed, decision),
-            ControllerRegistrationRequest typed => ControllerRegistrations.Register(machine, typed, decision),
-            UnregisterControllerRequest typed => ControllerRegistrations.Unregister(machine, typed, decision),
-            AllocateProducerIdsRequest typed => ProducerIdBlocks.Decide(machine, typed, decision),
-            AlterPartitionRequest typed => IsrChanges.Decide(machine, typed, decision),
-            AssignReplicasToDirsRequest typed => BrokerDirectories.Assign(machine, typed, decision),
+            CreateTopicsRequest typed => TopicCreation.Decide(stateMachine, typed, decision),
+            DeleteTopicsRequest typed => TopicDeletion.Decide(stateMachine, typed, version, decision),
+            CreatePartitionsRequest typed => PartitionCreation.Decide(stateMachine, typed, decision),
+            AlterConfigsRequest typed => ConfigChanges.Decide(stateMachine, typed, decision),
+            IncrementalAlterConfigsRequest typed => ConfigChanges.Decide(stateMachine, typed, decision),
+            ElectLeadersRequest typed => ManualElections.Decide(stateMachine, typed, decision),
+            AlterPartitionReassignmentsRequest typed => PartitionReassignments.Decide(stateMachine, typed, decision),
+            ListPartitionReassignmentsRequest typed => PartitionReassignments.List(stateMachine, typed),
+            CreateAclsRequest typed => AclChanges.Decide(stateMachine, typed, decision),
+            DeleteAclsRequest typed => AclChanges.Decide(stateMachine, typed, decision),
+            AlterClientQuotasRequest typed => QuotaChanges.Decide(stateMachine, typed, decision),
+            AlterUserScramCredentialsRequest typed => ScramChanges.Decide(stateMachine, typed, decision),
+            CreateDelegationTokenRequest typed => TokenChanges.Decide(stateMachine, typed, GetPrincipal(caller), decision),
+            RenewDelegationTokenRequest typed => TokenChanges.Decide(stateMachine, typed, GetPrincipal(caller), decision),
+            ExpireDelegationTokenRequest typed => TokenChanges.Decide(stateMachine, typed, GetPrincipal(caller), decision),
+            UpdateFeaturesRequest typed => FeatureUpdates.Decide(stateMachine, typed, version, decision),
+            BrokerRegistrationRequest typed => BrokerRegistrations.Register(stateMachine, typed, decision),
+            BrokerHeartbeatRequest typed => BrokerHeartbeats.Decide(stateMachine, typed, decision),
+            UnregisterBrokerRequest typed => BrokerRegistrations.Unregister(stateMachine, typed, decision),
+            ControllerRegistrationRequest typed => ControllerRegistrations.Register(stateMachine, typed, decision),
+            UnregisterControllerRequest typed => ControllerRegistrations.Unregister(stateMachine, typed, decision),
+            AllocateProducerIdsRequest typed => ProducerIdBlocks.Decide(stateMachine, typed, decision),
+            AlterPartitionRequest typed => IsrChanges.Decide(stateMachine, typed, decision),
+            AssignReplicasToDirsRequest typed => BrokerDirectories.Assign(stateMachine, typed, decision),
             _ => throw new UnreachableException($"the controller does not handle {request.Schema.Name}"),
         };
 

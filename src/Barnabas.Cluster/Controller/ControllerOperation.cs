@@ -16,10 +16,10 @@ public sealed class ControllerOperation<TReply>(
     private TReply? _reply;
 
     /// <inheritdoc/>
-    public override void Decide(ControllerStateMachine machine, Decision<MetadataRecord> decision, long nowMs)
+    public override void Decide(ControllerStateMachine stateMachine, Decision<MetadataRecord> decision, long nowMs)
     {
-        machine.NowWallMs = nowMs;
-        _reply = decide(machine, decision);
+        stateMachine.NowWallMs = nowMs;
+        _reply = decide(stateMachine, decision);
     }
 
     /// <inheritdoc/>

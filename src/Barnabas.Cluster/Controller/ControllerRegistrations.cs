@@ -9,9 +9,9 @@ public static class ControllerRegistrations
 {
     /// <summary>Registers a controller incarnation, if the metadata version supports controller registrations.</summary>
     public static ControllerRegistrationResponse Register(
-        ControllerStateMachine machine, ControllerRegistrationRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine, ControllerRegistrationRequest request, Decision<MetadataRecord> decision)
     {
-        if (machine.Image.Features.MetadataVersion.HasControllerRegistration)
+        if (stateMachine.Image.Features.MetadataVersion.HasControllerRegistration)
         {
             decision.Add(ControllerImage.From(request).ToRecord());
         }
@@ -21,19 +21,19 @@ public static class ControllerRegistrations
 
     /// <summary>Removes the registration of a decommissioned controller.</summary>
     public static UnregisterControllerResponse Unregister(
-        ControllerStateMachine machine, UnregisterControllerRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine, UnregisterControllerRequest request, Decision<MetadataRecord> decision)
     {
-        if (request.ControllerId == machine.Settings.NodeId)
+        if (request.ControllerId == stateMachine.Settings.NodeId)
         {
             return CreateErrorResponse(ErrorCode.InvalidRequest, "Controller cannot unregister itself while it is active.");
         }
 
-        if (!machine.Image.Features.MetadataVersion.HasControllerUnregistration)
+        if (!stateMachine.Image.Features.MetadataVersion.HasControllerUnregistration)
         {
             return CreateErrorResponse(ErrorCode.UnsupportedVersion, "The current MetadataVersion is too old to support controller unregistration.");
         }
 
-        if (machine.Image.Controllers.Find(request.ControllerId) is null)
+        if (stateMachine.Image.Controllers.Find(request.ControllerId) is null)
         {
             return CreateErrorResponse(ErrorCode.ControllerIdNotRegistered, $"Controller ID {request.ControllerId} is not currently registered.");
         }

@@ -13,16 +13,16 @@ public static class FeatureUpdates
 
     /// <summary>Validates and applies the feature level updates.</summary>
     public static UpdateFeaturesResponse Decide(
-        ControllerStateMachine machine, UpdateFeaturesRequest request, short version, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine, UpdateFeaturesRequest request, short version, Decision<MetadataRecord> decision)
     {
-        var (before, kraftVersion) = (decision.Count, machine.KRaftVersion());
+        var (before, kraftVersion) = (decision.Count, stateMachine.KRaftVersion());
         foreach (var update in request.FeatureUpdates)
         {
             var type = version == 0 ? (update.AllowDowngrade ? SafeDowngrade : Upgrade) : update.UpgradeType;
             var (feature, level) = (update.Feature, update.MaxVersionLevel);
-            var problem = ValidateUpdate(machine, feature, level, type, kraftVersion) is { } invalid
+            var problem = ValidateUpdate(stateMachine, feature, level, type, kraftVersion) is { } invalid
                 ? $"Invalid update version {level} for feature {feature}. {invalid}"
-                : ValidateMetadataDowngrade(machine, feature, level, type);
+                : ValidateMetadataDowngrade(stateMachine, feature, level, type);
             if (problem is not null)
             {
                 decision.Truncate(before);
@@ -33,12 +33,12 @@ public static class FeatureUpdates
                 };
             }
 
-            if (feature != SupportedFeatures.KRaftVersion && machine.Image.Features.GetLevel(feature) != level)
+            if (feature != SupportedFeatures.KRaftVersion && stateMachine.Image.Features.GetLevel(feature) != level)
             {
                 decision.Add(ImageRecords.CreateFeatureLevel(feature, level));
                 if (feature == SupportedFeatures.EligibleLeaderReplicas && level > 0)
                 {
-                    ClusterMinIsr.AddEnableElrRecords(machine, decision);
+                    ClusterMinIsr.AddEnableElrRecords(stateMachine, decision);
                 }
             }
         }
@@ -64,9 +64,9 @@ public static class FeatureUpdates
     public static bool UpgradesKRaftVersion(UpdateFeaturesRequest request) =>
         !request.ValidateOnly && request.FeatureUpdates.Exists(update => update is { Feature: SupportedFeatures.KRaftVersion, MaxVersionLevel: > 0 });
 
-    private static string? ValidateUpdate(ControllerStateMachine machine, string feature, short level, sbyte type, short kraftVersion)
+    private static string? ValidateUpdate(ControllerStateMachine stateMachine, string feature, short level, sbyte type, short kraftVersion)
     {
-        var current = feature == SupportedFeatures.KRaftVersion ? kraftVersion : machine.Image.Features.GetLevel(feature);
+        var current = feature == SupportedFeatures.KRaftVersion ? kraftVersion : stateMachine.Image.Features.GetLevel(feature);
         if (type is < Upgrade or > UnsafeDowngrade)
         {
             return "The controller does not support the given upgrade type.";
@@ -77,7 +77,7 @@ public static class FeatureUpdates
             return "A feature version cannot be less than 0.";
         }
 
-        if (ValidateRange(machine, feature, level, current) is { } problem)
+        if (ValidateRange(stateMachine, feature, level, current) is { } problem)
         {
             return problem;
         }
@@ -85,7 +85,7 @@ public static class FeatureUpdates
         if (feature == SupportedFeatures.KRaftVersion)
         {
             return level < current ? "Can't downgrade the version of this feature."
-                : level > current ? machine.ValidateKRaftUpgrade().Message
+                : level > current ? stateMachine.ValidateKRaftUpgrade().Message
                 : null;
         }
 
@@ -94,36 +94,36 @@ public static class FeatureUpdates
             : null;
     }
 
-    private static string? ValidateRange(ControllerStateMachine machine, string feature, short level, short current)
+    private static string? ValidateRange(ControllerStateMachine stateMachine, string feature, short level, short current)
     {
-        foreach (var range in machine.Settings.Features)
+        foreach (var range in stateMachine.Settings.Features)
         {
             // A directory from Kafka may use a level that Barnabas does not implement. That level may be kept or lowered, but not raised.
             if (range.Name == feature)
             {
                 return level == current ? null
-                    : range.Contains(level) ? ValidateOtherNodes(machine, feature, level)
-                    : $"Local controller {machine.Settings.NodeId} only supports versions {range.Lowest}-{range.Highest}";
+                    : range.Contains(level) ? ValidateOtherNodes(stateMachine, feature, level)
+                    : $"Local controller {stateMachine.Settings.NodeId} only supports versions {range.Lowest}-{range.Highest}";
             }
         }
 
-        return $"Local controller {machine.Settings.NodeId} does not support this feature.";
+        return $"Local controller {stateMachine.Settings.NodeId} does not support this feature.";
     }
 
     // Every registered node must support the level, even if it is offline.
-    private static string? ValidateOtherNodes(ControllerStateMachine machine, string feature, short level)
+    private static string? ValidateOtherNodes(ControllerStateMachine stateMachine, string feature, short level)
     {
-        foreach (var broker in machine.Image.Brokers.Values)
+        foreach (var broker in stateMachine.Image.Brokers.Values)
         {
-            if (broker.Id != machine.Settings.NodeId && ValidateSupport(broker.Features, feature, level) is { } reason)
+            if (broker.Id != stateMachine.Settings.NodeId && ValidateSupport(broker.Features, feature, level) is { } reason)
             {
                 return $"Broker {broker.Id} {reason}";
             }
         }
 
-        foreach (var controller in machine.Image.Controllers.Values)
+        foreach (var controller in stateMachine.Image.Controllers.Values)
         {
-            if (controller.Id != machine.Settings.NodeId && ValidateSupport(controller.Features, feature, level) is { } reason)
+            if (controller.Id != stateMachine.Settings.NodeId && ValidateSupport(controller.Features, feature, level) is { } reason)
             {
                 return $"Controller {controller.Id} {reason}";
             }
@@ -140,9 +140,9 @@ public static class FeatureUpdates
             : $"only supports versions {range.Lowest}-{range.Highest}";
     }
 
-    private static string? ValidateMetadataDowngrade(ControllerStateMachine machine, string feature, short to, sbyte type)
+    private static string? ValidateMetadataDowngrade(ControllerStateMachine stateMachine, string feature, short to, sbyte type)
     {
-        var from = machine.Image.Features.MetadataVersion.Level;
+        var from = stateMachine.Image.Features.MetadataVersion.Level;
         if (feature != MetadataVersion.FeatureName || to >= from)
         {
             return null;

@@ -50,11 +50,11 @@ public sealed class MetadataNode
             StateFile.Load(), Replica.Log.EndOffset, Replica.LastEpoch, loaded.Quorum, Replica.LastSnapshot.EndOffset));
         Journal = new MetadataJournal(Raft, Replica);
         var errors = new StateMachineErrors(ErrorCode.NotController, ErrorCode.NotController, ErrorCode.ThrottlingQuotaExceeded);
-        var machine = new ControllerStateMachine(dependencies.Controller, Replica.Images)
+        var stateMachine = new ControllerStateMachine(dependencies.Controller, Replica.Images)
         {
             KRaftVersion = () => Raft.KRaftVersion, ValidateKRaftUpgrade = () => Raft.VoterChanges!.ValidateKRaftUpgrade(),
         };
-        Controller = new StateMachineHost<ControllerStateMachine, MetadataRecord>(machine, Journal, errors);
+        Controller = new StateMachineHost<ControllerStateMachine, MetadataRecord>(stateMachine, Journal, errors);
         Bootstrap = LoadBootstrapRecords(dependencies, loaded);
         Committed = new CommittedMetadata(dependencies, Replica, Raft);
     }

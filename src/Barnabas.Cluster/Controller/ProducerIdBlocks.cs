@@ -12,14 +12,14 @@ public static class ProducerIdBlocks
 
     /// <summary>Allocates the next block to a broker.</summary>
     public static AllocateProducerIdsResponse Decide(
-        ControllerStateMachine machine, AllocateProducerIdsRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine, AllocateProducerIdsRequest request, Decision<MetadataRecord> decision)
     {
-        if (machine.Image.Brokers.Find(request.BrokerId) is not { } broker || broker.Epoch != request.BrokerEpoch)
+        if (stateMachine.Image.Brokers.Find(request.BrokerId) is not { } broker || broker.Epoch != request.BrokerEpoch)
         {
             return new AllocateProducerIdsResponse { ErrorCode = ErrorCode.StaleBrokerEpoch };
         }
 
-        var first = machine.Image.NextProducerId;
+        var first = stateMachine.Image.NextProducerId;
         if (first > long.MaxValue - BlockLength)
         {
             return new AllocateProducerIdsResponse { ErrorCode = ErrorCode.UnknownServerError };

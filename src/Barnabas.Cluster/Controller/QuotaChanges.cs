@@ -19,7 +19,7 @@ public static class QuotaChanges
     private const double IntegerTolerance = 1e-6;
 
     public static AlterClientQuotasResponse Decide(
-        ControllerStateMachine machine, AlterClientQuotasRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine, AlterClientQuotasRequest request, Decision<MetadataRecord> decision)
     {
         var before = decision.Count;
         var results = new Dictionary<string, AlterClientQuotasResponse.EntryData>(StringComparer.Ordinal);
@@ -33,7 +33,7 @@ public static class QuotaChanges
             var problem = isDuplicate ? $"Ignoring duplicate entity {name}" : Validate(entity) ?? Validate(entity, entry.Ops);
             if (problem is null)
             {
-                entry.Ops.ForEach(op => Add(machine.Image.Security, entity, op, decision));
+                entry.Ops.ForEach(op => Add(stateMachine.Image.Security, entity, op, decision));
             }
 
             // A duplicate entity gets a single result.

@@ -7,7 +7,7 @@ namespace Barnabas.Cluster.Groups;
 internal abstract class InternalGroupOperation : InternalCoordinatorOperation<GroupCoordinator, GroupRecord, GroupConfig>;
 
 /// <summary>A client request to a group coordinator.</summary>
-/// <inheritdoc cref="CoordinatorRequest{TMachine,TRecord,TConfig,TResponse}"/>
+/// <inheritdoc cref="CoordinatorRequest{TStateMachine,TRecord,TConfig,TResponse}"/>
 public abstract class GroupRequest<TResponse>(Action<TResponse> reply)
     : CoordinatorRequest<GroupCoordinator, GroupRecord, GroupConfig, TResponse>(reply)
     where TResponse : class;

@@ -320,9 +320,9 @@ public sealed class Replica
     /// </summary>
     public void ReadFailed(IOException error)
     {
-        if (error is ResourceExhaustedException shortage)
+        if (error is ResourceExhaustedException exhaustion)
         {
-            Shard.Health.OnResourceExhausted(shortage);
+            Shard.Health.OnResourceExhausted(exhaustion);
             return;
         }
 

@@ -3,11 +3,11 @@ using Barnabas.Base;
 namespace Barnabas.Cluster.StateMachines;
 
 /// <summary>An operation that a coordinator decides, for a client or internally.</summary>
-/// <typeparam name="TMachine">The coordinator.</typeparam>
+/// <typeparam name="TStateMachine">The coordinator.</typeparam>
 /// <typeparam name="TRecord">The coordinator's record type.</typeparam>
 /// <typeparam name="TConfig">The coordinator's configuration.</typeparam>
-public abstract class CoordinatorOperation<TMachine, TRecord, TConfig> : Operation<TMachine, TRecord>
-    where TMachine : class, IStateMachine<TRecord>
+public abstract class CoordinatorOperation<TStateMachine, TRecord, TConfig> : Operation<TStateMachine, TRecord>
+    where TStateMachine : class, IStateMachine<TRecord>
 {
     /// <summary>
     /// Validates the request without the coordinator's state. Called once on any thread, before the operation is submitted.
@@ -16,9 +16,9 @@ public abstract class CoordinatorOperation<TMachine, TRecord, TConfig> : Operati
 }
 
 /// <summary>An operation that a coordinator starts itself, such as a session timeout or an expiration.</summary>
-/// <inheritdoc cref="CoordinatorOperation{TMachine,TRecord,TConfig}"/>
-public abstract class InternalCoordinatorOperation<TMachine, TRecord, TConfig> : CoordinatorOperation<TMachine, TRecord, TConfig>
-    where TMachine : class, IStateMachine<TRecord>
+/// <inheritdoc cref="CoordinatorOperation{TStateMachine,TRecord,TConfig}"/>
+public abstract class InternalCoordinatorOperation<TStateMachine, TRecord, TConfig> : CoordinatorOperation<TStateMachine, TRecord, TConfig>
+    where TStateMachine : class, IStateMachine<TRecord>
 {
     /// <inheritdoc/>
     public sealed override bool IsInternal => true;
@@ -32,11 +32,11 @@ public abstract class InternalCoordinatorOperation<TMachine, TRecord, TConfig> :
 /// <summary>
 /// A client request to a coordinator. Created on any thread, then owned by the coordinator's loop, where it replies once.
 /// </summary>
-/// <inheritdoc cref="CoordinatorOperation{TMachine,TRecord,TConfig}"/>
+/// <inheritdoc cref="CoordinatorOperation{TStateMachine,TRecord,TConfig}"/>
 /// <typeparam name="TResponse">The response, or this coordinator's part of it.</typeparam>
-public abstract class CoordinatorRequest<TMachine, TRecord, TConfig, TResponse>(Action<TResponse> reply)
-    : CoordinatorOperation<TMachine, TRecord, TConfig>
-    where TMachine : class, IStateMachine<TRecord>
+public abstract class CoordinatorRequest<TStateMachine, TRecord, TConfig, TResponse>(Action<TResponse> reply)
+    : CoordinatorOperation<TStateMachine, TRecord, TConfig>
+    where TStateMachine : class, IStateMachine<TRecord>
     where TResponse : class
 {
     /// <summary>The response to send after the commit. Null until the request is decided.</summary>

@@ -4,8 +4,8 @@ namespace Barnabas.Cluster.StateMachines;
 
 /// <summary>
 /// Replicated state that is a function of its records. Durable state changes only in <see cref="Replay"/>; an
-/// <see cref="Operation{TMachine,TRecord}"/> produces records and a reply. Soft state, such as session deadlines, is rebuilt after every
-/// load. Owned by the loop of its <see cref="StateMachineHost{TMachine,TRecord}"/>.
+/// <see cref="Operation{TStateMachine,TRecord}"/> produces records and a reply. Soft state, such as session deadlines, is rebuilt after every
+/// load. Owned by the loop of its <see cref="StateMachineHost{TStateMachine,TRecord}"/>.
 /// </summary>
 /// <typeparam name="TRecord">The decoded record type.</typeparam>
 public interface IStateMachine<TRecord>
@@ -24,7 +24,7 @@ public interface IStateMachine<TRecord>
 
     /// <summary>
     /// Called when no more requests will arrive until the next load. Cancel timers, and complete deferred operations by calling
-    /// <see cref="Operation{TMachine,TRecord}.Finish"/> with this error. <see cref="Reset"/> precedes the next load.
+    /// <see cref="Operation{TStateMachine,TRecord}.Finish"/> with this error. <see cref="Reset"/> precedes the next load.
     /// </summary>
     void OnUnloaded(ErrorCode error);
 }

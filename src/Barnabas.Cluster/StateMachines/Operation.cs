@@ -6,10 +6,10 @@ namespace Barnabas.Cluster.StateMachines;
 /// A request to a state machine, and its reply. It is also its own node in the queue of parked replies, so it costs one allocation. Created
 /// on any thread, then owned by the host's loop from submission until <see cref="OnCompleted"/>.
 /// </summary>
-public abstract class Operation<TMachine, TRecord>
-    where TMachine : class, IStateMachine<TRecord>
+public abstract class Operation<TStateMachine, TRecord>
+    where TStateMachine : class, IStateMachine<TRecord>
 {
-    internal Operation<TMachine, TRecord>? NextParked;
+    internal Operation<TStateMachine, TRecord>? NextParked;
     internal long WaitsForOffset;
 
     /// <summary>
@@ -23,10 +23,10 @@ public abstract class Operation<TMachine, TRecord>
     /// <summary>
     /// Reads the state, adds records to <paramref name="decision"/>, and stores the reply. Must not change replicated state.
     /// </summary>
-    /// <param name="machine">The state machine, including uncommitted records.</param>
+    /// <param name="stateMachine">The state machine, including uncommitted records.</param>
     /// <param name="decision">Receives the records.</param>
     /// <param name="nowMs">The wall-clock time in milliseconds.</param>
-    public abstract void Decide(TMachine machine, Decision<TRecord> decision, long nowMs);
+    public abstract void Decide(TStateMachine stateMachine, Decision<TRecord> decision, long nowMs);
 
     /// <summary>
     /// Called once on the host's loop, with None when everything that the reply depends on is committed. On error, the reply from

@@ -3,16 +3,16 @@ using Barnabas.Base;
 namespace Barnabas.Cluster.StateMachines;
 
 /// <summary>The operations whose replies wait for the high watermark, in offset order. Owned by the host's loop.</summary>
-internal sealed class ParkedQueue<TMachine, TRecord>
-    where TMachine : class, IStateMachine<TRecord>
+internal sealed class ParkedQueue<TStateMachine, TRecord>
+    where TStateMachine : class, IStateMachine<TRecord>
 {
-    private Operation<TMachine, TRecord>? _first;
-    private Operation<TMachine, TRecord>? _last;
+    private Operation<TStateMachine, TRecord>? _first;
+    private Operation<TStateMachine, TRecord>? _last;
 
     public int Count { get; private set; }
 
     /// <summary>Adds an operation after all that wait for the same or an earlier offset.</summary>
-    public void Add(Operation<TMachine, TRecord> operation, long offset)
+    public void Add(Operation<TStateMachine, TRecord> operation, long offset)
     {
         operation.WaitsForOffset = offset;
         Count++;
@@ -33,7 +33,7 @@ internal sealed class ParkedQueue<TMachine, TRecord>
     }
 
     /// <summary>Removes and returns the first operation if its offset is below <paramref name="highWatermark"/>.</summary>
-    public Operation<TMachine, TRecord>? TakeBelow(long highWatermark)
+    public Operation<TStateMachine, TRecord>? TakeBelow(long highWatermark)
     {
         var operation = _first;
         if (operation is null || operation.WaitsForOffset >= highWatermark)
@@ -53,9 +53,9 @@ internal sealed class ParkedQueue<TMachine, TRecord>
     }
 
     // A decision that declared its dependency may wait for a lower offset than earlier operations. This is rare, and the scan is short.
-    private void InsertBefore(Operation<TMachine, TRecord> operation, long offset)
+    private void InsertBefore(Operation<TStateMachine, TRecord> operation, long offset)
     {
-        Operation<TMachine, TRecord>? before = null;
+        Operation<TStateMachine, TRecord>? before = null;
         var after = _first;
         while (after is not null && after.WaitsForOffset <= offset)
         {

@@ -9,8 +9,8 @@ namespace Barnabas.Cluster.StateMachines;
 /// Hosts a state machine on a partition: loads it when this node becomes leader, unloads it when leadership is lost, and releases replies
 /// as the high watermark advances. Owned by the partition's shard.
 /// </summary>
-public sealed class PartitionStateMachine<TMachine, TRecord> : ReplicaStateMachine
-    where TMachine : class, IStateMachine<TRecord>
+public sealed class PartitionStateMachine<TStateMachine, TRecord> : ReplicaStateMachine
+    where TStateMachine : class, IStateMachine<TRecord>
     where TRecord : class
 {
     private const int ChunkBytes = 512 * 1024;
@@ -31,7 +31,7 @@ public sealed class PartitionStateMachine<TMachine, TRecord> : ReplicaStateMachi
     /// the disk. <paramref name="report"/> is called on the shard if the log cannot be replayed.
     /// </summary>
     public PartitionStateMachine(
-        Replica replica, TMachine machine, RecordCodec<TRecord> codec, StateMachineErrors errors, Loop background, Action<string> report)
+        Replica replica, TStateMachine stateMachine, RecordCodec<TRecord> codec, StateMachineErrors errors, Loop background, Action<string> report)
     {
         _replica = replica;
         _background = background;
@@ -39,13 +39,13 @@ public sealed class PartitionStateMachine<TMachine, TRecord> : ReplicaStateMachi
         _codec = codec;
         _journal = new PartitionJournal<TRecord>(replica, codec);
         _replay = new PartitionReplay<TRecord>(replica, codec, ChunkBytes);
-        Host = new StateMachineHost<TMachine, TRecord>(machine, _journal, errors) { Torn = () => Unload(ErrorCode.KafkaStorageError) };
+        Host = new StateMachineHost<TStateMachine, TRecord>(stateMachine, _journal, errors) { Torn = () => Unload(ErrorCode.KafkaStorageError) };
     }
 
     /// <summary>Reports the progress of a long load on the shard, every five seconds and at the end.</summary>
     public Action<string> Progress { get; init; } = static _ => { };
 
-    public StateMachineHost<TMachine, TRecord> Host { get; }
+    public StateMachineHost<TStateMachine, TRecord> Host { get; }
 
     /// <summary>The owning loop.</summary>
     public Loop Loop => _replica.Shard.Loop;

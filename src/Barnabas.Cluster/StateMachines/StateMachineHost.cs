@@ -26,25 +26,25 @@ public sealed record StateMachineErrors(ErrorCode Unloaded, ErrorCode Loading, E
 /// Runs a state machine on its journal: decides, appends, replays, and parks the reply until the high watermark passes. There is no
 /// rollback: after a lost leadership or a torn append, the state is discarded and loaded again. Owned by one loop.
 /// </summary>
-public sealed class StateMachineHost<TMachine, TRecord>
-    where TMachine : class, IStateMachine<TRecord>
+public sealed class StateMachineHost<TStateMachine, TRecord>
+    where TStateMachine : class, IStateMachine<TRecord>
 {
-    private readonly ParkedQueue<TMachine, TRecord> _parked = new();
+    private readonly ParkedQueue<TStateMachine, TRecord> _parked = new();
     private readonly Decision<TRecord> _decision = new();
     private readonly IJournal<TRecord> _journal;
     private readonly StateMachineErrors _errors;
     private bool _deciding;
 
     /// <summary>Creates an unloaded host.</summary>
-    public StateMachineHost(TMachine machine, IJournal<TRecord> journal, StateMachineErrors errors)
+    public StateMachineHost(TStateMachine stateMachine, IJournal<TRecord> journal, StateMachineErrors errors)
     {
-        StateMachine = machine;
+        StateMachine = stateMachine;
         _journal = journal;
         _errors = errors;
     }
 
     /// <summary>The state machine. Use only on the host's loop.</summary>
-    public TMachine StateMachine { get; }
+    public TStateMachine StateMachine { get; }
 
     public StateMachineStatus State { get; private set; }
 
@@ -60,7 +60,7 @@ public sealed class StateMachineHost<TMachine, TRecord>
     public Action? Torn { get; set; }
 
     /// <summary>Decides an operation, then appends and replays its records and parks its reply; or rejects it immediately.</summary>
-    public void Submit(Operation<TMachine, TRecord> operation, long nowMs)
+    public void Submit(Operation<TStateMachine, TRecord> operation, long nowMs)
     {
         // Decisions must not nest, because the inner operation would see a partial decision.
         Check.That(!_deciding);
@@ -148,14 +148,14 @@ public sealed class StateMachineHost<TMachine, TRecord>
         }
     }
 
-    private ErrorCode GetAdmissionError(Operation<TMachine, TRecord> operation) => State switch
+    private ErrorCode GetAdmissionError(Operation<TStateMachine, TRecord> operation) => State switch
     {
         StateMachineStatus.Unloaded => _errors.Unloaded,
         StateMachineStatus.Loading => _errors.Loading,
         _ => _parked.Count >= _errors.MaxParked && !operation.IsInternal ? _errors.Overloaded : ErrorCode.None,
     };
 
-    private JournalAppend AppendAndReplay(Operation<TMachine, TRecord> operation, long nowMs)
+    private JournalAppend AppendAndReplay(Operation<TStateMachine, TRecord> operation, long nowMs)
     {
         if (_decision.Count == 0)
         {
@@ -181,7 +181,7 @@ public sealed class StateMachineHost<TMachine, TRecord>
         return appended;
     }
 
-    private void Park(Operation<TMachine, TRecord> operation, long offset)
+    private void Park(Operation<TStateMachine, TRecord> operation, long offset)
     {
         if (!_decision.IsDeferred && !operation.IsFinished)
         {
@@ -189,7 +189,7 @@ public sealed class StateMachineHost<TMachine, TRecord>
         }
     }
 
-    private void OnAppendFailed(Operation<TMachine, TRecord> operation, JournalAppend appended)
+    private void OnAppendFailed(Operation<TStateMachine, TRecord> operation, JournalAppend appended)
     {
         operation.Finish(appended.Error);
         if (appended.IsTorn)

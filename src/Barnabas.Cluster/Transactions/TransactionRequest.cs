@@ -7,7 +7,7 @@ namespace Barnabas.Cluster.Transactions;
 internal abstract class InternalTransactionOperation : InternalCoordinatorOperation<TransactionCoordinator, TransactionRecord, TransactionConfig>;
 
 /// <summary>A request to a transaction coordinator.</summary>
-/// <inheritdoc cref="CoordinatorRequest{TMachine,TRecord,TConfig,TResponse}"/>
+/// <inheritdoc cref="CoordinatorRequest{TStateMachine,TRecord,TConfig,TResponse}"/>
 public abstract class TransactionRequest<TResponse>(Action<TResponse> reply)
     : CoordinatorRequest<TransactionCoordinator, TransactionRecord, TransactionConfig, TResponse>(reply)
     where TResponse : class;

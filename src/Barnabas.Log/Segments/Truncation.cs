@@ -29,8 +29,8 @@ internal static class Truncation
         var segment = segments[keep];
         segment.LoadIndexes(); // The index files are deleted below.
         var position = segment.FindPosition(offset, segment.SizeBytes, mayRead: true);
-        var (logEnd, maxTimestamp, offsetOfMax) = ScanRetained(segment, position, offset);
-        var active = segment.TruncateAt(position, logEnd, maxTimestamp, offsetOfMax); // This reads the indexes, so it precedes their deletion.
+        var (logEnd, maxTimestamp, maxTimestampOffset) = ScanRetained(segment, position, offset);
+        var active = segment.TruncateAt(position, logEnd, maxTimestamp, maxTimestampOffset); // This reads the indexes, so it precedes their deletion.
         FaultPoint.Here("truncate.before-indexes");
         foreach (var suffix in SegmentNames.SegmentSuffixes[1..])
         {
@@ -122,26 +122,26 @@ internal static class Truncation
     /// <summary>
     /// Returns the log end offset and largest timestamp after truncation, by scanning from the last retained index entry.
     /// </summary>
-    private static (long LogEnd, long MaxTimestamp, long OffsetOfMax) ScanRetained(Segment segment, int position, long offset)
+    private static (long LogEnd, long MaxTimestamp, long MaxTimestampOffset) ScanRetained(Segment segment, int position, long offset)
     {
         var kept = segment.Offsets.TruncateAt(position).Last();
         var times = segment.Times.TruncateAfter(Math.Max(0, kept.RelativeOffset)).Last();
-        var (maxTimestamp, offsetOfMax) = (times.TimestampMs, segment.BaseOffset + times.RelativeOffset);
+        var (maxTimestamp, maxTimestampOffset) = (times.TimestampMs, segment.BaseOffset + times.RelativeOffset);
         Span<byte> buffer = stackalloc byte[4096];
         var scan = segment.Scan(kept.Position, segment.SizeBytes, buffer);
         while (scan.MoveNext(out var batch))
         {
             if (scan.Position >= position)
             {
-                return (Math.Min(offset, batch.BaseOffset), maxTimestamp, offsetOfMax);
+                return (Math.Min(offset, batch.BaseOffset), maxTimestamp, maxTimestampOffset);
             }
 
             if (batch.MaxTimestamp > maxTimestamp)
             {
-                (maxTimestamp, offsetOfMax) = (batch.MaxTimestamp, batch.LastOffset);
+                (maxTimestamp, maxTimestampOffset) = (batch.MaxTimestamp, batch.LastOffset);
             }
         }
 
-        return (offset, maxTimestamp, offsetOfMax);
+        return (offset, maxTimestamp, maxTimestampOffset);
     }
 }

@@ -118,14 +118,14 @@ public sealed class SecurityPageTests : IDisposable
     [ProgramFact]
     public void Who_may_not_see_what_a_topic_needs_is_not_told_whether_a_node_can_be_stopped()
     {
-        const string Ask = "KAFKA_BOOTSTRAP_SERVERS= barnabas cluster can-stop 1 --command-config bob.properties";
+        const string Query = "KAFKA_BOOTSTRAP_SERVERS= barnabas cluster can-stop 1 --command-config bob.properties";
         Start(WithBob, Authorizer);
         File.AppendAllText(_reader.At("bob.properties"), _reader.Adapt("bootstrap.servers=SASL_PLAINTEXT://127.0.0.1:9094"));
         _reader.Run("barnabas topic create orders\nbarnabas acl add bob describe cluster\nbarnabas acl add bob describe topic:orders");
-        var untold = Polling.Retry(() => _reader.TryRun(Ask), answer => answer.Errors.Contains("within", StringComparison.Ordinal));
+        var untold = Polling.Retry(() => _reader.TryRun(Query), outcome => outcome.Errors.Contains("within", StringComparison.Ordinal));
         Assert.Equal((2, true), (untold.ExitCode, untold.Errors.Contains("describe-configs", StringComparison.Ordinal)));
         _reader.Run("barnabas acl add bob describe-configs topic:orders");
-        Assert.Contains("orders-0 would lose", Polling.Retry(() => _reader.TryRun(Ask), answer => answer.ExitCode == 2).Text);
+        Assert.Contains("orders-0 would lose", Polling.Retry(() => _reader.TryRun(Query), outcome => outcome.ExitCode == 2).Text);
     }
 
     [ProgramFact]

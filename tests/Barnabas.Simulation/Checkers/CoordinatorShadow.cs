@@ -21,10 +21,10 @@ internal abstract class CoordinatorShadow
 /// <param name="create">Creates a coordinator that receives no requests.</param>
 /// <param name="codec">Decodes the coordinator's records.</param>
 /// <param name="format">Formats a coordinator's replicated state as text.</param>
-internal sealed class CoordinatorShadow<TMachine, TRecord>(
-    Replica replica, PartitionHistory history, Func<TMachine> create, RecordCodec<TRecord> codec, Func<TMachine, string> format)
+internal sealed class CoordinatorShadow<TStateMachine, TRecord>(
+    Replica replica, PartitionHistory history, Func<TStateMachine> create, RecordCodec<TRecord> codec, Func<TStateMachine, string> format)
     : CoordinatorShadow
-    where TMachine : class, IStateMachine<TRecord>
+    where TStateMachine : class, IStateMachine<TRecord>
     where TRecord : class
 {
     private readonly PartitionReplay<TRecord> _replay = new(replica, codec, 1 << 20);
@@ -32,7 +32,7 @@ internal sealed class CoordinatorShadow<TMachine, TRecord>(
     private long _next;
 
     /// <summary>The state that results from replaying the whole log.</summary>
-    public TMachine Replayed { get; private set; } = create();
+    public TStateMachine Replayed { get; private set; } = create();
 
     /// <summary>Called when the replay restarts, with the offset up to which the earlier records still exist.</summary>
     public Action<long>? Restarted { get; init; }
@@ -59,7 +59,7 @@ internal sealed class CoordinatorShadow<TMachine, TRecord>(
             _epoch = replica.State.LeaderEpoch;
         }
 
-        if (ReplayNewRecords() && replica.StateMachine is PartitionStateMachine<TMachine, TRecord> { Host.State: StateMachineStatus.Active } live)
+        if (ReplayNewRecords() && replica.StateMachine is PartitionStateMachine<TStateMachine, TRecord> { Host.State: StateMachineStatus.Active } live)
         {
             Compare(live.Host.StateMachine);
         }
@@ -104,7 +104,7 @@ internal sealed class CoordinatorShadow<TMachine, TRecord>(
         return isNew;
     }
 
-    private void Compare(TMachine live)
+    private void Compare(TStateMachine live)
     {
         var (actual, replayed) = (format(live), format(Replayed));
         Invariant.CoordinatorMatchesLog.Require(actual == replayed, $"{replica.Partition}: the coordinator's state is\n{actual}\nbut replaying its log gives\n{replayed}");

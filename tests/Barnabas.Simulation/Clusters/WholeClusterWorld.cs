@@ -52,7 +52,7 @@ internal sealed class WholeClusterWorld
     private readonly SimLoops[] _processes;
     private readonly SimLoops _clientLoops;
     private readonly SimTransport _clientWire;
-    private readonly PeerConnectionPool _links;
+    private readonly PeerConnectionPool _connections;
     private readonly ClusterWriter[] _writers;
     private readonly ClusterTransactionalProducer[] _transactionalProducers;
     private readonly ClusterReassigner _reassigner;
@@ -78,17 +78,17 @@ internal sealed class WholeClusterWorld
         _clientWire = new SimTransport(Clock, Events, Random.Split()) { Peers = Network };
         Network.Join("client", _clientWire);
         _clientLoops = new SimLoops(Clock, Random.Split(), Trace);
-        _links = new PeerConnectionPool(_clientWire, new Loop("clients", _clientLoops.CreateHost(0), Clock), Random.Split(), "client");
-        var authenticated = kind != ClusterKind.Authenticated ? _links : new PeerConnectionPool(
+        _connections = new PeerConnectionPool(_clientWire, new Loop("clients", _clientLoops.CreateHost(0), Clock), Random.Split(), "client");
+        var authenticated = kind != ClusterKind.Authenticated ? _connections : new PeerConnectionPool(
             new TlsTransport(_clientWire, () => ClusterCertificate.Context, new CaUsageTracker(), (host, _, cause, _) => throw new ViolationException(Invariant.ExpectedErrors, $"the TLS handshake with {host} failed: {cause}")),
-            _links.Loop, Random.Split(), "client")
+            _connections.Loop, Random.Split(), "client")
         {
             Authentication = new PeerAuthentication(CountingSaslMechanism.User, Sasl, new Loop("logins", _clientLoops.CreateHost(0), Clock), problem => throw new ViolationException(Invariant.ExpectedErrors, problem)),
         };
-        _writers = [.. Enumerable.Range(0, Partitions).Select(partition => new ClusterWriter(this, partition, partition == 0 ? authenticated : _links, Random.Split()))];
-        _transactionalProducers = [.. Enumerable.Range(0, 2).Select(i => new ClusterTransactionalProducer(this, $"id{i}", i == 0 ? authenticated : _links, Random.Split()))];
-        _reassigner = new ClusterReassigner(this, _links, Random.Split());
-        _members = [.. Enumerable.Range(0, 2).Select(i => new ClusterMember(this, _offsets, i == 0 ? authenticated : _links, Random.Split()))];
+        _writers = [.. Enumerable.Range(0, Partitions).Select(partition => new ClusterWriter(this, partition, partition == 0 ? authenticated : _connections, Random.Split()))];
+        _transactionalProducers = [.. Enumerable.Range(0, 2).Select(i => new ClusterTransactionalProducer(this, $"id{i}", i == 0 ? authenticated : _connections, Random.Split()))];
+        _reassigner = new ClusterReassigner(this, _connections, Random.Split());
+        _members = [.. Enumerable.Range(0, 2).Select(i => new ClusterMember(this, _offsets, i == 0 ? authenticated : _connections, Random.Split()))];
         _faultInjector = new ClusterFaultInjector(this, _hosts, _clientWire.Address, cutsPowerOfAll ? StopKind.PowerLoss : StopKind.ProcessCrash);
 
         // Each partition has one writer, which has a batch in flight unless it is done.
@@ -301,8 +301,8 @@ internal sealed class WholeClusterWorld
     public void Send<TResponse>(IMessage request, int node, int port, Action<TResponse?> done)
         where TResponse : class, IMessage<TResponse>
     {
-        var link = new PeerConnection(_links, new HostAndPort(ClusterHost.GetHostName(node), port));
-        _links.Loop.Post(new ActionTask(() => link.Send(new PeerCall<TResponse>(request, (reply, _) => done(reply)), 10_000)));
+        var link = new PeerConnection(_connections, new HostAndPort(ClusterHost.GetHostName(node), port));
+        _connections.Loop.Post(new ActionTask(() => link.Send(new PeerCall<TResponse>(request, (reply, _) => done(reply)), 10_000)));
     }
 
     /// <summary>Returns the replicas of a partition of the topic on all running nodes.</summary>

@@ -21,29 +21,29 @@ internal sealed class AgedProducers(Scenario scenario, Randomness random)
     {
         foreach (var replica in node.Replicas)
         {
-            if (replica.StateMachine is TransactionMachine { Host.State: StateMachineStatus.Active } machine && _seen.Add(machine)
+            if (replica.StateMachine is TransactionMachine { Host.State: StateMachineStatus.Active } stateMachine && _seen.Add(stateMachine)
                 && replica.View.LogEndOffset == 0)
             {
                 for (var i = 0; i < scenario.ExactlyOnce; i++)
                 {
                     if (CoordinatorPartition.GetPartition(ScenarioBuilder.GetTransactionalId(i), ScenarioBuilder.TransactionPartitions) == replica.Partition.Partition)
                     {
-                        Seed(node, machine, ScenarioBuilder.GetTransactionalId(i));
+                        Seed(node, stateMachine, ScenarioBuilder.GetTransactionalId(i));
                     }
                 }
             }
         }
     }
 
-    private void Seed(SimNode node, TransactionMachine machine, string id)
+    private void Seed(SimNode node, TransactionMachine stateMachine, string id)
     {
         var epoch = (short)(TransactionValue.MaxIssuedEpoch - random.Next(scenario.EpochsLeft));
         node.ProducerIds.Allocate((error, producerId) =>
         {
             if (error == ErrorCode.None)
             {
-                machine.Loop.Post(new ActionTask(
-                    () => machine.Host.Submit(new SeedProducerOperation(id, producerId, epoch), machine.Loop.NowWallMs)));
+                stateMachine.Loop.Post(new ActionTask(
+                    () => stateMachine.Host.Submit(new SeedProducerOperation(id, producerId, epoch), stateMachine.Loop.NowWallMs)));
             }
         });
     }
@@ -55,11 +55,11 @@ internal sealed class AgedProducers(Scenario scenario, Randomness random)
         public override bool IsInternal => true;
 
         /// <inheritdoc/>
-        public override void Decide(TransactionCoordinator machine, Decision<TransactionRecord> decision, long nowMs)
+        public override void Decide(TransactionCoordinator stateMachine, Decision<TransactionRecord> decision, long nowMs)
         {
-            if (machine.Find(id) is null)
+            if (stateMachine.Find(id) is null)
             {
-                decision.Add(machine.CreateRecord(id, new TransactionValue
+                decision.Add(stateMachine.CreateRecord(id, new TransactionValue
                 {
                     ProducerId = producerId, Epoch = epoch, TimeoutMs = 1_000, State = TransactionState.Empty, LastUpdateMs = nowMs,
                 }));

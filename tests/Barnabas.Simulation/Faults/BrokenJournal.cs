@@ -25,11 +25,11 @@ internal sealed class BrokenJournal<TRecord>(IJournal<TRecord> journal) : IJourn
     public long HighWatermark => CommitsImmediately ? journal.EndOffset : journal.HighWatermark;
 
     /// <summary>Replaces the journal of a state machine host.</summary>
-    public static void Plant<TMachine>(StateMachineHost<TMachine, TRecord> host, Func<IJournal<TRecord>, BrokenJournal<TRecord>> wrap)
-        where TMachine : class, IStateMachine<TRecord>
+    public static void Plant<TStateMachine>(StateMachineHost<TStateMachine, TRecord> host, Func<IJournal<TRecord>, BrokenJournal<TRecord>> wrap)
+        where TStateMachine : class, IStateMachine<TRecord>
     {
-        var original = PrivateField<StateMachineHost<TMachine, TRecord>, IJournal<TRecord>>.Get(host);
-        PrivateField<StateMachineHost<TMachine, TRecord>, IJournal<TRecord>>.Set(host, wrap(original));
+        var original = PrivateField<StateMachineHost<TStateMachine, TRecord>, IJournal<TRecord>>.Get(host);
+        PrivateField<StateMachineHost<TStateMachine, TRecord>, IJournal<TRecord>>.Set(host, wrap(original));
     }
 
     /// <inheritdoc/>

@@ -30,21 +30,21 @@ internal sealed class CoordinatorBugPlanter(CoordinatorBug bug)
         {
             switch (replica.StateMachine)
             {
-                case TransactionMachine machine:
-                    if (_planted.TryAdd(machine, machine))
+                case TransactionMachine stateMachine:
+                    if (_planted.TryAdd(stateMachine, stateMachine))
                     {
-                        Plant(machine.Host);
+                        Plant(stateMachine.Host);
                     }
 
-                    Corrupt(machine.Host.StateMachine);
+                    Corrupt(stateMachine.Host.StateMachine);
                     break;
-                case GroupMachine machine:
-                    if (_planted.TryAdd(machine, machine))
+                case GroupMachine stateMachine:
+                    if (_planted.TryAdd(stateMachine, stateMachine))
                     {
-                        Plant(machine.Host);
+                        Plant(stateMachine.Host);
                     }
 
-                    Corrupt(machine.Host);
+                    Corrupt(stateMachine.Host);
                     break;
             }
         }

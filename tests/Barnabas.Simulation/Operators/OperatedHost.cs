@@ -70,13 +70,13 @@ internal sealed class OperatedHost
 
         _world.Log($"node {Id} starts");
         var config = ConfigLoader.Load(new ConfigInputs { Flags = Settings, Environment = ClusterId is null ? [] : [new("CLUSTER_ID", ClusterId)] });
-        var machine = new SimEnvironment
+        var stateMachine = new SimEnvironment
         {
             Clock = _world.Clock, Disk = _disk, Wire = _wire, Loops = Loops, Randomness = _world.Random.Split(), Config = config, HasPeers = true,
         };
         Supervise(() =>
         {
-            Node = new SimNode(_world.TakesSnapshots ? machine : machine with { Shape = new() }, _ => _world.Log($"node {Id} is ready"));
+            Node = new SimNode(_world.TakesSnapshots ? stateMachine : stateMachine with { Shape = new() }, _ => _world.Log($"node {Id} is ready"));
             Node.Start();
         });
     }

@@ -145,7 +145,7 @@ internal sealed class PeerConnectionWorld
         var handlers = new HandlerTable(ApiListeners.Broker);
         handlers.Add(new ApiVersionsHandler(() => FeatureView.Empty));
         handlers.Add(new EchoHandler(this, loop));
-        var log = new NetworkLog(Debug: notice => throw new ViolationException(Invariant.NodeHealthy, $"the server logged: {notice}"));
+        var log = new NetworkLog(Debug: warn => throw new ViolationException(Invariant.NodeHealthy, $"the server logged: {warn}"));
         new NetworkServer(_serverTransport, [loop], new NetworkLimits(), log).Listen("PLAINTEXT", new IPEndPoint(_serverTransport.Address, 9093), handlers);
     }
 

@@ -30,9 +30,9 @@ public sealed class DataCheckTests : IDisposable
         _opened = new OpenedDirectory(corpus);
         var last = Directory.GetFiles(_opened.At(folder), "*.log").Order().Last();
         File.AppendAllText(last, new string('x', 100));
-        var damage = Assert.Single(Check(""));
-        Assert.Equal((_opened.At(folder), start), (damage.Path, damage.Start));
-        Assert.Contains("100 bytes", damage.Damage);
+        var problem = Assert.Single(Check(""));
+        Assert.Equal((_opened.At(folder), start), (problem.Path, problem.Start));
+        Assert.Contains("100 bytes", problem.Description);
         Assert.Equal("", await _opened.OpenAsync());
         Assert.Contains(log, _opened.Log);
         Assert.Empty(Check(""));
@@ -54,9 +54,9 @@ public sealed class DataCheckTests : IDisposable
 
         foreach (var path in new[] { "", Rolling, Path.Join(Rolling, Path.GetFileName(first)) })
         {
-            var damage = Assert.Single(Check(path));
-            Assert.Contains("records", damage.Damage);
-            Assert.Equal(start, damage.Start);
+            var problem = Assert.Single(Check(path));
+            Assert.Contains("records", problem.Description);
+            Assert.Equal(start, problem.Start);
         }
 
         Assert.Empty(Check("rolling-4-1"));
@@ -73,9 +73,9 @@ public sealed class DataCheckTests : IDisposable
         _opened = new OpenedDirectory(Clean);
         var file = Directory.GetFiles(_opened.At(Rolling), pattern).Order().Last();
         File.AppendAllText(file, "x");
-        var damage = Assert.Single(Check(""));
-        Assert.StartsWith(damage.Path, file);
-        Assert.Equal(start, damage.Start);
+        var problem = Assert.Single(Check(""));
+        Assert.StartsWith(problem.Path, file);
+        Assert.Equal(start, problem.Start);
     }
 
     [Fact]
@@ -84,8 +84,8 @@ public sealed class DataCheckTests : IDisposable
         _opened = new OpenedDirectory(Clean);
         var file = Directory.GetFiles(_opened.At(""), "*.index", SearchOption.AllDirectories).Order().First(file => new FileInfo(file).Length >= 16);
         _opened.Flip(Path.GetRelativePath(_opened.At(""), file), 7);
-        var damage = Assert.Single(Check(""));
-        Assert.Equal((file, "may trust it: delete the file, and the broker rebuilds it"), (damage.Path, damage.Start));
+        var problem = Assert.Single(Check(""));
+        Assert.Equal((file, "may trust it: delete the file, and the broker rebuilds it"), (problem.Path, problem.Start));
     }
 
     [Theory]
@@ -94,9 +94,9 @@ public sealed class DataCheckTests : IDisposable
     {
         _opened = new OpenedDirectory(Clean);
         _opened.Write(name, "x");
-        var damage = Assert.Single(Check(""));
-        Assert.Equal("fails and changes nothing", damage.Start);
-        Assert.Equal(await _opened.GetStartupErrorAsync(), damage.Damage);
+        var problem = Assert.Single(Check(""));
+        Assert.Equal("fails and changes nothing", problem.Start);
+        Assert.Equal(await _opened.GetStartupErrorAsync(), problem.Description);
     }
 
     private List<DataProblem> Check(string name)

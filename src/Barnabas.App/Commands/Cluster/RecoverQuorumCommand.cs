@@ -57,7 +57,7 @@ internal static class RecoverQuorumCommand
             }
             else
             {
-                OfflineController.MakeOnlyVoter(config);
+                OfflineController.BecomeOnlyVoter(config);
                 output.WriteLine($"Node {config.NodeId} is now the only voter. Start it, then restart all brokers.");
             }
 

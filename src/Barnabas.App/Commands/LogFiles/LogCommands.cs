@@ -57,11 +57,11 @@ internal static class LogCommands
                 {
                     findings++;
                     progress.Clear();
-                    table?.Add(finding.Path, finding.Damage, finding.Start);
+                    table?.Add(finding.Path, finding.Description, finding.Start);
                     if (table is null)
                     {
-                        var damage = finding.Damage.Contains(finding.Path, StringComparison.Ordinal) ? finding.Damage : $"{finding.Path}: {finding.Damage}";
-                        Console.Out.WriteLine(Terminal.Escape(Encoding.UTF8.GetBytes($"{damage}. The next start {finding.Start}.")));
+                        var problem = finding.Description.Contains(finding.Path, StringComparison.Ordinal) ? finding.Description : $"{finding.Path}: {finding.Description}";
+                        Console.Out.WriteLine(Terminal.Escape(Encoding.UTF8.GetBytes($"{problem}. The next start {finding.Start}.")));
                     }
                 }
 

@@ -82,7 +82,7 @@ internal static class AclCommands
                 ReadAuthorizerSettings(settings),
                 (await admin.Acls.ListAsync(cancellationToken).ConfigureAwait(false)).Select(AclText.ToAuthorizerAcl),
                 hasNetworks: await SupportsCidrHostsAsync(admin, cancellationToken).ConfigureAwait(false));
-            var reason = rules.Explain(caller, (AccessOperation)AclText.ParseOperation(parsed.GetValue(operation)!), (ResourceKind)kind, name);
+            var reason = rules.Explain(caller, (AclOperationCode)AclText.ParseOperation(parsed.GetValue(operation)!), (ResourceKind)kind, name);
             var denied = IsTrue(settings, "barnabas.authorizer.shadow") ? "would be denied (shadow mode does not enforce ACLs)" : "denied";
             Console.Out.WriteLine($"{(reason.IsAllowed ? "allowed" : denied)}: {reason.Text}");
         });

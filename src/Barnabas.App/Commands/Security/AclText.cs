@@ -36,7 +36,7 @@ internal static class AclText
 
     /// <summary>Whether an operation applies to a resource type.</summary>
     public static bool AppliesTo(AclOperation operation, AclResource kind) => operation == AclOperation.All
-        || (ResourceKinds.GetOperations((ResourceKind)kind) & ResourceKinds.Bit((AccessOperation)operation)) != 0;
+        || (ResourceKinds.GetOperations((ResourceKind)kind) & ResourceKinds.Bit((AclOperationCode)operation)) != 0;
 
     /// <summary>
     /// Parses a resource pattern: <c>topic:orders</c> is literal, <c>topic:orders-*</c> is a prefix, and <c>topic:*</c> is the wildcard.
@@ -68,8 +68,8 @@ internal static class AclText
     public static string NormalizeHost(string text) => AddressText.ParseOrNull(text) is { } address ? Caller.FormatAddress(address) : text;
 
     /// <summary>Converts an ACL to the authorizer's representation.</summary>
-    public static AccessRule ToAuthorizerAcl(Acl acl) => new(
-        (ResourceKind)acl.Resource, acl.Name, acl.IsPrefix ? NamePattern.Prefixed : NamePattern.Literal, acl.Principal, acl.Host, (AccessOperation)acl.Operation,
+    public static AclEntry ToAuthorizerAcl(Acl acl) => new(
+        (ResourceKind)acl.Resource, acl.Name, acl.IsPrefix ? NamePattern.Prefixed : NamePattern.Literal, acl.Principal, acl.Host, (AclOperationCode)acl.Operation,
         acl.IsDenial);
 
     /// <summary>Returns the reason why a valid ACL can never match, or null if it can match.</summary>

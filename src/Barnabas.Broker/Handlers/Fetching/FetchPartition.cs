@@ -101,7 +101,7 @@ internal sealed class FetchPartition
             return;
         }
 
-        _authorizedBy = mayRead && permissions.Authorize(AccessOperation.Read, ResourceKind.Topic, ResolvedTopicName) ? permissions : null;
+        _authorizedBy = mayRead && permissions.Authorize(AclOperationCode.Read, ResourceKind.Topic, ResolvedTopicName) ? permissions : null;
         if (_authorizedBy is null)
         {
             (Replica, MissingReplicaError) = (null, ErrorCode.TopicAuthorizationFailed);

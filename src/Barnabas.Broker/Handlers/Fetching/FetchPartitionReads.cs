@@ -93,7 +93,7 @@ internal sealed class FetchPartitionReads
     /// <summary>Removes the partitions that the client may not read. A follower is authorized for all partitions or for none.</summary>
     public void Validate(Permissions permissions)
     {
-        var isAuthorizedFollower = IsFromReplica && permissions.Authorize(AccessOperation.ClusterAction);
+        var isAuthorizedFollower = IsFromReplica && permissions.Authorize(AclOperationCode.ClusterAction);
         for (var i = 0; i < Count && !isAuthorizedFollower; i++)
         {
             _requested[i].Authorize(permissions, mayRead: !IsFromReplica);
@@ -348,7 +348,7 @@ internal sealed class FetchPartitionReads
 
     // Only the leader redirects. A consumer that fetches from a follower has already been redirected.
     private int? FindPreferredReadReplica(FetchPartition partition) =>
-        ConsumerLocation is { } place && partition.Replica!.State.IsLeader ? _partitions.FindPreferredReadReplica(place, partition.Replica, partition.FetchOffset) : null;
+        ConsumerLocation is { } position && partition.Replica!.State.IsLeader ? _partitions.FindPreferredReadReplica(position, partition.Replica, partition.FetchOffset) : null;
 
     private bool IsThrottled(FetchPartition partition) => _throttle is { } throttle && throttle.GetPauseUs(partition.Replica!, _followerId, _loop.NowUs) > 0;
 

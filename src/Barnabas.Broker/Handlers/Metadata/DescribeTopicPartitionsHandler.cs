@@ -77,7 +77,7 @@ public sealed class DescribeTopicPartitionsHandler(AdminContext context)
 
         var first = message.Cursor?.TopicName ?? "";
         return image.Topics.From(first).Select(topic => topic.Name)
-            .Where(name => permissions?.IsAllowed(AccessOperation.Describe, ResourceKind.Topic, name) != false).ToList();
+            .Where(name => permissions?.IsAllowed(AclOperationCode.Describe, ResourceKind.Topic, name) != false).ToList();
     }
 
     private static DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponseTopic CreateErrorTopic(string name, ErrorCode error) =>

@@ -77,7 +77,7 @@ internal sealed class ListOffsetsLookup(
                 : LogLookup.ByTimestamp(view, Timestamp);
 
             // The matching segment may have been deleted or compacted meanwhile. In that case, retry with the current view.
-            if (found is not null || Replica.View.HasAllSegmentsOf(view))
+            if (found is not null || Replica.View.ContainsAllSegments(view))
             {
                 return found;
             }

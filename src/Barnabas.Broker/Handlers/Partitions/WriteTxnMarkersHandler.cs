@@ -46,7 +46,7 @@ internal sealed class WriteTxnMarkersHandler(PartitionFinder partitions, IClock 
 
     private void Write(
         WriteTxnMarkersRequest.WritableTxnMarker marker,
-        WriteTxnMarkersResponse.WritableTxnMarkerResult answer,
+        WriteTxnMarkersResponse.WritableTxnMarkerResult outcome,
         MarkerAppend<PartitionResult> markers,
         long nowMs)
     {
@@ -57,7 +57,7 @@ internal sealed class WriteTxnMarkersHandler(PartitionFinder partitions, IClock 
         {
             foreach (var index in topic.PartitionIndexes)
             {
-                var result = GetOrAddResult(answer, topic.Name, index);
+                var result = GetOrAddResult(outcome, topic.Name, index);
                 var error = partitions.FindLeader(topic.Name, index, PartitionFinder.AnyEpoch, out var replica);
                 result.ErrorCode = error == ErrorCode.None && !isWritable ? ErrorCode.UnknownServerError : error;
                 if (result.ErrorCode == ErrorCode.None)
@@ -76,13 +76,13 @@ internal sealed class WriteTxnMarkersHandler(PartitionFinder partitions, IClock 
     }
 
     private static PartitionResult GetOrAddResult(
-        WriteTxnMarkersResponse.WritableTxnMarkerResult answer, string topic, int partition)
+        WriteTxnMarkersResponse.WritableTxnMarkerResult outcome, string topic, int partition)
     {
-        var topics = answer.Topics.Find(t => t.Name == topic);
+        var topics = outcome.Topics.Find(t => t.Name == topic);
         if (topics is null)
         {
             topics = new() { Name = topic };
-            answer.Topics.Add(topics);
+            outcome.Topics.Add(topics);
         }
 
         var result = topics.Partitions.Find(p => p.PartitionIndex == partition);

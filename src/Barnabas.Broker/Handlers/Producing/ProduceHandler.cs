@@ -108,7 +108,7 @@ internal sealed class ProduceHandler(
                 ? localReplicas.TryFind(cursor.TopicId, out var topic)
                 : localReplicas.TryFind(cursor.TopicName, out topic);
             var isDenied = permissions is not null && (topic?.Name ?? work.GetTopicName(cursor)) is { } name
-                && !permissions.Authorize(AccessOperation.Write, ResourceKind.Topic, name);
+                && !permissions.Authorize(AclOperationCode.Write, ResourceKind.Topic, name);
             while (cursor.NextPartition())
             {
                 var part = work.AddPart();
@@ -181,7 +181,7 @@ internal sealed class ProduceHandler(
     // A transactional batch fails the whole request if the request has no transactional ID, or one that the client may not use.
     private static bool IsUnauthorizedTransaction(in BatchFrame frame, in ProduceRequestView view, Permissions? permissions) =>
         frame.IsTransactional && (!view.HasTransactionalId || permissions?.Authorize(
-            AccessOperation.Write, ResourceKind.TransactionalId, Encoding.UTF8.GetString(view.TransactionalId)) == false);
+            AclOperationCode.Write, ResourceKind.TransactionalId, Encoding.UTF8.GetString(view.TransactionalId)) == false);
 
     private static Permissions? GetPermissions(Request request) => request.Connection.Listener.Handlers.Authorizer?.GetPermissions(request);
 

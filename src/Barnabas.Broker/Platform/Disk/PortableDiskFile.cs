@@ -61,9 +61,9 @@ internal sealed class PortableDiskFile : IDiskFile
         {
             RandomAccess.Write(_handle, bytes, position);
         }
-        catch (IOException e) when (FileDiskNative.GetResourceException(e.HResult, $"write {Path}: {e.Message}") is { } shortage)
+        catch (IOException e) when (FileDiskNative.GetResourceException(e.HResult, $"write {Path}: {e.Message}") is { } exhaustion)
         {
-            throw shortage;
+            throw exhaustion;
         }
     }
 

@@ -11,7 +11,7 @@ namespace Barnabas.Broker.Security.Authorization;
 /// </summary>
 internal static class ApiRules
 {
-    private const AccessOperation Alter = AccessOperation.Alter, Describe = AccessOperation.Describe, ClusterAction = AccessOperation.ClusterAction;
+    private const AclOperationCode Alter = AclOperationCode.Alter, Describe = AclOperationCode.Describe, ClusterAction = AclOperationCode.ClusterAction;
 
     private static readonly ApiRule?[] All = IndexByApiKey(new()
     {
@@ -64,13 +64,13 @@ internal static class ApiRules
         [ApiKey.AlterConfigs] = ApiRule.CreateForController<AlterConfigsRequest>(ConfigAuthorizationRules.Alter),
         [ApiKey.IncrementalAlterConfigs] = ApiRule.CreateForController<IncrementalAlterConfigsRequest>(ConfigAuthorizationRules.Alter),
         [ApiKey.ListConfigResources] = Cluster<ListConfigResourcesRequest>(
-            AccessOperation.DescribeConfigs, (_, error) => new ListConfigResourcesResponse { ErrorCode = error }),
-        [ApiKey.DescribeClientQuotas] = Cluster<DescribeClientQuotasRequest>(AccessOperation.DescribeConfigs, (_, error) => new DescribeClientQuotasResponse
+            AclOperationCode.DescribeConfigs, (_, error) => new ListConfigResourcesResponse { ErrorCode = error }),
+        [ApiKey.DescribeClientQuotas] = Cluster<DescribeClientQuotasRequest>(AclOperationCode.DescribeConfigs, (_, error) => new DescribeClientQuotasResponse
         {
             ErrorCode = error, ErrorMessage = Denials.GetMessage(error), Entries = null,
         }),
         [ApiKey.AlterClientQuotas] = ClusterChange<AlterClientQuotasRequest>(
-            AccessOperation.AlterConfigs, (request, error) => QuotaChanges.CreateErrorResponse(request, error, Denials.GetMessage(error))),
+            AclOperationCode.AlterConfigs, (request, error) => QuotaChanges.CreateErrorResponse(request, error, Denials.GetMessage(error))),
 
         [ApiKey.DescribeAcls] = Cluster<DescribeAclsRequest>(Describe, (_, error) => new DescribeAclsResponse
         {
@@ -163,20 +163,20 @@ internal static class ApiRules
         return all;
     }
 
-    private static ApiRule Cluster<TRequest>(AccessOperation operation, Func<TRequest, ErrorCode, IMessage> createErrorResponse)
+    private static ApiRule Cluster<TRequest>(AclOperationCode operation, Func<TRequest, ErrorCode, IMessage> createErrorResponse)
         where TRequest : IMessage => ApiRule.Create<TRequest>((permissions, request) => AuthorizeCluster(permissions, operation, request, createErrorResponse));
 
-    private static ApiRule ClusterChange<TRequest>(AccessOperation operation, Func<TRequest, ErrorCode, IMessage> createErrorResponse)
+    private static ApiRule ClusterChange<TRequest>(AclOperationCode operation, Func<TRequest, ErrorCode, IMessage> createErrorResponse)
         where TRequest : IMessage => ApiRule.CreateForController<TRequest>((permissions, request) => AuthorizeCluster(permissions, operation, request, createErrorResponse));
 
     private static ApiRule InterNode<TRequest>(Func<ErrorCode, IMessage> createErrorResponse)
         where TRequest : IMessage => Cluster<TRequest>(ClusterAction, (_, error) => createErrorResponse(error));
 
     private static RequestAuthorizer AuthorizeCluster<TRequest>(
-        Permissions permissions, AccessOperation operation, TRequest request, Func<TRequest, ErrorCode, IMessage> createErrorResponse) =>
+        Permissions permissions, AclOperationCode operation, TRequest request, Func<TRequest, ErrorCode, IMessage> createErrorResponse) =>
         permissions.Authorize(operation) ? RequestAuthorizer.Allowed : RequestAuthorizer.Denied(createErrorResponse(request, ErrorCode.ClusterAuthorizationFailed));
 
     private static ApiRule Group<TRequest>(Func<TRequest, string> getGroupId, Func<ErrorCode, IMessage> createErrorResponse)
-        where TRequest : IMessage => ApiRule.Create<TRequest>((permissions, request) => permissions.Authorize(AccessOperation.Read, ResourceKind.Group, getGroupId(request))
+        where TRequest : IMessage => ApiRule.Create<TRequest>((permissions, request) => permissions.Authorize(AclOperationCode.Read, ResourceKind.Group, getGroupId(request))
             ? RequestAuthorizer.Allowed : RequestAuthorizer.Denied(createErrorResponse(ErrorCode.GroupAuthorizationFailed)));
 }

@@ -10,7 +10,7 @@ internal static class ClusterRules
 {
     /// <summary>Any principal may describe the brokers. Describing the controllers requires Alter on the cluster.</summary>
     public static RequestAuthorizer Describe(Permissions permissions, DescribeClusterRequest request) =>
-        permissions.IsController && !permissions.Authorize(AccessOperation.Alter)
+        permissions.IsController && !permissions.Authorize(AclOperationCode.Alter)
             ? RequestAuthorizer.Denied(new DescribeClusterResponse
             {
                 ErrorCode = ErrorCode.ClusterAuthorizationFailed, ErrorMessage = Denials.GetMessage(ErrorCode.ClusterAuthorizationFailed),
@@ -19,7 +19,7 @@ internal static class ClusterRules
         : RequestAuthorizer.WithAmendment<DescribeClusterResponse>(response => response.ClusterAuthorizedOperations = GetAuthorizedOperations(permissions));
 
     /// <summary>Returns the principal's authorized operations on the cluster, or none if it lacks Describe.</summary>
-    public static int GetAuthorizedOperations(Permissions permissions) => permissions.IsAllowed(AccessOperation.Describe)
+    public static int GetAuthorizedOperations(Permissions permissions) => permissions.IsAllowed(AclOperationCode.Describe)
         ? permissions.GetAuthorizedOperations(ResourceKind.Cluster, ResourceKinds.ClusterName) : 0;
 
     public static IMessage DenyReplicaMoves(AlterReplicaLogDirsRequest request, ErrorCode error) => new AlterReplicaLogDirsResponse

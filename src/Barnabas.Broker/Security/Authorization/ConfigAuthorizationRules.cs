@@ -13,7 +13,7 @@ internal static class ConfigAuthorizationRules
 {
     public static RequestAuthorizer Describe(Permissions permissions, DescribeConfigsRequest request)
     {
-        var denied = Denials.RemoveDenied(request.Resources, resource => Authorize(permissions, AccessOperation.DescribeConfigs, resource.ResourceType, resource.ResourceName));
+        var denied = Denials.RemoveDenied(request.Resources, resource => Authorize(permissions, AclOperationCode.DescribeConfigs, resource.ResourceType, resource.ResourceName));
         return denied.Count == 0 ? RequestAuthorizer.Allowed : RequestAuthorizer.WithAmendment<DescribeConfigsResponse>(response => response.Results.AddRange(
             denied.ConvertAll(resource => new DescribeConfigsResponse.DescribeConfigsResult
             {
@@ -26,7 +26,7 @@ internal static class ConfigAuthorizationRules
 
     public static RequestAuthorizer Alter(Permissions permissions, AlterConfigsRequest request)
     {
-        var denied = Denials.RemoveDenied(request.Resources, resource => Authorize(permissions, AccessOperation.AlterConfigs, resource.ResourceType, resource.ResourceName));
+        var denied = Denials.RemoveDenied(request.Resources, resource => Authorize(permissions, AclOperationCode.AlterConfigs, resource.ResourceType, resource.ResourceName));
         return denied.Count == 0 ? RequestAuthorizer.Allowed : RequestAuthorizer.WithAmendment<AlterConfigsResponse>(response => response.Responses.AddRange(
             denied.ConvertAll(resource => new AlterConfigsResponse.AlterConfigsResourceResponse
             {
@@ -39,7 +39,7 @@ internal static class ConfigAuthorizationRules
 
     public static RequestAuthorizer Alter(Permissions permissions, IncrementalAlterConfigsRequest request)
     {
-        var denied = Denials.RemoveDenied(request.Resources, resource => Authorize(permissions, AccessOperation.AlterConfigs, resource.ResourceType, resource.ResourceName));
+        var denied = Denials.RemoveDenied(request.Resources, resource => Authorize(permissions, AclOperationCode.AlterConfigs, resource.ResourceType, resource.ResourceName));
         return denied.Count == 0 ? RequestAuthorizer.Allowed : RequestAuthorizer.WithAmendment<IncrementalAlterConfigsResponse>(response => response.Responses.AddRange(
             denied.ConvertAll(resource => new IncrementalAlterConfigsResponse.AlterConfigsResourceResponse
             {
@@ -51,7 +51,7 @@ internal static class ConfigAuthorizationRules
     }
 
     // The handler rejects unknown resource types.
-    private static bool Authorize(Permissions permissions, AccessOperation operation, sbyte type, string name) => GetResourceKind(type) switch
+    private static bool Authorize(Permissions permissions, AclOperationCode operation, sbyte type, string name) => GetResourceKind(type) switch
     {
         ResourceKind.Unknown => true,
         ResourceKind.Cluster => permissions.Authorize(operation),

@@ -13,12 +13,12 @@ internal static class GroupOffsetRules
 
     public static RequestAuthorizer Commit(Permissions permissions, OffsetCommitRequest request)
     {
-        if (!permissions.Authorize(AccessOperation.Read, ResourceKind.Group, request.GroupId))
+        if (!permissions.Authorize(AclOperationCode.Read, ResourceKind.Group, request.GroupId))
         {
             return RequestAuthorizer.Denied(new OffsetCommitResponse { Topics = request.Topics.ConvertAll(topic => CreateTopicError(topic, ForbiddenGroup)) });
         }
 
-        var denied = RemoveDenied(permissions, AccessOperation.Read, request.Topics, topic => GetTopicName(permissions.Image, topic.Name, topic.TopicId));
+        var denied = RemoveDenied(permissions, AclOperationCode.Read, request.Topics, topic => GetTopicName(permissions.Image, topic.Name, topic.TopicId));
         return denied.Count == 0 ? RequestAuthorizer.Allowed
             : RequestAuthorizer.WithAmendment<OffsetCommitResponse>(response => response.Topics.AddRange(denied.ConvertAll(topic => CreateTopicError(topic, ForbiddenTopic))));
     }
@@ -30,12 +30,12 @@ internal static class GroupOffsetRules
     /// <summary>Deleting offsets requires Delete on the group and Read on the topic.</summary>
     public static RequestAuthorizer Delete(Permissions permissions, OffsetDeleteRequest request)
     {
-        if (!permissions.Authorize(AccessOperation.Delete, ResourceKind.Group, request.GroupId))
+        if (!permissions.Authorize(AclOperationCode.Delete, ResourceKind.Group, request.GroupId))
         {
             return RequestAuthorizer.Denied(new OffsetDeleteResponse { ErrorCode = ForbiddenGroup });
         }
 
-        var denied = RemoveDenied(permissions, AccessOperation.Read, request.Topics, topic => topic.Name);
+        var denied = RemoveDenied(permissions, AclOperationCode.Read, request.Topics, topic => topic.Name);
         return denied.Count == 0 ? RequestAuthorizer.Allowed : RequestAuthorizer.WithAmendment<OffsetDeleteResponse>(response =>
         {
             if (response.ErrorCode == ErrorCode.None)
@@ -54,7 +54,7 @@ internal static class GroupOffsetRules
     public static string? GetTopicName(MetadataImage image, string name, Uuid id) => id == Uuid.Zero ? name : image.Topics.Find(id)?.Name;
 
     /// <summary>Removes the unauthorized topics from a request, and returns them. Unknown topic IDs remain.</summary>
-    public static List<T> RemoveDenied<T>(Permissions permissions, AccessOperation operation, List<T> topics, Func<T, string?> getName) =>
+    public static List<T> RemoveDenied<T>(Permissions permissions, AclOperationCode operation, List<T> topics, Func<T, string?> getName) =>
         Denials.RemoveDenied(topics, topic => getName(topic) is not { } name || permissions.Authorize(operation, ResourceKind.Topic, name));
 
     private static OffsetCommitResponse.OffsetCommitResponseTopic CreateTopicError(OffsetCommitRequest.OffsetCommitRequestTopic topic, ErrorCode error) => new()
@@ -67,12 +67,12 @@ internal static class GroupOffsetRules
 
     private static RequestAuthorizer FetchMany(Permissions permissions, OffsetFetchRequest request)
     {
-        var groups = Denials.RemoveDenied(request.Groups, group => permissions.Authorize(AccessOperation.Describe, ResourceKind.Group, group.GroupId));
+        var groups = Denials.RemoveDenied(request.Groups, group => permissions.Authorize(AclOperationCode.Describe, ResourceKind.Group, group.GroupId));
         var topics = new Dictionary<string, List<OffsetFetchRequest.OffsetFetchRequestTopics>>(StringComparer.Ordinal);
         foreach (var group in request.Groups)
         {
             topics[group.GroupId] = group.Topics is null ? []
-                : RemoveDenied(permissions, AccessOperation.Describe, group.Topics, topic => GetTopicName(permissions.Image, topic.Name, topic.TopicId));
+                : RemoveDenied(permissions, AclOperationCode.Describe, group.Topics, topic => GetTopicName(permissions.Image, topic.Name, topic.TopicId));
         }
 
         var listed = request.Groups.Where(group => group.Topics is null).Select(group => group.GroupId).ToHashSet(StringComparer.Ordinal);
@@ -83,7 +83,7 @@ internal static class GroupOffsetRules
                 if (listed.Contains(group.GroupId))
                 {
                     group.Topics.RemoveAll(topic => GetTopicName(permissions.Image, topic.Name, topic.TopicId) is not { } name
-                        || !permissions.IsAllowed(AccessOperation.Describe, ResourceKind.Topic, name));
+                        || !permissions.IsAllowed(AclOperationCode.Describe, ResourceKind.Topic, name));
                 }
 
                 group.Topics.AddRange(topics[group.GroupId].ConvertAll(topic => new OffsetFetchResponse.OffsetFetchResponseTopics
@@ -107,7 +107,7 @@ internal static class GroupOffsetRules
     private static RequestAuthorizer FetchOne(Permissions permissions, OffsetFetchRequest request, short version)
     {
         const short FirstWithGroupError = 2;
-        if (!permissions.Authorize(AccessOperation.Describe, ResourceKind.Group, request.GroupId))
+        if (!permissions.Authorize(AclOperationCode.Describe, ResourceKind.Group, request.GroupId))
         {
             // Before version 2, the response has no top-level error, so each partition carries the group's error.
             return RequestAuthorizer.Denied(new OffsetFetchResponse
@@ -117,12 +117,12 @@ internal static class GroupOffsetRules
         }
 
         var isList = request.Topics is null;
-        var denied = isList ? [] : RemoveDenied(permissions, AccessOperation.Describe, request.Topics!, topic => topic.Name);
+        var denied = isList ? [] : RemoveDenied(permissions, AclOperationCode.Describe, request.Topics!, topic => topic.Name);
         return RequestAuthorizer.WithAmendment<OffsetFetchResponse>(response =>
         {
             if (isList)
             {
-                response.Topics.RemoveAll(topic => !permissions.IsAllowed(AccessOperation.Describe, ResourceKind.Topic, topic.Name));
+                response.Topics.RemoveAll(topic => !permissions.IsAllowed(AclOperationCode.Describe, ResourceKind.Topic, topic.Name));
             }
 
             if (response.ErrorCode == ErrorCode.None)

@@ -21,7 +21,7 @@ internal static class GroupRules
         {
             GroupKey => ResourceKind.Group, TransactionKey => ResourceKind.TransactionalId, _ => ResourceKind.Cluster,
         };
-        bool Authorize(string key) => kind == ResourceKind.Cluster ? permissions.Authorize(AccessOperation.ClusterAction) : permissions.Authorize(AccessOperation.Describe, kind, key);
+        bool Authorize(string key) => kind == ResourceKind.Cluster ? permissions.Authorize(AclOperationCode.ClusterAction) : permissions.Authorize(AclOperationCode.Describe, kind, key);
         var error = Denials.GetErrorCode(kind);
         if (version < FirstFindWithManyKeys)
         {
@@ -41,7 +41,7 @@ internal static class GroupRules
 
     public static RequestAuthorizer Describe(Permissions permissions, DescribeGroupsRequest request)
     {
-        var denied = RemoveDenied(permissions, AccessOperation.Describe, request.Groups);
+        var denied = RemoveDenied(permissions, AclOperationCode.Describe, request.Groups);
         return RequestAuthorizer.WithAmendment<DescribeGroupsResponse>(response =>
         {
             if (request.IncludeAuthorizedOperations)
@@ -61,7 +61,7 @@ internal static class GroupRules
     /// </summary>
     public static RequestAuthorizer Describe(Permissions permissions, ConsumerGroupDescribeRequest request)
     {
-        var denied = RemoveDenied(permissions, AccessOperation.Describe, request.GroupIds);
+        var denied = RemoveDenied(permissions, AclOperationCode.Describe, request.GroupIds);
         return RequestAuthorizer.WithAmendment<ConsumerGroupDescribeResponse>(response =>
         {
             foreach (var group in response.Groups.Where(group => group.ErrorCode == ErrorCode.None))
@@ -71,7 +71,7 @@ internal static class GroupRules
                     group.AuthorizedOperations = permissions.GetAuthorizedOperations(ResourceKind.Group, group.GroupId);
                 }
 
-                if (!GetTopics(group).All(topic => permissions.IsAllowed(AccessOperation.Describe, ResourceKind.Topic, topic)))
+                if (!GetTopics(group).All(topic => permissions.IsAllowed(AclOperationCode.Describe, ResourceKind.Topic, topic)))
                 {
                     (group.ErrorCode, group.ErrorMessage, group.Members) = (ErrorCode.TopicAuthorizationFailed, HiddenTopics, []);
                 }
@@ -82,12 +82,12 @@ internal static class GroupRules
     }
 
     /// <summary>Describe on the cluster lists all groups.</summary>
-    public static RequestAuthorizer List(Permissions permissions, ListGroupsRequest request) => permissions.IsAllowed(AccessOperation.Describe) ? RequestAuthorizer.Allowed
-        : RequestAuthorizer.WithAmendment<ListGroupsResponse>(response => response.Groups.RemoveAll(group => !permissions.IsAllowed(AccessOperation.Describe, ResourceKind.Group, group.GroupId)));
+    public static RequestAuthorizer List(Permissions permissions, ListGroupsRequest request) => permissions.IsAllowed(AclOperationCode.Describe) ? RequestAuthorizer.Allowed
+        : RequestAuthorizer.WithAmendment<ListGroupsResponse>(response => response.Groups.RemoveAll(group => !permissions.IsAllowed(AclOperationCode.Describe, ResourceKind.Group, group.GroupId)));
 
     public static RequestAuthorizer Delete(Permissions permissions, DeleteGroupsRequest request)
     {
-        var denied = RemoveDenied(permissions, AccessOperation.Delete, request.GroupsNames);
+        var denied = RemoveDenied(permissions, AclOperationCode.Delete, request.GroupsNames);
         return denied.Count == 0 ? RequestAuthorizer.Allowed : RequestAuthorizer.WithAmendment<DeleteGroupsResponse>(response => response.Results.AddRange(
             denied.Distinct(StringComparer.Ordinal).Select(group => new DeleteGroupsResponse.DeletableGroupResult { GroupId = group, ErrorCode = Forbidden })));
     }
@@ -97,8 +97,8 @@ internal static class GroupRules
     /// </summary>
     public static RequestAuthorizer Heartbeat(Permissions permissions, ConsumerGroupHeartbeatRequest request)
     {
-        var error = !permissions.Authorize(AccessOperation.Read, ResourceKind.Group, request.GroupId) ? Forbidden
-            : request.SubscribedTopicNames?.TrueForAll(topic => permissions.Authorize(AccessOperation.Describe, ResourceKind.Topic, topic)) == false
+        var error = !permissions.Authorize(AclOperationCode.Read, ResourceKind.Group, request.GroupId) ? Forbidden
+            : request.SubscribedTopicNames?.TrueForAll(topic => permissions.Authorize(AclOperationCode.Describe, ResourceKind.Topic, topic)) == false
                 ? ErrorCode.TopicAuthorizationFailed : ErrorCode.None;
         return error == ErrorCode.None ? RequestAuthorizer.Allowed
             : RequestAuthorizer.Denied(new ConsumerGroupHeartbeatResponse { ErrorCode = error });
@@ -108,6 +108,6 @@ internal static class GroupRules
         member.SubscribedTopicNames.Concat(member.Assignment.TopicPartitions.Concat(member.TargetAssignment.TopicPartitions).Select(topic => topic.TopicName)))
         .Distinct(StringComparer.Ordinal);
 
-    private static List<string> RemoveDenied(Permissions permissions, AccessOperation operation, List<string> groups) =>
+    private static List<string> RemoveDenied(Permissions permissions, AclOperationCode operation, List<string> groups) =>
         Denials.RemoveDenied(groups, group => permissions.Authorize(operation, ResourceKind.Group, group));
 }

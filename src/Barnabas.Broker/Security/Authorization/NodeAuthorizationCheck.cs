@@ -26,7 +26,7 @@ internal static class NodeAuthorizationCheck
     public static string? CheckClusterAction(BrokerConfig config, AclAuthorizer acls, IEnumerable<Principal> principals, bool hasLoadedAcls = true)
     {
         var unauthorized = principals.Where(name =>
-            !acls.IsAllowed(new Caller(name, IPAddress.Loopback), AccessOperation.ClusterAction, ResourceKind.Cluster, ResourceKinds.ClusterName)).ToList();
+            !acls.IsAllowed(new Caller(name, IPAddress.Loopback), AclOperationCode.ClusterAction, ResourceKind.Cluster, ResourceKinds.ClusterName)).ToList();
         if (unauthorized.Count == 0)
         {
             return null;

@@ -33,7 +33,7 @@ internal sealed class Permissions(Authorizer authorizer, AclAuthorizer acls, Cal
     public Action<IMessage>? Amend { get; set; }
 
     /// <summary>Returns whether an operation may proceed, and records the decision in the audit log.</summary>
-    public bool Authorize(AccessOperation operation, ResourceKind kind, string name)
+    public bool Authorize(AclOperationCode operation, ResourceKind kind, string name)
     {
         var isAllowed = acls.IsAllowed(caller, operation, kind, name);
         authorizer.Audit.OnAuthorization(new AuditedAccess(caller, api, operation, kind, name, isAllowed, authorizer.IsShadow));
@@ -41,19 +41,19 @@ internal sealed class Permissions(Authorizer authorizer, AclAuthorizer acls, Cal
     }
 
     /// <summary>Authorizes and audits an operation on the cluster.</summary>
-    public bool Authorize(AccessOperation operation) => Authorize(operation, ResourceKind.Cluster, ResourceKinds.ClusterName);
+    public bool Authorize(AclOperationCode operation) => Authorize(operation, ResourceKind.Cluster, ResourceKinds.ClusterName);
 
     /// <summary>
     /// Returns whether an operation is allowed, without auditing it. Use it to filter lists and to test alternative permissions, where a
     /// negative result is not a denial.
     /// </summary>
-    public bool IsAllowed(AccessOperation operation, ResourceKind kind, string name) => authorizer.IsShadow || acls.IsAllowed(caller, operation, kind, name);
+    public bool IsAllowed(AclOperationCode operation, ResourceKind kind, string name) => authorizer.IsShadow || acls.IsAllowed(caller, operation, kind, name);
 
     /// <summary>Returns whether an operation on the cluster is allowed, without auditing it.</summary>
-    public bool IsAllowed(AccessOperation operation) => IsAllowed(operation, ResourceKind.Cluster, ResourceKinds.ClusterName);
+    public bool IsAllowed(AclOperationCode operation) => IsAllowed(operation, ResourceKind.Cluster, ResourceKinds.ClusterName);
 
     /// <summary>Returns whether an operation is allowed on at least one resource of a type.</summary>
-    public bool IsAllowedOnAny(AccessOperation operation, ResourceKind kind) => authorizer.IsShadow || acls.IsAllowedOnAny(caller, operation, kind);
+    public bool IsAllowedOnAny(AclOperationCode operation, ResourceKind kind) => authorizer.IsShadow || acls.IsAllowedOnAny(caller, operation, kind);
 
     /// <summary>Returns the authorized operations on a resource, as Kafka's bit field.</summary>
     public int GetAuthorizedOperations(ResourceKind kind, string name) =>

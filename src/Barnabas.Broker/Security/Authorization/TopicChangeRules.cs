@@ -14,12 +14,12 @@ internal static class TopicChangeRules
     /// </summary>
     public static RequestAuthorizer Create(Permissions permissions, CreateTopicsRequest request)
     {
-        var denied = permissions.IsAllowed(AccessOperation.Create) ? [] : TopicRules.RemoveDenied(permissions, AccessOperation.Create, request.Topics, topic => topic.Name);
+        var denied = permissions.IsAllowed(AclOperationCode.Create) ? [] : TopicRules.RemoveDenied(permissions, AclOperationCode.Create, request.Topics, topic => topic.Name);
         return RequestAuthorizer.WithAmendment<CreateTopicsResponse>(response =>
         {
             foreach (var topic in response.Topics)
             {
-                if (topic.ErrorCode == ErrorCode.None && !permissions.IsAllowed(AccessOperation.DescribeConfigs, ResourceKind.Topic, topic.Name))
+                if (topic.ErrorCode == ErrorCode.None && !permissions.IsAllowed(AclOperationCode.DescribeConfigs, ResourceKind.Topic, topic.Name))
                 {
                     topic.TopicConfigErrorCode = Forbidden;
                     (topic.NumPartitions, topic.ReplicationFactor, topic.Configs) = (-1, -1, []);
@@ -36,7 +36,7 @@ internal static class TopicChangeRules
     /// <summary>When deleting by ID, the response reveals the topic's name only if the principal may describe it.</summary>
     public static RequestAuthorizer Delete(Permissions permissions, DeleteTopicsRequest request)
     {
-        if (permissions.IsAllowed(AccessOperation.Delete))
+        if (permissions.IsAllowed(AclOperationCode.Delete))
         {
             return RequestAuthorizer.Allowed;
         }
@@ -61,8 +61,8 @@ internal static class TopicChangeRules
             }
 
             var known = topic?.Name ?? name!;
-            var isVisible = permissions.IsAllowed(AccessOperation.Describe, ResourceKind.Topic, known);
-            if ((isVisible && topic is null) || permissions.Authorize(AccessOperation.Delete, ResourceKind.Topic, known))
+            var isVisible = permissions.IsAllowed(AclOperationCode.Describe, ResourceKind.Topic, known);
+            if ((isVisible && topic is null) || permissions.Authorize(AclOperationCode.Delete, ResourceKind.Topic, known))
             {
                 return false;
             }
@@ -76,7 +76,7 @@ internal static class TopicChangeRules
     /// <summary>Adding partitions requires Alter on the topic.</summary>
     public static RequestAuthorizer CreatePartitions(Permissions permissions, CreatePartitionsRequest request)
     {
-        var denied = TopicRules.RemoveDenied(permissions, AccessOperation.Alter, request.Topics, topic => topic.Name);
+        var denied = TopicRules.RemoveDenied(permissions, AclOperationCode.Alter, request.Topics, topic => topic.Name);
         return denied.Count == 0 ? RequestAuthorizer.Allowed : RequestAuthorizer.WithAmendment<CreatePartitionsResponse>(response => response.Results.AddRange(
             denied.DistinctBy(topic => topic.Name).Select(topic => new CreatePartitionsResponse.CreatePartitionsTopicResult
             {

@@ -23,7 +23,7 @@ internal static class TopicRules
         {
             if (isList)
             {
-                response.Topics.RemoveAll(topic => !permissions.IsAllowed(AccessOperation.Describe, ResourceKind.Topic, topic.Name!));
+                response.Topics.RemoveAll(topic => !permissions.IsAllowed(AclOperationCode.Describe, ResourceKind.Topic, topic.Name!));
             }
 
             if (request.IncludeTopicAuthorizedOperations)
@@ -46,7 +46,7 @@ internal static class TopicRules
     public static RequestAuthorizer DescribePartitions(Permissions permissions, DescribeTopicPartitionsRequest request)
     {
         // An empty list means all topics, so a request whose topics are all denied must not reach the handler.
-        var denied = RemoveDenied(permissions, AccessOperation.Describe, request.Topics, topic => topic.Name)
+        var denied = RemoveDenied(permissions, AclOperationCode.Describe, request.Topics, topic => topic.Name)
             .Select(topic => new DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponseTopic { ErrorCode = Forbidden, Name = topic.Name })
             .DistinctBy(topic => topic.Name).ToList();
         if (denied.Count > 0 && request.Topics.Count == 0)
@@ -64,7 +64,7 @@ internal static class TopicRules
     /// <summary>Listing offsets requires Describe on the topic.</summary>
     public static RequestAuthorizer ListOffsets(Permissions permissions, ListOffsetsRequest request)
     {
-        var denied = RemoveDenied(permissions, AccessOperation.Describe, request.Topics, topic => topic.Name);
+        var denied = RemoveDenied(permissions, AclOperationCode.Describe, request.Topics, topic => topic.Name);
         return denied.Count == 0 ? RequestAuthorizer.Allowed : RequestAuthorizer.WithAmendment<ListOffsetsResponse>(response => response.Topics.AddRange(
             denied.ConvertAll(topic => new ListOffsetsResponse.ListOffsetsTopicResponse
             {
@@ -77,12 +77,12 @@ internal static class TopicRules
     /// <summary>Followers have ClusterAction, and need no permission on individual topics.</summary>
     public static RequestAuthorizer OffsetForLeaderEpoch(Permissions permissions, OffsetForLeaderEpochRequest request)
     {
-        if (permissions.IsAllowed(AccessOperation.ClusterAction))
+        if (permissions.IsAllowed(AclOperationCode.ClusterAction))
         {
             return RequestAuthorizer.Allowed;
         }
 
-        var denied = RemoveDenied(permissions, AccessOperation.Describe, request.Topics, topic => topic.Topic);
+        var denied = RemoveDenied(permissions, AclOperationCode.Describe, request.Topics, topic => topic.Topic);
         return denied.Count == 0 ? RequestAuthorizer.Allowed : RequestAuthorizer.WithAmendment<OffsetForLeaderEpochResponse>(response => response.Topics.AddRange(
             denied.ConvertAll(topic => new OffsetForLeaderEpochResponse.OffsetForLeaderTopicResult
             {
@@ -95,7 +95,7 @@ internal static class TopicRules
     /// <summary>Deleting records requires Delete on the topic.</summary>
     public static RequestAuthorizer DeleteRecords(Permissions permissions, DeleteRecordsRequest request)
     {
-        var denied = RemoveDenied(permissions, AccessOperation.Delete, request.Topics, topic => topic.Name);
+        var denied = RemoveDenied(permissions, AclOperationCode.Delete, request.Topics, topic => topic.Name);
         return denied.Count == 0 ? RequestAuthorizer.Allowed : RequestAuthorizer.WithAmendment<DeleteRecordsResponse>(response => response.Topics.AddRange(
             denied.ConvertAll(topic => new DeleteRecordsResponse.DeleteRecordsTopicResult
             {
@@ -110,7 +110,7 @@ internal static class TopicRules
     /// <summary>Describing producers requires Read on the topic.</summary>
     public static RequestAuthorizer DescribeProducers(Permissions permissions, DescribeProducersRequest request)
     {
-        var denied = RemoveDenied(permissions, AccessOperation.Read, request.Topics, topic => topic.Name);
+        var denied = RemoveDenied(permissions, AclOperationCode.Read, request.Topics, topic => topic.Name);
         return denied.Count == 0 ? RequestAuthorizer.Allowed : RequestAuthorizer.WithAmendment<DescribeProducersResponse>(response => response.Topics.AddRange(
             denied.ConvertAll(topic => new DescribeProducersResponse.TopicResponse
             {
@@ -124,7 +124,7 @@ internal static class TopicRules
     }
 
     /// <summary>Removes the unauthorized topics from a request, and returns them.</summary>
-    public static List<T> RemoveDenied<T>(Permissions permissions, AccessOperation operation, List<T> topics, Func<T, string> getName) =>
+    public static List<T> RemoveDenied<T>(Permissions permissions, AclOperationCode operation, List<T> topics, Func<T, string> getName) =>
         Denials.RemoveDenied(topics, topic => permissions.Authorize(operation, ResourceKind.Topic, getName(topic)));
 
     private static bool IsDenied(
@@ -138,14 +138,14 @@ internal static class TopicRules
             return false;
         }
 
-        if (!permissions.Authorize(AccessOperation.Describe, ResourceKind.Topic, name))
+        if (!permissions.Authorize(AclOperationCode.Describe, ResourceKind.Topic, name))
         {
             denied.Add(new() { ErrorCode = Forbidden, Name = isById ? null : name, TopicId = isById ? topic.TopicId : Uuid.Zero });
             return true;
         }
 
         var isCreated = found is null && request.AllowAutoTopicCreation && permissions.AutoCreatesTopics;
-        if (isCreated && !permissions.IsAllowed(AccessOperation.Create) && !permissions.Authorize(AccessOperation.Create, ResourceKind.Topic, name))
+        if (isCreated && !permissions.IsAllowed(AclOperationCode.Create) && !permissions.Authorize(AclOperationCode.Create, ResourceKind.Topic, name))
         {
             denied.Add(new() { ErrorCode = Forbidden, Name = name, IsInternal = TopicNames.IsInternal(name) });
             return true;

@@ -16,8 +16,8 @@ internal static class TransactionRules
     public static RequestAuthorizer InitProducerId(Permissions permissions, InitProducerIdRequest request)
     {
         var error = request.TransactionalId is { } id
-            ? permissions.Authorize(AccessOperation.Write, ResourceKind.TransactionalId, id) ? ErrorCode.None : ForbiddenId
-            : permissions.IsAllowedOnAny(AccessOperation.Write, ResourceKind.Topic) || permissions.Authorize(AccessOperation.IdempotentWrite) ? ErrorCode.None
+            ? permissions.Authorize(AclOperationCode.Write, ResourceKind.TransactionalId, id) ? ErrorCode.None : ForbiddenId
+            : permissions.IsAllowedOnAny(AclOperationCode.Write, ResourceKind.Topic) || permissions.Authorize(AclOperationCode.IdempotentWrite) ? ErrorCode.None
             : ErrorCode.ClusterAuthorizationFailed;
         return error == ErrorCode.None ? RequestAuthorizer.Allowed
             : RequestAuthorizer.Denied(new InitProducerIdResponse { ErrorCode = error, ProducerId = -1, ProducerEpoch = -1 });
@@ -28,17 +28,17 @@ internal static class TransactionRules
     {
         if (version >= FirstBrokerOnlyAddVersion)
         {
-            return permissions.Authorize(AccessOperation.ClusterAction) ? RequestAuthorizer.Allowed
+            return permissions.Authorize(AclOperationCode.ClusterAction) ? RequestAuthorizer.Allowed
                 : RequestAuthorizer.Denied(new AddPartitionsToTxnResponse { ErrorCode = ErrorCode.ClusterAuthorizationFailed });
         }
 
-        if (!permissions.Authorize(AccessOperation.Write, ResourceKind.TransactionalId, request.V3AndBelowTransactionalId))
+        if (!permissions.Authorize(AclOperationCode.Write, ResourceKind.TransactionalId, request.V3AndBelowTransactionalId))
         {
             return RequestAuthorizer.Denied(CreateResponse(request, (_, _) => ForbiddenId));
         }
 
         var denied = request.V3AndBelowTopics.Select(topic => topic.Name)
-            .Where(topic => !permissions.Authorize(AccessOperation.Write, ResourceKind.Topic, topic)).ToHashSet(StringComparer.Ordinal);
+            .Where(topic => !permissions.Authorize(AclOperationCode.Write, ResourceKind.Topic, topic)).ToHashSet(StringComparer.Ordinal);
         var topics = permissions.Image.Topics;
         return denied.Count == 0 ? RequestAuthorizer.Allowed : RequestAuthorizer.Denied(CreateResponse(request, (topic, partition) =>
             denied.Contains(topic) ? ForbiddenTopic
@@ -53,7 +53,7 @@ internal static class TransactionRules
     }
 
     public static RequestAuthorizer End(Permissions permissions, EndTxnRequest request) =>
-        permissions.Authorize(AccessOperation.Write, ResourceKind.TransactionalId, request.TransactionalId) ? RequestAuthorizer.Allowed
+        permissions.Authorize(AclOperationCode.Write, ResourceKind.TransactionalId, request.TransactionalId) ? RequestAuthorizer.Allowed
             : RequestAuthorizer.Denied(new EndTxnResponse { ErrorCode = ForbiddenId });
 
     public static RequestAuthorizer CommitOffsets(Permissions permissions, TxnOffsetCommitRequest request)
@@ -65,14 +65,14 @@ internal static class TransactionRules
         }
 
         var denied = GroupOffsetRules.RemoveDenied(
-            permissions, AccessOperation.Read, request.Topics, topic => GroupOffsetRules.GetTopicName(permissions.Image, topic.Name, topic.TopicId));
+            permissions, AclOperationCode.Read, request.Topics, topic => GroupOffsetRules.GetTopicName(permissions.Image, topic.Name, topic.TopicId));
         return denied.Count == 0 ? RequestAuthorizer.Allowed
             : RequestAuthorizer.WithAmendment<TxnOffsetCommitResponse>(response => response.Topics.AddRange(denied.ConvertAll(topic => CreateTopicError(topic, ForbiddenTopic))));
     }
 
     /// <summary>Markers are written by coordinators (ClusterAction) and by operators who abort hanging transactions (Alter).</summary>
     public static RequestAuthorizer WriteMarkers(Permissions permissions, WriteTxnMarkersRequest request) =>
-        permissions.IsAllowed(AccessOperation.Alter) || permissions.Authorize(AccessOperation.ClusterAction) ? RequestAuthorizer.Allowed
+        permissions.IsAllowed(AclOperationCode.Alter) || permissions.Authorize(AclOperationCode.ClusterAction) ? RequestAuthorizer.Allowed
             : RequestAuthorizer.Denied(new WriteTxnMarkersResponse
             {
                 Markers = request.Markers.ConvertAll(marker => new WriteTxnMarkersResponse.WritableTxnMarkerResult
@@ -92,11 +92,11 @@ internal static class TransactionRules
     /// <summary>The response includes only those topics of a transaction that the principal may describe.</summary>
     public static RequestAuthorizer Describe(Permissions permissions, DescribeTransactionsRequest request)
     {
-        var denied = Denials.RemoveDenied(request.TransactionalIds, id => permissions.Authorize(AccessOperation.Describe, ResourceKind.TransactionalId, id));
+        var denied = Denials.RemoveDenied(request.TransactionalIds, id => permissions.Authorize(AclOperationCode.Describe, ResourceKind.TransactionalId, id));
         return RequestAuthorizer.WithAmendment<DescribeTransactionsResponse>(response =>
         {
             response.TransactionStates.ForEach(state =>
-                state.Topics.RemoveAll(topic => !permissions.IsAllowed(AccessOperation.Describe, ResourceKind.Topic, topic.Topic)));
+                state.Topics.RemoveAll(topic => !permissions.IsAllowed(AclOperationCode.Describe, ResourceKind.Topic, topic.Topic)));
             response.TransactionStates.AddRange(denied.ConvertAll(id => new DescribeTransactionsResponse.TransactionStateData
             {
                 TransactionalId = id, ErrorCode = ForbiddenId,
@@ -105,11 +105,11 @@ internal static class TransactionRules
     }
 
     public static RequestAuthorizer List(Permissions permissions, ListTransactionsRequest request) => RequestAuthorizer.WithAmendment<ListTransactionsResponse>(response =>
-        response.TransactionStates.RemoveAll(state => !permissions.IsAllowed(AccessOperation.Describe, ResourceKind.TransactionalId, state.TransactionalId)));
+        response.TransactionStates.RemoveAll(state => !permissions.IsAllowed(AclOperationCode.Describe, ResourceKind.TransactionalId, state.TransactionalId)));
 
     private static ErrorCode AuthorizeCommit(Permissions permissions, string transactionalId, string group) =>
-        !permissions.Authorize(AccessOperation.Write, ResourceKind.TransactionalId, transactionalId) ? ForbiddenId
-        : !permissions.Authorize(AccessOperation.Read, ResourceKind.Group, group) ? ErrorCode.GroupAuthorizationFailed
+        !permissions.Authorize(AclOperationCode.Write, ResourceKind.TransactionalId, transactionalId) ? ForbiddenId
+        : !permissions.Authorize(AclOperationCode.Read, ResourceKind.Group, group) ? ErrorCode.GroupAuthorizationFailed
         : ErrorCode.None;
 
     private static AddPartitionsToTxnResponse CreateResponse(AddPartitionsToTxnRequest request, Func<string, int, ErrorCode> getErrorCode) => new()

@@ -41,7 +41,7 @@ internal static unsafe partial class OpenSsl
     public static string TakeError()
     {
         var error = GetError();
-        var reason = error == 0 ? null : Marshal.PtrToStringUTF8(ReasonOf(error));
+        var reason = error == 0 ? null : Marshal.PtrToStringUTF8(GetErrorReason(error));
         ClearErrors();
         return reason ?? "unknown error";
     }
@@ -56,13 +56,13 @@ internal static unsafe partial class OpenSsl
     private static partial nuint GetError();
 
     [LibraryImport(Crypto, EntryPoint = "ERR_reason_error_string")]
-    private static partial nint ReasonOf(nuint error);
+    private static partial nint GetErrorReason(nuint error);
 
     [LibraryImport(Crypto, EntryPoint = "ERR_clear_error")]
     public static partial void ClearErrors();
 
     [LibraryImport(Ssl, EntryPoint = "TLS_method")]
-    public static partial nint AnyVersion();
+    public static partial nint TlsMethod();
 
     [LibraryImport(Ssl, EntryPoint = "SSL_CTX_new")]
     public static partial nint NewContext(nint method);
@@ -90,7 +90,7 @@ internal static unsafe partial class OpenSsl
 
     /// <summary>Converts a standard cipher name, as Java uses it, to OpenSSL's name.</summary>
     [LibraryImport(Ssl, EntryPoint = "OPENSSL_cipher_name", StringMarshalling = StringMarshalling.Utf8)]
-    public static partial nint CipherNamed(string name);
+    public static partial nint GetCipherName(string name);
 
     [LibraryImport(Ssl, EntryPoint = "SSL_CTX_use_certificate")]
     public static partial int UseCertificate(nint context, nint certificate);
@@ -102,13 +102,13 @@ internal static unsafe partial class OpenSsl
     public static partial void SetVerify(nint context, int mode, nint callback);
 
     [LibraryImport(Ssl, EntryPoint = "SSL_CTX_add_client_CA")]
-    public static partial int NameAuthority(nint context, nint certificate);
+    public static partial int AddClientCa(nint context, nint certificate);
 
     [LibraryImport(Ssl, EntryPoint = "SSL_CTX_set_default_verify_paths")]
-    public static partial int TrustMachine(nint context);
+    public static partial int SetDefaultVerifyPaths(nint context);
 
     [LibraryImport(Ssl, EntryPoint = "SSL_CTX_get_cert_store")]
-    public static partial nint TrustOf(nint context);
+    public static partial nint GetCertStore(nint context);
 
     [LibraryImport(Crypto, EntryPoint = "X509_STORE_add_cert")]
     public static partial int AddTrusted(nint store, nint certificate);
@@ -138,10 +138,10 @@ internal static unsafe partial class OpenSsl
     public static partial void FreeSession(nint session);
 
     [LibraryImport(Ssl, EntryPoint = "SSL_set_accept_state")]
-    public static partial void BeServer(nint session);
+    public static partial void SetAcceptState(nint session);
 
     [LibraryImport(Ssl, EntryPoint = "SSL_set_connect_state")]
-    public static partial void BeClient(nint session);
+    public static partial void SetConnectState(nint session);
 
     [LibraryImport(Ssl, EntryPoint = "SSL_ctrl")]
     public static partial nint ControlSession(nint session, int command, nint number, byte* pointer);
@@ -150,13 +150,13 @@ internal static unsafe partial class OpenSsl
     public static partial int ExpectHost(nint session, string name);
 
     [LibraryImport(Ssl, EntryPoint = "SSL_get0_param")]
-    public static partial nint ParametersOf(nint session);
+    public static partial nint GetVerifyParameters(nint session);
 
     [LibraryImport(Crypto, EntryPoint = "X509_VERIFY_PARAM_set1_ip_asc", StringMarshalling = StringMarshalling.Utf8)]
     public static partial int ExpectAddress(nint parameters, string address);
 
     [LibraryImport(Ssl, EntryPoint = "SSL_set_bio")]
-    public static partial void SetSocket(nint session, nint read, nint write);
+    public static partial void SetBio(nint session, nint read, nint write);
 
     [LibraryImport(Ssl, EntryPoint = "SSL_do_handshake")]
     public static partial int Handshake(nint session);
@@ -174,13 +174,13 @@ internal static unsafe partial class OpenSsl
     public static partial int Shutdown(nint session);
 
     [LibraryImport(Ssl, EntryPoint = "SSL_get_error")]
-    public static partial int ErrorOf(nint session, int result);
+    public static partial int GetSessionError(nint session, int result);
 
     [LibraryImport(Ssl, EntryPoint = "SSL_get_verify_result")]
-    public static partial nint VerdictOf(nint session);
+    public static partial nint GetVerifyResult(nint session);
 
     [LibraryImport(Crypto, EntryPoint = "X509_verify_cert_error_string")]
-    public static partial nint TextOfVerdict(nint result);
+    public static partial nint GetVerifyErrorString(nint result);
 
     [LibraryImport(Ssl, EntryPoint = "SSL_get1_peer_certificate")]
     public static partial nint PeerCertificate(nint session);
@@ -190,34 +190,34 @@ internal static unsafe partial class OpenSsl
     public static partial nint VerifiedChain(nint session);
 
     [LibraryImport(Crypto, EntryPoint = "OPENSSL_sk_num")]
-    public static partial int CountOf(nint list);
+    public static partial int GetStackCount(nint list);
 
     [LibraryImport(Crypto, EntryPoint = "OPENSSL_sk_value")]
-    public static partial nint ItemOf(nint list, int index);
+    public static partial nint GetStackItem(nint list, int index);
 
     [LibraryImport(Crypto, EntryPoint = "BIO_meth_new", StringMarshalling = StringMarshalling.Utf8)]
-    public static partial nint NewSocketKind(int type, string name);
+    public static partial nint NewBioMethod(int type, string name);
 
     [LibraryImport(Crypto, EntryPoint = "BIO_meth_set_read")]
-    public static partial int SetSocketRead(nint kind, delegate* unmanaged[Cdecl]<nint, byte*, int, int> read);
+    public static partial int SetBioRead(nint kind, delegate* unmanaged[Cdecl]<nint, byte*, int, int> read);
 
     [LibraryImport(Crypto, EntryPoint = "BIO_meth_set_write")]
-    public static partial int SetSocketWrite(nint kind, delegate* unmanaged[Cdecl]<nint, byte*, int, int> write);
+    public static partial int SetBioWrite(nint kind, delegate* unmanaged[Cdecl]<nint, byte*, int, int> write);
 
     [LibraryImport(Crypto, EntryPoint = "BIO_meth_set_ctrl")]
-    public static partial int SetSocketControl(nint kind, delegate* unmanaged[Cdecl]<nint, int, nint, nint, nint> control);
+    public static partial int SetBioControl(nint kind, delegate* unmanaged[Cdecl]<nint, int, nint, nint, nint> control);
 
     [LibraryImport(Crypto, EntryPoint = "BIO_new")]
-    public static partial nint NewSocket(nint kind);
+    public static partial nint NewBio(nint kind);
 
     [LibraryImport(Crypto, EntryPoint = "BIO_set_init")]
-    public static partial void SetSocketReady(nint socket, int isReady);
+    public static partial void SetBioInitialized(nint socket, int isReady);
 
     [LibraryImport(Crypto, EntryPoint = "BIO_set_flags")]
-    public static partial void SetSocketFlags(nint socket, int flags);
+    public static partial void SetBioFlags(nint socket, int flags);
 
     [LibraryImport(Crypto, EntryPoint = "BIO_clear_flags")]
-    public static partial void ClearSocketFlags(nint socket, int flags);
+    public static partial void ClearBioFlags(nint socket, int flags);
 
     private static string? Load()
     {

@@ -49,7 +49,7 @@ internal sealed unsafe class TlsContext : SafeHandle
             foreach (var authority in trusted!.Certificates)
             {
                 // Clients with several certificates select one by these CA names.
-                context.WithNativeCertificate(authority, certificate => OpenSsl.NameAuthority(handle, certificate));
+                context.WithNativeCertificate(authority, certificate => OpenSsl.AddClientCa(handle, certificate));
             }
         }
 
@@ -63,7 +63,7 @@ internal sealed unsafe class TlsContext : SafeHandle
         var context = Create(settings, keystore, trusted);
         if (trusted is null)
         {
-            OpenSsl.TrustMachine(context.handle);
+            OpenSsl.SetDefaultVerifyPaths(context.handle);
         }
 
         OpenSsl.SetVerify(context.handle, OpenSsl.VerifyPeer, 0);
@@ -81,7 +81,7 @@ internal sealed unsafe class TlsContext : SafeHandle
     {
         Base.Check.That(OpenSsl.LoadError is null);
         OpenSsl.ClearErrors();
-        var context = new TlsContext(OpenSsl.NewContext(OpenSsl.AnyVersion()))
+        var context = new TlsContext(OpenSsl.NewContext(OpenSsl.TlsMethod()))
         {
             VerifiesHostName = settings.VerifiesHostName,
             Trusted = [.. (trusted?.Certificates ?? []).Select(certificate => (certificate.RawData, TrustedAuthority.FromCertificate(certificate)))],
@@ -101,10 +101,10 @@ internal sealed unsafe class TlsContext : SafeHandle
 
         foreach (var authority in trusted?.Certificates ?? [])
         {
-            context.WithNativeCertificate(authority, certificate => OpenSsl.AddTrusted(OpenSsl.TrustOf(handle), certificate));
+            context.WithNativeCertificate(authority, certificate => OpenSsl.AddTrusted(OpenSsl.GetCertStore(handle), certificate));
         }
 
-        OpenSsl.SetTrustFlags(OpenSsl.TrustOf(handle), OpenSsl.VerifyPartialChain);
+        OpenSsl.SetTrustFlags(OpenSsl.GetCertStore(handle), OpenSsl.VerifyPartialChain);
         return context;
     }
 
@@ -133,7 +133,7 @@ internal sealed unsafe class TlsContext : SafeHandle
         Check(minVersion <= maxVersion, "ssl.cipher.suites contains no cipher suite for the versions in ssl.enabled.protocols");
     }
 
-    private static string OpenSslName(string cipher) => Marshal.PtrToStringUTF8(OpenSsl.CipherNamed(cipher)) is { } name && name != "(NONE)"
+    private static string OpenSslName(string cipher) => Marshal.PtrToStringUTF8(OpenSsl.GetCipherName(cipher)) is { } name && name != "(NONE)"
         ? name : throw new CertificateStoreException($"ssl.cipher.suites contains {cipher}, which the installed OpenSSL does not support");
 
     private static void Check(bool condition, string problem)

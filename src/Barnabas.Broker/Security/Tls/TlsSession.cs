@@ -50,16 +50,16 @@ internal sealed unsafe class TlsSession
         (_context, _socket, _first) = (context, socket, first);
         _session = OpenSsl.NewSession(context.DangerousGetHandle());
         Check.That(_session != 0);
-        var bio = OpenSsl.NewSocket(BioMethod);
-        OpenSsl.SetSocketReady(bio, 1);
-        OpenSsl.SetSocket(_session, bio, bio);
+        var bio = OpenSsl.NewBio(BioMethod);
+        OpenSsl.SetBioInitialized(bio, 1);
+        OpenSsl.SetBio(_session, bio, bio);
         if (host is null)
         {
-            OpenSsl.BeServer(_session);
+            OpenSsl.SetAcceptState(_session);
         }
         else
         {
-            OpenSsl.BeClient(_session);
+            OpenSsl.SetConnectState(_session);
             SetServerName(host, context.VerifiesHostName);
         }
     }
@@ -87,7 +87,7 @@ internal sealed unsafe class TlsSession
             return TlsStep.Done;
         }
 
-        var error = OpenSsl.ErrorOf(_session, result);
+        var error = OpenSsl.GetSessionError(_session, result);
         if (error is OpenSsl.ErrorWantRead or OpenSsl.ErrorWantWrite)
         {
             return TlsStep.Pending;
@@ -210,7 +210,7 @@ internal sealed unsafe class TlsSession
     public TrustedAuthority? PeerAuthority()
     {
         var chain = OpenSsl.VerifiedChain(_session);
-        return chain == 0 ? null : _context.FindAuthority(EncodeCertificate(OpenSsl.ItemOf(chain, OpenSsl.CountOf(chain) - 1)));
+        return chain == 0 ? null : _context.FindAuthority(EncodeCertificate(OpenSsl.GetStackItem(chain, OpenSsl.GetStackCount(chain) - 1)));
     }
 
     /// <summary>Frees the session, after sending close_notify if that is requested and possible.</summary>
@@ -246,24 +246,24 @@ internal sealed unsafe class TlsSession
     {
         // This is a custom source/sink BIO type without a file descriptor.
         const int Type = 0x400 | 200;
-        var kind = OpenSsl.NewSocketKind(Type, "barnabas");
-        OpenSsl.SetSocketRead(kind, &ReadSocket);
-        OpenSsl.SetSocketWrite(kind, &WriteSocket);
-        OpenSsl.SetSocketControl(kind, &ControlSocket);
+        var kind = OpenSsl.NewBioMethod(Type, "barnabas");
+        OpenSsl.SetBioRead(kind, &ReadSocket);
+        OpenSsl.SetBioWrite(kind, &WriteSocket);
+        OpenSsl.SetBioControl(kind, &ControlSocket);
         return kind;
     }
 
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int ReadSocket(nint bio, byte* into, int bytes)
     {
-        OpenSsl.ClearSocketFlags(bio, OpenSsl.RetryFlags);
+        OpenSsl.ClearBioFlags(bio, OpenSsl.RetryFlags);
         var session = _current!;
         var buffer = new Span<byte>(into, bytes);
         var count = session._first?.Take(buffer) is > 0 and var first ? first
             : session.ReadsSocket ? session._socket.Receive(buffer) : TransportResult.WouldBlock;
         if (count == TransportResult.WouldBlock)
         {
-            OpenSsl.SetSocketFlags(bio, OpenSsl.RetryRead);
+            OpenSsl.SetBioFlags(bio, OpenSsl.RetryRead);
             return -1;
         }
 
@@ -274,14 +274,14 @@ internal sealed unsafe class TlsSession
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int WriteSocket(nint bio, byte* from, int bytes)
     {
-        OpenSsl.ClearSocketFlags(bio, OpenSsl.RetryFlags);
+        OpenSsl.ClearBioFlags(bio, OpenSsl.RetryFlags);
         var session = _current!;
         var count = session._isFull ? 0 : session._socket.Send(new ReadOnlySpan<byte>(from, bytes), session._hasMore);
         session._isFull |= count >= 0 && count < bytes;
         session.HasSent |= count > 0;
         if (count == 0)
         {
-            OpenSsl.SetSocketFlags(bio, OpenSsl.RetryWrite);
+            OpenSsl.SetBioFlags(bio, OpenSsl.RetryWrite);
             return -1;
         }
 
@@ -310,7 +310,7 @@ internal sealed unsafe class TlsSession
     /// <summary>Converts a non-positive OpenSSL result to a socket result.</summary>
     private int ToSocketResult(int count, bool isRead = false)
     {
-        switch (OpenSsl.ErrorOf(_session, count))
+        switch (OpenSsl.GetSessionError(_session, count))
         {
             case OpenSsl.ErrorWantRead:
                 return TransportResult.WouldBlock;
@@ -340,7 +340,7 @@ internal sealed unsafe class TlsSession
 
         if (isChecked)
         {
-            Check.That((isAddress ? OpenSsl.ExpectAddress(OpenSsl.ParametersOf(_session), address!.ToString()) : OpenSsl.ExpectHost(_session, host)) == 1);
+            Check.That((isAddress ? OpenSsl.ExpectAddress(OpenSsl.GetVerifyParameters(_session), address!.ToString()) : OpenSsl.ExpectHost(_session, host)) == 1);
         }
     }
 
@@ -348,7 +348,7 @@ internal sealed unsafe class TlsSession
     private string DescribeError(string error) => error switch
     {
         // A failed verification may queue other errors first, for example with an invalid signature.
-        _ when OpenSsl.VerdictOf(_session) is not 0 and var verifyResult => $"the peer's certificate was rejected: {Marshal.PtrToStringUTF8(OpenSsl.TextOfVerdict(verifyResult))}",
+        _ when OpenSsl.GetVerifyResult(_session) is not 0 and var verifyResult => $"the peer's certificate was rejected: {Marshal.PtrToStringUTF8(OpenSsl.GetVerifyErrorString(verifyResult))}",
         "peer did not return a certificate" => "the peer sent no certificate, but one is required",
         "wrong version number" or "http request" or "https proxy request" or "packet length too long" or "record layer failure"
             or "bad record type" or "unknown protocol" => "the peer is not using TLS",

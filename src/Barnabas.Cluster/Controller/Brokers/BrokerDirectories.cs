@@ -10,10 +10,10 @@ public static class BrokerDirectories
 {
     /// <summary>Records the directory assignments. Each partition succeeds or fails independently.</summary>
     public static AssignReplicasToDirsResponse Assign(
-        ControllerStateMachine machine, AssignReplicasToDirsRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine, AssignReplicasToDirsRequest request, Decision<MetadataRecord> decision)
     {
         var response = new AssignReplicasToDirsResponse();
-        if (machine.Image.Brokers.Find(request.BrokerId) is not { } broker || broker.Epoch != request.BrokerEpoch)
+        if (stateMachine.Image.Brokers.Find(request.BrokerId) is not { } broker || broker.Epoch != request.BrokerEpoch)
         {
             response.ErrorCode = ErrorCode.StaleBrokerEpoch;
             return response;
@@ -30,7 +30,7 @@ public static class BrokerDirectories
                     Partitions = topic.Partitions.ConvertAll(partition => new AssignReplicasToDirsResponse.PartitionData
                     {
                         PartitionIndex = partition.PartitionIndex,
-                        ErrorCode = Assign(machine, broker, directory.Id, topic.TopicId, partition.PartitionIndex, decision),
+                        ErrorCode = Assign(stateMachine, broker, directory.Id, topic.TopicId, partition.PartitionIndex, decision),
                     }),
                 }),
             });
@@ -40,9 +40,9 @@ public static class BrokerDirectories
     }
 
     private static ErrorCode Assign(
-        ControllerStateMachine machine, BrokerImage broker, Uuid directory, Uuid topicId, int index, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine, BrokerImage broker, Uuid directory, Uuid topicId, int index, Decision<MetadataRecord> decision)
     {
-        var image = machine.Image;
+        var image = stateMachine.Image;
         if (image.Topics.Find(topicId) is not { } topic)
         {
             return ErrorCode.UnknownTopicId;
@@ -71,7 +71,7 @@ public static class BrokerDirectories
             new PartitionChangeRecord { TopicId = topicId, PartitionId = index, Directories = [.. moved.Directories] }));
 
         // Elect immediately. Kafka leaves a recovered replica leaderless until the next event that triggers an election.
-        new LeaderElection(image, machine.Settings).Run(topic, index, moved, decision);
+        new LeaderElection(image, stateMachine.Settings).Run(topic, index, moved, decision);
         return ErrorCode.None;
     }
 }

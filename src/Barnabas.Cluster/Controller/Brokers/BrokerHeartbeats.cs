@@ -18,17 +18,17 @@ public static class BrokerHeartbeats
     /// unfenced only after it has replayed its registration.
     /// </summary>
     public static BrokerHeartbeatResponse Decide(
-        ControllerStateMachine machine, BrokerHeartbeatRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine, BrokerHeartbeatRequest request, Decision<MetadataRecord> decision)
     {
-        var image = machine.Image;
+        var image = stateMachine.Image;
         if (image.Brokers.Find(request.BrokerId) is not { } broker || broker.Epoch != request.BrokerEpoch)
         {
             return new BrokerHeartbeatResponse { ErrorCode = ErrorCode.StaleBrokerEpoch };
         }
 
-        machine.OnHeartbeat(broker, request.CurrentMetadataOffset);
+        stateMachine.OnHeartbeat(broker, request.CurrentMetadataOffset);
         var isCaughtUp = request.CurrentMetadataOffset >= broker.Epoch;
-        var after = GetNextState(machine, broker, request, isCaughtUp) with
+        var after = GetNextState(stateMachine, broker, request, isCaughtUp) with
         {
             Directories = image.Features.MetadataVersion.HasDirectories
                 ? broker.Directories.RemoveAll(request.OfflineLogDirs.Contains) : broker.Directories,
@@ -36,12 +36,12 @@ public static class BrokerHeartbeats
         AddState(broker, after, decision);
         if (image.IsActive(broker.Id) != after.IsActive || after.Directories.Length < broker.Directories.Length)
         {
-            new LeaderElection(image with { Brokers = image.Brokers.Set(after.Id, after) }, machine.Settings).Run(decision);
+            new LeaderElection(image with { Brokers = image.Brokers.Set(after.Id, after) }, stateMachine.Settings).Run(decision);
         }
 
         if (after.IsInControlledShutdown && !broker.IsInControlledShutdown)
         {
-            machine.Sessions.SetShutdownOffset(broker.Id, decision.NextOffset + decision.Count - 1);
+            stateMachine.Sessions.SetShutdownOffset(broker.Id, decision.NextOffset + decision.Count - 1);
         }
 
         AddDirectories(image, broker, after.Directories, request.CordonedLogDirs, decision);
@@ -49,23 +49,23 @@ public static class BrokerHeartbeats
         if (shouldShutDown)
         {
             // End the session now, so that a restarted broker can register immediately. Kafka waits for the session to expire.
-            machine.Sessions.End(broker.Id);
+            stateMachine.Sessions.End(broker.Id);
         }
 
         return new BrokerHeartbeatResponse { IsCaughtUp = isCaughtUp, IsFenced = after.IsFenced, ShouldShutDown = shouldShutDown };
     }
 
     /// <summary>Fences all brokers whose session has expired in one decision, so that none of them is elected in between.</summary>
-    public static object FenceExpired(ControllerStateMachine machine, Decision<MetadataRecord> decision) =>
-        Fence(machine, machine.Sessions.GetExpired(machine.SessionCutoffUs), decision);
+    public static object FenceExpired(ControllerStateMachine stateMachine, Decision<MetadataRecord> decision) =>
+        Fence(stateMachine, stateMachine.Sessions.GetExpired(stateMachine.SessionCutoffUs), decision);
 
     /// <summary>Fences a broker whose process has died, unless it has since registered with a new epoch.</summary>
-    public static object FenceDead(ControllerStateMachine machine, int brokerId, long epoch, Decision<MetadataRecord> decision) =>
-        machine.Image.Brokers.Find(brokerId)?.Epoch == epoch ? Fence(machine, [brokerId], decision) : decision;
+    public static object FenceDead(ControllerStateMachine stateMachine, int brokerId, long epoch, Decision<MetadataRecord> decision) =>
+        stateMachine.Image.Brokers.Find(brokerId)?.Epoch == epoch ? Fence(stateMachine, [brokerId], decision) : decision;
 
-    private static Decision<MetadataRecord> Fence(ControllerStateMachine machine, List<int> brokers, Decision<MetadataRecord> decision)
+    private static Decision<MetadataRecord> Fence(ControllerStateMachine stateMachine, List<int> brokers, Decision<MetadataRecord> decision)
     {
-        var after = machine.Image;
+        var after = stateMachine.Image;
         var isChanged = false;
         foreach (var id in brokers)
         {
@@ -78,19 +78,19 @@ public static class BrokerHeartbeats
             }
             else
             {
-                machine.Sessions.End(id);
+                stateMachine.Sessions.End(id);
             }
         }
 
         if (isChanged)
         {
-            new LeaderElection(after, machine.Settings).Run(decision);
+            new LeaderElection(after, stateMachine.Settings).Run(decision);
         }
 
         return decision;
     }
 
-    private static BrokerImage GetNextState(ControllerStateMachine machine, BrokerImage broker, BrokerHeartbeatRequest request, bool isCaughtUp)
+    private static BrokerImage GetNextState(ControllerStateMachine stateMachine, BrokerImage broker, BrokerHeartbeatRequest request, bool isCaughtUp)
     {
         if (broker.IsFenced)
         {
@@ -100,10 +100,10 @@ public static class BrokerHeartbeats
         if (broker.IsInControlledShutdown)
         {
             // Controlled shutdown cannot be cancelled. It ends when all active brokers have seen the leadership changes.
-            return broker with { IsFenced = machine.IsReplayedByAllBrokers(machine.Sessions.GetShutdownOffset(broker.Id, machine.Image.EndOffset - 1)) };
+            return broker with { IsFenced = stateMachine.IsReplayedByAllBrokers(stateMachine.Sessions.GetShutdownOffset(broker.Id, stateMachine.Image.EndOffset - 1)) };
         }
 
-        return request.WantShutDown && !request.WantFence && HasSuccessors(machine.Image, broker.Id)
+        return request.WantShutDown && !request.WantFence && HasSuccessors(stateMachine.Image, broker.Id)
             ? broker with { IsInControlledShutdown = true }
             : broker with { IsFenced = request.WantFence || request.WantShutDown };
     }

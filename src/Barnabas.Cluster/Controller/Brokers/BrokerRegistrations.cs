@@ -13,10 +13,10 @@ public static class BrokerRegistrations
     /// unflushed records may be lost. A repeated registration of the same incarnation keeps its epoch and state.
     /// </summary>
     public static BrokerRegistrationResponse Register(
-        ControllerStateMachine machine, BrokerRegistrationRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine, BrokerRegistrationRequest request, Decision<MetadataRecord> decision)
     {
-        var image = machine.Image;
-        var error = Check(machine, request);
+        var image = stateMachine.Image;
+        var error = Check(stateMachine, request);
         if (error != ErrorCode.None)
         {
             return new BrokerRegistrationResponse { ErrorCode = error, BrokerEpoch = -1 };
@@ -27,22 +27,22 @@ public static class BrokerRegistrations
         var broker = ToBroker(request, isKnown ? before! : null, decision.NextOffset);
         if (!isKnown)
         {
-            machine.Sessions.End(broker.Id);
+            stateMachine.Sessions.End(broker.Id);
         }
 
         // A broker reports its previous epoch only after a clean shutdown.
         var isClean = isKnown || before?.Epoch == request.PreviousBrokerEpoch;
         var after = image with { Brokers = image.Brokers.Set(broker.Id, broker) };
-        new LeaderElection(after, machine.Settings).Run(decision, isClean ? LeaderElection.NoBroker : broker.Id);
+        new LeaderElection(after, stateMachine.Settings).Run(decision, isClean ? LeaderElection.NoBroker : broker.Id);
         decision.Add(broker.ToRecord(image.Features.MetadataVersion));
         return new BrokerRegistrationResponse { BrokerEpoch = broker.Epoch };
     }
 
     /// <summary>Removes the registration of a decommissioned broker.</summary>
     public static UnregisterBrokerResponse Unregister(
-        ControllerStateMachine machine, UnregisterBrokerRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine, UnregisterBrokerRequest request, Decision<MetadataRecord> decision)
     {
-        if (machine.Image.Brokers.Find(request.BrokerId) is not { } broker)
+        if (stateMachine.Image.Brokers.Find(request.BrokerId) is not { } broker)
         {
             return new UnregisterBrokerResponse
             {
@@ -50,9 +50,9 @@ public static class BrokerRegistrations
             };
         }
 
-        machine.Sessions.End(broker.Id);
-        var after = machine.Image with { Brokers = machine.Image.Brokers.Remove(broker.Id) };
-        new LeaderElection(after, machine.Settings).Run(decision);
+        stateMachine.Sessions.End(broker.Id);
+        var after = stateMachine.Image with { Brokers = stateMachine.Image.Brokers.Remove(broker.Id) };
+        new LeaderElection(after, stateMachine.Settings).Run(decision);
         decision.Add(new MetadataRecord(UnregisterBrokerRecord.RecordType, 0, new UnregisterBrokerRecord
         {
             BrokerId = broker.Id, BrokerEpoch = broker.Epoch,
@@ -60,14 +60,14 @@ public static class BrokerRegistrations
         return new UnregisterBrokerResponse();
     }
 
-    private static ErrorCode Check(ControllerStateMachine machine, BrokerRegistrationRequest request)
+    private static ErrorCode Check(ControllerStateMachine stateMachine, BrokerRegistrationRequest request)
     {
-        if (request.ClusterId != machine.Settings.ClusterId)
+        if (request.ClusterId != stateMachine.Settings.ClusterId)
         {
             return ErrorCode.InconsistentClusterId;
         }
 
-        if (IsIdInUse(machine, request))
+        if (IsIdInUse(stateMachine, request))
         {
             return ErrorCode.DuplicateBrokerRegistration;
         }
@@ -78,26 +78,26 @@ public static class BrokerRegistrations
         }
 
         // Kafka accepts a negative ID and an empty listener list. No real broker sends them, and they would mislead clients and brokers.
-        return request.BrokerId < 0 || request.Listeners.Count == 0 || !AreDirectoriesValid(machine.Image, request)
-            ? ErrorCode.InvalidRegistration : CheckFeatures(machine, request);
+        return request.BrokerId < 0 || request.Listeners.Count == 0 || !AreDirectoriesValid(stateMachine.Image, request)
+            ? ErrorCode.InvalidRegistration : CheckFeatures(stateMachine, request);
     }
 
     // Whether another live process has this broker ID. The broker in the controller's process is always alive and replaces any predecessor.
-    private static bool IsIdInUse(ControllerStateMachine machine, BrokerRegistrationRequest request) =>
-        machine.Image.Brokers.Find(request.BrokerId) is { } other && other.IncarnationId != request.IncarnationId
-        && !machine.IsLocalBroker(request.BrokerId, request.IncarnationId)
-        && (machine.IsLocalBroker(other.Id, other.IncarnationId) || machine.Sessions.HasHeartbeatAfter(machine.SessionCutoffUs, other.Id));
+    private static bool IsIdInUse(ControllerStateMachine stateMachine, BrokerRegistrationRequest request) =>
+        stateMachine.Image.Brokers.Find(request.BrokerId) is { } other && other.IncarnationId != request.IncarnationId
+        && !stateMachine.IsLocalBroker(request.BrokerId, request.IncarnationId)
+        && (stateMachine.IsLocalBroker(other.Id, other.IncarnationId) || stateMachine.Sessions.HasHeartbeatAfter(stateMachine.SessionCutoffUs, other.Id));
 
     // A broker must support every finalized feature level. The local broker was validated at startup and may omit unsupported features.
-    private static ErrorCode CheckFeatures(ControllerStateMachine machine, BrokerRegistrationRequest request)
+    private static ErrorCode CheckFeatures(ControllerStateMachine stateMachine, BrokerRegistrationRequest request)
     {
-        if (machine.IsLocalBroker(request.BrokerId, request.IncarnationId))
+        if (stateMachine.IsLocalBroker(request.BrokerId, request.IncarnationId))
         {
             return ErrorCode.None;
         }
 
-        var levels = machine.Image.Features.All.ToDictionary(feature => feature.Name, feature => feature.Level);
-        levels[SupportedFeatures.KRaftVersion] = machine.KRaftVersion();
+        var levels = stateMachine.Image.Features.All.ToDictionary(feature => feature.Name, feature => feature.Level);
+        levels[SupportedFeatures.KRaftVersion] = stateMachine.KRaftVersion();
         foreach (var feature in request.Features)
         {
             levels.Remove(feature.Name, out var level);

@@ -18,9 +18,9 @@ public static class IsrChanges
 
     /// <summary>Validates and applies the proposed ISRs. The response contains the resulting partition states.</summary>
     public static AlterPartitionResponse Decide(
-        ControllerStateMachine machine, AlterPartitionRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine, AlterPartitionRequest request, Decision<MetadataRecord> decision)
     {
-        var (image, election) = (machine.Image, new LeaderElection(machine.Image, machine.Settings));
+        var (image, election) = (stateMachine.Image, new LeaderElection(stateMachine.Image, stateMachine.Settings));
         if (image.Brokers.Find(request.BrokerId) is not { } broker || broker.Epoch != request.BrokerEpoch)
         {
             return new AlterPartitionResponse { ErrorCode = ErrorCode.StaleBrokerEpoch };

@@ -10,10 +10,10 @@ public static class LeaderBalance
     public const int MaxRecords = 1000;
 
     /// <summary>Performs as many elections as fit in one decision.</summary>
-    public static object Decide(ControllerStateMachine machine, Decision<MetadataRecord> decision)
+    public static object Decide(ControllerStateMachine stateMachine, Decision<MetadataRecord> decision)
     {
-        var election = new LeaderElection(machine.Image, machine.Settings);
-        foreach (var topic in machine.Image.Topics.All)
+        var election = new LeaderElection(stateMachine.Image, stateMachine.Settings);
+        foreach (var topic in stateMachine.Image.Topics.All)
         {
             for (var i = 0; i < topic.Partitions.Length && decision.Count < MaxRecords; i++)
             {
@@ -21,7 +21,7 @@ public static class LeaderBalance
                 {
                     election.Run(topic, i, topic.Partitions[i], decision);
                 }
-                else if (topic.Partitions[i].Leader != topic.Partitions[i].Replicas[0] && machine.Settings.AutoLeaderRebalanceEnabled)
+                else if (topic.Partitions[i].Leader != topic.Partitions[i].Replicas[0] && stateMachine.Settings.AutoLeaderRebalanceEnabled)
                 {
                     election.ElectPreferred(topic, i, decision);
                 }

@@ -14,14 +14,14 @@ public static class ManualElections
     private const sbyte Preferred = 0, Unclean = 1;
 
     /// <summary>Performs a preferred or unclean election for the named partitions, or for all partitions.</summary>
-    public static ElectLeadersResponse Decide(ControllerStateMachine machine, ElectLeadersRequest request, Decision<MetadataRecord> decision)
+    public static ElectLeadersResponse Decide(ControllerStateMachine stateMachine, ElectLeadersRequest request, Decision<MetadataRecord> decision)
     {
         if (request.ElectionType is not (Preferred or Unclean))
         {
             return CreateErrorResponse(request, ErrorCode.InvalidRequest, $"Unknown election type {request.ElectionType}");
         }
 
-        var (topics, election) = (machine.Image.Topics, new LeaderElection(machine.Image, machine.Settings));
+        var (topics, election) = (stateMachine.Image.Topics, new LeaderElection(stateMachine.Image, stateMachine.Settings));
         return new ElectLeadersResponse
         {
             ReplicaElectionResults = request.TopicPartitions is { } requested

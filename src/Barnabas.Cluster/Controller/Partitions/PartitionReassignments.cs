@@ -12,7 +12,7 @@ public static class PartitionReassignments
 {
     /// <summary>Starts reassignments. A null replica list cancels the partition's reassignment.</summary>
     public static AlterPartitionReassignmentsResponse Decide(
-        ControllerStateMachine machine, AlterPartitionReassignmentsRequest request, Decision<MetadataRecord> decision) => new()
+        ControllerStateMachine stateMachine, AlterPartitionReassignmentsRequest request, Decision<MetadataRecord> decision) => new()
         {
             AllowReplicationFactorChange = request.AllowReplicationFactorChange,
 
@@ -23,7 +23,7 @@ public static class PartitionReassignments
                 Name = topic.Name,
                 Partitions = topic.Partitions.ConvertAll(partition =>
                 {
-                    var error = Alter(machine, topic.Name, partition, request.AllowReplicationFactorChange, decision);
+                    var error = Alter(stateMachine, topic.Name, partition, request.AllowReplicationFactorChange, decision);
                     return new AlterPartitionReassignmentsResponse.ReassignablePartitionResponse
                     {
                         PartitionIndex = partition.PartitionIndex, ErrorCode = error.Error, ErrorMessage = error.Message,
@@ -33,9 +33,9 @@ public static class PartitionReassignments
         };
 
     /// <summary>Lists the ongoing reassignments of the named partitions, or of all partitions.</summary>
-    public static ListPartitionReassignmentsResponse List(ControllerStateMachine machine, ListPartitionReassignmentsRequest request)
+    public static ListPartitionReassignmentsResponse List(ControllerStateMachine stateMachine, ListPartitionReassignmentsRequest request)
     {
-        var topics = machine.Image.Topics;
+        var topics = stateMachine.Image.Topics;
         var requested = request.Topics?.Select(topic => (Topic: topics.Find(topic.Name), Indexes: topic.PartitionIndexes.AsEnumerable()))
             ?? topics.All.Select(topic => (Topic: (TopicImage?)topic, Indexes: Enumerable.Range(0, topic.Partitions.Length)));
         return new ListPartitionReassignmentsResponse
@@ -60,10 +60,10 @@ public static class PartitionReassignments
     };
 
     private static ApiError Alter(
-        ControllerStateMachine machine, string name, AlterPartitionReassignmentsRequest.ReassignablePartition requested, bool mayChangeFactor,
+        ControllerStateMachine stateMachine, string name, AlterPartitionReassignmentsRequest.ReassignablePartition requested, bool mayChangeFactor,
         Decision<MetadataRecord> decision)
     {
-        var (image, election) = (machine.Image, new LeaderElection(machine.Image, machine.Settings));
+        var (image, election) = (stateMachine.Image, new LeaderElection(stateMachine.Image, stateMachine.Settings));
         if (image.Topics.Find(name) is not { } topic)
         {
             return new ApiError(ErrorCode.UnknownTopicOrPartition, $"Unable to find a topic named {name}.");

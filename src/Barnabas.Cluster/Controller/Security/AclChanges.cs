@@ -14,14 +14,14 @@ public static class AclChanges
     public const int MaxRecordsPerRequest = 10_000;
 
     /// <summary>Creates ACLs. An ACL that already exists is left unchanged.</summary>
-    public static CreateAclsResponse Decide(ControllerStateMachine machine, CreateAclsRequest request, Decision<MetadataRecord> decision)
+    public static CreateAclsResponse Decide(ControllerStateMachine stateMachine, CreateAclsRequest request, Decision<MetadataRecord> decision)
     {
         var principals = request.Creations.Select(requested => requested.Principal).ToHashSet(StringComparer.Ordinal);
-        var known = machine.Image.Security.Acls.Where(record => principals.Contains(record.Principal)).Select(AccessRule.From).ToHashSet();
+        var known = stateMachine.Image.Security.Acls.Where(record => principals.Contains(record.Principal)).Select(AclEntry.From).ToHashSet();
         var response = new CreateAclsResponse();
         foreach (var requested in request.Creations)
         {
-            var error = Validate(requested, machine.Image.Features.MetadataVersion);
+            var error = Validate(requested, stateMachine.Image.Features.MetadataVersion);
             if (error.IsNone)
             {
                 var record = new AccessControlEntryRecord
@@ -34,9 +34,9 @@ public static class AclChanges
                     Operation = requested.Operation,
                     PermissionType = requested.PermissionType,
                 };
-                if (known.Add(AccessRule.From(record)))
+                if (known.Add(AclEntry.From(record)))
                 {
-                    record.Id = machine.Settings.Random.NextUuid();
+                    record.Id = stateMachine.Settings.Random.NextUuid();
                     decision.Add(new MetadataRecord(AccessControlEntryRecord.RecordType, 0, record));
                 }
             }
@@ -54,9 +54,9 @@ public static class AclChanges
     }
 
     /// <summary>Deletes the ACLs that match the filters, and returns them.</summary>
-    public static DeleteAclsResponse Decide(ControllerStateMachine machine, DeleteAclsRequest request, Decision<MetadataRecord> decision)
+    public static DeleteAclsResponse Decide(ControllerStateMachine stateMachine, DeleteAclsRequest request, Decision<MetadataRecord> decision)
     {
-        var acls = machine.Image.Security.Acls.Select(record => (record.Id, Rule: AccessRule.From(record))).ToList();
+        var acls = stateMachine.Image.Security.Acls.Select(record => (record.Id, Rule: AclEntry.From(record))).ToList();
         var removed = new HashSet<Uuid>();
         var response = new DeleteAclsResponse();
         foreach (var requested in request.Filters)
@@ -78,7 +78,7 @@ public static class AclChanges
                     Principal = acl.Principal,
                     Host = acl.Host,
                     Operation = (sbyte)acl.Operation,
-                    PermissionType = acl.IsDenial ? AccessRule.Deny : AccessRule.Allow,
+                    PermissionType = acl.IsDenial ? AclEntry.Deny : AclEntry.Allow,
                 });
             }
 
@@ -111,14 +111,14 @@ public static class AclChanges
 
     private static ApiError Validate(CreateAclsRequest.AclCreation requested, MetadataVersion version)
     {
-        var (kind, pattern, operation) = ((ResourceKind)requested.ResourceType, (NamePattern)requested.ResourcePatternType, (AccessOperation)requested.Operation);
+        var (kind, pattern, operation) = ((ResourceKind)requested.ResourceType, (NamePattern)requested.ResourcePatternType, (AclOperationCode)requested.Operation);
         var problem = kind == ResourceKind.Cluster && requested.ResourceName != ResourceKinds.ClusterName
                 ? $"The only valid name for the CLUSTER resource is {ResourceKinds.ClusterName}"
             : requested.ResourceName.Length == 0 ? "Invalid empty resource name"
             : kind is < ResourceKind.Topic or > ResourceKind.User ? $"Invalid resourceType {GetName(kind == ResourceKind.Any)}"
             : pattern is not (NamePattern.Literal or NamePattern.Prefixed) ? $"Invalid patternType {GetName(pattern)}"
-            : operation is < AccessOperation.All or > AccessOperation.TwoPhaseCommit ? $"Invalid operation {GetName(operation == AccessOperation.Any)}"
-            : requested.PermissionType is not (AccessRule.Deny or AccessRule.Allow) ? $"Invalid permissionType {GetName(requested.PermissionType == 1)}"
+            : operation is < AclOperationCode.All or > AclOperationCode.TwoPhaseCommit ? $"Invalid operation {GetName(operation == AclOperationCode.Any)}"
+            : requested.PermissionType is not (AclEntry.Deny or AclEntry.Allow) ? $"Invalid permissionType {GetName(requested.PermissionType == 1)}"
             : null;
         if (problem is not null)
         {

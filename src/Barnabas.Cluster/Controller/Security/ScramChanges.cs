@@ -16,12 +16,12 @@ public static class ScramChanges
 {
     /// <summary>Creates, updates and deletes SCRAM credentials.</summary>
     public static AlterUserScramCredentialsResponse Decide(
-        ControllerStateMachine machine, AlterUserScramCredentialsRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine, AlterUserScramCredentialsRequest request, Decision<MetadataRecord> decision)
     {
         var errors = new Dictionary<string, ApiError>(StringComparer.Ordinal);
         foreach (var deletion in request.Deletions)
         {
-            ValidateUser(deletion.Name, deletion.Mechanism, () => machine.Image.Security.FindScramCredential(deletion.Name, deletion.Mechanism) is null
+            ValidateUser(deletion.Name, deletion.Mechanism, () => stateMachine.Image.Security.FindScramCredential(deletion.Name, deletion.Mechanism) is null
                 ? new ApiError(ErrorCode.ResourceNotFound, "Attempt to delete a user credential that does not exist") : ApiError.None);
         }
 
@@ -61,7 +61,7 @@ public static class ScramChanges
                 return;
             }
 
-            errors[user] = !machine.Image.Features.MetadataVersion.HasScram
+            errors[user] = !stateMachine.Image.Features.MetadataVersion.HasScram
                 ? new ApiError(ErrorCode.UnsupportedVersion, "The current metadata version does not support SCRAM")
                 : Validate(user, mechanism) is { IsNone: false } error ? error : validateChange();
         }

@@ -25,7 +25,7 @@ public static class TokenChanges
 
     /// <summary>Creates a token for the requester, or for the owner named in the request.</summary>
     public static CreateDelegationTokenResponse Decide(
-        ControllerStateMachine machine, CreateDelegationTokenRequest request, Principal requester, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine, CreateDelegationTokenRequest request, Principal requester, Decision<MetadataRecord> decision)
     {
         var owner = request.OwnerPrincipalName is { Length: > 0 } name ? new Principal(request.OwnerPrincipalType ?? "", name) : requester;
         var response = new CreateDelegationTokenResponse
@@ -33,21 +33,21 @@ public static class TokenChanges
             PrincipalType = owner.Type, PrincipalName = owner.Name, TokenRequesterPrincipalType = requester.Type, TokenRequesterPrincipalName = requester.Name,
             IssueTimestampMs = NoTime, ExpiryTimestampMs = NoTime, MaxTimestampMs = NoTime,
         };
-        response.ErrorCode = ValidateEnabled(machine)
+        response.ErrorCode = ValidateEnabled(stateMachine)
             ?? (request.Renewers.Exists(renewer => renewer.PrincipalType != Principal.UserType) ? ErrorCode.InvalidPrincipalType : ErrorCode.None);
         if (response.ErrorCode != ErrorCode.None)
         {
             return response;
         }
 
-        var (settings, nowMs) = (machine.Settings.Tokens!, machine.NowWallMs);
+        var (settings, nowMs) = (stateMachine.Settings.Tokens!, stateMachine.NowWallMs);
         var maxMs = AddSaturating(nowMs, request.MaxLifetimeMs > 0 ? Math.Min(settings.MaxLifetimeMs, request.MaxLifetimeMs) : settings.MaxLifetimeMs);
         var token = new DelegationTokenRecord
         {
             Owner = $"{owner}", Requester = $"{requester}",
             Renewers = request.Renewers.ConvertAll(renewer => $"{new Principal(renewer.PrincipalType, renewer.PrincipalName)}"),
             IssueTimestamp = nowMs, MaxTimestamp = maxMs, ExpirationTimestamp = Math.Min(maxMs, AddSaturating(nowMs, settings.RenewalMs)),
-            TokenId = machine.Settings.Random.NextUuid().ToString(),
+            TokenId = stateMachine.Settings.Random.NextUuid().ToString(),
         };
         decision.Add(new MetadataRecord(DelegationTokenRecord.RecordType, 0, token));
         (response.TokenId, response.Hmac) = (token.TokenId, settings.Keys.ComputeHmac(token.TokenId));
@@ -57,49 +57,49 @@ public static class TokenChanges
 
     /// <summary>Renews a token, up to its maximum lifetime.</summary>
     public static RenewDelegationTokenResponse Decide(
-        ControllerStateMachine machine, RenewDelegationTokenRequest request, Principal requester, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine, RenewDelegationTokenRequest request, Principal requester, Decision<MetadataRecord> decision)
     {
-        var token = Find(machine, request.Hmac, requester, out var error);
-        error = error == ErrorCode.None && DelegationTokens.IsExpired(token!, machine.NowWallMs) ? ErrorCode.DelegationTokenExpired : error;
+        var token = Find(stateMachine, request.Hmac, requester, out var error);
+        error = error == ErrorCode.None && DelegationTokens.IsExpired(token!, stateMachine.NowWallMs) ? ErrorCode.DelegationTokenExpired : error;
         if (error != ErrorCode.None)
         {
             return new RenewDelegationTokenResponse { ErrorCode = error };
         }
 
-        var maxPeriodMs = machine.Settings.Tokens!.RenewalMs;
-        var renewed = WithExpiry(token!, AddSaturating(machine.NowWallMs, request.RenewPeriodMs > 0 ? Math.Min(maxPeriodMs, request.RenewPeriodMs) : maxPeriodMs));
+        var maxPeriodMs = stateMachine.Settings.Tokens!.RenewalMs;
+        var renewed = WithExpiry(token!, AddSaturating(stateMachine.NowWallMs, request.RenewPeriodMs > 0 ? Math.Min(maxPeriodMs, request.RenewPeriodMs) : maxPeriodMs));
         decision.Add(new MetadataRecord(DelegationTokenRecord.RecordType, 0, renewed));
         return new RenewDelegationTokenResponse { ExpiryTimestampMs = renewed.ExpirationTimestamp };
     }
 
     /// <summary>Changes a token's expiry time. A negative period removes the token immediately.</summary>
     public static ExpireDelegationTokenResponse Decide(
-        ControllerStateMachine machine, ExpireDelegationTokenRequest request, Principal requester, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine, ExpireDelegationTokenRequest request, Principal requester, Decision<MetadataRecord> decision)
     {
-        var token = Find(machine, request.Hmac, requester, out var error);
+        var token = Find(stateMachine, request.Hmac, requester, out var error);
         if (error == ErrorCode.None && request.ExpiryTimePeriodMs < 0)
         {
             decision.Add(CreateRemoveRecord(token!));
-            return new ExpireDelegationTokenResponse { ExpiryTimestampMs = machine.NowWallMs };
+            return new ExpireDelegationTokenResponse { ExpiryTimestampMs = stateMachine.NowWallMs };
         }
 
-        error = error == ErrorCode.None && DelegationTokens.IsExpired(token!, machine.NowWallMs) ? ErrorCode.DelegationTokenExpired : error;
+        error = error == ErrorCode.None && DelegationTokens.IsExpired(token!, stateMachine.NowWallMs) ? ErrorCode.DelegationTokenExpired : error;
         if (error != ErrorCode.None)
         {
             return new ExpireDelegationTokenResponse { ErrorCode = error };
         }
 
-        var changed = WithExpiry(token!, AddSaturating(machine.NowWallMs, request.ExpiryTimePeriodMs));
+        var changed = WithExpiry(token!, AddSaturating(stateMachine.NowWallMs, request.ExpiryTimePeriodMs));
         decision.Add(new MetadataRecord(DelegationTokenRecord.RecordType, 0, changed));
         return new ExpireDelegationTokenResponse { ExpiryTimestampMs = changed.ExpirationTimestamp };
     }
 
     /// <summary>Removes expired tokens.</summary>
-    public static object RemoveExpired(ControllerStateMachine machine, Decision<MetadataRecord> decision)
+    public static object RemoveExpired(ControllerStateMachine stateMachine, Decision<MetadataRecord> decision)
     {
-        foreach (var token in machine.Image.Security.DelegationTokens)
+        foreach (var token in stateMachine.Image.Security.DelegationTokens)
         {
-            if (DelegationTokens.IsExpired(token, machine.NowWallMs))
+            if (DelegationTokens.IsExpired(token, stateMachine.NowWallMs))
             {
                 decision.Add(CreateRemoveRecord(token));
             }
@@ -108,24 +108,24 @@ public static class TokenChanges
         return decision;
     }
 
-    private static ErrorCode? ValidateEnabled(ControllerStateMachine machine) =>
-        machine.Settings.Tokens is null ? ErrorCode.DelegationTokenAuthDisabled
-        : machine.Image.Features.MetadataVersion.HasDelegationTokens ? null : ErrorCode.UnsupportedVersion;
+    private static ErrorCode? ValidateEnabled(ControllerStateMachine stateMachine) =>
+        stateMachine.Settings.Tokens is null ? ErrorCode.DelegationTokenAuthDisabled
+        : stateMachine.Image.Features.MetadataVersion.HasDelegationTokens ? null : ErrorCode.UnsupportedVersion;
 
     /// <summary>
     /// Finds the token with this HMAC. As in Kafka, a caller who has the HMAC of another user's token learns that the token exists.
     /// </summary>
-    private static DelegationTokenRecord? Find(ControllerStateMachine machine, byte[] key, Principal requester, out ErrorCode error)
+    private static DelegationTokenRecord? Find(ControllerStateMachine stateMachine, byte[] key, Principal requester, out ErrorCode error)
     {
-        error = ValidateEnabled(machine) ?? ErrorCode.DelegationTokenNotFound;
+        error = ValidateEnabled(stateMachine) ?? ErrorCode.DelegationTokenNotFound;
         if (error != ErrorCode.DelegationTokenNotFound)
         {
             return null;
         }
 
-        foreach (var token in machine.Image.Security.DelegationTokens)
+        foreach (var token in stateMachine.Image.Security.DelegationTokens)
         {
-            if (CryptographicOperations.FixedTimeEquals(machine.Settings.Tokens!.Keys.ComputeHmac(token.TokenId), key))
+            if (CryptographicOperations.FixedTimeEquals(stateMachine.Settings.Tokens!.Keys.ComputeHmac(token.TokenId), key))
             {
                 error = DelegationTokens.IsOwnerOrRenewer(token, requester) ? ErrorCode.None : ErrorCode.DelegationTokenOwnerMismatch;
                 return token;

@@ -15,25 +15,25 @@ public static class InternalTopicReplicas
     public const int MaxConcurrentReassignments = 5;
 
     /// <summary>Starts the next reassignments, if there are enough brokers.</summary>
-    public static object Decide(ControllerStateMachine machine, Decision<MetadataRecord> decision)
+    public static object Decide(ControllerStateMachine stateMachine, Decision<MetadataRecord> decision)
     {
-        foreach (var settings in machine.Settings.InternalTopics)
+        foreach (var settings in stateMachine.Settings.InternalTopics)
         {
-            if (machine.Image.Topics.Find(settings.Name) is { } topic)
+            if (stateMachine.Image.Topics.Find(settings.Name) is { } topic)
             {
-                AddReplicas(machine, topic, settings, decision);
+                AddReplicas(stateMachine, topic, settings, decision);
             }
         }
 
         return decision;
     }
 
-    private static void AddReplicas(ControllerStateMachine machine, TopicImage topic, InternalTopic settings, Decision<MetadataRecord> decision)
+    private static void AddReplicas(ControllerStateMachine stateMachine, TopicImage topic, InternalTopic settings, Decision<MetadataRecord> decision)
     {
-        var image = machine.Image;
+        var image = stateMachine.Image;
         var brokers = image.Brokers.Values.Where(broker => broker.IsActive && !broker.IsFullyCordoned).ToList();
         var factor = settings.GetReplicationFactor(brokers.Count);
-        var (election, spread) = (new LeaderElection(image, machine.Settings), new ReplicaSpread(brokers, brokers, 0));
+        var (election, spread) = (new LeaderElection(image, stateMachine.Settings), new ReplicaSpread(brokers, brokers, 0));
         var allowed = brokers.Count < factor ? 0 : MaxConcurrentReassignments - topic.Partitions.Count(Reassignment.IsInProgress);
         var started = 0;
         for (var i = 0; i < topic.Partitions.Length && started < allowed; i++)
@@ -54,17 +54,17 @@ public static class InternalTopicReplicas
         // Raise it only with the last reassignments, so that a value that the operator sets later is not overwritten.
         if (settings.HasDefaultMinIsr && started > 0 && started == topic.Partitions.Count(partition => partition.Replicas.Length < factor))
         {
-            RaiseMinIsr(machine, topic, InternalTopic.GetDefaultMinIsr(factor), decision);
+            RaiseMinIsr(stateMachine, topic, InternalTopic.GetDefaultMinIsr(factor), decision);
         }
     }
 
-    private static void RaiseMinIsr(ControllerStateMachine machine, TopicImage topic, int minIsr, Decision<MetadataRecord> decision)
+    private static void RaiseMinIsr(ControllerStateMachine stateMachine, TopicImage topic, int minIsr, Decision<MetadataRecord> decision)
     {
         var resource = new ConfigResource(ConfigKind.Topic, topic.Name);
-        if (machine.Image.Configs.Find(resource, ClusterMinIsr.Key) == "1")
+        if (stateMachine.Image.Configs.Find(resource, ClusterMinIsr.Key) == "1")
         {
             var change = new ConfigChange(ClusterMinIsr.Key, ConfigChangeKind.Set, minIsr.ToString(CultureInfo.InvariantCulture));
-            ConfigChanges.Add(machine, resource, [change], decision);
+            ConfigChanges.Add(stateMachine, resource, [change], decision);
         }
     }
 }

@@ -9,7 +9,7 @@ public static class PartitionCreation
 {
     /// <summary>Adds partitions to the requested topics.</summary>
     public static CreatePartitionsResponse Decide(
-        ControllerStateMachine machine, CreatePartitionsRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine, CreatePartitionsRequest request, Decision<MetadataRecord> decision)
     {
         var response = new CreatePartitionsResponse();
         var names = new HashSet<string>(StringComparer.Ordinal);
@@ -26,7 +26,7 @@ public static class PartitionCreation
             var before = decision.Count;
             var error = isDuplicate
                 ? new ApiError(ErrorCode.InvalidRequest, "Duplicate topic name.")
-                : Extend(machine, topic, decision, ref added);
+                : Extend(stateMachine, topic, decision, ref added);
             if (!error.IsNone || request.ValidateOnly)
             {
                 decision.Truncate(before);
@@ -42,12 +42,12 @@ public static class PartitionCreation
     }
 
     private static ApiError Extend(
-        ControllerStateMachine machine,
+        ControllerStateMachine stateMachine,
         CreatePartitionsRequest.CreatePartitionsTopic requested,
         Decision<MetadataRecord> decision,
         ref int added)
     {
-        var image = machine.Image;
+        var image = stateMachine.Image;
         if (image.Topics.Find(requested.Name) is not { } topic)
         {
             return new ApiError(ErrorCode.UnknownTopicOrPartition, null);
@@ -71,7 +71,7 @@ public static class PartitionCreation
             return new ApiError(ErrorCode.PolicyViolation, "Excessively large number of partitions per request.");
         }
 
-        if (machine.Settings.ValidateCapacity(added) is { IsNone: false } capacityError)
+        if (stateMachine.Settings.ValidateCapacity(added) is { IsNone: false } capacityError)
         {
             added -= additional;
             return capacityError;
@@ -80,8 +80,8 @@ public static class PartitionCreation
         var placed = new List<List<int>>();
         var error = requested.Assignments is { } assignments
             ? PlaceManually(image, topic, assignments, additional, placed)
-            : ReplicaPlacement.Place(image, machine.Settings.Random, additional, topic.Partitions[0].Replicas.Length, placed);
-        error = error.IsNone ? machine.PartitionQuota.Acquire(additional) : error;
+            : ReplicaPlacement.Place(image, stateMachine.Settings.Random, additional, topic.Partitions[0].Replicas.Length, placed);
+        error = error.IsNone ? stateMachine.PartitionQuota.Acquire(additional) : error;
         for (var i = 0; error.IsNone && i < placed.Count; i++)
         {
             if (ReplicaPlacement.NewPartition(image, topic.Id, count + i, placed[i]) is { } record)

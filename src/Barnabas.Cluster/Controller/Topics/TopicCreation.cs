@@ -11,11 +11,11 @@ public static class TopicCreation
     public const int MaxPartitionsPerRequest = 10_000;
 
     /// <summary>Validates and creates the requested topics.</summary>
-    public static CreateTopicsResponse Decide(ControllerStateMachine machine, CreateTopicsRequest request, Decision<MetadataRecord> decision)
+    public static CreateTopicsResponse Decide(ControllerStateMachine stateMachine, CreateTopicsRequest request, Decision<MetadataRecord> decision)
     {
         var response = new CreateTopicsResponse();
-        var image = machine.Image;
-        var isExcessive = CountPartitions(machine.Settings, request) > MaxPartitionsPerRequest;
+        var image = stateMachine.Image;
+        var isExcessive = CountPartitions(stateMachine.Settings, request) > MaxPartitionsPerRequest;
         var created = 0;
         var seen = new HashSet<string>(StringComparer.Ordinal);
         var duplicates = new HashSet<string>(request.Topics.Where(topic => !seen.Add(topic.Name)).Select(topic => topic.Name));
@@ -31,7 +31,7 @@ public static class TopicCreation
             var result = new CreateTopicsResponse.CreatableTopicResult { Name = topic.Name, Configs = [] };
             var error = isDuplicate ? new ApiError(ErrorCode.InvalidRequest, "Duplicate topic name.")
                 : isExcessive ? new ApiError(ErrorCode.PolicyViolation, "Excessively large number of partitions per request.")
-                : Create(machine, image, topic, decision, result, ref created);
+                : Create(stateMachine, image, topic, decision, result, ref created);
             if (!error.IsNone || request.ValidateOnly)
             {
                 decision.Truncate(before);
@@ -50,7 +50,7 @@ public static class TopicCreation
             : topic.NumPartitions < 0 ? settings.DefaultPartitions : (long)topic.NumPartitions);
 
     private static ApiError Create(
-        ControllerStateMachine machine,
+        ControllerStateMachine stateMachine,
         MetadataImage image,
         CreateTopicsRequest.CreatableTopic topic,
         Decision<MetadataRecord> decision,
@@ -63,18 +63,18 @@ public static class TopicCreation
             return error;
         }
 
-        var id = NewId(machine, image);
+        var id = NewId(stateMachine, image);
         decision.Add(new MetadataRecord(TopicRecord.RecordType, 0, new TopicRecord { Name = topic.Name, TopicId = id }));
-        error = AddConfigs(machine, topic, decision);
+        error = AddConfigs(stateMachine, topic, decision);
         if (!error.IsNone)
         {
             return error;
         }
 
         var placed = new List<List<int>>();
-        error = Place(machine, image, topic, placed);
-        error = error.IsNone ? machine.Settings.ValidateCapacity(created + placed.Count) : error;
-        error = error.IsNone ? machine.PartitionQuota.Acquire(placed.Count) : error;
+        error = Place(stateMachine, image, topic, placed);
+        error = error.IsNone ? stateMachine.Settings.ValidateCapacity(created + placed.Count) : error;
+        error = error.IsNone ? stateMachine.PartitionQuota.Acquire(placed.Count) : error;
         for (var partition = 0; error.IsNone && partition < placed.Count; partition++)
         {
             if (ReplicaPlacement.NewPartition(image, id, partition, placed[partition]) is { } record)
@@ -119,11 +119,11 @@ public static class TopicCreation
             : ApiError.None;
     }
 
-    private static Uuid NewId(ControllerStateMachine machine, MetadataImage image)
+    private static Uuid NewId(ControllerStateMachine stateMachine, MetadataImage image)
     {
         while (true)
         {
-            var id = machine.Settings.Random.NextUuid();
+            var id = stateMachine.Settings.Random.NextUuid();
             if (image.Topics.Find(id) is null)
             {
                 return id;
@@ -132,7 +132,7 @@ public static class TopicCreation
     }
 
     private static ApiError AddConfigs(
-        ControllerStateMachine machine, CreateTopicsRequest.CreatableTopic topic, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine, CreateTopicsRequest.CreatableTopic topic, Decision<MetadataRecord> decision)
     {
         if (topic.Configs.Count == 0)
         {
@@ -152,11 +152,11 @@ public static class TopicCreation
         }
 
         var resource = new ConfigResource(ConfigKind.Topic, topic.Name);
-        return ConfigChanges.Add(machine, resource, [.. changes.Values], decision);
+        return ConfigChanges.Add(stateMachine, resource, [.. changes.Values], decision);
     }
 
     private static ApiError Place(
-        ControllerStateMachine machine, MetadataImage image, CreateTopicsRequest.CreatableTopic topic, List<List<int>> placed)
+        ControllerStateMachine stateMachine, MetadataImage image, CreateTopicsRequest.CreatableTopic topic, List<List<int>> placed)
     {
         if (topic.Assignments.Count > 0)
         {
@@ -174,7 +174,7 @@ public static class TopicCreation
             return new ApiError(ErrorCode.InvalidPartitions, "Number of partitions was set to an invalid non-positive value.");
         }
 
-        var settings = machine.Settings;
+        var settings = stateMachine.Settings;
         var partitions = topic.NumPartitions == -1 ? settings.DefaultPartitions : topic.NumPartitions;
         var factor = topic.ReplicationFactor == -1 ? settings.DefaultReplicationFactor : topic.ReplicationFactor;
         return ReplicaPlacement.Place(image, settings.Random, partitions, factor, placed);

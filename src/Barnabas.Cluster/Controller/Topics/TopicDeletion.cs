@@ -9,7 +9,7 @@ public static class TopicDeletion
 {
     /// <summary>Deletes the requested topics. <paramref name="version"/> is the request's API version.</summary>
     public static DeleteTopicsResponse Decide(
-        ControllerStateMachine machine, DeleteTopicsRequest request, short version, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine, DeleteTopicsRequest request, short version, Decision<MetadataRecord> decision)
     {
         var response = new DeleteTopicsResponse();
         var requested = version >= 6
@@ -35,7 +35,7 @@ public static class TopicDeletion
             }
             else
             {
-                var error = Delete(machine, name, id, version, decision, deleted, result);
+                var error = Delete(stateMachine, name, id, version, decision, deleted, result);
                 (result.ErrorCode, result.ErrorMessage) = (error.Error, error.Message);
             }
 
@@ -46,7 +46,7 @@ public static class TopicDeletion
     }
 
     private static ApiError Delete(
-        ControllerStateMachine machine,
+        ControllerStateMachine stateMachine,
         string? name,
         Uuid id,
         short version,
@@ -54,7 +54,7 @@ public static class TopicDeletion
         HashSet<Uuid> deleted,
         DeleteTopicsResponse.DeletableTopicResult result)
     {
-        if (!machine.Settings.CanDeleteTopics)
+        if (!stateMachine.Settings.CanDeleteTopics)
         {
             return version < 3
                 ? new ApiError(ErrorCode.InvalidRequest, "This version does not support topic deletion being disabled.")
@@ -71,7 +71,7 @@ public static class TopicDeletion
             return new ApiError(ErrorCode.InvalidRequest, "Neither topic name nor id were specified.");
         }
 
-        var topics = machine.Image.Topics;
+        var topics = stateMachine.Image.Topics;
         var topic = name is not null ? topics.Find(name) : topics.Find(id);
         if (topic is null)
         {
@@ -80,7 +80,7 @@ public static class TopicDeletion
                 : new ApiError(ErrorCode.UnknownTopicId, "This server does not host this topic ID.");
         }
 
-        if (machine.PartitionQuota.Acquire(topic.Partitions.Length) is { IsNone: false } error)
+        if (stateMachine.PartitionQuota.Acquire(topic.Partitions.Length) is { IsNone: false } error)
         {
             return error;
         }

@@ -16,9 +16,9 @@ public sealed class DeleteGroupOperation(string groupId, Action<DeletedGroup> re
     private GroupCoordinator? _coordinator;
 
     /// <inheritdoc/>
-    public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs)
+    public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
     {
-        var error = machine.Find(groupId) switch
+        var error = stateMachine.Find(groupId) switch
         {
             null => ErrorCode.GroupIdNotFound,
             var group => group.CanDelete ? ErrorCode.None : ErrorCode.NonEmptyGroup,
@@ -29,12 +29,12 @@ public sealed class DeleteGroupOperation(string groupId, Action<DeletedGroup> re
             return;
         }
 
-        _coordinator = machine;
-        foreach (var (topic, partitions) in machine.Offsets.Find(groupId)?.Topics ?? [])
+        _coordinator = stateMachine;
+        foreach (var (topic, partitions) in stateMachine.Offsets.Find(groupId)?.Topics ?? [])
         {
             foreach (var partition in partitions.Keys)
             {
-                if (decision.Count >= machine.Config.MaxRecordsPerDecision)
+                if (decision.Count >= stateMachine.Config.MaxRecordsPerDecision)
                 {
                     return;
                 }
@@ -43,12 +43,12 @@ public sealed class DeleteGroupOperation(string groupId, Action<DeletedGroup> re
             }
         }
 
-        foreach (var (topic, partition) in machine.Offsets.Pending.GetPartitions(groupId))
+        foreach (var (topic, partition) in stateMachine.Offsets.Pending.GetPartitions(groupId))
         {
             decision.Add(new OffsetRecord(groupId, topic, partition, null));
         }
 
-        machine.Find(groupId)!.AddTombstones(decision);
+        stateMachine.Find(groupId)!.AddTombstones(decision);
         Response = CreateErrorResponse(ErrorCode.None);
     }
 

@@ -16,8 +16,8 @@ public sealed class DescribeGroupOperation(string groupId, GroupCaller caller, A
     private const short FirstVersionWithNotFound = 6;
 
     /// <inheritdoc/>
-    public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs) =>
-        Response = machine.Find(groupId) switch
+    public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs) =>
+        Response = stateMachine.Find(groupId) switch
         {
             ClassicGroup group => Describe(group),
             null => NotFound($"Group {groupId} not found."),

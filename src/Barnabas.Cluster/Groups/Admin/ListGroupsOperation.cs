@@ -12,10 +12,10 @@ public sealed class ListGroupsOperation(ListGroupsRequest request, Action<ListGr
     : GroupRequest<ListGroupsResponse>(reply)
 {
     /// <inheritdoc/>
-    public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs)
+    public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
     {
         var response = new ListGroupsResponse();
-        foreach (var group in machine.Groups.OrderBy(group => group.Id, StringComparer.Ordinal))
+        foreach (var group in stateMachine.Groups.OrderBy(group => group.Id, StringComparer.Ordinal))
         {
             if (MatchesFilter(group.StateName, request.StatesFilter) && MatchesFilter(group.Type, request.TypesFilter))
             {

@@ -19,13 +19,13 @@ public sealed class ListPositionsOperation(Action<IReadOnlyList<GroupPositions>>
     : GroupRequest<IReadOnlyList<GroupPositions>>(reply)
 {
     /// <inheritdoc/>
-    public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs)
+    public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
     {
-        var groups = new List<GroupPositions>(machine.Groups.Count);
-        foreach (var group in machine.Groups)
+        var groups = new List<GroupPositions>(stateMachine.Groups.Count);
+        foreach (var group in stateMachine.Groups)
         {
             var positions = new List<GroupPosition>();
-            foreach (var (topic, partitions) in machine.Offsets.Find(group.Id)?.Topics ?? [])
+            foreach (var (topic, partitions) in stateMachine.Offsets.Find(group.Id)?.Topics ?? [])
             {
                 foreach (var (partition, stored) in partitions)
                 {

@@ -153,7 +153,7 @@ internal sealed class ClassicGroup(string id) : Group(id)
         {
             // Either group.max.size was lowered and the rebalance rejects the excess members, or the previous coordinator downgraded the
             // group but did not reassign the partitions of its last consumer-protocol member.
-            coordinator.Submit(new JoinAgainChore(this, Generation));
+            coordinator.Submit(new StartRebalanceOperation(this, Generation));
         }
     }
 

@@ -3,47 +3,47 @@ using Barnabas.Cluster.StateMachines;
 namespace Barnabas.Cluster.Groups.Classic;
 
 /// <summary>Removes a member whose session has timed out.</summary>
-internal sealed class ExpireMemberChore(ClassicGroup group, ClassicMember member) : InternalGroupOperation
+internal sealed class ExpireMemberOperation(ClassicGroup group, ClassicMember member) : InternalGroupOperation
 {
     /// <inheritdoc/>
-    public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs)
+    public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
     {
         // A member with a parked request is alive. A new member still expires, because its client may have gone and it has a separate join
         // timeout.
         var waits = !member.IsNew && (member.AwaitingJoin is not null || member.AwaitingSync is not null);
         if (group.Find(member.Id) == member && !waits)
         {
-            Membership.Remove(group, member, new GroupContext(machine, decision, nowMs));
+            Membership.Remove(group, member, new GroupContext(stateMachine, decision, nowMs));
         }
     }
 }
 
 /// <summary>Removes a pending member that was given an ID but did not rejoin with it.</summary>
-internal sealed class ExpirePendingMemberChore(ClassicGroup group, string memberId) : InternalGroupOperation
+internal sealed class ExpirePendingMemberOperation(ClassicGroup group, string memberId) : InternalGroupOperation
 {
     /// <inheritdoc/>
-    public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs)
+    public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
     {
         if (MemberSessions.StopExpecting(group, memberId))
         {
-            Rebalance.CompleteIfAllJoined(group, new GroupContext(machine, decision, nowMs));
+            Rebalance.CompleteIfAllJoined(group, new GroupContext(stateMachine, decision, nowMs));
         }
     }
 }
 
 /// <summary>Ends the join phase when its timeout elapses.</summary>
-internal sealed class JoinTimeIsUpChore(ClassicGroup group) : InternalGroupOperation
+internal sealed class JoinTimeoutOperation(ClassicGroup group) : InternalGroupOperation
 {
     /// <inheritdoc/>
-    public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs) =>
-        Rebalance.OnJoinTimeout(group, new GroupContext(machine, decision, nowMs));
+    public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs) =>
+        Rebalance.OnJoinTimeout(group, new GroupContext(stateMachine, decision, nowMs));
 }
 
 /// <summary>Removes the members that did not send SyncGroup in time.</summary>
-internal sealed class ExpireSyncChore(ClassicGroup group, int generation) : InternalGroupOperation
+internal sealed class ExpireSyncOperation(ClassicGroup group, int generation) : InternalGroupOperation
 {
     /// <inheritdoc/>
-    public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs)
+    public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
     {
         if (group.Generation != generation || group.PendingSync.Count == 0
             || group.State is ClassicState.Empty or ClassicState.PreparingRebalance)
@@ -56,19 +56,19 @@ internal sealed class ExpireSyncChore(ClassicGroup group, int generation) : Inte
             Membership.RemoveWithoutRebalance(group, group.Find(memberId)!);
         }
 
-        Rebalance.Prepare(group, new GroupContext(machine, decision, nowMs));
+        Rebalance.Prepare(group, new GroupContext(stateMachine, decision, nowMs));
     }
 }
 
 /// <summary>Starts a rebalance, because the generation has no assignment or too many members.</summary>
-internal sealed class JoinAgainChore(ClassicGroup group, int generation) : InternalGroupOperation
+internal sealed class StartRebalanceOperation(ClassicGroup group, int generation) : InternalGroupOperation
 {
     /// <inheritdoc/>
-    public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs)
+    public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
     {
         if (group.Generation == generation && group.State is ClassicState.CompletingRebalance or ClassicState.Stable)
         {
-            Rebalance.Prepare(group, new GroupContext(machine, decision, nowMs));
+            Rebalance.Prepare(group, new GroupContext(stateMachine, decision, nowMs));
         }
     }
 }

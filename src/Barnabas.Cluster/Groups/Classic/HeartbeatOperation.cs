@@ -16,10 +16,10 @@ public sealed class HeartbeatOperation(HeartbeatRequest request, Action<Heartbea
     public override ErrorCode Precheck(GroupConfig config) => request.GroupId.Length == 0 ? ErrorCode.InvalidGroupId : ErrorCode.None;
 
     /// <inheritdoc/>
-    public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs)
+    public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
     {
         decision.DependsOn(-1);
-        Response = new HeartbeatResponse { ErrorCode = HandleHeartbeat(machine) };
+        Response = new HeartbeatResponse { ErrorCode = HandleHeartbeat(stateMachine) };
     }
 
     /// <inheritdoc/>

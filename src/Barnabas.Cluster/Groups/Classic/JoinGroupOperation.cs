@@ -48,12 +48,12 @@ public sealed class JoinGroupOperation(JoinGroupRequest request, GroupCaller cal
     }
 
     /// <inheritdoc/>
-    public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs)
+    public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
     {
         decision.DependsOn(-1);
-        var turn = new GroupContext(machine, decision, nowMs);
-        var group = machine.Find(request.GroupId);
-        if (Validate(machine.Config, group) is var error and not ErrorCode.None)
+        var turn = new GroupContext(stateMachine, decision, nowMs);
+        var group = stateMachine.Find(request.GroupId);
+        if (Validate(stateMachine.Config, group) is var error and not ErrorCode.None)
         {
             Response = CreateRejection(error, request.MemberId);
         }
@@ -76,7 +76,7 @@ public sealed class JoinGroupOperation(JoinGroupRequest request, GroupCaller cal
             }
 
             decision.Add(RecordedGroup.CreateEmptyRecord(request.GroupId, nowMs));
-            _creatingCoordinator = machine;
+            _creatingCoordinator = stateMachine;
         }
         else
         {

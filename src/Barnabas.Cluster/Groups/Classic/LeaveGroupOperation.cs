@@ -22,15 +22,15 @@ public sealed class LeaveGroupOperation(LeaveGroupRequest request, GroupCaller c
     public override ErrorCode Precheck(GroupConfig config) => request.GroupId.Length == 0 ? ErrorCode.InvalidGroupId : ErrorCode.None;
 
     /// <inheritdoc/>
-    public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs)
+    public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
     {
-        if (machine.Find(request.GroupId) is ConsumerGroup consumer)
+        if (stateMachine.Find(request.GroupId) is ConsumerGroup consumer)
         {
-            Response = LeaveConsumers(consumer, new GroupContext(machine, decision, nowMs));
+            Response = LeaveConsumers(consumer, new GroupContext(stateMachine, decision, nowMs));
             return;
         }
 
-        var group = machine.FindClassic(request.GroupId);
+        var group = stateMachine.FindClassic(request.GroupId);
         if (caller.Version < FirstVersionWithMembers)
         {
             var left = group is not null && Leave(group, request.MemberId, instanceId: null) == ErrorCode.None;
@@ -43,7 +43,7 @@ public sealed class LeaveGroupOperation(LeaveGroupRequest request, GroupCaller c
 
         if (group is not null)
         {
-            RebalanceIfAnyLeft(group, new GroupContext(machine, decision, nowMs));
+            RebalanceIfAnyLeft(group, new GroupContext(stateMachine, decision, nowMs));
         }
     }
 

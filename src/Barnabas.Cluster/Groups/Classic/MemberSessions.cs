@@ -12,14 +12,14 @@ internal static class MemberSessions
     /// <summary>Expires the member after <paramref name="timeoutMs"/>.</summary>
     public static void Start(GroupCoordinator coordinator, ClassicGroup group, ClassicMember member, int timeoutMs)
     {
-        member.Session ??= new LoopTimer(coordinator.Loop, () => coordinator.Submit(new ExpireMemberChore(group, member)));
+        member.Session ??= new LoopTimer(coordinator.Loop, () => coordinator.Submit(new ExpireMemberOperation(group, member)));
         member.Session.Set(timeoutMs);
     }
 
     /// <summary>Registers a pending member ID that must rejoin within its session timeout.</summary>
     public static void Expect(GroupCoordinator coordinator, ClassicGroup group, string memberId, int timeoutMs)
     {
-        var timer = new LoopTimer(coordinator.Loop, () => coordinator.Submit(new ExpirePendingMemberChore(group, memberId)));
+        var timer = new LoopTimer(coordinator.Loop, () => coordinator.Submit(new ExpirePendingMemberOperation(group, memberId)));
         group.PendingMembers[memberId] = timer;
         timer.Set(timeoutMs);
     }

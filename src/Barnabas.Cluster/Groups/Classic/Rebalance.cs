@@ -110,7 +110,7 @@ internal static class Rebalance
 
         var generation = group.Generation;
         var coordinator = turn.Coordinator;
-        group.SyncTimer = new LoopTimer(coordinator.Loop, () => coordinator.Submit(new ExpireSyncChore(group, generation)));
+        group.SyncTimer = new LoopTimer(coordinator.Loop, () => coordinator.Submit(new ExpireSyncOperation(group, generation)));
         group.SyncTimer.Set(group.RebalanceTimeoutMs);
     }
 
@@ -136,5 +136,5 @@ internal static class Rebalance
     }
 
     private static LoopTimer CreateJoinTimer(ClassicGroup group, GroupCoordinator coordinator) =>
-        new(coordinator.Loop, () => coordinator.Submit(new JoinTimeIsUpChore(group)));
+        new(coordinator.Loop, () => coordinator.Submit(new JoinTimeoutOperation(group)));
 }

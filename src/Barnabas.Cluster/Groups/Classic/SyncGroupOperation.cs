@@ -32,18 +32,18 @@ public sealed class SyncGroupOperation(SyncGroupRequest request, GroupCaller cal
     }
 
     /// <inheritdoc/>
-    public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs)
+    public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
     {
         decision.DependsOn(-1);
-        _coordinator = machine;
-        if (machine.Find(request.GroupId) is ConsumerGroup consumer)
+        _coordinator = stateMachine;
+        if (stateMachine.Find(request.GroupId) is ConsumerGroup consumer)
         {
-            Response = ClassicMembers.Sync(consumer, request, machine);
+            Response = ClassicMembers.Sync(consumer, request, stateMachine);
             return;
         }
 
-        _group = machine.FindClassic(request.GroupId);
-        if (Validate(_group, machine.Config) is var error and not ErrorCode.None)
+        _group = stateMachine.FindClassic(request.GroupId);
+        if (Validate(_group, stateMachine.Config) is var error and not ErrorCode.None)
         {
             Response = CreateRejection(error);
             return;
@@ -116,7 +116,7 @@ public sealed class SyncGroupOperation(SyncGroupRequest request, GroupCaller cal
         if (_assignments is not null && _coordinator!.IsActive)
         {
             Assignments.Withdraw(_group, _coordinator, CoordinatorErrors.FromLogError(error));
-            _coordinator.Submit(new JoinAgainChore(_group, request.GenerationId));
+            _coordinator.Submit(new StartRebalanceOperation(_group, request.GenerationId));
         }
     }
 

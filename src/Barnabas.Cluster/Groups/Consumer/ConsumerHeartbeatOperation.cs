@@ -25,9 +25,9 @@ public sealed class ConsumerHeartbeatOperation(
     }
 
     /// <inheritdoc/>
-    public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs)
+    public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
     {
-        var turn = new GroupContext(machine, decision, nowMs);
+        var turn = new GroupContext(stateMachine, decision, nowMs);
         Response = request.MemberEpoch < 0 ? Leave(turn) : HandleHeartbeat(turn);
     }
 

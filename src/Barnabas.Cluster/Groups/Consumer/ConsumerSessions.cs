@@ -15,7 +15,7 @@ internal sealed class ConsumerSessions(GroupCoordinator coordinator)
     public void Renew(string groupId, string memberId, int timeoutMs)
     {
         var timers = GetTimers(groupId, memberId);
-        timers.Session ??= new LoopTimer(coordinator.Loop, () => coordinator.Submit(new ExpireConsumerChore(groupId, memberId)));
+        timers.Session ??= new LoopTimer(coordinator.Loop, () => coordinator.Submit(new ExpireConsumerOperation(groupId, memberId)));
         timers.Session.Set(timeoutMs);
     }
 
@@ -24,7 +24,7 @@ internal sealed class ConsumerSessions(GroupCoordinator coordinator)
     {
         var timers = GetTimers(groupId, memberId);
         timers.Revocation?.Cancel();
-        timers.Revocation = new LoopTimer(coordinator.Loop, () => coordinator.Submit(new ExpireRevocationChore(groupId, memberId, memberEpoch)));
+        timers.Revocation = new LoopTimer(coordinator.Loop, () => coordinator.Submit(new ExpireRevocationOperation(groupId, memberId, memberEpoch)));
         timers.Revocation.Set(timeoutMs);
     }
 
@@ -34,7 +34,7 @@ internal sealed class ConsumerSessions(GroupCoordinator coordinator)
         var timers = GetTimers(groupId, memberId);
         if (timers.Join is null)
         {
-            timers.Join = new LoopTimer(coordinator.Loop, () => coordinator.Submit(new ExpireRejoinChore(groupId, memberId, memberEpoch)));
+            timers.Join = new LoopTimer(coordinator.Loop, () => coordinator.Submit(new ExpireRejoinOperation(groupId, memberId, memberEpoch)));
             timers.Join.Set(timeoutMs);
         }
     }

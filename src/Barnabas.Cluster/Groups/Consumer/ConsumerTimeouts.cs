@@ -5,24 +5,24 @@ using Barnabas.Cluster.StateMachines;
 namespace Barnabas.Cluster.Groups.Consumer;
 
 /// <summary>Removes a consumer group member whose session has timed out. Owned by the coordinator's loop.</summary>
-internal sealed class ExpireConsumerChore(string groupId, string memberId) : InternalGroupOperation
+internal sealed class ExpireConsumerOperation(string groupId, string memberId) : InternalGroupOperation
 {
     // Retry soon, because other members wait for this member's partitions.
-    private const int AgainMs = 1_000;
+    private const int RetryMs = 1_000;
 
     private GroupCoordinator? _coordinator;
 
     /// <inheritdoc/>
-    public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs)
+    public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
     {
-        _coordinator = machine;
-        if (machine.Find(groupId) is ConsumerGroup group && group.Find(memberId) is { } member)
+        _coordinator = stateMachine;
+        if (stateMachine.Find(groupId) is ConsumerGroup group && group.Find(memberId) is { } member)
         {
-            MemberRemoval.Remove(group, [member], new GroupContext(machine, decision, nowMs));
+            MemberRemoval.Remove(group, [member], new GroupContext(stateMachine, decision, nowMs));
         }
         else
         {
-            machine.Sessions.Remove(groupId, memberId);
+            stateMachine.Sessions.Remove(groupId, memberId);
         }
     }
 
@@ -32,26 +32,26 @@ internal sealed class ExpireConsumerChore(string groupId, string memberId) : Int
         // The write failed, so the member is still in the group.
         if (error != ErrorCode.None && _coordinator is { IsActive: true } coordinator)
         {
-            coordinator.Sessions.Renew(groupId, memberId, AgainMs);
+            coordinator.Sessions.Renew(groupId, memberId, RetryMs);
         }
     }
 }
 
 /// <summary>Removes a member that did not revoke its partitions within its rebalance timeout. Owned by the coordinator's loop.</summary>
-internal sealed class ExpireRevocationChore(string groupId, string memberId, int memberEpoch) : InternalGroupOperation
+internal sealed class ExpireRevocationOperation(string groupId, string memberId, int memberEpoch) : InternalGroupOperation
 {
-    private const int AgainMs = 1_000;
+    private const int RetryMs = 1_000;
 
     private GroupCoordinator? _coordinator;
 
     /// <inheritdoc/>
-    public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs)
+    public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
     {
-        _coordinator = machine;
-        if (machine.Find(groupId) is ConsumerGroup group && group.Find(memberId) is { } member && member.Epoch == memberEpoch
+        _coordinator = stateMachine;
+        if (stateMachine.Find(groupId) is ConsumerGroup group && group.Find(memberId) is { } member && member.Epoch == memberEpoch
             && member.Progress == MemberProgress.Unrevoked)
         {
-            MemberRemoval.Remove(group, [member], new GroupContext(machine, decision, nowMs));
+            MemberRemoval.Remove(group, [member], new GroupContext(stateMachine, decision, nowMs));
         }
     }
 
@@ -60,7 +60,7 @@ internal sealed class ExpireRevocationChore(string groupId, string memberId, int
     {
         if (error != ErrorCode.None && _coordinator is { IsActive: true } coordinator)
         {
-            coordinator.Sessions.ExpectRevocation(groupId, memberId, memberEpoch, AgainMs);
+            coordinator.Sessions.ExpectRevocation(groupId, memberId, memberEpoch, RetryMs);
         }
     }
 }

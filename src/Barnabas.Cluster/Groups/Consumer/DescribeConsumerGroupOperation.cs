@@ -20,11 +20,11 @@ public sealed class DescribeConsumerGroupOperation(string groupId, Action<Descri
     public override ErrorCode Precheck(GroupConfig config) => groupId.Length == 0 ? ErrorCode.InvalidGroupId : ErrorCode.None;
 
     /// <inheritdoc/>
-    public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs)
+    public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
     {
-        Response = machine.Find(groupId) switch
+        Response = stateMachine.Find(groupId) switch
         {
-            ConsumerGroup group => Describe(group, machine),
+            ConsumerGroup group => Describe(group, stateMachine),
             null => NotFound($"Group {groupId} not found."),
             _ => NotFound($"Group {groupId} is not a consumer group."),
         };

@@ -44,7 +44,7 @@ internal static class Downgrade
 
         // Set this now: a consumer-protocol member could join and upgrade the group again before the operation runs.
         turn.Coordinator.Converted = classic;
-        turn.Coordinator.SubmitLater(new BeginClassicChore(classic.Id));
+        turn.Coordinator.SubmitLater(new CompleteDowngradeOperation(classic.Id));
     }
 
     // Select a protocol that all members support. A member that does not support the group's protocol could not rejoin.

@@ -7,41 +7,41 @@ using Barnabas.Cluster.StateMachines;
 namespace Barnabas.Cluster.Groups.Migration;
 
 /// <summary>Starts the sessions of a downgraded group's members, and a rebalance.</summary>
-internal sealed class BeginClassicChore(string groupId) : InternalGroupOperation
+internal sealed class CompleteDowngradeOperation(string groupId) : InternalGroupOperation
 {
     /// <inheritdoc/>
-    public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs)
+    public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
     {
-        if (machine.FindClassic(groupId) is not { State: ClassicState.Stable, IsConverted: true } group)
+        if (stateMachine.FindClassic(groupId) is not { State: ClassicState.Stable, IsConverted: true } group)
         {
             return;
         }
 
         foreach (var member in group.Members)
         {
-            MemberSessions.Start(machine, group, member, member.SessionTimeoutMs);
+            MemberSessions.Start(stateMachine, group, member, member.SessionTimeoutMs);
         }
 
-        Rebalance.Prepare(group, new GroupContext(machine, decision, nowMs));
+        Rebalance.Prepare(group, new GroupContext(stateMachine, decision, nowMs));
     }
 }
 
 /// <summary>Removes a classic-protocol member that did not rejoin within its rebalance timeout. Owned by the coordinator's loop.</summary>
-internal sealed class ExpireRejoinChore(string groupId, string memberId, int memberEpoch) : InternalGroupOperation
+internal sealed class ExpireRejoinOperation(string groupId, string memberId, int memberEpoch) : InternalGroupOperation
 {
-    private const int AgainMs = 1_000;
+    private const int RetryMs = 1_000;
 
     private GroupCoordinator? _coordinator;
 
     /// <inheritdoc/>
-    public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs)
+    public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
     {
-        _coordinator = machine;
-        machine.Sessions.StopExpectingJoin(groupId, memberId);
-        if (machine.Find(groupId) is ConsumerGroup group && group.Find(memberId) is { Classic: not null } member
+        _coordinator = stateMachine;
+        stateMachine.Sessions.StopExpectingJoin(groupId, memberId);
+        if (stateMachine.Find(groupId) is ConsumerGroup group && group.Find(memberId) is { Classic: not null } member
             && member.Epoch == memberEpoch && ClassicProtocolCodec.MustJoin(group, member))
         {
-            MemberRemoval.Remove(group, [member], new GroupContext(machine, decision, nowMs));
+            MemberRemoval.Remove(group, [member], new GroupContext(stateMachine, decision, nowMs));
         }
     }
 
@@ -50,7 +50,7 @@ internal sealed class ExpireRejoinChore(string groupId, string memberId, int mem
     {
         if (error != ErrorCode.None && _coordinator is { IsActive: true } coordinator)
         {
-            coordinator.Sessions.ExpectJoin(groupId, memberId, memberEpoch, AgainMs);
+            coordinator.Sessions.ExpectJoin(groupId, memberId, memberEpoch, RetryMs);
         }
     }
 }

@@ -31,9 +31,9 @@ public sealed class CommitInTransactionOperation(
         request.GroupId.Length == 0 ? ErrorCode.InvalidGroupId : ErrorCode.None;
 
     /// <inheritdoc/>
-    public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs)
+    public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
     {
-        if (Validate(machine) is var error and not ErrorCode.None)
+        if (Validate(stateMachine) is var error and not ErrorCode.None)
         {
             decision.DependsOn(-1);
             Response = CreateErrorResponse(error);
@@ -43,7 +43,7 @@ public sealed class CommitInTransactionOperation(
         Response = CreateResponse((topic, partition) =>
         {
             var metadata = partition.CommittedMetadata ?? "";
-            if (metadata.Length > machine.Config.MaxOffsetMetadataLength)
+            if (metadata.Length > stateMachine.Config.MaxOffsetMetadataLength)
             {
                 return ErrorCode.OffsetMetadataTooLarge;
             }

@@ -20,9 +20,9 @@ public sealed class CommitOffsetsOperation(OffsetCommitRequest request, GroupCal
     private const short FirstVersionWithGroupIdNotFound = 9;
 
     /// <inheritdoc/>
-    public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs)
+    public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
     {
-        if (Validate(machine) is var error and not ErrorCode.None)
+        if (Validate(stateMachine) is var error and not ErrorCode.None)
         {
             decision.DependsOn(-1);
             Response = CreateErrorResponse(error);
@@ -32,13 +32,13 @@ public sealed class CommitOffsetsOperation(OffsetCommitRequest request, GroupCal
         var expiresMs = request.RetentionTimeMs < 0 ? -1 : nowMs + request.RetentionTimeMs;
         Response = CreateResponse((topic, partition) =>
         {
-            if (CheckPartition(machine, topic, partition) is var stale and not ErrorCode.None)
+            if (CheckPartition(stateMachine, topic, partition) is var stale and not ErrorCode.None)
             {
                 return stale;
             }
 
             var metadata = partition.CommittedMetadata ?? "";
-            if (metadata.Length > machine.Config.MaxOffsetMetadataLength)
+            if (metadata.Length > stateMachine.Config.MaxOffsetMetadataLength)
             {
                 return ErrorCode.OffsetMetadataTooLarge;
             }

@@ -19,9 +19,9 @@ public sealed class DeleteOffsetsOperation(OffsetDeleteRequest request, Action<O
     public override ErrorCode Precheck(GroupConfig config) => request.GroupId.Length == 0 ? ErrorCode.InvalidGroupId : ErrorCode.None;
 
     /// <inheritdoc/>
-    public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs)
+    public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
     {
-        if (Validate(machine) is var error and not ErrorCode.None)
+        if (Validate(stateMachine) is var error and not ErrorCode.None)
         {
             Response = CreateErrorResponse(error);
             return;
@@ -30,11 +30,11 @@ public sealed class DeleteOffsetsOperation(OffsetDeleteRequest request, Action<O
         var response = new OffsetDeleteResponse();
         foreach (var topic in request.Topics)
         {
-            var subscribed = machine.Find(request.GroupId)!.Subscribes(topic.Name);
+            var subscribed = stateMachine.Find(request.GroupId)!.Subscribes(topic.Name);
             var responseTopic = new OffsetDeleteResponse.OffsetDeleteResponseTopic { Name = topic.Name };
             foreach (var partition in topic.Partitions)
             {
-                if (!subscribed && machine.Offsets.Find(request.GroupId)?.Find(topic.Name, partition.PartitionIndex) is not null)
+                if (!subscribed && stateMachine.Offsets.Find(request.GroupId)?.Find(topic.Name, partition.PartitionIndex) is not null)
                 {
                     decision.Add(new OffsetRecord(request.GroupId, topic.Name, partition.PartitionIndex, null));
                 }

@@ -10,16 +10,16 @@ internal sealed class DeleteTopicOffsetsOperation(GroupCoordinator coordinator, 
     private bool _isFull;
 
     /// <inheritdoc/>
-    public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs)
+    public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
     {
-        foreach (var group in machine.Groups)
+        foreach (var group in stateMachine.Groups)
         {
-            if (machine.Offsets.Find(group.Id) is { } offsets && offsets.Topics.TryGetValue(topic, out var partitions))
+            if (stateMachine.Offsets.Find(group.Id) is { } offsets && offsets.Topics.TryGetValue(topic, out var partitions))
             {
                 AddTombstones(group.Id, partitions, decision);
             }
 
-            foreach (var (pendingTopic, partition) in machine.Offsets.Pending.GetPartitions(group.Id))
+            foreach (var (pendingTopic, partition) in stateMachine.Offsets.Pending.GetPartitions(group.Id))
             {
                 if (pendingTopic == topic)
                 {

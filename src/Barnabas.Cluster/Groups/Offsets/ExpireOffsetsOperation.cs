@@ -13,10 +13,10 @@ internal sealed class ExpireOffsetsOperation(GroupCoordinator coordinator, IRead
     private int _next = next;
 
     /// <inheritdoc/>
-    public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs)
+    public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
     {
-        _groups ??= [.. machine.Groups.Select(group => group.Id)];
-        var turn = new GroupContext(machine, decision, machine.AgeClockMs);
+        _groups ??= [.. stateMachine.Groups.Select(group => group.Id)];
+        var turn = new GroupContext(stateMachine, decision, stateMachine.AgeClockMs);
         var end = Math.Min(_groups.Count, _next + GroupsPerDecision);
         while (_next < end && OffsetExpiry.Expire(_groups[_next], turn))
         {

@@ -22,9 +22,9 @@ public sealed class FetchOffsetsOperation(RequestGroup request, bool requireStab
     : GroupRequest<ResponseGroup>(reply)
 {
     /// <inheritdoc/>
-    public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs)
+    public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
     {
-        if (machine.Find(request.GroupId) is ConsumerGroup group
+        if (stateMachine.Find(request.GroupId) is ConsumerGroup group
             && OffsetChecks.ValidateFetch(group, request.MemberId, request.MemberEpoch) is var error and not ErrorCode.None)
         {
             Response = CreateErrorResponse(error);
@@ -32,10 +32,10 @@ public sealed class FetchOffsetsOperation(RequestGroup request, bool requireStab
         }
 
         var response = new ResponseGroup { GroupId = request.GroupId };
-        var offsets = machine.Offsets.Find(request.GroupId);
+        var offsets = stateMachine.Offsets.Find(request.GroupId);
         if (request.Topics is null)
         {
-            AddAll(response, offsets, machine.Offsets.Pending);
+            AddAll(response, offsets, stateMachine.Offsets.Pending);
         }
         else
         {
@@ -45,7 +45,7 @@ public sealed class FetchOffsetsOperation(RequestGroup request, bool requireStab
                 foreach (var partition in topic.PartitionIndexes)
                 {
                     var offset = offsets?.Find(topic.Name, partition);
-                    responseTopic.Partitions.Add(Read(machine.Offsets.Pending, topic.Name, partition, FilterByTopicId(offset, topic.TopicId)));
+                    responseTopic.Partitions.Add(Read(stateMachine.Offsets.Pending, topic.Name, partition, FilterByTopicId(offset, topic.TopicId)));
                 }
 
                 response.Topics.Add(responseTopic);

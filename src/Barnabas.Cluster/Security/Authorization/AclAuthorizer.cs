@@ -28,7 +28,7 @@ public sealed class AclAuthorizer
         _security = security;
         _hasNetworks = hasNetworks;
         _byPrincipal = byPrincipal;
-        _wildcardAcls = byPrincipal.Find(AccessRule.WildcardPrincipal);
+        _wildcardAcls = byPrincipal.Find(AclEntry.WildcardPrincipal);
     }
 
     /// <summary>Returns an authorizer without ACLs.</summary>
@@ -36,10 +36,10 @@ public sealed class AclAuthorizer
         new(settings, SecurityImage.Empty, hasNetworks: false, PersistentMap<string, PrincipalAcls>.Empty(StringComparer.Ordinal));
 
     /// <summary>Creates an authorizer from a list of ACLs instead of an image, for tools.</summary>
-    public static AclAuthorizer Create(AuthorizerSettings settings, IEnumerable<AccessRule> acls, bool hasNetworks)
+    public static AclAuthorizer Create(AuthorizerSettings settings, IEnumerable<AclEntry> acls, bool hasNetworks)
     {
         ulong number = 0;
-        return CreateEmpty(settings).With(SecurityImage.Empty, hasNetworks, acls.Select(acl => (new Uuid(0, ++number), (AccessRule?)null, (AccessRule?)acl)));
+        return CreateEmpty(settings).With(SecurityImage.Empty, hasNetworks, acls.Select(acl => (new Uuid(0, ++number), (AclEntry?)null, (AclEntry?)acl)));
     }
 
     /// <summary>Returns an authorizer for the image's ACLs, or this instance if they are unchanged.</summary>
@@ -55,7 +55,7 @@ public sealed class AclAuthorizer
     }
 
     /// <summary>Whether the caller may perform the operation on the resource.</summary>
-    public bool IsAllowed(Caller caller, AccessOperation operation, ResourceKind kind, string name) =>
+    public bool IsAllowed(Caller caller, AclOperationCode operation, ResourceKind kind, string name) =>
         (GetAllowedOperations(caller, kind, name) & ResourceKinds.Bit(operation)) != 0;
 
     /// <summary>Returns the bit mask of operations that the caller may perform on the resource.</summary>
@@ -75,7 +75,7 @@ public sealed class AclAuthorizer
     /// Whether the caller may perform the operation on at least one resource of this type. An idempotent producer needs this before it
     /// names a topic. Valid only for operations that no other operation implies.
     /// </summary>
-    public bool IsAllowedOnAny(Caller caller, AccessOperation operation, ResourceKind kind)
+    public bool IsAllowedOnAny(Caller caller, AclOperationCode operation, ResourceKind kind)
     {
         if (IsAllowed(caller, operation, kind, PlaceholderName))
         {
@@ -109,7 +109,7 @@ public sealed class AclAuthorizer
     }
 
     /// <summary>Explains why the operation is allowed or denied.</summary>
-    public AuthorizationReason Explain(Caller caller, AccessOperation operation, ResourceKind kind, string name)
+    public AuthorizationReason Explain(Caller caller, AclOperationCode operation, ResourceKind kind, string name)
     {
         if (IsSuperUser(caller))
         {
@@ -117,8 +117,8 @@ public sealed class AclAuthorizer
         }
 
         var matching = _byPrincipal.Values.SelectMany(principal => principal.Acls.Values).Where(acl => acl.Kind == kind && acl.MatchesName(name)).ToList();
-        var deciding = matching.Where(acl => acl.Principal == caller.Name || acl.Principal == AccessRule.WildcardPrincipal)
-            .Where(acl => acl.Host == AccessRule.Wildcard || new AclHost(acl.Host, _hasNetworks).Matches(caller))
+        var deciding = matching.Where(acl => acl.Principal == caller.Name || acl.Principal == AclEntry.WildcardPrincipal)
+            .Where(acl => acl.Host == AclEntry.Wildcard || new AclHost(acl.Host, _hasNetworks).Matches(caller))
             .Where(acl => (acl.Operations & ResourceKinds.Bit(operation)) != 0)
             .OrderByDescending(acl => acl.IsDenial).ThenBy(acl => acl.ToString(), StringComparer.Ordinal).FirstOrDefault();
         return deciding is not null ? new AuthorizationReason(!deciding.IsDenial, $"matched ACL: {deciding}", deciding)
@@ -132,14 +132,14 @@ public sealed class AclAuthorizer
     private bool IsUnrestricted(ResourceKind kind, string name) =>
         _settings.AllowsIfNoAclFound && _byPrincipal.Find(AllPrincipals)?.Find(kind)?.HasMatch(name) != true;
 
-    private static IEnumerable<(Uuid Id, AccessRule? Before, AccessRule? After)> GetChanges(SecurityImage before, SecurityImage after) =>
+    private static IEnumerable<(Uuid Id, AclEntry? Before, AclEntry? After)> GetChanges(SecurityImage before, SecurityImage after) =>
         before.AclChangesTo(after).Select(change => ((change.After ?? change.Before)!.Id, ToAcl(change.Before), ToAcl(change.After)));
 
-    private static AccessRule? ToAcl(AccessControlEntryRecord? record) => record is null ? null : AccessRule.From(record);
+    private static AclEntry? ToAcl(AccessControlEntryRecord? record) => record is null ? null : AclEntry.From(record);
 
-    private AclAuthorizer With(SecurityImage security, bool hasNetworks, IEnumerable<(Uuid Id, AccessRule? Before, AccessRule? After)> changes)
+    private AclAuthorizer With(SecurityImage security, bool hasNetworks, IEnumerable<(Uuid Id, AclEntry? Before, AclEntry? After)> changes)
     {
-        var changed = new Dictionary<string, Dictionary<Uuid, AccessRule>>(StringComparer.Ordinal);
+        var changed = new Dictionary<string, Dictionary<Uuid, AclEntry>>(StringComparer.Ordinal);
         foreach (var (id, before, after) in changes)
         {
             if (before is not null)
@@ -161,7 +161,7 @@ public sealed class AclAuthorizer
 
         return new AclAuthorizer(_settings, security, hasNetworks, byPrincipal);
 
-        void Each(AccessRule acl, Action<Dictionary<Uuid, AccessRule>> change)
+        void Each(AclEntry acl, Action<Dictionary<Uuid, AclEntry>> change)
         {
             change(Create(acl.Principal));
             if (_settings.AllowsIfNoAclFound)
@@ -170,7 +170,7 @@ public sealed class AclAuthorizer
             }
         }
 
-        Dictionary<Uuid, AccessRule> Create(string principal)
+        Dictionary<Uuid, AclEntry> Create(string principal)
         {
             if (!changed.TryGetValue(principal, out var acls))
             {

@@ -11,27 +11,27 @@ namespace Barnabas.Cluster.Security.Authorization;
 /// <param name="Operation">The operation.</param>
 /// <param name="Permission">Kafka's permission type; 1 matches both allow and deny.</param>
 public sealed record AclFilter(
-    ResourceKind Kind, string? Name, NamePattern Pattern, string? Principal, string? Host, AccessOperation Operation, sbyte Permission)
+    ResourceKind Kind, string? Name, NamePattern Pattern, string? Principal, string? Host, AclOperationCode Operation, sbyte Permission)
 {
     private const sbyte AnyPermission = 1;
 
     public static AclFilter From(DescribeAclsRequest request) => new(
         (ResourceKind)request.ResourceTypeFilter, request.ResourceNameFilter, (NamePattern)request.PatternTypeFilter, request.PrincipalFilter, request.HostFilter,
-        (AccessOperation)request.Operation, request.PermissionType);
+        (AclOperationCode)request.Operation, request.PermissionType);
 
     public static AclFilter From(DeleteAclsRequest.DeleteAclsFilter request) => new(
         (ResourceKind)request.ResourceTypeFilter, request.ResourceNameFilter, (NamePattern)request.PatternTypeFilter, request.PrincipalFilter, request.HostFilter,
-        (AccessOperation)request.Operation, request.PermissionType);
+        (AclOperationCode)request.Operation, request.PermissionType);
 
-    public bool Matches(AccessRule acl) =>
+    public bool Matches(AclEntry acl) =>
         (Kind == ResourceKind.Any || Kind == acl.Kind)
         && MatchesName(acl)
         && (Principal is null || Principal == acl.Principal)
         && (Host is null || Host == acl.Host)
-        && (Operation == AccessOperation.Any || Operation == acl.Operation)
-        && (Permission == AnyPermission || Permission == (acl.IsDenial ? AccessRule.Deny : AccessRule.Allow));
+        && (Operation == AclOperationCode.Any || Operation == acl.Operation)
+        && (Permission == AnyPermission || Permission == (acl.IsDenial ? AclEntry.Deny : AclEntry.Allow));
 
-    private bool MatchesName(AccessRule acl) => Pattern switch
+    private bool MatchesName(AclEntry acl) => Pattern switch
     {
         NamePattern.Any => Name is null || Name == acl.Name,
         NamePattern.Match => Name is null || acl.MatchesName(Name),

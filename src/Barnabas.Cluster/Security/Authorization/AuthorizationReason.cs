@@ -4,4 +4,4 @@ namespace Barnabas.Cluster.Security.Authorization;
 /// <param name="IsAllowed">Whether the operation is allowed.</param>
 /// <param name="Text">The human-readable reason.</param>
 /// <param name="Rule">The deciding ACL, or null if none applies.</param>
-public sealed record AuthorizationReason(bool IsAllowed, string Text, AccessRule? Rule);
+public sealed record AuthorizationReason(bool IsAllowed, string Text, AclEntry? Rule);

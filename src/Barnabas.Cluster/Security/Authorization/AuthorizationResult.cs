@@ -15,5 +15,5 @@ public struct AuthorizationResult
     /// <summary>The operations that are allowed and not denied.</summary>
     public readonly int Operations => Allowed & ~Denied;
 
-    public readonly bool Allows(AccessOperation operation) => (Operations & ResourceKinds.Bit(operation)) != 0;
+    public readonly bool Allows(AclOperationCode operation) => (Operations & ResourceKinds.Bit(operation)) != 0;
 }

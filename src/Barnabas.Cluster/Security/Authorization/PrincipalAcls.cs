@@ -9,7 +9,7 @@ internal sealed class PrincipalAcls
     /// <summary>Indexes the ACLs.</summary>
     /// <param name="acls">The ACLs by record ID.</param>
     /// <param name="hasNetworks">Whether hosts may be CIDR ranges.</param>
-    public PrincipalAcls(IReadOnlyDictionary<Uuid, AccessRule> acls, bool hasNetworks)
+    public PrincipalAcls(IReadOnlyDictionary<Uuid, AclEntry> acls, bool hasNetworks)
     {
         Acls = acls;
         foreach (var acl in acls.Values)
@@ -22,7 +22,7 @@ internal sealed class PrincipalAcls
         }
     }
 
-    public IReadOnlyDictionary<Uuid, AccessRule> Acls { get; }
+    public IReadOnlyDictionary<Uuid, AclEntry> Acls { get; }
 
     /// <summary>Returns the ACLs for a resource type, or null if there are none.</summary>
     public ResourceTypeAcls? Find(ResourceKind kind) => _kinds[(int)kind];

@@ -10,10 +10,10 @@ internal sealed class ResourceAcls
     private AuthorizationResult _anyHost;
 
     /// <summary>Adds an ACL during construction.</summary>
-    public void Add(AccessRule acl, bool hasNetworks)
+    public void Add(AclEntry acl, bool hasNetworks)
     {
         var (allowed, denied) = acl.IsDenial ? (0, acl.Operations) : (acl.Operations, 0);
-        if (acl.Host == AccessRule.Wildcard)
+        if (acl.Host == AclEntry.Wildcard)
         {
             _anyHost.Allowed |= allowed;
             _anyHost.Denied |= denied;

@@ -33,12 +33,12 @@ public static class ResourceKinds
         ResourceKind.Topic => Topic,
         ResourceKind.Group => Group,
         ResourceKind.Cluster => Cluster,
-        ResourceKind.TransactionalId => Bit(AccessOperation.Describe) | Bit(AccessOperation.Write) | Bit(AccessOperation.TwoPhaseCommit),
-        ResourceKind.DelegationToken => Bit(AccessOperation.Describe),
-        ResourceKind.User => Bit(AccessOperation.CreateTokens) | Bit(AccessOperation.DescribeTokens),
+        ResourceKind.TransactionalId => Bit(AclOperationCode.Describe) | Bit(AclOperationCode.Write) | Bit(AclOperationCode.TwoPhaseCommit),
+        ResourceKind.DelegationToken => Bit(AclOperationCode.Describe),
+        ResourceKind.User => Bit(AclOperationCode.CreateTokens) | Bit(AclOperationCode.DescribeTokens),
         _ => 0,
     };
 
     /// <summary>Returns the operation's bit in a mask.</summary>
-    public static int Bit(AccessOperation operation) => 1 << (int)operation;
+    public static int Bit(AclOperationCode operation) => 1 << (int)operation;
 }

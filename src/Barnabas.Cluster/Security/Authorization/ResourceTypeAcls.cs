@@ -18,7 +18,7 @@ internal sealed class ResourceTypeAcls
         _literal.Keys.Select(name => (name, NamePattern.Literal)).Concat(_prefixed.Keys.Select(name => (name, NamePattern.Prefixed)));
 
     /// <summary>Adds an ACL during construction.</summary>
-    public void Add(AccessRule acl, bool hasNetworks)
+    public void Add(AclEntry acl, bool hasNetworks)
     {
         var isPrefix = acl.Pattern == NamePattern.Prefixed;
         var names = isPrefix ? _prefixed : _literal;
@@ -29,7 +29,7 @@ internal sealed class ResourceTypeAcls
             {
                 _prefixLengths = [.. _lengths];
             }
-            else if (!isPrefix && acl.Name == AccessRule.Wildcard)
+            else if (!isPrefix && acl.Name == AclEntry.Wildcard)
             {
                 _all = acls;
             }

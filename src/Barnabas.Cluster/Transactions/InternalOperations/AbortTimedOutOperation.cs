@@ -7,12 +7,12 @@ namespace Barnabas.Cluster.Transactions.InternalOperations;
 internal sealed class AbortTimedOutOperation(TransactionCoordinator coordinator, string id) : InternalTransactionOperation
 {
     /// <inheritdoc/>
-    public override void Decide(TransactionCoordinator machine, Decision<TransactionRecord> decision, long nowMs)
+    public override void Decide(TransactionCoordinator stateMachine, Decision<TransactionRecord> decision, long nowMs)
     {
         // Since the timeout check, the producer may have ended this transaction and started another.
-        if (machine.Find(id) is { Value.State: TransactionState.Ongoing } transaction && transaction.DeadlineUs <= machine.Loop.NowUs)
+        if (stateMachine.Find(id) is { Value.State: TransactionState.Ongoing } transaction && transaction.DeadlineUs <= stateMachine.Loop.NowUs)
         {
-            decision.Add(machine.CreateRecord(id, Transitions.Fenced(transaction.Value, machine.Dependencies.TransactionVersion(), nowMs)));
+            decision.Add(stateMachine.CreateRecord(id, Transitions.Fenced(transaction.Value, stateMachine.Dependencies.TransactionVersion(), nowMs)));
         }
     }
 

@@ -9,9 +9,9 @@ internal sealed class CompleteTransactionOperation(TransactionCoordinator coordi
     : InternalTransactionOperation
 {
     /// <inheritdoc/>
-    public override void Decide(TransactionCoordinator machine, Decision<TransactionRecord> decision, long nowMs)
+    public override void Decide(TransactionCoordinator stateMachine, Decision<TransactionRecord> decision, long nowMs)
     {
-        if (ReferenceEquals(machine.Find(id)?.Value, prepared))
+        if (ReferenceEquals(stateMachine.Find(id)?.Value, prepared))
         {
             decision.Add(coordinator.CreateRecord(id, Transitions.Completed(prepared, nowMs)));
         }

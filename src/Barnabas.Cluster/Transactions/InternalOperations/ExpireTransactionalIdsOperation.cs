@@ -10,17 +10,17 @@ internal sealed class ExpireTransactionalIdsOperation(TransactionCoordinator coo
     private bool _isFull;
 
     /// <inheritdoc/>
-    public override void Decide(TransactionCoordinator machine, Decision<TransactionRecord> decision, long nowMs)
+    public override void Decide(TransactionCoordinator stateMachine, Decision<TransactionRecord> decision, long nowMs)
     {
-        foreach (var id in machine.Idle.GetIdleSince(machine.AgeClockMs - machine.Config.IdExpirationMs))
+        foreach (var id in stateMachine.Idle.GetIdleSince(stateMachine.AgeClockMs - stateMachine.Config.IdExpirationMs))
         {
-            if (decision.Count >= machine.Config.MaxRecordsPerDecision)
+            if (decision.Count >= stateMachine.Config.MaxRecordsPerDecision)
             {
                 _isFull = true;
                 return;
             }
 
-            decision.Add(machine.CreateRecord(id, null));
+            decision.Add(stateMachine.CreateRecord(id, null));
         }
     }
 

@@ -13,9 +13,9 @@ internal sealed class ResumeTransactionsOperation(TransactionCoordinator coordin
     private List<(Transaction Transaction, TransactionValue Decided)> _found = [];
 
     /// <inheritdoc/>
-    public override void Decide(TransactionCoordinator machine, Decision<TransactionRecord> decision, long nowMs) => _found =
+    public override void Decide(TransactionCoordinator stateMachine, Decision<TransactionRecord> decision, long nowMs) => _found =
     [
-        .. machine.All.Where(transaction => transaction.Value.State.IsPreparing()).OrderBy(transaction => transaction.Id, StringComparer.Ordinal)
+        .. stateMachine.All.Where(transaction => transaction.Value.State.IsPreparing()).OrderBy(transaction => transaction.Id, StringComparer.Ordinal)
             .Select(transaction => (transaction, transaction.Value)),
     ];
 

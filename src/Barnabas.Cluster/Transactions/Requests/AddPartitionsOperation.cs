@@ -44,15 +44,15 @@ public sealed class AddPartitionsOperation(AddPartitions request, Action<AddedPa
         request.TransactionalId.Length == 0 ? ErrorCode.InvalidRequest : ErrorCode.None;
 
     /// <inheritdoc/>
-    public override void Decide(TransactionCoordinator machine, Decision<TransactionRecord> decision, long nowMs)
+    public override void Decide(TransactionCoordinator stateMachine, Decision<TransactionRecord> decision, long nowMs)
     {
         _wait?.Cancel();
-        var transaction = machine.Find(request.TransactionalId);
+        var transaction = stateMachine.Find(request.TransactionalId);
         if (Validate(transaction?.Value) is var error and not ErrorCode.None)
         {
             if (error == ErrorCode.ConcurrentTransactions && request.WaitMs > 0 && _wait is null)
             {
-                Wait(machine, transaction!, decision);
+                Wait(stateMachine, transaction!, decision);
                 return;
             }
 
@@ -68,7 +68,7 @@ public sealed class AddPartitionsOperation(AddPartitions request, Action<AddedPa
             return;
         }
 
-        if (request.ClientVersion > 0 && machine.Dependencies.TransactionVersion() == 0)
+        if (request.ClientVersion > 0 && stateMachine.Dependencies.TransactionVersion() == 0)
         {
             // At this transaction.version, the log cannot record the client's transaction version.
             Reject(ErrorCode.UnsupportedVersion);
@@ -76,7 +76,7 @@ public sealed class AddPartitionsOperation(AddPartitions request, Action<AddedPa
         }
 
         var joined = Transitions.WithPartitions(value, request.Partitions, request.ClientVersion, nowMs);
-        decision.Add(machine.CreateRecord(request.TransactionalId, joined));
+        decision.Add(stateMachine.CreateRecord(request.TransactionalId, joined));
     }
 
     /// <inheritdoc/>
@@ -108,11 +108,11 @@ public sealed class AddPartitionsOperation(AddPartitions request, Action<AddedPa
             : ErrorCode.None;
     }
 
-    private void Wait(TransactionCoordinator machine, Transaction transaction, Decision<TransactionRecord> decision)
+    private void Wait(TransactionCoordinator stateMachine, Transaction transaction, Decision<TransactionRecord> decision)
     {
         decision.Defer();
         transaction.Waiting.Add(this);
-        _wait = new LoopTimer(machine.Loop, () =>
+        _wait = new LoopTimer(stateMachine.Loop, () =>
         {
             transaction.Waiting.Remove(this);
             Finish(ErrorCode.ConcurrentTransactions);

@@ -14,9 +14,9 @@ public sealed class DescribeTransactionOperation(string transactionalId, Action<
         transactionalId.Length == 0 ? ErrorCode.InvalidRequest : ErrorCode.None;
 
     /// <inheritdoc/>
-    public override void Decide(TransactionCoordinator machine, Decision<TransactionRecord> decision, long nowMs)
+    public override void Decide(TransactionCoordinator stateMachine, Decision<TransactionRecord> decision, long nowMs)
     {
-        if (machine.Find(transactionalId)?.Value is not { } value)
+        if (stateMachine.Find(transactionalId)?.Value is not { } value)
         {
             Reject(ErrorCode.TransactionalIdNotFound);
             return;

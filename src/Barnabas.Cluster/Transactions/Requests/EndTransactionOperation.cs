@@ -23,9 +23,9 @@ public sealed class EndTransactionOperation(EndTxnRequest request, bool bumpsEpo
     long INeedsProducerId.AllocatedProducerId { get; set; } = -1;
 
     /// <inheritdoc/>
-    public override void Decide(TransactionCoordinator machine, Decision<TransactionRecord> decision, long nowMs)
+    public override void Decide(TransactionCoordinator stateMachine, Decision<TransactionRecord> decision, long nowMs)
     {
-        if (machine.Find(request.TransactionalId)?.Value is not { } value)
+        if (stateMachine.Find(request.TransactionalId)?.Value is not { } value)
         {
             Reject(ErrorCode.InvalidProducerIdMapping);
             return;
@@ -42,13 +42,13 @@ public sealed class EndTransactionOperation(EndTxnRequest request, bool bumpsEpo
         {
             Response = CreateResponse(value);
         }
-        else if (bumpsEpoch && machine.Dependencies.TransactionVersion() == 0)
+        else if (bumpsEpoch && stateMachine.Dependencies.TransactionVersion() == 0)
         {
             Reject(ErrorCode.UnsupportedVersion);
         }
         else
         {
-            Prepare(machine, value, decision, nowMs);
+            Prepare(stateMachine, value, decision, nowMs);
         }
     }
 
@@ -64,21 +64,21 @@ public sealed class EndTransactionOperation(EndTxnRequest request, bool bumpsEpo
         }
     }
 
-    private void Prepare(TransactionCoordinator machine, TransactionValue value, Decision<TransactionRecord> decision, long nowMs)
+    private void Prepare(TransactionCoordinator stateMachine, TransactionValue value, Decision<TransactionRecord> decision, long nowMs)
     {
         var next = ((INeedsProducerId)this).AllocatedProducerId;
         var needsId = bumpsEpoch && value.IsEpochExhausted;
         if (needsId && next < 0)
         {
             decision.Defer();
-            machine.ProducerIds.Allocate(machine, this);
+            stateMachine.ProducerIds.Allocate(stateMachine, this);
             return;
         }
 
         var version = bumpsEpoch ? Transitions.EpochPerTransaction : (short)0;
         var prepared = Transitions.Prepared(value, request.Committed, version, needsId ? next : -1, nowMs);
-        decision.Add(machine.CreateRecord(request.TransactionalId, prepared));
-        _decided = machine;
+        decision.Add(stateMachine.CreateRecord(request.TransactionalId, prepared));
+        _decided = stateMachine;
         Response = CreateResponse(prepared);
     }
 

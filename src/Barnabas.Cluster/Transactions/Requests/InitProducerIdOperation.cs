@@ -28,15 +28,15 @@ public sealed class InitProducerIdOperation(InitProducerIdRequest request, Actio
             : ErrorCode.None;
 
     /// <inheritdoc/>
-    public override void Decide(TransactionCoordinator machine, Decision<TransactionRecord> decision, long nowMs)
+    public override void Decide(TransactionCoordinator stateMachine, Decision<TransactionRecord> decision, long nowMs)
     {
-        if (machine.Find(TransactionalId) is { } transaction)
+        if (stateMachine.Find(TransactionalId) is { } transaction)
         {
-            Begin(machine, transaction.Value, decision, nowMs);
+            Begin(stateMachine, transaction.Value, decision, nowMs);
         }
-        else if (TryGetNewProducerId(machine, decision, out var producerId))
+        else if (TryGetNewProducerId(stateMachine, decision, out var producerId))
         {
-            Apply(machine, Transitions.Created(producerId, request.TransactionTimeoutMs, nowMs), decision);
+            Apply(stateMachine, Transitions.Created(producerId, request.TransactionTimeoutMs, nowMs), decision);
         }
     }
 
@@ -52,7 +52,7 @@ public sealed class InitProducerIdOperation(InitProducerIdRequest request, Actio
         }
     }
 
-    private void Begin(TransactionCoordinator machine, TransactionValue value, Decision<TransactionRecord> decision, long nowMs)
+    private void Begin(TransactionCoordinator stateMachine, TransactionValue value, Decision<TransactionRecord> decision, long nowMs)
     {
         if (value.State.IsPreparing())
         {
@@ -64,21 +64,21 @@ public sealed class InitProducerIdOperation(InitProducerIdRequest request, Actio
         }
         else if (value.State == TransactionState.Ongoing)
         {
-            decision.Add(machine.CreateRecord(TransactionalId, Transitions.Fenced(value, machine.Dependencies.TransactionVersion(), nowMs)));
-            _abortingCoordinator = machine;
+            decision.Add(stateMachine.CreateRecord(TransactionalId, Transitions.Fenced(value, stateMachine.Dependencies.TransactionVersion(), nowMs)));
+            _abortingCoordinator = stateMachine;
             Reject(ErrorCode.ConcurrentTransactions);
         }
         else if (value.IsEpochExhausted && (!IsKnown || request.ProducerEpoch == value.Epoch))
         {
-            if (TryGetNewProducerId(machine, decision, out var producerId))
+            if (TryGetNewProducerId(stateMachine, decision, out var producerId))
             {
-                Apply(machine, Transitions.Rotated(value, producerId, IsKnown, request.TransactionTimeoutMs, nowMs), decision);
+                Apply(stateMachine, Transitions.Rotated(value, producerId, IsKnown, request.TransactionTimeoutMs, nowMs), decision);
             }
         }
         else if (GetNextEpochs(value) is { } epochs)
         {
             var (epoch, last) = epochs;
-            Apply(machine, Transitions.Initialized(value, epoch, last, request.TransactionTimeoutMs, nowMs), decision);
+            Apply(stateMachine, Transitions.Initialized(value, epoch, last, request.TransactionTimeoutMs, nowMs), decision);
         }
         else
         {
@@ -107,21 +107,21 @@ public sealed class InitProducerIdOperation(InitProducerIdRequest request, Actio
         return request.ProducerEpoch == value.LastEpoch ? (value.Epoch, value.LastEpoch) : null;
     }
 
-    private bool TryGetNewProducerId(TransactionCoordinator machine, Decision<TransactionRecord> decision, out long producerId)
+    private bool TryGetNewProducerId(TransactionCoordinator stateMachine, Decision<TransactionRecord> decision, out long producerId)
     {
         producerId = ((INeedsProducerId)this).AllocatedProducerId;
         if (producerId < 0)
         {
             decision.Defer();
-            machine.ProducerIds.Allocate(machine, this);
+            stateMachine.ProducerIds.Allocate(stateMachine, this);
         }
 
         return producerId >= 0;
     }
 
-    private void Apply(TransactionCoordinator machine, TransactionValue value, Decision<TransactionRecord> decision)
+    private void Apply(TransactionCoordinator stateMachine, TransactionValue value, Decision<TransactionRecord> decision)
     {
-        decision.Add(machine.CreateRecord(TransactionalId, value));
+        decision.Add(stateMachine.CreateRecord(TransactionalId, value));
         Response = new InitProducerIdResponse { ProducerId = value.ProducerId, ProducerEpoch = value.Epoch };
     }
 }

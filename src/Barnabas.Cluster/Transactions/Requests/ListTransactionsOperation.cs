@@ -16,13 +16,13 @@ public sealed class ListTransactionsOperation(
     : TransactionRequest<ListTransactionsResponse>(reply)
 {
     /// <inheritdoc/>
-    public override void Decide(TransactionCoordinator machine, Decision<TransactionRecord> decision, long nowMs)
+    public override void Decide(TransactionCoordinator stateMachine, Decision<TransactionRecord> decision, long nowMs)
     {
         var states = request.StateFilters.Where(name => TransactionStates.TryFind(name, out _)).ToHashSet(StringComparer.Ordinal);
         var response = new ListTransactionsResponse();
         if (states.Count > 0 || request.StateFilters.Count == 0)
         {
-            foreach (var transaction in machine.All.Where(transaction => MatchesFilters(transaction, states, nowMs)).OrderBy(e => e.Id, StringComparer.Ordinal))
+            foreach (var transaction in stateMachine.All.Where(transaction => MatchesFilters(transaction, states, nowMs)).OrderBy(e => e.Id, StringComparer.Ordinal))
             {
                 response.TransactionStates.Add(new ListTransactionsResponse.TransactionStateData
                 {

@@ -100,7 +100,7 @@ public sealed class CancelTests
         }
 
         await TestServer.Until(() => server.Server.ConnectionCount == 0);
-        Assert.Equal(2, server.Notices.Count(notice => notice.EndsWith("asked for", StringComparison.Ordinal)));
+        Assert.Equal(2, server.Notices.Count(warn => warn.EndsWith("asked for", StringComparison.Ordinal)));
     }
 
     /// <summary>Parks requests like a long poll. Thread-safe.</summary>

@@ -50,7 +50,7 @@ public sealed partial class DescriptorExhaustionTests
         AssertServed(late);
         AssertServed(old);
         Assert.InRange(server.Server.RejectedCount, 5, 100);
-        Assert.Contains(server.Notices, notice => notice.Contains("out of file descriptors", StringComparison.Ordinal));
+        Assert.Contains(server.Notices, warn => warn.Contains("out of file descriptors", StringComparison.Ordinal));
     }
 
     [PeerTheory(Need.Linux)]

@@ -29,7 +29,7 @@ internal sealed class TestServer : IAsyncDisposable
         Loops = _group.Io.Select((host, index) => new Loop($"net-{index}", host, _clock)).ToArray();
         ITransport transport = kind == TransportKind.Epoll ? new EpollTransport() : new SocketTransport();
         Server = new NetworkServer(transport, Loops, limits ?? new NetworkLimits(), new NetworkLog(
-            (what, fault) => Add(Faults, $"{what}: {fault.Message}"), notice => Add(Notices, notice), warning => Add(Warnings, warning)));
+            (what, fault) => Add(Faults, $"{what}: {fault.Message}"), warn => Add(Notices, warn), warning => Add(Warnings, warning)));
         Listener = Server.Listen("PLAINTEXT", at ?? new IPEndPoint(IPAddress.Loopback, 0), handlers, paused: false, tls);
     }
 

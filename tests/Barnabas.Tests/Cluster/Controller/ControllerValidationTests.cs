@@ -105,11 +105,11 @@ public sealed class ControllerValidationTests : IDisposable
         {
             Topics = [new() { Name = null, TopicId = id }, new() { Name = null, TopicId = new Uuid(1, 1) }],
         };
-        _fixture.Change((machine, _) => machine.Settings = machine.Settings with { CanDeleteTopics = false });
+        _fixture.Change((stateMachine, _) => stateMachine.Settings = stateMachine.Settings with { CanDeleteTopics = false });
         var rejected = _fixture.Send<DeleteTopicsResponse>(request).Responses;
         Assert.All(rejected, result => Assert.Equal(ErrorCode.TopicDeletionDisabled, result.ErrorCode));
 
-        _fixture.Change((machine, _) => machine.Settings = machine.Settings with { CanDeleteTopics = true });
+        _fixture.Change((stateMachine, _) => stateMachine.Settings = stateMachine.Settings with { CanDeleteTopics = true });
         var results = _fixture.Send<DeleteTopicsResponse>(request).Responses;
         Assert.Equal([ErrorCode.None, ErrorCode.UnknownTopicId], results.Select(result => result.ErrorCode));
         Assert.Equal("a.b", results[0].Name);

@@ -117,10 +117,10 @@ internal sealed class QuorumFixture : IScriptedController, IDisposable
     public void Change(Action<ControllerStateMachine, Decision<MetadataRecord>> change)
     {
         Driver.Post(() => Driver.Decide(new ControllerOperation<object>(
-            (machine, decision) =>
+            (stateMachine, decision) =>
             {
-                change(machine, decision);
-                return machine;
+                change(stateMachine, decision);
+                return stateMachine;
             },
             (_, _) => { })));
         Host.Pump();

@@ -62,24 +62,24 @@ public sealed class TokenChangesTests : IDisposable
     public void Renewer_must_be_a_user_principal()
     {
         var request = new CreateDelegationTokenRequest { Renewers = [new() { PrincipalType = "Group", PrincipalName = "x" }] };
-        Assert.Equal(ErrorCode.InvalidPrincipalType, Decide((machine, decision) => TokenChanges.Decide(machine, request, Alice, decision)).ErrorCode);
+        Assert.Equal(ErrorCode.InvalidPrincipalType, Decide((stateMachine, decision) => TokenChanges.Decide(stateMachine, request, Alice, decision)).ErrorCode);
     }
 
     public void Dispose() => _fixture.Dispose();
 
-    private CreateDelegationTokenResponse Create(Principal principal, long lifetimeMs = -1) => Decide((machine, decision) => TokenChanges.Decide(
-        machine, new CreateDelegationTokenRequest { Renewers = [new() { PrincipalType = "User", PrincipalName = "bob" }], MaxLifetimeMs = lifetimeMs }, principal, decision));
+    private CreateDelegationTokenResponse Create(Principal principal, long lifetimeMs = -1) => Decide((stateMachine, decision) => TokenChanges.Decide(
+        stateMachine, new CreateDelegationTokenRequest { Renewers = [new() { PrincipalType = "User", PrincipalName = "bob" }], MaxLifetimeMs = lifetimeMs }, principal, decision));
 
-    private RenewDelegationTokenResponse Renew(Principal principal, byte[] key, long periodMs = -1) => Decide((machine, decision) =>
-        TokenChanges.Decide(machine, new RenewDelegationTokenRequest { Hmac = key, RenewPeriodMs = periodMs }, principal, decision));
+    private RenewDelegationTokenResponse Renew(Principal principal, byte[] key, long periodMs = -1) => Decide((stateMachine, decision) =>
+        TokenChanges.Decide(stateMachine, new RenewDelegationTokenRequest { Hmac = key, RenewPeriodMs = periodMs }, principal, decision));
 
-    private ExpireDelegationTokenResponse Expire(Principal principal, byte[] key, long periodMs) => Decide((machine, decision) =>
-        TokenChanges.Decide(machine, new ExpireDelegationTokenRequest { Hmac = key, ExpiryTimePeriodMs = periodMs }, principal, decision));
+    private ExpireDelegationTokenResponse Expire(Principal principal, byte[] key, long periodMs) => Decide((stateMachine, decision) =>
+        TokenChanges.Decide(stateMachine, new ExpireDelegationTokenRequest { Hmac = key, ExpiryTimePeriodMs = periodMs }, principal, decision));
 
     private T Decide<T>(Func<ControllerStateMachine, Decision<MetadataRecord>, T> decide)
     {
         T? response = default;
-        _fixture.Change((machine, decision) => response = decide(machine, decision));
+        _fixture.Change((stateMachine, decision) => response = decide(stateMachine, decision));
         return response!;
     }
 }

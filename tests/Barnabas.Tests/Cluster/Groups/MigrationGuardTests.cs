@@ -123,11 +123,11 @@ public sealed class MigrationGuardTests
         var m = CreateMixedGroup();
         var epoch = _fixture.DescribeConsumerGroup("g").Members.Single(entry => entry.MemberId == m).MemberEpoch;
         Settle(m, epoch);
-        _fixture.Submit(new ExpireRejoinChore("g", m, epoch));
+        _fixture.Submit(new ExpireRejoinOperation("g", m, epoch));
         _fixture.Advance(1_000);
         _fixture.JoinConsumerGroup("g", "c2", "a");
         Assert.Equal(ErrorCode.RebalanceInProgress, _fixture.Heartbeat("g", m, epoch));
-        _fixture.Submit(new ExpireRejoinChore("g", m, epoch - 1));
+        _fixture.Submit(new ExpireRejoinOperation("g", m, epoch - 1));
         Assert.Equal(3, _fixture.DescribeConsumerGroup("g").Members.Count);
 
         // The member is asked to rejoin again, which restarts its timeout.

@@ -22,7 +22,7 @@ public sealed class StaleOperationTests
         _fixture.Leave("g", (b, null));
         Assert.Equal(3, _fixture.Join(Request("g", a)).Result.GenerationId);
         Assert.Equal(ErrorCode.None, _fixture.Sync(Assign("g", a, 3, (a, "A"))).Result.ErrorCode);
-        _fixture.Submit(new ExpireMemberChore(group, departed));
+        _fixture.Submit(new ExpireMemberOperation(group, departed));
         Assert.Equal("Stable", _fixture.Describe("g").GroupState);
     }
 
@@ -30,14 +30,14 @@ public sealed class StaleOperationTests
     public void Sync_timeout_applies_only_to_unsynced_members_of_its_generation()
     {
         var (a, b) = _fixture.CreateTwoMemberGroup(syncs: false);
-        _fixture.Submit(new ExpireSyncChore(Group(), generation: 1));
+        _fixture.Submit(new ExpireSyncOperation(Group(), generation: 1));
         Assert.Equal("CompletingRebalance", _fixture.Describe("g").GroupState);
         _fixture.Sync(Assign("g", a, 2, (a, "A"), (b, "B")));
         _fixture.Sync(Assign("g", b, 2));
-        _fixture.Submit(new ExpireSyncChore(Group(), generation: 2));
+        _fixture.Submit(new ExpireSyncOperation(Group(), generation: 2));
         Assert.Equal("Stable", _fixture.Describe("g").GroupState);
         _fixture.Join(Request("g"), version: 3);
-        _fixture.Submit(new ExpireSyncChore(Group(), generation: 2));
+        _fixture.Submit(new ExpireSyncOperation(Group(), generation: 2));
         Assert.Equal(("PreparingRebalance", 3), (_fixture.Describe("g").GroupState, Group().Members.Count));
     }
 
@@ -46,7 +46,7 @@ public sealed class StaleOperationTests
     {
         _fixture.CreateTwoMemberGroup(syncs: false);
         _fixture.Join(Request("g"), version: 3);
-        _fixture.Submit(new ExpireSyncChore(Group(), generation: 2));
+        _fixture.Submit(new ExpireSyncOperation(Group(), generation: 2));
         Assert.Equal(("PreparingRebalance", 3), (_fixture.Describe("g").GroupState, Group().Members.Count));
     }
 
@@ -54,10 +54,10 @@ public sealed class StaleOperationTests
     public void Rejoin_trigger_is_ignored_if_stale_or_already_rebalancing()
     {
         _fixture.CreateTwoMemberGroup();
-        _fixture.Submit(new JoinAgainChore(Group(), generation: 1));
+        _fixture.Submit(new StartRebalanceOperation(Group(), generation: 1));
         Assert.Equal("Stable", _fixture.Describe("g").GroupState);
         _fixture.Join(Request("g"), version: 3);
-        _fixture.Submit(new JoinAgainChore(Group(), generation: 2));
+        _fixture.Submit(new StartRebalanceOperation(Group(), generation: 2));
         Assert.Equal("PreparingRebalance", _fixture.Describe("g").GroupState);
     }
 
@@ -65,7 +65,7 @@ public sealed class StaleOperationTests
     public void Join_timeout_is_ignored_in_a_stable_group()
     {
         _fixture.CreateTwoMemberGroup();
-        _fixture.Submit(new JoinTimeIsUpChore(Group()));
+        _fixture.Submit(new JoinTimeoutOperation(Group()));
         Assert.Equal(("Stable", 2), (_fixture.Describe("g").GroupState, Group().Generation));
     }
 
@@ -136,11 +136,11 @@ public sealed class StaleOperationTests
     {
         var idle = Timers;
         _fixture.JoinConsumerGroup("c", "m1", "t");
-        _fixture.Submit(new ExpireRevocationChore("c", "m1", 2));
+        _fixture.Submit(new ExpireRevocationOperation("c", "m1", 2));
         _fixture.Advance(1_000);
         _fixture.JoinConsumerGroup("c", "m2", "t");
         _fixture.ConsumerHeartbeat("c", "m1", 2, null);
-        _fixture.Submit(new ExpireRevocationChore("c", "m1", 1));
+        _fixture.Submit(new ExpireRevocationOperation("c", "m1", 1));
         Assert.Equal(2, _fixture.DescribeConsumerGroup("c").Members.Count);
         _fixture.ConsumerHeartbeat("c", "m1", 2, ("t", [0, 1]));
         Assert.Equal(idle + 2, Timers);
@@ -164,11 +164,11 @@ public sealed class StaleOperationTests
     public void Converted_group_starts_its_classic_rebalance_only_once()
     {
         _fixture.CreateTwoMemberGroup();
-        _fixture.Submit(new BeginClassicChore(Group().Id));
+        _fixture.Submit(new CompleteDowngradeOperation(Group().Id));
         Assert.Equal("Stable", _fixture.Describe("g").GroupState);
         Group().IsConverted = true;
-        _fixture.Submit(new BeginClassicChore(Group().Id));
-        _fixture.Submit(new BeginClassicChore(Group().Id));
+        _fixture.Submit(new CompleteDowngradeOperation(Group().Id));
+        _fixture.Submit(new CompleteDowngradeOperation(Group().Id));
         Assert.Equal("PreparingRebalance", _fixture.Describe("g").GroupState);
     }
 

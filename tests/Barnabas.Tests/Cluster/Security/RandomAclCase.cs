@@ -19,7 +19,7 @@ public sealed class RandomAclCase
 
     private readonly string[] _superUsers;
     private readonly bool _allowsWithoutRule;
-    private readonly List<(bool IsAny, AccessOperation Operation, ResourceKind Kind, string Host, string Principal, string Name)> _queries = [];
+    private readonly List<(bool IsAny, AclOperationCode Operation, ResourceKind Kind, string Host, string Principal, string Name)> _queries = [];
 
     /// <summary>Generates the ACLs and queries.</summary>
     public RandomAclCase(Randomness random)
@@ -27,19 +27,19 @@ public sealed class RandomAclCase
         T Pick<T>(IReadOnlyList<T> items) => items[random.Next(items.Count)];
         _superUsers = random.Chance(0.2) ? ["User:bob"] : [];
         _allowsWithoutRule = random.Chance(0.3);
-        Acls = [.. Enumerable.Range(0, random.Next(9)).Select(_ => new AccessRule(
+        Acls = [.. Enumerable.Range(0, random.Next(9)).Select(_ => new AclEntry(
             Pick(Kinds), Pick(Names), random.Chance(0.5) ? NamePattern.Literal : NamePattern.Prefixed, Pick(Users), random.Chance(0.6) ? "*" : Pick(Hosts),
-            (AccessOperation)(2 + random.Next(10)), random.Chance(0.35)))];
+            (AclOperationCode)(2 + random.Next(10)), random.Chance(0.35)))];
         for (var i = 0; i < QueryCount; i++)
         {
             // Any-resource queries use only operations that no other operation implies.
-            var (isAny, operation) = (random.Chance(0.2), (AccessOperation)(3 + random.Next(9)));
-            operation = isAny && operation is AccessOperation.Describe or AccessOperation.DescribeConfigs ? AccessOperation.Write : operation;
+            var (isAny, operation) = (random.Chance(0.2), (AclOperationCode)(3 + random.Next(9)));
+            operation = isAny && operation is AclOperationCode.Describe or AclOperationCode.DescribeConfigs ? AclOperationCode.Write : operation;
             _queries.Add((isAny, operation, Pick(Kinds), Pick(Addresses), Pick(Users[1..]), Pick(Names[1..])));
         }
     }
 
-    public IReadOnlyList<AccessRule> Acls { get; }
+    public IReadOnlyList<AclEntry> Acls { get; }
 
     /// <summary>The super users and the default for resources without ACLs.</summary>
     public AuthorizerSettings Settings => new(_superUsers.ToHashSet(), _allowsWithoutRule);
@@ -65,7 +65,7 @@ public sealed class RandomAclCase
         var text = new StringBuilder($"W {(_superUsers.Length == 0 ? "-" : string.Join(';', _superUsers))} {(_allowsWithoutRule ? "true" : "false")}\n");
         foreach (var rule in Acls)
         {
-            var permission = rule.IsDenial ? AccessRule.Deny : AccessRule.Allow;
+            var permission = rule.IsDenial ? AclEntry.Deny : AclEntry.Allow;
             text.Append($"R {(int)rule.Kind} {(int)rule.Pattern} {(int)rule.Operation} {permission} {rule.Host} {rule.Principal} {rule.Name}\n");
         }
 
@@ -78,7 +78,7 @@ public sealed class RandomAclCase
     }
 
     private string RunQueries(
-        Func<Caller, (bool IsAny, AccessOperation Operation, ResourceKind Kind, string Host, string Principal, string Name), bool?> evaluate) =>
+        Func<Caller, (bool IsAny, AclOperationCode Operation, ResourceKind Kind, string Host, string Principal, string Name), bool?> evaluate) =>
         string.Concat(_queries.Select(query =>
         {
             var principalParts = query.Principal.Split(':', 2);

@@ -75,7 +75,7 @@ internal sealed class TestOperation(Action<Counters, Decision<Add>, TestOperatio
 
     public override bool IsInternal => isInternal;
 
-    public override void Decide(Counters machine, Decision<Add> decision, long nowMs) => decide(machine, decision, this);
+    public override void Decide(Counters stateMachine, Decision<Add> decision, long nowMs) => decide(stateMachine, decision, this);
 
     protected override void OnCompleted(ErrorCode error)
     {

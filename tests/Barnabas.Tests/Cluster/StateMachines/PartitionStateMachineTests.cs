@@ -25,7 +25,7 @@ public sealed class PartitionStateMachineTests : IDisposable
     private readonly PartitionShard _shard;
     private PartitionLog? _log;
     private Replica? _replica;
-    private PartitionStateMachine<Words, Word>? _machine;
+    private PartitionStateMachine<Words, Word>? _stateMachine;
 
     public PartitionStateMachineTests()
     {
@@ -90,7 +90,7 @@ public sealed class PartitionStateMachineTests : IDisposable
 
         Reopen();
         Assert.Equal(2_000, GetReplayed().Count);
-        Assert.True(_machine!.Host.StateMachine.Loads == 1);
+        Assert.True(_stateMachine!.Host.StateMachine.Loads == 1);
     }
 
     [Fact]
@@ -136,19 +136,19 @@ public sealed class PartitionStateMachineTests : IDisposable
     {
         Open();
         AppendWords("a");
-        var parked = new AppendWordsOperation(_machine!.Host, ["b"]);
+        var parked = new AppendWordsOperation(_stateMachine!.Host, ["b"]);
         _host.OnLoop(_shard.Loop, () =>
         {
-            _machine.Host.Submit(parked, 0);
+            _stateMachine.Host.Submit(parked, 0);
             _replica!.UpdateState(State(epoch: 1, leads: false));
         });
         Assert.Equal(ErrorCode.NotLeaderOrFollower, parked.Result);
         Assert.Equal(ErrorCode.NotCoordinator, AppendWords("c").Result);
         _host.OnLoop(_shard.Loop, () => _replica!.UpdateState(State(epoch: 2, leads: true)));
         Assert.Equal(["0 a", "1 b"], GetReplayed());
-        Assert.Equal(2, _machine.Host.StateMachine.Loads);
+        Assert.Equal(2, _stateMachine.Host.StateMachine.Loads);
         _host.OnLoop(_shard.Loop, () => _replica!.UpdateState(State(epoch: 2, leads: true)));
-        Assert.Equal(2, _machine.Host.StateMachine.Loads);
+        Assert.Equal(2, _stateMachine.Host.StateMachine.Loads);
     }
 
     [Fact]
@@ -160,7 +160,7 @@ public sealed class PartitionStateMachineTests : IDisposable
         _host.OnLoop(_shard.Loop, () => _replica!.UpdateState(State(epoch: 2, leads: true)), drain: false);
         _host.Drain();
         Assert.Equal(["0 a"], GetReplayed());
-        Assert.Equal(2, _machine!.Host.StateMachine.Loads);
+        Assert.Equal(2, _stateMachine!.Host.StateMachine.Loads);
     }
 
     [Fact]
@@ -180,7 +180,7 @@ public sealed class PartitionStateMachineTests : IDisposable
         AppendWords("a");
         Reopen(drain: false);
         _host.Run(_shard.Loop);
-        _host.OnLoop(_shard.Loop, () => _machine!.Stop(ErrorCode.NotCoordinator), drain: false);
+        _host.OnLoop(_shard.Loop, () => _stateMachine!.Stop(ErrorCode.NotCoordinator), drain: false);
         _host.Run(_shard.Loop);
         _log!.Abandon();
         _host.Drain();
@@ -218,15 +218,15 @@ public sealed class PartitionStateMachineTests : IDisposable
     public void Failed_log_fails_parked_operations_and_is_not_loaded_again()
     {
         Open();
-        var parked = new AppendWordsOperation(_machine!.Host, ["a"]);
+        var parked = new AppendWordsOperation(_stateMachine!.Host, ["a"]);
         _host.OnLoop(_shard.Loop, () =>
         {
-            _machine.Host.Submit(parked, 0);
+            _stateMachine.Host.Submit(parked, 0);
             _replica!.Fail(new ReplicaFailure(ErrorCode.KafkaStorageError, "the test"));
         });
         Assert.Equal(ErrorCode.KafkaStorageError, parked.Result);
         _host.OnLoop(_shard.Loop, () => _replica!.UpdateState(State(epoch: 1, leads: true)), drain: false);
-        Assert.Equal(StateMachineStatus.Unloaded, _machine.Host.State);
+        Assert.Equal(StateMachineStatus.Unloaded, _stateMachine.Host.State);
     }
 
     [Theory]
@@ -282,8 +282,8 @@ public sealed class PartitionStateMachineTests : IDisposable
         {
             foreach (var word in words)
             {
-                _machine!.Host.Submit(new AppendWordsOperation(_machine.Host, [word]), 5);
-                _machine.OnHighWatermarkAdvanced();
+                _stateMachine!.Host.Submit(new AppendWordsOperation(_stateMachine.Host, [word]), 5);
+                _stateMachine.OnHighWatermarkAdvanced();
             }
         });
         Reopen();
@@ -316,11 +316,11 @@ public sealed class PartitionStateMachineTests : IDisposable
         _replica = new Replica(_shard, new Uuid(1, 1), _log, 0, 1, State(epoch: 0, leads: true));
         var errors = new StateMachineErrors(
             ErrorCode.NotCoordinator, ErrorCode.CoordinatorLoadInProgress, ErrorCode.CoordinatorNotAvailable);
-        _machine = new PartitionStateMachine<Words, Word>(_replica, new Words(), new WordCodec(), errors, _background, _reports.Add)
+        _stateMachine = new PartitionStateMachine<Words, Word>(_replica, new Words(), new WordCodec(), errors, _background, _reports.Add)
         {
             Progress = _progress.Add,
         };
-        _host.OnLoop(_shard.Loop, () => _replica.Attach(_machine), drain);
+        _host.OnLoop(_shard.Loop, () => _replica.Attach(_stateMachine), drain);
     }
 
     private AppendWordsOperation AppendWords(params string[] words) => AppendWords(words, drain: true);
@@ -329,12 +329,12 @@ public sealed class PartitionStateMachineTests : IDisposable
 
     private AppendWordsOperation AppendWords(string[] words, bool drain)
     {
-        var operation = new AppendWordsOperation(_machine!.Host, words);
-        _host.OnLoop(_shard.Loop, () => _machine.Host.Submit(operation, 5), drain);
+        var operation = new AppendWordsOperation(_stateMachine!.Host, words);
+        _host.OnLoop(_shard.Loop, () => _stateMachine.Host.Submit(operation, 5), drain);
         return operation;
     }
 
-    private List<string> GetReplayed() => _machine!.Host.StateMachine.Replayed;
+    private List<string> GetReplayed() => _stateMachine!.Host.StateMachine.Replayed;
 
     private void Append(CompressionType codec, long producerId, params string[] words) => AppendBatch(batch =>
     {

@@ -27,20 +27,20 @@ internal sealed class Awaited<T>
 /// <summary>
 /// Runs a coordinator with a loop, clock and journal that the test controls. Time advances only when the test advances it.
 /// </summary>
-internal abstract class StateMachineFixture<TMachine, TRecord> : IClock, ILoopHost
-    where TMachine : class, IStateMachine<TRecord>
+internal abstract class StateMachineFixture<TStateMachine, TRecord> : IClock, ILoopHost
+    where TStateMachine : class, IStateMachine<TRecord>
     where TRecord : class
 {
     private readonly Queue<Loop> _scheduled = new();
 
-    protected StateMachineFixture(MemoryLog<TRecord> log, long wallMs, Func<StateMachineFixture<TMachine, TRecord>, TMachine> create)
+    protected StateMachineFixture(MemoryLog<TRecord> log, long wallMs, Func<StateMachineFixture<TStateMachine, TRecord>, TStateMachine> create)
     {
         WallMs = wallMs;
         MonotonicUs = wallMs * 1000;
         Log = log;
         Loop = new Loop("test", this, this);
         Coordinator = create(this);
-        Host = new StateMachineHost<TMachine, TRecord>(
+        Host = new StateMachineHost<TStateMachine, TRecord>(
             Coordinator, Log,
             new StateMachineErrors(ErrorCode.NotCoordinator, ErrorCode.CoordinatorLoadInProgress, ErrorCode.CoordinatorNotAvailable));
         Loop.TurnEnd = () =>
@@ -58,9 +58,9 @@ internal abstract class StateMachineFixture<TMachine, TRecord> : IClock, ILoopHo
 
     public Loop Loop { get; }
 
-    public TMachine Coordinator { get; }
+    public TStateMachine Coordinator { get; }
 
-    public StateMachineHost<TMachine, TRecord> Host { get; }
+    public StateMachineHost<TStateMachine, TRecord> Host { get; }
 
     /// <summary>Whether everything is committed at the end of its turn, as with a single replica.</summary>
     public bool AutoCommit { get; set; } = true;
@@ -118,7 +118,7 @@ internal abstract class StateMachineFixture<TMachine, TRecord> : IClock, ILoopHo
     }
 
     /// <summary>Submits an operation in a separate turn.</summary>
-    public void Submit(Operation<TMachine, TRecord> operation) => Run(() => Host.Submit(operation, Loop.NowWallMs));
+    public void Submit(Operation<TStateMachine, TRecord> operation) => Run(() => Host.Submit(operation, Loop.NowWallMs));
 
     /// <summary>Called when the loop is idle, to let simulated peers act.</summary>
     protected virtual void OnIdle()

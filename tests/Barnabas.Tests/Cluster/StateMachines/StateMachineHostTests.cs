@@ -105,9 +105,9 @@ public sealed class StateMachineHostTests
     {
         Load();
         var parked = Submit(Adding(("a", 1)));
-        var deferred = Submit(new TestOperation((machine, decision, self) =>
+        var deferred = Submit(new TestOperation((stateMachine, decision, self) =>
         {
-            machine.Deferred.Add(self);
+            stateMachine.Deferred.Add(self);
             decision.Defer();
         }));
         _host.Unload(ErrorCode.NotController);
@@ -142,9 +142,9 @@ public sealed class StateMachineHostTests
     public void Deferred_operation_writes_its_records_immediately_and_is_finished_by_the_state_machine()
     {
         Load();
-        var waiting = Submit(new TestOperation((machine, decision, self) =>
+        var waiting = Submit(new TestOperation((stateMachine, decision, self) =>
         {
-            machine.Deferred.Add(self);
+            stateMachine.Deferred.Add(self);
             decision.Add(new Add("a", 1));
             decision.Defer();
         }));
@@ -311,9 +311,9 @@ public sealed class StateMachineHostTests
         }
     });
 
-    private static TestOperation Reading(string name, bool declaresDependency = false) => new((machine, decision, self) =>
+    private static TestOperation Reading(string name, bool declaresDependency = false) => new((stateMachine, decision, self) =>
     {
-        var (sum, offset) = machine.Sums.GetValueOrDefault(name);
+        var (sum, offset) = stateMachine.Sums.GetValueOrDefault(name);
         self.Seen = sum;
         if (declaresDependency)
         {

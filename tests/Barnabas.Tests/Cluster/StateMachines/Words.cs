@@ -76,7 +76,7 @@ internal sealed class AppendWordsOperation(StateMachineHost<Words, Word> host, s
 {
     public ErrorCode? Result { get; private set; }
 
-    public override void Decide(Words machine, Decision<Word> decision, long nowMs)
+    public override void Decide(Words stateMachine, Decision<Word> decision, long nowMs)
     {
         Assert.Equal(StateMachineStatus.Active, host.State);
         foreach (var word in words)

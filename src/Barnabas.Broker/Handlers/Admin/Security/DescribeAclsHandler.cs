@@ -24,7 +24,7 @@ public sealed class DescribeAclsHandler(AdminContext context) : MessageHandler<D
         var filter = AclFilter.From(request);
         return new DescribeAclsResponse
         {
-            Resources = [.. image.Acls.Select(AccessRule.From).Where(filter.Matches).GroupBy(acl => (acl.Kind, acl.Name, acl.Pattern))
+            Resources = [.. image.Acls.Select(AclEntry.From).Where(filter.Matches).GroupBy(acl => (acl.Kind, acl.Name, acl.Pattern))
                 .Select(acls => new DescribeAclsResponse.DescribeAclsResource
                 {
                     ResourceType = (sbyte)acls.Key.Kind,
@@ -35,7 +35,7 @@ public sealed class DescribeAclsHandler(AdminContext context) : MessageHandler<D
                         Principal = acl.Principal,
                         Host = acl.Host,
                         Operation = (sbyte)acl.Operation,
-                        PermissionType = acl.IsDenial ? AccessRule.Deny : AccessRule.Allow,
+                        PermissionType = acl.IsDenial ? AclEntry.Deny : AclEntry.Allow,
                     })],
                 })],
         };

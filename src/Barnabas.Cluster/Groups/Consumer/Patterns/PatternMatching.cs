@@ -95,9 +95,9 @@ internal sealed class PatternMatching(GroupCoordinator coordinator, Loop? backgr
 internal sealed class RecordResolvedPatternsOperation(string groupId, SortedDictionary<string, ResolvedPattern> resolved) : InternalGroupOperation
 {
     /// <inheritdoc/>
-    public override void Decide(GroupCoordinator machine, Decision<GroupRecord> decision, long nowMs)
+    public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
     {
-        if (machine.Find(groupId) is not ConsumerGroup group)
+        if (stateMachine.Find(groupId) is not ConsumerGroup group)
         {
             return;
         }
@@ -113,7 +113,7 @@ internal sealed class RecordResolvedPatternsOperation(string groupId, SortedDict
 
             var before = group.Patterns.GetValueOrDefault(pattern);
             var differs = !(before?.Topics.SequenceEqual(matched.Topics) ?? false);
-            if (differs || matched.TimestampMs - before!.TimestampMs >= machine.Config.Consumer.PatternRefreshIntervalMs)
+            if (differs || matched.TimestampMs - before!.TimestampMs >= stateMachine.Config.Consumer.PatternRefreshIntervalMs)
             {
                 decision.Add(new ConsumerPatternRecord(groupId, pattern, matched.ToValue()));
                 after[pattern] = matched;
@@ -124,7 +124,7 @@ internal sealed class RecordResolvedPatternsOperation(string groupId, SortedDict
         if (changed)
         {
             GroupEpoch.Bump(
-                group, GroupTopics.Resolve(after, group.Members, machine.Image), new GroupContext(machine, decision, nowMs));
+                group, GroupTopics.Resolve(after, group.Members, stateMachine.Image), new GroupContext(stateMachine, decision, nowMs));
         }
     }
 }

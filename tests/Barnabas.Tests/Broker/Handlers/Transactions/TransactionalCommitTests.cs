@@ -24,14 +24,14 @@ public sealed class TransactionalCommitTests : IDisposable
     [Theory]
     [InlineData(77, ErrorCode.CoordinatorLoadInProgress)]
     [InlineData(78, ErrorCode.NotCoordinator)] // The commit proceeds, and fails only because this test has no group coordinator.
-    public void Marker_of_the_same_producer_during_verification_returns_a_retriable_error(long producerId, ErrorCode answer)
+    public void Marker_of_the_same_producer_during_verification_returns_a_retriable_error(long producerId, ErrorCode outcome)
     {
         Begin();
         Assert.NotNull(_verification);
         var marker = TransactionGuardTests.Marker(_fixture.Replica, producerId);
         _fixture.Turn(() => _fixture.Replica.Append(marker));
         _fixture.Turn(() => _verification.Respond(new AddedPartitions(ErrorCode.None, [])));
-        Assert.Equal((answer, 1), (_error, _submitted));
+        Assert.Equal((outcome, 1), (_error, _submitted));
     }
 
     [Fact]

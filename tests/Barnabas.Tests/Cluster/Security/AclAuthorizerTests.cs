@@ -10,7 +10,7 @@ using Barnabas.Shared;
 namespace Barnabas.Tests.Cluster.Security;
 
 /// <summary>Compares ACL decisions with those of Kafka's StandardAuthorizer.</summary>
-public sealed class AccessRulesTests
+public sealed class AclAuthorizerTests
 {
     private static readonly AuthorizerSettings Strict = AuthorizerSettings.None;
 
@@ -45,7 +45,7 @@ public sealed class AccessRulesTests
         var random = new Randomness(11);
         foreach (var testCase in RandomAclCase.Generate(100, seed: 12))
         {
-            var (kept, rules) = (new Dictionary<Uuid, AccessRule>(), AclAuthorizer.CreateEmpty(testCase.Settings));
+            var (kept, rules) = (new Dictionary<Uuid, AclEntry>(), AclAuthorizer.CreateEmpty(testCase.Settings));
             var image = MetadataImage.Empty;
             foreach (var rule in testCase.Acls.Concat(testCase.Acls))
             {
@@ -76,9 +76,9 @@ public sealed class AccessRulesTests
 
         int CountLookups(int count)
         {
-            var rules = AclAuthorizer.Create(Strict, Enumerable.Range(0, count).Select(i => new AccessRule(
-                ResourceKind.Topic, $"topic-{i:0000}", i % 7 == 0 ? NamePattern.Prefixed : NamePattern.Literal, i % 2 == 0 ? "User:alice" : AccessRule.WildcardPrincipal, "*",
-                AccessOperation.Read, IsDenial: false)), hasNetworks: true);
+            var rules = AclAuthorizer.Create(Strict, Enumerable.Range(0, count).Select(i => new AclEntry(
+                ResourceKind.Topic, $"topic-{i:0000}", i % 7 == 0 ? NamePattern.Prefixed : NamePattern.Literal, i % 2 == 0 ? "User:alice" : AclEntry.WildcardPrincipal, "*",
+                AclOperationCode.Read, IsDenial: false)), hasNetworks: true);
             return Enumerable.Range(0, 500).Sum(i => rules.Evaluate(From("User:alice"), ResourceKind.Topic, $"topic-{i:0000}").LookupCount);
         }
     }
@@ -87,16 +87,16 @@ public sealed class AccessRulesTests
     public void Only_super_users_are_allowed_before_metadata_is_loaded()
     {
         var rules = AclAuthorizer.CreateEmpty(Strict with { SuperUsers = new HashSet<string> { "User:admin" } });
-        Assert.False(rules.IsAllowed(From("User:alice"), AccessOperation.Describe, ResourceKind.Topic, "t"));
-        Assert.True(rules.IsAllowed(From("User:admin"), AccessOperation.Describe, ResourceKind.Topic, "t"));
+        Assert.False(rules.IsAllowed(From("User:alice"), AclOperationCode.Describe, ResourceKind.Topic, "t"));
+        Assert.True(rules.IsAllowed(From("User:admin"), AclOperationCode.Describe, ResourceKind.Topic, "t"));
     }
 
     [Fact]
     public void CIDR_host_matches_only_if_the_cluster_supports_it()
     {
-        AccessRule rule = new(ResourceKind.Topic, "t", NamePattern.Literal, "User:alice", "10.0.0.5/8", AccessOperation.Read, IsDenial: false);
+        AclEntry rule = new(ResourceKind.Topic, "t", NamePattern.Literal, "User:alice", "10.0.0.5/8", AclOperationCode.Read, IsDenial: false);
         bool IsAllowed(string address, bool hasNetworks) => AclAuthorizer.Create(Strict, [rule], hasNetworks).IsAllowed(
-            From("User:alice", address), AccessOperation.Read, ResourceKind.Topic, "t");
+            From("User:alice", address), AclOperationCode.Read, ResourceKind.Topic, "t");
         Assert.True(IsAllowed("10.1.2.3", hasNetworks: true));
         Assert.False(IsAllowed("11.1.2.3", hasNetworks: true));
         Assert.False(IsAllowed("::1", hasNetworks: true));
@@ -113,7 +113,7 @@ public sealed class AccessRulesTests
     private static Caller From(string principal, string address = "127.0.0.1") =>
         new(new Principal(principal.Split(':')[0], principal.Split(':')[1]), IPAddress.Parse(address));
 
-    private static AccessControlEntryRecord Record(Uuid id, AccessRule rule) => new()
+    private static AccessControlEntryRecord Record(Uuid id, AclEntry rule) => new()
     {
         Id = id,
         ResourceType = (sbyte)rule.Kind,
@@ -122,6 +122,6 @@ public sealed class AccessRulesTests
         Principal = rule.Principal,
         Host = rule.Host,
         Operation = (sbyte)rule.Operation,
-        PermissionType = rule.IsDenial ? AccessRule.Deny : AccessRule.Allow,
+        PermissionType = rule.IsDenial ? AclEntry.Deny : AclEntry.Allow,
     };
 }

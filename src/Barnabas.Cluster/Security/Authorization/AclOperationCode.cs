@@ -1,7 +1,7 @@
 namespace Barnabas.Cluster.Security.Authorization;
 
 /// <summary>An ACL operation, numbered as in Kafka. A set of operations is a bit mask indexed by these numbers.</summary>
-public enum AccessOperation : sbyte
+public enum AclOperationCode : sbyte
 {
     Unknown = 0,
 

@@ -7,7 +7,7 @@ using Barnabas.Shared;
 namespace Barnabas.Tests.Embedded;
 
 /// <summary>Tests the log message for an internal topic that cannot be created. Clients only see a retriable error.</summary>
-public sealed class RefusedTopicsTests
+public sealed class TopicCreationWarningsTests
 {
     [Theory]
     [InlineData(0, "offsets.topic.replication.factor", "cannot create topic __consumer_offsets, and consumer groups are waiting for it")]

@@ -6,7 +6,7 @@ using Barnabas.Cluster.Security.Authorization;
 
 namespace Barnabas.Tests.Broker.Config;
 
-public sealed class AccessConfigTests
+public sealed class AuthorizationConfigTests
 {
     private const string Authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 

@@ -28,8 +28,8 @@ public enum NamePattern : sbyte
 /// <param name="Host">An IP address, <c>*</c> for any host, or a CIDR range if the metadata version supports it.</param>
 /// <param name="Operation">The operation.</param>
 /// <param name="IsDenial">Whether this is a deny ACL, which overrides all allow ACLs.</param>
-public sealed record AccessRule(
-    ResourceKind Kind, string Name, NamePattern Pattern, string Principal, string Host, AccessOperation Operation, bool IsDenial)
+public sealed record AclEntry(
+    ResourceKind Kind, string Name, NamePattern Pattern, string Principal, string Host, AclOperationCode Operation, bool IsDenial)
 {
     /// <summary>The wildcard for resource names and hosts.</summary>
     public const string Wildcard = "*";
@@ -40,9 +40,9 @@ public sealed record AccessRule(
     /// <summary>Kafka's permission type codes.</summary>
     public const sbyte Deny = 2, Allow = 3;
 
-    public static AccessRule From(AccessControlEntryRecord record) => new(
+    public static AclEntry From(AccessControlEntryRecord record) => new(
         (ResourceKind)record.ResourceType, record.ResourceName, (NamePattern)record.PatternType, record.Principal, record.Host,
-        (AccessOperation)record.Operation, record.PermissionType == Deny);
+        (AclOperationCode)record.Operation, record.PermissionType == Deny);
 
     /// <summary>Whether the ACL's resource pattern matches the name.</summary>
     public bool MatchesName(string name) => Pattern == NamePattern.Prefixed ? name.StartsWith(Name, StringComparison.Ordinal) : Name == name || Name == Wildcard;
@@ -55,14 +55,14 @@ public sealed record AccessRule(
     {
         get
         {
-            const int Describe = 1 << (int)AccessOperation.Describe, DescribeConfigs = 1 << (int)AccessOperation.DescribeConfigs;
+            const int Describe = 1 << (int)AclOperationCode.Describe, DescribeConfigs = 1 << (int)AclOperationCode.DescribeConfigs;
             var named = ResourceKinds.Bit(Operation);
-            return Operation == AccessOperation.All ? ~0
+            return Operation == AclOperationCode.All ? ~0
                 : IsDenial ? named
                 : Operation switch
                 {
-                    AccessOperation.Read or AccessOperation.Write or AccessOperation.Delete or AccessOperation.Alter => named | Describe,
-                    AccessOperation.AlterConfigs => named | DescribeConfigs,
+                    AclOperationCode.Read or AclOperationCode.Write or AclOperationCode.Delete or AclOperationCode.Alter => named | Describe,
+                    AclOperationCode.AlterConfigs => named | DescribeConfigs,
                     _ => named,
                 };
         }

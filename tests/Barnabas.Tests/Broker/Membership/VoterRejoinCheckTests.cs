@@ -4,7 +4,7 @@ using Barnabas.Messages;
 namespace Barnabas.Tests.Broker.Membership;
 
 /// <summary>Checks when a controller that has lost its disk may vote again.</summary>
-public sealed class OthersAreWholeTests
+public sealed class VoterRejoinCheckTests
 {
     [Fact]
     public void Voting_requires_a_majority_of_the_others_to_be_caught_up_since_the_first_check()

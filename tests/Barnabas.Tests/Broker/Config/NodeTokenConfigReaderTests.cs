@@ -7,7 +7,7 @@ using Barnabas.Shared;
 namespace Barnabas.Tests.Broker.Config;
 
 /// <summary>Tests how the settings for a node's OAuth token are read, and the errors that they cause at startup.</summary>
-public sealed class OwnTokenReaderTests
+public sealed class NodeTokenConfigReaderTests
 {
     private const string Endpoint = "sasl.oauthbearer.token.endpoint.url=https://id.example.org/token", Id = "sasl.oauthbearer.client.credentials.client.id=a",
         Secret = "sasl.oauthbearer.client.credentials.client.secret=s3cret",

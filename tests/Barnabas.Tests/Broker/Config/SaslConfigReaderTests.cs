@@ -8,7 +8,7 @@ using Barnabas.Tests.Broker.Platform;
 namespace Barnabas.Tests.Broker.Config;
 
 /// <summary>Tests how SASL settings are read, and the errors that they cause at startup.</summary>
-public sealed class LoginReaderTests
+public sealed class SaslConfigReaderTests
 {
     private const string Security = "org.apache.kafka.common.security.", Plain = Security + "plain.PlainLoginModule required ",
         Jaas = "listener.name.sasl_plaintext.plain.sasl.jaas.config=" + Plain;
