@@ -1,5 +1,4 @@
 using System.ComponentModel;
-using System.Net.Security;
 using Barnabas.Client.Connections;
 using Barnabas.Client.Options;
 

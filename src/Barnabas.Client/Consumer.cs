@@ -1,7 +1,6 @@
 using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
-using Barnabas.Base;
 using Barnabas.Client.Connections;
 using Barnabas.Client.Consuming;
 using Barnabas.Client.Consuming.Offsets;

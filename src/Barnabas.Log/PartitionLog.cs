@@ -4,7 +4,6 @@ using Barnabas.Log.Batches;
 using Barnabas.Log.Compaction;
 using Barnabas.Log.Epochs;
 using Barnabas.Log.Flushing;
-using Barnabas.Log.Indexes;
 using Barnabas.Log.Producers;
 using Barnabas.Log.Recovery;
 using Barnabas.Log.Retention;

@@ -1,4 +1,3 @@
-using System.Linq;
 using Barnabas.Messages.Schemas;
 
 namespace Barnabas.Messages.Generator;

@@ -1,5 +1,3 @@
-using System.Collections.Generic;
-using System.Linq;
 using Barnabas.Messages.Schemas;
 
 namespace Barnabas.Messages.Generator;

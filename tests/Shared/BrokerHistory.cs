@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Text;
 using Barnabas.Base.Bytes;
 using Barnabas.Protocol.Records;
-using Xunit;
 
 namespace Barnabas.Shared;
 

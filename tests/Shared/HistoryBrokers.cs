@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using Barnabas.Base;
 using Barnabas.Messages;
-using Xunit;
 
 namespace Barnabas.Shared;
 

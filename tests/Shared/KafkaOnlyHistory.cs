@@ -2,7 +2,6 @@ using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
-using Xunit;
 
 namespace Barnabas.Shared;
 

@@ -4,7 +4,6 @@ using Barnabas.Base.Bytes;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
 using Barnabas.Protocol.Records.Compression;
-using Xunit;
 
 namespace Barnabas.Shared;
 

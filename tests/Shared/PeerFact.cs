@@ -1,5 +1,3 @@
-using Xunit;
-
 namespace Barnabas.Shared;
 
 /// <summary>A fact that is skipped, with the reason, if one of its needs is not met.</summary>

@@ -3,7 +3,6 @@ using Barnabas.App.Output;
 using Barnabas.App.Start;
 using Barnabas.Base.Text;
 using Barnabas.Broker.Config.Loading;
-using Barnabas.Broker.Config.Security;
 using Barnabas.Client;
 using Barnabas.Client.Connections;
 using Barnabas.Client.Options;

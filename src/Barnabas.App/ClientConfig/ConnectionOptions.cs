@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Runtime.CompilerServices;
-using Barnabas.App.Commands.Completion;
 using Barnabas.Client;
 
 namespace Barnabas.App.ClientConfig;

@@ -1,6 +1,4 @@
-using Barnabas.App.Commands.Completion;
 using Barnabas.App.Commands.Security;
-using Barnabas.App.Parsing;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Barnabas.Base;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Client.Options;

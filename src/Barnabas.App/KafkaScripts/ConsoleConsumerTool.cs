@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Globalization;
 using Barnabas.App.ClientConfig;
-using Barnabas.App.Parsing;
 using Barnabas.App.Records;
 using Barnabas.Base;
 using Barnabas.Client;

@@ -1,7 +1,6 @@
 using Barnabas.App.ClientConfig;
 using Barnabas.App.Commands.ProduceConsume;
 using Barnabas.App.Output;
-using Barnabas.App.Parsing;
 using Barnabas.App.Records;
 using Barnabas.Client;
 

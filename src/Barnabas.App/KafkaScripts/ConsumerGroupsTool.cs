@@ -1,6 +1,5 @@
 using Barnabas.App.Commands.Security;
 using Barnabas.App.Output;
-using Barnabas.App.Parsing;
 using Barnabas.Base;
 using Barnabas.Client;
 using Barnabas.Client.Administering;

@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using System.Text;
 using Barnabas.App.Commands;
 using Barnabas.App.Output;
 

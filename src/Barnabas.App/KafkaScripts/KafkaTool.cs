@@ -1,6 +1,5 @@
 using Barnabas.App.ClientConfig;
 using Barnabas.App.Commands;
-using Barnabas.App.Parsing;
 
 namespace Barnabas.App.KafkaScripts;
 

@@ -1,8 +1,5 @@
 using System.Globalization;
-using Barnabas.App.Commands.Completion;
 using Barnabas.App.Commands.Security;
-using Barnabas.App.Parsing;
-using Barnabas.Client;
 using Barnabas.Client.Administering;
 
 namespace Barnabas.App.KafkaScripts;

@@ -1,6 +1,5 @@
 using System.Globalization;
 using Barnabas.App.Commands.Administration;
-using Barnabas.App.Parsing;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 

@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Net;
 using System.Text;
 using System.Text.Json;
-using Barnabas.App.Output;
 using Barnabas.App.Start;
 using Barnabas.Broker.LocalCluster;
 using Barnabas.Broker.Logging;

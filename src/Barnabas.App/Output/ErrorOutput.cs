@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Text;
-using Barnabas.App.Records;
 
 namespace Barnabas.App.Output;
 

@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text;
-using Barnabas.App.Records;
 
 namespace Barnabas.App.Output;
 

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using Barnabas.App.Commands.Completion;
 
 namespace Barnabas.App.Parsing;
 

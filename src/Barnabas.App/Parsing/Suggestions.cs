@@ -1,4 +1,3 @@
-using Barnabas.App.Commands.Completion;
 using Barnabas.Base.Text;
 
 namespace Barnabas.App.Parsing;

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
-using Barnabas.App.Commands.Completion;
 using Barnabas.Broker.Config.Loading;
 
 namespace Barnabas.App.Parsing;

@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Globalization;
 using Barnabas.App.Commands.Administration;
-using Barnabas.App.Commands.Completion;
 using Barnabas.App.Commands.Security;
 using Barnabas.App.Parsing;
 using Barnabas.Broker.Config.Loading;

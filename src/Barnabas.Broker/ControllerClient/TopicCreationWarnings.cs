@@ -2,7 +2,6 @@ using Barnabas.Base;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Logging;
 using Barnabas.Cluster.Controller;
-using Barnabas.Messages;
 
 namespace Barnabas.Broker.ControllerClient;
 

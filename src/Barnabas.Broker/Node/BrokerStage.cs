@@ -1,5 +1,4 @@
 using Barnabas.Base.Loops;
-using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Coordinators;

@@ -1,5 +1,4 @@
 using Barnabas.Base.Loops;
-using Barnabas.Base.Seams;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Controller.Brokers;
 using Barnabas.Cluster.Controller.Partitions;

@@ -1,5 +1,4 @@
 using Barnabas.Broker.Config;
-using Barnabas.Cluster.Raft;
 
 namespace Barnabas.Broker.Raft;
 

@@ -1,5 +1,4 @@
 using System.ComponentModel;
-using Barnabas.Base;
 using Barnabas.Client.Connections;
 using Barnabas.Client.Consuming.Offsets;
 using Barnabas.Messages;

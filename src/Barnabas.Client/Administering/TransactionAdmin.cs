@@ -1,5 +1,4 @@
 using System.ComponentModel;
-using Barnabas.Base;
 using Barnabas.Client.Connections;
 using Barnabas.Messages;
 

@@ -1,5 +1,4 @@
 using System.Collections.Frozen;
-using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Messages;
 

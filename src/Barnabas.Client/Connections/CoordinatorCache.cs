@@ -1,4 +1,3 @@
-using Barnabas.Base;
 using Barnabas.Messages;
 
 namespace Barnabas.Client.Connections;

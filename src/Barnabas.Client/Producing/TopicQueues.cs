@@ -1,7 +1,6 @@
 using Barnabas.Base.Seams;
 using Barnabas.Client.Connections;
 using Barnabas.Client.Partitioners;
-using Barnabas.Protocol.Records;
 
 namespace Barnabas.Client.Producing;
 

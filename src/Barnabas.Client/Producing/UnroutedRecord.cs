@@ -1,5 +1,3 @@
-using Barnabas.Protocol.Records;
-
 namespace Barnabas.Client.Producing;
 
 /// <summary>A copy of a record that is waiting for its topic's metadata. Immutable, except for its result.</summary>

@@ -3,7 +3,6 @@ using Barnabas.Base.Seams;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Raft;
 using Barnabas.Cluster.StateMachines;
-using Barnabas.Log;
 using Barnabas.Log.Directories;
 using Barnabas.Protocol.Records;
 

@@ -2,7 +2,6 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.IO.Hashing;
 using System.Runtime.CompilerServices;
-using Barnabas.Cluster.Groups.Consumer;
 using Barnabas.Cluster.Metadata;
 
 namespace Barnabas.Cluster.Groups;

@@ -1,5 +1,4 @@
 using Barnabas.Cluster.Partitions;
-using Barnabas.Log;
 using Barnabas.Log.Directories;
 namespace Barnabas.Cluster.LogManagement;
 

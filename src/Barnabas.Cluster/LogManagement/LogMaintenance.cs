@@ -1,9 +1,7 @@
 using Barnabas.Base.Loops;
-using Barnabas.Base.Seams;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Log.Compaction;
-using Barnabas.Log.Flushing;
 using Barnabas.Log.Retention;
 namespace Barnabas.Cluster.LogManagement;
 

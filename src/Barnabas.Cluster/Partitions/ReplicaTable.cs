@@ -2,7 +2,6 @@ using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Barnabas.Base;
 using Barnabas.Cluster.LogManagement;
-using Barnabas.Log;
 namespace Barnabas.Cluster.Partitions;
 
 /// <summary>

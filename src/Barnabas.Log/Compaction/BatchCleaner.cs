@@ -1,7 +1,6 @@
 using Barnabas.Base.Bytes;
 using Barnabas.Log.Indexes;
 using Barnabas.Protocol.Records;
-using Barnabas.Protocol.Records.Compression;
 
 namespace Barnabas.Log.Compaction;
 

@@ -1,6 +1,5 @@
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
-using Barnabas.Base.Seams;
 using Barnabas.Log.Batches;
 
 namespace Barnabas.Log.Copying;

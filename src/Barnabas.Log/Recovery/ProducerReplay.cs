@@ -1,5 +1,4 @@
 using Barnabas.Base.Seams;
-using Barnabas.Log.Batches;
 using Barnabas.Log.Indexes;
 using Barnabas.Log.Producers;
 using Barnabas.Log.Segments;

@@ -1,7 +1,6 @@
 using Barnabas.Base.Seams;
 using Barnabas.Log.Batches;
 using Barnabas.Log.Epochs;
-using Barnabas.Log.Indexes;
 using Barnabas.Log.Segments;
 
 namespace Barnabas.Log.Recovery;

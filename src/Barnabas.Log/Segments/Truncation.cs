@@ -1,5 +1,4 @@
 using Barnabas.Base.Seams;
-using Barnabas.Log.Batches;
 
 namespace Barnabas.Log.Segments;
 

@@ -1,6 +1,4 @@
-using System.Text;
 using System.Text.Json;
-using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Messages.Schemas;
 using Barnabas.Messages.Wire;

@@ -1,6 +1,3 @@
-using System;
-using System.Collections.Generic;
-
 namespace Barnabas.Messages.Schemas;
 
 /// <summary>The type of a field, or of its elements if it is an array.</summary>

@@ -1,5 +1,3 @@
-using System;
-
 namespace Barnabas.Messages.Schemas;
 
 /// <summary>An inclusive range of versions. It is empty if the lowest exceeds the highest.</summary>

@@ -1,5 +1,4 @@
 using Barnabas.Base;
-using Barnabas.Client.Administering;
 using Barnabas.Client.Tests.Support;
 
 namespace Barnabas.Client.Tests.Administering;

@@ -1,4 +1,3 @@
-using Barnabas.Base;
 using Barnabas.Client.Administering;
 using Barnabas.Client.Producing;
 using Barnabas.Client.Tests.Support;

@@ -2,7 +2,6 @@ using System.Buffers.Text;
 using System.Text;
 using Barnabas.Base;
 using Barnabas.Client.Tests.Support;
-using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Connections;
 

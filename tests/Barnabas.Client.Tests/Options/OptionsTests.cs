@@ -1,5 +1,4 @@
 using Barnabas.Base.Text;
-using Barnabas.Client.Options;
 using Barnabas.Client.Partitioners;
 using Barnabas.Protocol.Records;
 

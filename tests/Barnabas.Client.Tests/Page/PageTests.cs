@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using Barnabas.Base.Seams;
 using Barnabas.Broker;
 using Barnabas.Client.Tests.Support;

@@ -1,8 +1,6 @@
 using Barnabas.Broker;
 using Barnabas.Client.Producing;
 using Barnabas.Client.Tests.Support;
-using Barnabas.Messages;
-using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Producing;
 

@@ -4,7 +4,6 @@ using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Groups;
 using Barnabas.Cluster.Groups.Assignors;
-using Barnabas.Cluster.Groups.Consumer;
 using Barnabas.Conformance.Support;
 using Barnabas.Shared;
 

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text;
 using Barnabas.Conformance.Support;
 using Barnabas.Shared;

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Barnabas.Base;
 using Barnabas.Conformance.Support;
 using Barnabas.Messages;

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Barnabas.Base;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Conformance.Support;

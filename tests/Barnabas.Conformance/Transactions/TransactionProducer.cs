@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text;
 using Barnabas.Base;
 using Barnabas.Base.Bytes;

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using Barnabas.Base.Loops;
 using Barnabas.Cluster.Groups;
 using Barnabas.Cluster.Groups.Classic;
 using Barnabas.Cluster.Groups.Consumer;

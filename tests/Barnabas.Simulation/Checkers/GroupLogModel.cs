@@ -1,4 +1,3 @@
-using Barnabas.Cluster.Groups;
 using Barnabas.Cluster.Groups.Records;
 using Barnabas.Simulation.Faults;
 namespace Barnabas.Simulation.Checkers;

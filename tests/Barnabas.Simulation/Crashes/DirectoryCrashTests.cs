@@ -1,8 +1,5 @@
 using Barnabas.Base;
-using Barnabas.Base.Seams;
 using Barnabas.Log;
-using Barnabas.Simulation.Faults;
-using Barnabas.Simulation.Seams;
 
 namespace Barnabas.Simulation.Crashes;
 

@@ -1,10 +1,8 @@
 using Barnabas.Base;
-using Barnabas.Base.Bytes;
 using Barnabas.Base.Seams;
 using Barnabas.Log;
 using Barnabas.Log.Directories;
 using Barnabas.Log.Retention;
-using Barnabas.Protocol.Records;
 using Barnabas.Simulation.Seams;
 
 namespace Barnabas.Simulation.Crashes;

@@ -1,4 +1,3 @@
-using Barnabas.Base;
 using Barnabas.Broker.Network;
 using Barnabas.Log;
 using Barnabas.Messages;

@@ -1,4 +1,3 @@
-using Barnabas.Base;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Simulation.Checkers;

@@ -2,7 +2,6 @@ using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
-using Barnabas.Cluster.Groups;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Simulation.Checkers;
 using Barnabas.Simulation.Faults;

@@ -1,5 +1,4 @@
 using System.Diagnostics.Tracing;
-using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
 using Barnabas.Broker.Config;

@@ -1,8 +1,6 @@
 using System.Text.RegularExpressions;
-using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.Config.Security;
-using Barnabas.Shared;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace Barnabas.Tests.Conventions;

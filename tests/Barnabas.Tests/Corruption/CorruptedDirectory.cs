@@ -1,5 +1,4 @@
 using Barnabas.Base;
-using Barnabas.Base.Seams;
 using Barnabas.Log;
 using Barnabas.Log.Batches;
 using Barnabas.Log.Directories;

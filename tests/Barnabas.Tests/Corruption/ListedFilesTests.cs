@@ -1,5 +1,3 @@
-using Barnabas.Shared;
-
 namespace Barnabas.Tests.Corruption;
 
 /// <summary>

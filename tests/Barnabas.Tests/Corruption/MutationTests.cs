@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using Barnabas.Base;
-using Barnabas.Base.Seams;
 using Barnabas.Log;
 using Barnabas.Log.Directories;
 using Barnabas.Shared;

@@ -1,4 +1,3 @@
-using System.Net;
 using Barnabas.Base;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;

@@ -3,7 +3,6 @@ using Barnabas.Base.Bytes;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
 using Barnabas.Tests.Broker.Handlers;
-using Barnabas.Tests.Broker.Network;
 
 namespace Barnabas.Tests.Embedded;
 

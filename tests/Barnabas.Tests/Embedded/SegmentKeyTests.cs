@@ -3,7 +3,6 @@ using Barnabas.Base;
 using Barnabas.Messages;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Handlers;
-using Barnabas.Tests.Broker.Network;
 
 namespace Barnabas.Tests.Embedded;
 

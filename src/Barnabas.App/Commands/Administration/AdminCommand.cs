@@ -1,6 +1,5 @@
 using System.CommandLine;
 using Barnabas.App.ClientConfig;
-using Barnabas.App.Commands.Completion;
 using Barnabas.App.Output;
 using Barnabas.App.Parsing;
 using Barnabas.App.Records;

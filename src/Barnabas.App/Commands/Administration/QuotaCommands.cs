@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using Barnabas.App.Commands.Completion;
 using Barnabas.App.Output;
 using Barnabas.Base.Text;
 using Barnabas.Client;

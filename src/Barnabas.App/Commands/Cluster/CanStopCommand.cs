@@ -3,7 +3,6 @@ using System.Globalization;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using Barnabas.App.ClientConfig;
-using Barnabas.App.Commands.Completion;
 using Barnabas.App.Output;
 using Barnabas.Base;
 using Barnabas.Client.Connections;

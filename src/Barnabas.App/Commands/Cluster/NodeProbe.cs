@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using Barnabas.App.ClientConfig;
-using Barnabas.App.Commands.Completion;
 using Barnabas.App.Parsing;
 using Barnabas.Broker.Config;
 using Barnabas.Client;

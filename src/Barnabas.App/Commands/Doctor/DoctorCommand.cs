@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Text;
 using Barnabas.App.ClientConfig;
 using Barnabas.App.Commands.Administration;
-using Barnabas.App.Commands.Completion;
 using Barnabas.App.Output;
 using Barnabas.Client;
 

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Text;
 using Barnabas.App.Commands.Administration;
-using Barnabas.App.Commands.Completion;
 using Barnabas.App.Output;
 using Barnabas.Broker.LogManagement;
 

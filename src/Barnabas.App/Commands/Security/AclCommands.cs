@@ -1,6 +1,5 @@
 using System.CommandLine;
 using Barnabas.App.Commands.Administration;
-using Barnabas.App.Commands.Completion;
 using Barnabas.App.Output;
 using Barnabas.Client;
 using Barnabas.Client.Administering;

@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Security.Cryptography.X509Certificates;
 using Barnabas.App.ClientConfig;
-using Barnabas.App.Commands.Completion;
 using Barnabas.Base;
 using Barnabas.Broker.Security.Tls;
 using Barnabas.Client;

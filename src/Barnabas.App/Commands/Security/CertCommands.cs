@@ -3,7 +3,6 @@ using System.Globalization;
 using System.Security.Cryptography.X509Certificates;
 using Barnabas.App.ClientConfig;
 using Barnabas.App.Commands.Administration;
-using Barnabas.App.Commands.Completion;
 using Barnabas.App.Output;
 using Barnabas.App.Parsing;
 using Barnabas.Broker.Security.Tls;

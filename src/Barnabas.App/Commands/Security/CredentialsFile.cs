@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using System.Text;
-using Barnabas.App.Commands.Completion;
 using Barnabas.Client;
 using Barnabas.Protocol;
 

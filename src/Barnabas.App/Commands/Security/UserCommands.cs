@@ -1,7 +1,6 @@
 using System.CommandLine;
 using Barnabas.App.ClientConfig;
 using Barnabas.App.Commands.Administration;
-using Barnabas.App.Commands.Completion;
 using Barnabas.App.Output;
 using Barnabas.Base;
 using Barnabas.Client;

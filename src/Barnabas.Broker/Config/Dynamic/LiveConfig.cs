@@ -1,4 +1,3 @@
-using Barnabas.Broker.Config;
 using Barnabas.Broker.Node;
 using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Metadata;

@@ -1,7 +1,5 @@
 using System.Text;
 using Barnabas.Base;
-using Barnabas.Base.Loops;
-using Barnabas.Base.Seams;
 using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Metrics;
 using Barnabas.Broker.Network;

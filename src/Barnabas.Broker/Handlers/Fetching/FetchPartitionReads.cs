@@ -4,7 +4,6 @@ using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Metrics;
 using Barnabas.Broker.Replication;
 using Barnabas.Broker.Security.Authorization;
-using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Replication;
 using Barnabas.Cluster.Security.Authorization;
 using Barnabas.Log;

@@ -2,7 +2,6 @@ using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Quotas;
-using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Log.Lookups;
 using Barnabas.Messages;

@@ -1,11 +1,9 @@
-using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.Handlers;
 using Barnabas.Broker.Logging;
-using Barnabas.Broker.Membership;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Node;
 using Barnabas.Broker.Peers;

@@ -1,6 +1,5 @@
 using Barnabas.Base;
 using Barnabas.Broker.Config;
-using Barnabas.Broker.Handlers;
 using Barnabas.Broker.Network;
 using Barnabas.Messages;
 

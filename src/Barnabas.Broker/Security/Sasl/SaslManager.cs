@@ -11,7 +11,6 @@ using Barnabas.Broker.Node;
 using Barnabas.Broker.Peers;
 using Barnabas.Broker.Platform.Sockets;
 using Barnabas.Broker.Security.Sasl.Bearer;
-using Barnabas.Broker.Security.Tls;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Protocol;
 using Barnabas.Protocol.Sasl;

@@ -1,7 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Client.Connections;
-using Barnabas.Client.Consuming.Offsets;
 using Barnabas.Messages;
 
 namespace Barnabas.Client.Consuming.Fetching;

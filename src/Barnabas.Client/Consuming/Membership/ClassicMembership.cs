@@ -1,5 +1,4 @@
 using Barnabas.Base;
-using Barnabas.Client.Connections;
 using Barnabas.Client.Consuming.Assignors;
 using Barnabas.Messages;
 

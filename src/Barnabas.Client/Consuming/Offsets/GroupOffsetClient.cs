@@ -1,5 +1,4 @@
 using Barnabas.Base;
-using Barnabas.Base.Loops;
 using Barnabas.Client.Connections;
 using Barnabas.Client.Consuming.Membership;
 using Barnabas.Messages;

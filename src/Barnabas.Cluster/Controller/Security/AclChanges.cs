@@ -1,6 +1,5 @@
 using Barnabas.Base;
 using Barnabas.Cluster.Metadata;
-using Barnabas.Cluster.Security;
 using Barnabas.Cluster.Security.Authorization;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;

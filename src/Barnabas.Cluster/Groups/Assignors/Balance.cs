@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Barnabas.Base;
-using Barnabas.Cluster.Groups.Consumer;
 
 namespace Barnabas.Cluster.Groups.Assignors;
 

@@ -1,5 +1,3 @@
-using Barnabas.Cluster.Groups.Consumer;
-
 namespace Barnabas.Cluster.Groups.Assignors;
 
 /// <summary>

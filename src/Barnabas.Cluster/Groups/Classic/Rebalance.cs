@@ -1,6 +1,5 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
-using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Groups.Classic;
 

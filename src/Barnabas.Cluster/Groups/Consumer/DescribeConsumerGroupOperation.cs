@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Barnabas.Base;
-using Barnabas.Cluster.Groups.Assignors;
 using Barnabas.Cluster.Groups.Records;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.StateMachines;

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Barnabas.Base;
 using Barnabas.Cluster.Groups.Assignors;
 using Barnabas.Cluster.Groups.Consumer.Patterns;
 using Barnabas.Messages;

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Groups.Consumer;

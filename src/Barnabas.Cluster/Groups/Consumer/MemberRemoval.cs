@@ -1,6 +1,5 @@
 using Barnabas.Cluster.Groups.Migration;
 using Barnabas.Cluster.Groups.Records;
-using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Groups.Consumer;
 

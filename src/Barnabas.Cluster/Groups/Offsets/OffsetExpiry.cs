@@ -1,5 +1,4 @@
 using Barnabas.Cluster.Groups.Classic;
-using Barnabas.Cluster.Groups.Consumer;
 using Barnabas.Cluster.Groups.Records;
 
 namespace Barnabas.Cluster.Groups.Offsets;

@@ -1,4 +1,3 @@
-using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Cluster.Groups.Offsets;
 using Barnabas.Cluster.StateMachines;

@@ -1,6 +1,5 @@
 using Barnabas.Client.Consuming;
 using Barnabas.Client.Tests.Support;
-using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Consuming.Reading;
 

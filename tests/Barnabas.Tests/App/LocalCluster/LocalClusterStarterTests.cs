@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Net;
 using System.Text.Json;
-using Barnabas.Base;
 using Barnabas.Messages;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Handlers;

@@ -1,4 +1,3 @@
-using System.Net;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Security.Authorization;
 using Barnabas.Cluster.Security;

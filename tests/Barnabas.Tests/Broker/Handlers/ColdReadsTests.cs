@@ -1,4 +1,3 @@
-using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Handlers.Fetching;
 using Barnabas.Log.Segments;

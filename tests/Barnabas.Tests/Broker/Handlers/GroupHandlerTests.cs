@@ -4,7 +4,6 @@ using Barnabas.Shared;
 using Barnabas.Tests.Broker.Network;
 using Barnabas.Tests.Broker.Platform;
 using Barnabas.Tests.Cluster.Groups;
-using Xunit;
 
 namespace Barnabas.Tests.Broker.Handlers;
 

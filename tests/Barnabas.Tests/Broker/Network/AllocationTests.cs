@@ -1,4 +1,3 @@
-using Barnabas.Broker.Network;
 using Barnabas.Broker.Platform;
 using Barnabas.Messages;
 using Barnabas.Shared;

@@ -3,7 +3,6 @@ using Barnabas.Messages;
 using Barnabas.Protocol.Records;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Handlers;
-using Barnabas.Tests.Broker.Network;
 using Barnabas.Tests.Broker.Security.Sasl;
 using Barnabas.Tests.Cluster.Controller;
 using Barnabas.Tests.Log;

@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Sockets;
-using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;

@@ -4,7 +4,6 @@ using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Handlers;
 using Barnabas.Broker.Logging;
-using Barnabas.Broker.Network;
 using Barnabas.Broker.Peers;
 using Barnabas.Broker.Platform;
 using Barnabas.Broker.Platform.Sockets;

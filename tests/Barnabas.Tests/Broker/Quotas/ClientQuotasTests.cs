@@ -1,8 +1,6 @@
 using System.Net;
 using System.Text;
 using Barnabas.Broker.Quotas;
-using Barnabas.Cluster.Metadata;
-using Barnabas.Cluster.Quotas;
 using Barnabas.Messages;
 
 namespace Barnabas.Tests.Broker.Quotas;

@@ -4,7 +4,6 @@ using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Raft;
 using Barnabas.Messages;
 using Barnabas.Tests.Cluster.Controller;
-using Xunit;
 
 namespace Barnabas.Tests.Broker.Raft;
 

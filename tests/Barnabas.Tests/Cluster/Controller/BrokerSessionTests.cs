@@ -1,7 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Raft;
-using Barnabas.Messages;
 
 namespace Barnabas.Tests.Cluster.Controller;
 

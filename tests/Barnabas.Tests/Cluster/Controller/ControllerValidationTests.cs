@@ -1,6 +1,5 @@
 using Barnabas.Base;
 using Barnabas.Broker.Platform.Disk;
-using Barnabas.Cluster.Controller;
 using Barnabas.Messages;
 
 namespace Barnabas.Tests.Cluster.Controller;

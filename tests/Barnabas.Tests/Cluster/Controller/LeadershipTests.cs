@@ -1,4 +1,3 @@
-using Barnabas.Base;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Messages;
 

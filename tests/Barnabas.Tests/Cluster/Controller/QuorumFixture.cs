@@ -9,7 +9,6 @@ using Barnabas.Cluster.Raft;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 using Barnabas.Tests.Cluster.Controller.Scripts;
-using Xunit;
 
 namespace Barnabas.Tests.Cluster.Controller;
 

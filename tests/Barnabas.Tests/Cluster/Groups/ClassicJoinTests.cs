@@ -2,7 +2,6 @@ using Barnabas.Base;
 using Barnabas.Cluster.Groups;
 using Barnabas.Messages;
 using Barnabas.Tests.Cluster.StateMachines;
-using Xunit;
 using static Barnabas.Tests.Cluster.Groups.GroupFixture;
 
 namespace Barnabas.Tests.Cluster.Groups;

@@ -3,7 +3,6 @@ using Barnabas.Cluster.Groups;
 using Barnabas.Cluster.Groups.Consumer;
 using Barnabas.Cluster.Groups.Records;
 using Barnabas.Messages;
-using Xunit;
 using static Barnabas.Tests.Cluster.Groups.ConsumerFixture;
 
 namespace Barnabas.Tests.Cluster.Groups;

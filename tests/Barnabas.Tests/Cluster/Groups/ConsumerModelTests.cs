@@ -3,7 +3,6 @@ using Barnabas.Base.Seams;
 using Barnabas.Cluster.Groups;
 using Barnabas.Cluster.Groups.Consumer;
 using Barnabas.Messages;
-using Xunit;
 
 namespace Barnabas.Tests.Cluster.Groups;
 

@@ -1,7 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Cluster.Groups;
 using Barnabas.Cluster.Groups.Records;
-using Xunit;
 using static Barnabas.Tests.Cluster.Groups.GroupFixture;
 
 namespace Barnabas.Tests.Cluster.Groups;

@@ -4,7 +4,6 @@ using Barnabas.Base.Seams;
 using Barnabas.Cluster.Groups;
 using Barnabas.Messages;
 using Barnabas.Tests.Cluster.StateMachines;
-using Xunit;
 using static Barnabas.Tests.Cluster.Groups.GroupFixture;
 
 namespace Barnabas.Tests.Cluster.Groups;

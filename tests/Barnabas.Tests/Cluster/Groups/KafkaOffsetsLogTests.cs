@@ -2,8 +2,6 @@ using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Cluster.Groups.Records;
 using Barnabas.Protocol.Records;
-using Xunit;
-using static Barnabas.Tests.Cluster.Groups.GroupFixture;
 
 namespace Barnabas.Tests.Cluster.Groups;
 

@@ -5,7 +5,6 @@ using Barnabas.Cluster.Groups.Consumer;
 using Barnabas.Cluster.Groups.Migration;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
-using Xunit;
 using static Barnabas.Tests.Cluster.Groups.ConsumerFixture;
 
 namespace Barnabas.Tests.Cluster.Groups;

@@ -2,9 +2,7 @@ using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Cluster.Groups;
 using Barnabas.Cluster.Groups.Consumer;
-using Barnabas.Cluster.Groups.Records;
 using Barnabas.Messages;
-using Xunit;
 using static Barnabas.Tests.Cluster.Groups.ConsumerFixture;
 
 namespace Barnabas.Tests.Cluster.Groups;

@@ -1,9 +1,7 @@
 using Barnabas.Base;
-using Barnabas.Cluster.Groups;
 using Barnabas.Cluster.Groups.Classic;
 using Barnabas.Cluster.Groups.Consumer;
 using Barnabas.Cluster.Groups.Migration;
-using Xunit;
 using static Barnabas.Tests.Cluster.Groups.GroupFixture;
 
 namespace Barnabas.Tests.Cluster.Groups;

@@ -1,7 +1,5 @@
 using Barnabas.Base;
 using Barnabas.Cluster.Groups.Records;
-using Barnabas.Messages;
-using Xunit;
 using static Barnabas.Tests.Cluster.Groups.GroupFixture;
 
 namespace Barnabas.Tests.Cluster.Groups;

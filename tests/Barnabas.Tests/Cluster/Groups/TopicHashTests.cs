@@ -2,7 +2,6 @@ using System.IO.Hashing;
 using Barnabas.Base;
 using Barnabas.Cluster.Groups;
 using Barnabas.Cluster.Metadata;
-using Xunit;
 
 namespace Barnabas.Tests.Cluster.Groups;
 

@@ -1,6 +1,5 @@
 using System.Text.RegularExpressions;
 using Barnabas.Cluster.Groups.Consumer.Patterns;
-using Xunit;
 namespace Barnabas.Tests.Cluster.Groups;
 
 /// <summary>Checks subscription regexes against what RE2/J 1.8 accepts, rejects and matches.</summary>

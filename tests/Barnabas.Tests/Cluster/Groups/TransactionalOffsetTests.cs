@@ -1,9 +1,7 @@
 using Barnabas.Base;
-using Barnabas.Cluster.Groups;
 using Barnabas.Cluster.Groups.Offsets;
 using Barnabas.Cluster.Groups.Records;
 using Barnabas.Messages;
-using Xunit;
 using static Barnabas.Tests.Cluster.Groups.GroupFixture;
 
 namespace Barnabas.Tests.Cluster.Groups;

@@ -3,7 +3,6 @@ using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Groups;
 using Barnabas.Cluster.Groups.Assignors;
-using Xunit;
 
 namespace Barnabas.Tests.Cluster.Groups;
 

@@ -1,4 +1,3 @@
-using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Partitions;
 namespace Barnabas.Tests.Cluster.LogManagement;
 

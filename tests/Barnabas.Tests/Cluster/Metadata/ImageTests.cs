@@ -2,7 +2,6 @@ using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Messages;
-using Xunit;
 
 namespace Barnabas.Tests.Cluster.Metadata;
 

@@ -1,6 +1,5 @@
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Metadata;
-using Xunit;
 
 namespace Barnabas.Tests.Cluster.Metadata;
 

@@ -1,6 +1,5 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
-using Barnabas.Base.Seams;
 using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Replication;

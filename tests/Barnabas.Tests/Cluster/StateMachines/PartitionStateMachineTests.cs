@@ -1,7 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Base.Loops;
-using Barnabas.Base.Seams;
 using Barnabas.Broker.Platform.Disk;
 using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Partitions;
@@ -10,7 +9,6 @@ using Barnabas.Log;
 using Barnabas.Log.Recovery;
 using Barnabas.Protocol.Records;
 using Barnabas.Tests.Broker.Platform;
-using Xunit;
 namespace Barnabas.Tests.Cluster.StateMachines;
 
 /// <summary>Runs a state machine on a real log, and checks that it reloads its records after restarts and leader changes.</summary>

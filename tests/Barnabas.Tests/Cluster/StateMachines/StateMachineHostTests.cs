@@ -1,6 +1,5 @@
 using Barnabas.Base;
 using Barnabas.Cluster.StateMachines;
-using Xunit;
 
 namespace Barnabas.Tests.Cluster.StateMachines;
 

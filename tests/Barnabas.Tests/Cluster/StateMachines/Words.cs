@@ -1,11 +1,9 @@
 using Barnabas.Base;
-using Barnabas.Base.Bytes;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
-using Xunit;
 
 namespace Barnabas.Tests.Cluster.StateMachines;
 

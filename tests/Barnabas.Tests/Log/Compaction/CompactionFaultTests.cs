@@ -1,5 +1,3 @@
-using Barnabas.Base;
-using Barnabas.Base.Seams;
 using Barnabas.Broker.Platform.Disk;
 using Barnabas.Log;
 using Barnabas.Log.Compaction;

@@ -1,4 +1,3 @@
-using Barnabas.Base;
 using Barnabas.Broker.Platform.Disk;
 using Barnabas.Log;
 using Barnabas.Log.Compaction;

@@ -1,5 +1,3 @@
-using Barnabas.Base;
-using Barnabas.Base.Bytes;
 using Barnabas.Log;
 using Barnabas.Log.Compaction;
 using Barnabas.Log.Epochs;

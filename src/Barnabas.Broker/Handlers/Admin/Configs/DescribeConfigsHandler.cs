@@ -1,4 +1,3 @@
-using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Dynamic;
 using Barnabas.Broker.Network;
 using Barnabas.Cluster.Metadata;

@@ -1,7 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Broker.Network;
 using Barnabas.Cluster.Metadata;
-using Barnabas.Cluster.Security;
 using Barnabas.Cluster.Security.Authorization;
 using Barnabas.Messages;
 

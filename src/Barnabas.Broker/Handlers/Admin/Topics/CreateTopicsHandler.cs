@@ -1,5 +1,4 @@
 using Barnabas.Base;
-using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Dynamic;
 using Barnabas.Broker.Network;
 using Barnabas.Messages;

@@ -1,5 +1,4 @@
 using Barnabas.Broker.Config;
-using Barnabas.Broker.Config.Dynamic;
 
 namespace Barnabas.Tests.Broker.Config.Answers;
 

@@ -3,7 +3,6 @@ using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Messages;
 using Barnabas.Messages.Json;
-using Barnabas.Messages.Wire;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Network;
 

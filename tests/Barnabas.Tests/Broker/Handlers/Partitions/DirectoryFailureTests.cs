@@ -3,7 +3,6 @@ using Barnabas.Base.Seams;
 using Barnabas.Broker.Platform.Disk;
 using Barnabas.Messages;
 using Barnabas.Shared;
-using Barnabas.Tests.Broker.Network;
 using Barnabas.Tests.Broker.Platform;
 using Barnabas.Tests.Cluster.Controller;
 

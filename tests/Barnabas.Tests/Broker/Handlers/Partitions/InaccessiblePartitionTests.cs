@@ -4,7 +4,6 @@ using Barnabas.Broker.Platform.Disk;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
 using Barnabas.Shared;
-using Barnabas.Tests.Broker.Network;
 using Barnabas.Tests.Broker.Platform;
 using Barnabas.Tests.Log;
 

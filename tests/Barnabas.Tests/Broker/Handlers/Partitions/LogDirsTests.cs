@@ -3,7 +3,6 @@ using Barnabas.Broker.Config;
 using Barnabas.Broker.Platform.Disk;
 using Barnabas.Messages;
 using Barnabas.Shared;
-using Barnabas.Tests.Broker.Network;
 using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Broker.Handlers.Partitions;

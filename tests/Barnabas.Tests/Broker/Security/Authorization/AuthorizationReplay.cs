@@ -4,7 +4,6 @@ using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Messages;
 using Barnabas.Messages.Json;

@@ -1,4 +1,3 @@
-using Barnabas.Base.Seams;
 using Barnabas.Broker.Config.Security;
 using Barnabas.Broker.Platform;
 using Barnabas.Broker.Security.Sasl.Bearer;

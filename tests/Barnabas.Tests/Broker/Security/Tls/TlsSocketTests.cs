@@ -2,7 +2,6 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Text;
 using Barnabas.Base.Seams;
-using Barnabas.Broker.Network;
 using Barnabas.Broker.Platform;
 using Barnabas.Broker.Platform.Disk;
 using Barnabas.Broker.Security.Tls;
