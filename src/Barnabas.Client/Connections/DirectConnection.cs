@@ -30,7 +30,8 @@ internal sealed class DirectConnection
         try
         {
             var running = Task.Factory.StartNew(
-                () => Run(transport, address, settings, exchange), cancellationToken, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+                () => Run(transport, address, settings, exchange), cancellationToken, TaskCreationOptions.LongRunning,
+                TaskScheduler.Default);
             return await running.WaitAsync(cancellationToken).ConfigureAwait(false);
         }
         catch (OperationCanceledException error) when (transport.Stage == TransportStage.TlsHandshake)
@@ -41,6 +42,11 @@ internal sealed class DirectConnection
         catch (IOException error) when (error.InnerException is SocketException reset)
         {
             throw reset;
+        }
+        catch (SocketException error)
+        {
+            // The runtime appends the resolved address to its message, and the callers already name the node.
+            throw new SocketException((int)error.SocketErrorCode);
         }
     }
 
