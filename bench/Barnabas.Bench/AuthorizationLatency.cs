@@ -21,7 +21,8 @@ internal static class AuthorizationLatency
             using var open = new BenchBroker(Path.Combine(folder, "open"), "");
             using var secured = new BenchBroker(
                 Path.Combine(folder, "guarded"),
-                "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer super.users=User:admin barnabas.authorizer.shadow=false "
+                "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer super.users=User:admin "
+                    + "barnabas.authorizer.shadow=false "
                 + "allow.everyone.if.no.acl.found=true");
             using var withoutAcls = new LoadClient(open.Port);
             using var withAcls = new LoadClient(secured.Port);
@@ -81,12 +82,15 @@ internal static class AuthorizationLatency
         var watch = Stopwatch.GetTimestamp();
         var response = client.Call<MetadataResponse>(new MetadataRequest { Topics = null }, 12);
         var us = Stopwatch.GetElapsedTime(watch).TotalMicroseconds;
-        return response.Topics.Count == Topics ? us : throw new InvalidOperationException($"the response has {response.Topics.Count} topics instead of {Topics}");
+        return response.Topics.Count == Topics
+            ? us
+            : throw new InvalidOperationException($"the response has {response.Topics.Count} topics instead of {Topics}");
     }
 
     private static void PrintRow(string label, List<double> us)
     {
         us.Sort();
-        Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"| {label} | {us[us.Count / 2]:F0} | {us[us.Count * 99 / 100]:F0} |"));
+        Console.WriteLine(
+            string.Create(CultureInfo.InvariantCulture, $"| {label} | {us[us.Count / 2]:F0} | {us[us.Count * 99 / 100]:F0} |"));
     }
 }

@@ -147,7 +147,8 @@ internal sealed class BenchBroker : IDisposable
         var folder = AppContext.BaseDirectory;
         while (!File.Exists(Path.Combine(folder, "Barnabas.slnx")))
         {
-            folder = Path.GetDirectoryName(folder) ?? throw new InvalidOperationException("the benchmark must run inside the Barnabas repository");
+            folder = Path.GetDirectoryName(folder)
+                ?? throw new InvalidOperationException("the benchmark must run inside the Barnabas repository");
         }
 
         return folder;

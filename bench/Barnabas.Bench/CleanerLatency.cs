@@ -111,7 +111,8 @@ internal static class CleanerLatency
         var bytes = Directory.GetDirectories(data, "compacted-*").SelectMany(d => Directory.GetFiles(d, "*.log"))
             .Sum(f => new FileInfo(f).Length);
         Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
-            $"| {cleaner} | {all.Length} | {Percentile(all, 0.5):F2} | {Percentile(all, 0.99):F2} | {Percentile(all, 0.999):F2} | {Percentile(all, 1):F2} | "
+            $"| {cleaner} | {all.Length} | {Percentile(all, 0.5):F2} | {Percentile(all, 0.99):F2} | {Percentile(all, 0.999):F2} | "
+                + $"{Percentile(all, 1):F2} | "
             + $"{seconds:F1} | {bytes / 1_000_000} |"));
     }
 

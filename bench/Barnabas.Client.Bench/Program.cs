@@ -1,5 +1,5 @@
-// Measures producers and consumers against a broker that runs: rate, and processor time of this process, for each client and size of record.
-//   dotnet run -c Release --project bench/Barnabas.Client.Bench -- 127.0.0.1:9092 [seconds] [clients] [sizes] [codec]
+// Measures producers and consumers against a broker that runs: rate, and processor time of this process, for each client and size of
+// record.   dotnet run -c Release --project bench/Barnabas.Client.Bench -- 127.0.0.1:9092 [seconds] [clients] [sizes] [codec]
 using System.Diagnostics;
 using System.Globalization;
 using Barnabas.Client.Bench;
@@ -17,15 +17,19 @@ foreach (var size in sizes)
 {
     foreach (var client in clients)
     {
-        await using IBenchProducer subject = client == "confluent" ? new ConfluentBenchProducer(broker, codec) : new BarnabasBenchProducer(broker, codec);
+        await using IBenchProducer subject = client == "confluent"
+            ? new ConfluentBenchProducer(broker, codec)
+            : new BarnabasBenchProducer(broker, codec);
         var topic = $"bench-{client}-{size}";
         await subject.SendAsync(topic, new byte[size]);
         await Run(subject, topic, size, seconds / 3);
         var (rate, cpu) = await Run(subject, topic, size, seconds);
         var awaited = await MeasureAwaitedSends(subject, topic, size, seconds / 3);
-        var concurrent = await Task.WhenAll(Enumerable.Range(0, ConcurrentCallers).Select(_ => Task.Run(() => MeasureAwaitedSends(subject, topic, size, seconds / 3))));
+        var concurrent = await Task.WhenAll(
+            Enumerable.Range(0, ConcurrentCallers).Select(_ => Task.Run(() => MeasureAwaitedSends(subject, topic, size, seconds / 3))));
         Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture, $"{client,-10}{size,7}{rate,11:N0}{rate * size / 1e6,9:N1}{cpu,10:N2}{awaited,11:N0}{concurrent.Sum(),18:N0}"));
+            CultureInfo.InvariantCulture,
+            $"{client,-10}{size,7}{rate,11:N0}{rate * size / 1e6,9:N1}{cpu,10:N2}{awaited,11:N0}{concurrent.Sum(),18:N0}"));
     }
 }
 
@@ -53,7 +57,8 @@ foreach (var size in sizes)
         await read(broker, topic, count);
         var (rate, used) = (count / watch.Elapsed.TotalSeconds, Environment.CpuUsage.TotalTime - cpu);
         Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture, $"{client,-10}{size,7}{rate,11:N0}{rate * size / 1e6,9:N1}{used.TotalSeconds / (ReadBytes / 1e9),10:N2}"));
+            CultureInfo.InvariantCulture,
+            $"{client,-10}{size,7}{rate,11:N0}{rate * size / 1e6,9:N1}{used.TotalSeconds / (ReadBytes / 1e9),10:N2}"));
     }
 }
 

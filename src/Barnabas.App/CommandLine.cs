@@ -52,9 +52,12 @@ internal static class CommandLine
     {
         var root = new RootCommand("Barnabas is an event streaming platform compatible with Apache Kafka.")
         {
-            StartOptions.ForStart().Command, TopicCommands.CreateCommand(), ProduceCommand.CreateCommand(), ConsumeCommand.CreateCommand(), GroupCommands.CreateCommand(),
-            ConfigCommands.CreateCommand(), UserCommands.CreateCommand(), CertCommands.CreateCommand(), AclCommands.CreateCommand(), QuotaCommands.CreateCommand(), TransactionCommands.CreateCommand(),
-            LogCommands.CreateCommand(), BenchCommand.CreateCommand(), DoctorCommand.CreateCommand(), CompletionCommand.CreateCommand(), HealthCommand.CreateCommand(),
+            StartOptions.ForStart().Command, TopicCommands.CreateCommand(), ProduceCommand.CreateCommand(), ConsumeCommand.CreateCommand(),
+            GroupCommands.CreateCommand(),
+            ConfigCommands.CreateCommand(), UserCommands.CreateCommand(), CertCommands.CreateCommand(), AclCommands.CreateCommand(),
+            QuotaCommands.CreateCommand(), TransactionCommands.CreateCommand(),
+            LogCommands.CreateCommand(), BenchCommand.CreateCommand(), DoctorCommand.CreateCommand(), CompletionCommand.CreateCommand(),
+            HealthCommand.CreateCommand(),
             new Command("cluster", "Maintain a multi-node cluster")
             {
                 CanStopCommand.CreateCommand(), RecoverQuorumCommand.CreateCommand(),
@@ -88,7 +91,8 @@ internal static class CommandLine
 
     private static Command CreateHelpCommand()
     {
-        var names = new Argument<string[]>("command") { Description = "The command, such as 'topic create'", Arity = ArgumentArity.ZeroOrMore };
+        var names = new Argument<string[]>(
+            "command") { Description = "The command, such as 'topic create'", Arity = ArgumentArity.ZeroOrMore };
         var help = new Command("help", "Show the help of a command") { names };
         help.SetAction((parsed, cancellationToken) =>
             RunAsync([.. parsed.GetValue(names) ?? [], "--help"], parsed.InvocationConfiguration.Output, cancellationToken));

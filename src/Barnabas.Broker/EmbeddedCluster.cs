@@ -55,7 +55,9 @@ public sealed class EmbeddedCluster : IAsyncDisposable
         _partitions = new NetworkPartitions(plan.Nodes);
         _hasCustomClock = !ReferenceEquals(options.TimeProvider, TimeProvider.System);
         var clock = _hasCustomClock ? new SystemClock(options.TimeProvider) : SystemClock.Instance;
-        var log = options.LogOutput is { } output ? new OperatorLog(output, isJson: false, LogLevel.Info, options.TimeProvider) : OperatorLog.None;
+        var log = options.LogOutput is { } output
+            ? new OperatorLog(output, isJson: false, LogLevel.Info, options.TimeProvider)
+            : OperatorLog.None;
         _nodes = [.. plan.Nodes.Select(node => new ClusterNode(node, ConfigLoader.Load(new ConfigInputs
         {
             Flags = [.. Defaults, .. options.Config, .. node.Settings],

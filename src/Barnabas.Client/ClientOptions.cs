@@ -232,7 +232,8 @@ public abstract class ClientOptions
             Bootstrap = bootstrap, ClientId = ClientId, RequestTimeoutMs = RequestTimeoutMs, ConnectTimeoutMs = ConnectTimeoutMs,
             MaxIdleMs = MaxConnectionIdleMs, ReconnectBackoffMs = ReconnectBackoffMs, RetryBackoffMs = RetryBackoffMs,
             MaxBackoffMs = Math.Max(MaxBackoffMs, Math.Max(ReconnectBackoffMs, RetryBackoffMs)), MaxMetadataAgeMs = MaxMetadataAgeMs,
-            Tls = Security.ToTls(), Sasl = Security.ToSasl(), OnWarning = Warn, MaxHandshakeDisconnects = MaxHandshakeDisconnects, OnDataLoss = ReportDataLoss,
+            Tls = Security.ToTls(), Sasl = Security.ToSasl(), OnWarning = Warn, MaxHandshakeDisconnects = MaxHandshakeDisconnects,
+            OnDataLoss = ReportDataLoss,
             OnInformation = message => Invoke(OnInformation, message), AllowsRebootstrap = AllowsRebootstrap,
         };
     }

@@ -133,7 +133,8 @@ public sealed class ClientSecurity
         SaslMechanism.ScramSha256 => ToScram(ScramHash.Sha256),
         SaslMechanism.ScramSha512 => ToScram(ScramHash.Sha512),
         SaslMechanism.OAuthBearer => new BearerMechanism(
-            TokenProvider ?? throw new ArgumentException($"{nameof(SaslMechanism.OAuthBearer)} needs {nameof(TokenProvider)}, or sasl.oauthbearer.token.endpoint.url=file:///…")),
+            TokenProvider ?? throw new ArgumentException(
+                $"{nameof(SaslMechanism.OAuthBearer)} needs {nameof(TokenProvider)}, or sasl.oauthbearer.token.endpoint.url=file:///…")),
         _ => throw new ArgumentException($"unknown SASL mechanism {Sasl}"),
     };
 

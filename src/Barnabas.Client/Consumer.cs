@@ -167,7 +167,8 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
         try
         {
             await using var reader = CreateReader(stop.Token, ReadMode.Handlers, openRuns);
-            await new RecordDispatcher<TKey, TValue>(_core, openRuns, handle, failed, concurrency).RunAsync(reader, stop).ConfigureAwait(false);
+            await new RecordDispatcher<TKey, TValue>(_core, openRuns, handle, failed, concurrency).RunAsync(reader, stop)
+                .ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (cancel.IsCancellationRequested)
         {
@@ -282,7 +283,8 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
     {
         if (string.IsNullOrEmpty(topicPartition.Topic) || topicPartition.Partition < 0)
         {
-            throw new ArgumentException($"'{topicPartition}' is not a partition. Pass a topic name and a partition number of 0 or more.", parameter);
+            throw new ArgumentException(
+                $"'{topicPartition}' is not a partition. Pass a topic name and a partition number of 0 or more.", parameter);
         }
     }
 
@@ -315,7 +317,8 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
         await _client.DisposeAsync().ConfigureAwait(false);
     }
 
-    private ReadLoop<TKey, TValue> CreateReader(CancellationToken cancellationToken, ReadMode mode = ReadMode.Records, OffsetTrackers? openRuns = null)
+    private ReadLoop<TKey, TValue> CreateReader(
+        CancellationToken cancellationToken, ReadMode mode = ReadMode.Records, OffsetTrackers? openRuns = null)
     {
         ObjectDisposedException.ThrowIf(_disposed is not null, this);
         return new ReadLoop<TKey, TValue>(_core, _keys, _values, mode, openRuns, cancellationToken);
@@ -337,11 +340,13 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
         return true;
     });
 
-    private GroupOffsetClient RequireGroup() => _core.Commits.Committer ?? throw new InvalidOperationException("Committed offsets require a group: set group.id.");
+    private GroupOffsetClient RequireGroup() =>
+        _core.Commits.Committer ?? throw new InvalidOperationException("Committed offsets require a group: set group.id.");
 
     private Task<long> LookupAsync(TopicPartition partition, long time, CancellationToken cancellationToken) => CallAsync<long>(
         (done, fail) => OffsetLookup.Start(
-            _client, new Dictionary<TopicPartition, long> { [partition] = time }, _core.Settings.ReadsCommitted, _core.Settings.CallTimeoutMs,
+            _client, new Dictionary<TopicPartition, long> { [partition] = time }, _core.Settings.ReadsCommitted,
+            _core.Settings.CallTimeoutMs,
             (found, failure) =>
             {
                 if (failure is null)

@@ -313,7 +313,8 @@ public sealed class ConsumerOptions : ClientOptions
         if (GroupProtocol == GroupProtocol.Classic && HeartbeatIntervalMs >= SessionTimeoutMs)
         {
             throw new ArgumentException(
-                $"{nameof(HeartbeatIntervalMs)} (heartbeat.interval.ms) is {HeartbeatIntervalMs}: it must be less than the {SessionTimeoutMs} of "
+                $"{nameof(HeartbeatIntervalMs)} (heartbeat.interval.ms) is {HeartbeatIntervalMs}: "
+                    + $"it must be less than the {SessionTimeoutMs} of "
                 + $"{nameof(SessionTimeoutMs)} (session.timeout.ms), preferably at most a third of it");
         }
 
@@ -331,10 +332,12 @@ public sealed class ConsumerOptions : ClientOptions
                 Assignors = [.. Assignors.Select(CreateAssignor)],
             },
             UsesConsumerProtocol = GroupProtocol == GroupProtocol.Consumer, Reset = OffsetReset,
-            ResetDurationMs = (long)ResetDuration.TotalMilliseconds, AutoCommitIntervalMs = EnableAutoCommit ? Math.Max(AutoCommitIntervalMs, 1) : 0,
+            ResetDurationMs = (long)ResetDuration.TotalMilliseconds,
+            AutoCommitIntervalMs = EnableAutoCommit ? Math.Max(AutoCommitIntervalMs, 1) : 0,
             ReadsCommitted = IsolationLevel != ConsumerIsolationLevel.ReadUncommitted,
             CheckCrcs = CheckCrcs, MaxPollIntervalMs = MaxPollIntervalMs, MaxFetchWaitMs = MaxFetchWaitMs,
-            MinFetchBytes = MinFetchBytes, MaxFetchBytes = MaxFetchBytes, MaxPartitionFetchBytes = MaxPartitionFetchBytes, MaxBufferedBytes = BufferBytes,
+            MinFetchBytes = MinFetchBytes, MaxFetchBytes = MaxFetchBytes, MaxPartitionFetchBytes = MaxPartitionFetchBytes,
+            MaxBufferedBytes = BufferBytes,
             Rack = Rack, CallTimeoutMs = CallTimeoutMs, CloseTimeoutMs = DisposeTimeoutMs, IsResetDefault = _offsetReset is null,
             MaxPollRecords = MaxPollRecords, AllowAutoCreateTopics = AllowAutoCreateTopics, ExcludeInternalTopics = ExcludeInternalTopics,
         };

@@ -25,7 +25,8 @@ public sealed class Producer<TKey, TValue> : IProducer<TKey, TValue>
     /// <exception cref="ArgumentException">The options are inconsistent, or contain no bootstrap server.</exception>
     /// <exception cref="NotSupportedException">A type has no built-in serializer.</exception>
     public Producer(ProducerOptions options, ISerializer<TKey>? keys = null, ISerializer<TValue>? values = null)
-        : this(new ProducerCore(options.ToConnectionSettings(), options.ToSettings()), keys ?? Serdes.For<TKey>(), values ?? Serdes.For<TValue>())
+        : this(new ProducerCore(options.ToConnectionSettings(), options.ToSettings()), keys ?? Serdes.For<TKey>(),
+            values ?? Serdes.For<TValue>())
     {
     }
 
@@ -110,7 +111,8 @@ public sealed class Producer<TKey, TValue> : IProducer<TKey, TValue>
     /// delivers them again. The consumer needs a group and <c>enable.auto.commit=false</c>.
     /// </summary>
     /// <inheritdoc cref="BeginTransactionAsync(CancellationToken)"/>
-    public Task<Transaction> BeginTransactionAsync<TInKey, TInValue>(Consumer<TInKey, TInValue> input, CancellationToken cancel = default) =>
+    public Task<Transaction> BeginTransactionAsync<TInKey, TInValue>(
+        Consumer<TInKey, TInValue> input, CancellationToken cancel = default) =>
         BeginAsync(new TransactionInput(input.Core), cancel);
 
     /// <summary>
@@ -157,7 +159,9 @@ public sealed class Producer<TKey, TValue> : IProducer<TKey, TValue>
         }
     }
 
-    private Task<Transaction> BeginAsync(TransactionInput? input, CancellationToken cancellationToken) => _core.Sender.Transactions is { } transactions
+    private Task<Transaction> BeginAsync(TransactionInput? input, CancellationToken cancellationToken) =>
+        _core.Sender.Transactions is { } transactions
         ? WaitOrAbortAsync(transactions.BeginAsync(input), cancellationToken)
-        : throw new InvalidOperationException($"Set {nameof(ProducerOptions)}.{nameof(ProducerOptions.TransactionalId)} to use transactions.");
+        : throw new InvalidOperationException(
+            $"Set {nameof(ProducerOptions)}.{nameof(ProducerOptions.TransactionalId)} to use transactions.");
 }

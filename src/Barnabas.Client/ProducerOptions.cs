@@ -217,17 +217,20 @@ public sealed class ProducerOptions : ClientOptions
 
         if (EnableIdempotence && MaxInFlight > 5)
         {
-            throw new ArgumentException($"{nameof(MaxInFlight)} is {MaxInFlight}; it must be at most 5 with idempotence, because brokers deduplicate only 5 batches");
+            throw new ArgumentException($"{nameof(MaxInFlight)} is {MaxInFlight}; it must be at most 5 with idempotence, "
+                + $"because brokers deduplicate only 5 batches");
         }
 
         var batchBytes = Math.Clamp(BatchBytes, 1, MaxRequestBytes ?? int.MaxValue);
         return new ProducerSettings
         {
-            TransactionalId = TransactionalId, TransactionTimeoutMs = TransactionTimeoutMs, Acks = (short)Acks, IsIdempotent = EnableIdempotence,
+            TransactionalId = TransactionalId, TransactionTimeoutMs = TransactionTimeoutMs, Acks = (short)Acks,
+            IsIdempotent = EnableIdempotence,
             MaxRetries = MaxRetries, LingerMs = LingerMs, BatchBytes = batchBytes, MemoryBytes = BufferBytes,
             MaxRecordBytes = MaxRequestBytes ?? int.MaxValue,
             RequestBytes = Math.Clamp((MaxRequestBytes ?? int.MaxValue) - batchBytes, 1, new ProducerSettings().RequestBytes),
-            MaxBlockMs = MaxBlockMs, EndTxnTimeoutMs = MaxBlockMs, DeliveryTimeoutMs = DeliveryTimeoutMs, DisposeTimeoutMs = DisposeTimeoutMs, MaxInFlight = MaxInFlight,
+            MaxBlockMs = MaxBlockMs, EndTxnTimeoutMs = MaxBlockMs, DeliveryTimeoutMs = DeliveryTimeoutMs,
+            DisposeTimeoutMs = DisposeTimeoutMs, MaxInFlight = MaxInFlight,
             Compression = Compression, CompressionLevel = CodecLevels.GetValueOrDefault(Compression, CompressionLevel), KeyHash = KeyHash,
             KeylessSpread = KeylessSpread,
         };

@@ -19,7 +19,8 @@ public sealed class Transaction : ITransaction
     /// <param name="offsets">The next offset to read in each partition.</param>
     /// <param name="cancel">Cancels the wait, after which the transaction can only be aborted.</param>
     /// <exception cref="BarnabasException">The offsets were rejected, and the transaction can only be aborted.</exception>
-    public Task SendOffsetsAsync(ConsumerGroup group, IEnumerable<KeyValuePair<TopicPartition, long>> offsets, CancellationToken cancel = default) =>
+    public Task SendOffsetsAsync(
+        ConsumerGroup group, IEnumerable<KeyValuePair<TopicPartition, long>> offsets, CancellationToken cancel = default) =>
         _manager.SendOffsetsAsync(this, group, [.. offsets]).WaitAsync(cancel);
 
     /// <summary>

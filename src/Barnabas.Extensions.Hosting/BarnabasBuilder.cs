@@ -77,7 +77,8 @@ public sealed class BarnabasBuilder
     /// <param name="groupId">The consumer group.</param>
     /// <param name="topic">The topic, or a comma-separated list of topics.</param>
     /// <param name="configure">Sets the concurrency, retries and dead-letter topic.</param>
-    public BarnabasBuilder AddConsumer<TKey, TValue, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
+    public BarnabasBuilder AddConsumer<TKey, TValue, [DynamicallyAccessedMembers(
+        DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
         string groupId, string topic, Action<HandlingOptions>? configure = null)
         where THandler : class, IRecordHandler<TKey, TValue>
     {
@@ -127,7 +128,8 @@ public sealed class BarnabasBuilder
         string groupId, string topic, Func<IReadOnlyList<ConsumeRecord<TKey, TValue>>, CancellationToken, ValueTask> handle,
         Action<HandlingOptions>? configure = null) => AddBatchHandler<TKey, TValue>(groupId, topic, configure, _ => handle);
 
-    private static ILogger CreateLogger(IServiceProvider services, string name) => services.GetRequiredService<ILoggerFactory>().CreateLogger(name);
+    private static ILogger CreateLogger(IServiceProvider services, string name) =>
+        services.GetRequiredService<ILoggerFactory>().CreateLogger(name);
 
     private static RecordDeserializer<TKey, TValue> CreateDeserializer<TKey, TValue>(IServiceProvider services) =>
         new(services.GetService<ISerde<TKey>>() ?? Serdes.For<TKey>(), services.GetService<ISerde<TValue>>() ?? Serdes.For<TValue>());
@@ -167,7 +169,8 @@ public sealed class BarnabasBuilder
             // A configured transactional ID belongs to the application's producer, which a second producer would fence.
             forwarding.TransactionalId = null;
             var health = services.GetRequiredService<BarnabasHealthCheck>();
-            return new HostedConsumer(topic, options, createHandlers(services), new FailedRecordForwarder(forwarding, groupId), health, logger);
+            return new HostedConsumer(
+                topic, options, createHandlers(services), new FailedRecordForwarder(forwarding, groupId), health, logger);
         });
         return this;
     }

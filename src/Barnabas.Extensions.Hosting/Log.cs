@@ -11,7 +11,8 @@ internal static partial class Log
     [LoggerMessage(2, LogLevel.Critical, "The consumer {Name} has stopped after an unrecoverable error. Restart the application")]
     public static partial void Ended(ILogger logger, string name, Exception error);
 
-    [LoggerMessage(3, LogLevel.Warning, "{Partition} at offset {Offset} has failed {Failures} times. Its key is paused, and the record is retried in {PauseMs} ms")]
+    [LoggerMessage(3, LogLevel.Warning,
+        "{Partition} at offset {Offset} has failed {Failures} times. Its key is paused, and the record is retried in {PauseMs} ms")]
     public static partial void Rests(ILogger logger, string partition, long offset, int failures, long pauseMs, Exception error);
 
     [LoggerMessage(4, LogLevel.Error, "{Partition} at offset {Offset} has failed {Failures} times, and was forwarded to {Topic}")]
@@ -20,7 +21,8 @@ internal static partial class Log
     [LoggerMessage(5, LogLevel.Error, "{Partition} at offset {Offset} has failed, and could not be forwarded to {Topic}")]
     public static partial void NotSentOn(ILogger logger, string partition, long offset, string topic, Exception error);
 
-    [LoggerMessage(6, LogLevel.Warning, "The shutdown timeout expired. The unfinished records of the consumer {Name} will be delivered again")]
+    [LoggerMessage(
+        6, LogLevel.Warning, "The shutdown timeout expired. The unfinished records of the consumer {Name} will be delivered again")]
     public static partial void CutOff(ILogger logger, string name);
 
     [LoggerMessage(7, LogLevel.Information, "{Event}")]

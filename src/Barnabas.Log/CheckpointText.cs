@@ -25,6 +25,8 @@ internal static class CheckpointText
         }
 
         var entries = lines[2..].Where(line => line.Length > 0).ToList();
-        return entries.Count == count ? entries : throw new MalformedException($"{path} declares {count} entries but contains {entries.Count}");
+        return entries.Count == count
+            ? entries
+            : throw new MalformedException($"{path} declares {count} entries but contains {entries.Count}");
     }
 }

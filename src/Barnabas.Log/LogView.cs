@@ -275,7 +275,8 @@ public sealed class LogView
             var isLeaseTransferred = false;
             try
             {
-                if (!mayWait && !PageCacheResidency.IsResident(Segments[index], fetchOffset, GetEndPosition(index), maxBytes, index == Segments.Length - 1))
+                if (!mayWait && !PageCacheResidency.IsResident(
+                    Segments[index], fetchOffset, GetEndPosition(index), maxBytes, index == Segments.Length - 1))
                 {
                     return false;
                 }

@@ -142,7 +142,8 @@ public sealed class PartitionLog
     }
 
     /// <summary>Returns whether the producer has an open transaction in this epoch, and the offset of its latest marker or -1.</summary>
-    public (bool IsOpen, long MarkerOffset) GetTransactionState(long producerId, short epoch) => _producers.GetTransactionState(producerId, epoch);
+    public (bool IsOpen, long MarkerOffset) GetTransactionState(long producerId, short epoch) =>
+        _producers.GetTransactionState(producerId, epoch);
 
     /// <summary>
     /// Returns the complete batches at the start of fetched bytes, whose last batch may be truncated. If even the first batch is
@@ -164,7 +165,8 @@ public sealed class PartitionLog
     /// happens when records were deleted up to the middle of a batch, which other replicas still store whole.
     /// </summary>
     public long FindOverlappingBatchStart(BytePiece batches) =>
-        _logEnd == _logStart && StoredBatch.TryRead(batches.Span, out var first) && first.BaseOffset < _logEnd && first.LastOffset >= _logEnd
+        _logEnd == _logStart && StoredBatch.TryRead(batches.Span, out var first) && first.BaseOffset < _logEnd
+            && first.LastOffset >= _logEnd
             ? first.BaseOffset : -1;
 
     /// <summary>

@@ -15,7 +15,8 @@ internal static class TableEmitter
             EmitFamily(code, family.Key, family.SelectMany(file => file.Messages).OrderBy(message => message.Key).ToList());
         }
 
-        EmitMessageTable(code, files.SelectMany(file => file.Messages).OrderBy(message => message.Name, System.StringComparer.Ordinal).ToList());
+        EmitMessageTable(
+            code, files.SelectMany(file => file.Messages).OrderBy(message => message.Name, System.StringComparer.Ordinal).ToList());
     }
 
     private static void EmitKeys(CodeWriter code, List<SchemaFile> apis)
@@ -49,8 +50,10 @@ internal static class TableEmitter
         code.Summary("Returns an API's metadata.").Line("public static ApiInfo Get(ApiKey key) => ByKey[(int)key]!;").Line();
         EmitSwitch(code, "MessageSchema RequestSchema(ApiKey key)", apis, api => $"{api.ApiName}Request.Schema");
         EmitSwitch(code, "MessageSchema ResponseSchema(ApiKey key)", apis, api => $"{api.ApiName}Response.Schema");
-        EmitSwitch(code, "IMessage ReadRequest(ApiKey key, ref ByteReader r, short v)", apis, api => $"{api.ApiName}Request.Read(ref r, v)");
-        EmitSwitch(code, "IMessage ReadResponse(ApiKey key, ref ByteReader r, short v)", apis, api => $"{api.ApiName}Response.Read(ref r, v)");
+        EmitSwitch(code, "IMessage ReadRequest(ApiKey key, ref ByteReader r, short v)", apis,
+            api => $"{api.ApiName}Request.Read(ref r, v)");
+        EmitSwitch(code, "IMessage ReadResponse(ApiKey key, ref ByteReader r, short v)", apis,
+            api => $"{api.ApiName}Response.Read(ref r, v)");
         code.Close().Line();
     }
 

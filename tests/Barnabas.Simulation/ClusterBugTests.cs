@@ -112,7 +112,8 @@ public sealed class ClusterBugTests(ITestOutputHelper output)
     private static ReplicationScenario? GetDirectedScenario(ReplicationBug bug) => bug switch
     {
         ReplicationBug.DeposedLeaderServes => new() { ElectionMean = 1000, PauseMean = 400, WrongNodeChance = 0.3, ListOffsetsChance = 1 },
-        ReplicationBug.LatestOffsetTooEarly => new() { ElectionMean = 200, KillMean = 400, LateResponsePercent = 15, ListOffsetsChance = 1 },
+        ReplicationBug.LatestOffsetTooEarly =>
+            new() { ElectionMean = 200, KillMean = 400, LateResponsePercent = 15, ListOffsetsChance = 1 },
         ReplicationBug.IsrShrinkUnconfirmed => new() { ElectionMean = 100, BlockedLinkMean = 100 },
         ReplicationBug.FollowerNotFlushed => new() { FlushesOnAck = true, ElectionMean = 500, PowerLossMean = 100 },
         _ => null,

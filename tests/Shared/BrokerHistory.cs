@@ -76,7 +76,8 @@ public sealed class BrokerHistory(HistoryOptions options)
                 if (topic.Partitions[i].LastIdempotent is { } last)
                 {
                     var baseOffset = brokers.Produce(topic.Name, i, last.Batch, transactionalId: null);
-                    Assert.True(baseOffset == last.BaseOffset, $"{topic.Name}-{i}: a retry returned offset {baseOffset} instead of {last.BaseOffset}");
+                    Assert.True(baseOffset == last.BaseOffset,
+                        $"{topic.Name}-{i}: a retry returned offset {baseOffset} instead of {last.BaseOffset}");
                     retried++;
                 }
             }
@@ -140,7 +141,8 @@ public sealed class BrokerHistory(HistoryOptions options)
             case < 60: Count("idempotent", ProduceIdempotent); break;
             case < 76 when options.HasTransactions: Count("transaction", StepTransaction); break;
             case < 84: Count("commit", Commit); break;
-            case < 87: Count("session", () => _brokers.RunGroupSession($"members-{_random.Next(3)}", PickTopic().Name, _random.Next(50))); break;
+            case < 87: Count(
+                "session", () => _brokers.RunGroupSession($"members-{_random.Next(3)}", PickTopic().Name, _random.Next(50))); break;
             case < 90: Count("create", () => Create(HistoryTopic.Kinds.Keys.ElementAt(_random.Next(HistoryTopic.Kinds.Count)))); break;
             case < 92: Count("delete", DeleteTopic); break;
             case < 96: Count("delete records", DeleteRecords); break;

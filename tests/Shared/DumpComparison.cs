@@ -108,7 +108,9 @@ public static partial class DumpComparison
         var lines = missing.Concat(added).OrderBy(line => line[(line.IndexOf(':') + 1)..], StringComparer.Ordinal).ToList();
         if (lines.Count == 0)
         {
-            return left.Count == right.Count ? "" : $"the dumps have the same distinct lines, but {left.Count} and {right.Count} lines in total";
+            return left.Count == right.Count
+                ? ""
+                : $"the dumps have the same distinct lines, but {left.Count} and {right.Count} lines in total";
         }
 
         var more = lines.Count > LinesShown ? $"\n… {lines.Count - LinesShown} more" : "";

@@ -113,7 +113,8 @@ public sealed class KafkaOnlyHistory(int port) : IDisposable
     private void RunConsumerGroup()
     {
         var member = "AAAAAAAAAAAAAAAAAAAAAw";
-        var joined = Polling.Retry(() => Heartbeat(member, 0), response => IsRetriable(response.ErrorCode) && RequestCoordinator(ConsumerProtocolGroup, 0));
+        var joined = Polling.Retry(
+            () => Heartbeat(member, 0), response => IsRetriable(response.ErrorCode) && RequestCoordinator(ConsumerProtocolGroup, 0));
         Assert.Equal(ErrorCode.None, joined.ErrorCode);
         var offset = new OffsetCommitRequest.OffsetCommitRequestPartition
         {
@@ -131,7 +132,8 @@ public sealed class KafkaOnlyHistory(int port) : IDisposable
     private ConsumerGroupHeartbeatResponse Heartbeat(string member, int epoch) => _client.Call<ConsumerGroupHeartbeatResponse>(
         new ConsumerGroupHeartbeatRequest
         {
-            GroupId = ConsumerProtocolGroup, MemberId = member, MemberEpoch = epoch, RebalanceTimeoutMs = 60_000, SubscribedTopicNames = [Topic],
+            GroupId = ConsumerProtocolGroup, MemberId = member, MemberEpoch = epoch, RebalanceTimeoutMs = 60_000,
+            SubscribedTopicNames = [Topic],
             TopicPartitions = [],
         },
         1);

@@ -1,6 +1,8 @@
 namespace Barnabas.Shared;
 
-/// <summary>The only way for a test to reach the maintainers' load and wire tools. It skips the test if they are absent. Stateless.</summary>
+/// <summary>
+/// The only way for a test to reach the maintainers' load and wire tools. It skips the test if they are absent. Stateless.
+/// </summary>
 public static class SharedTools
 {
     /// <summary>The folder <c>../shared</c> next to the repository, which may not exist. Only the fixtures in this folder use it.</summary>

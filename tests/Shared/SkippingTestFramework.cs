@@ -20,14 +20,16 @@ public sealed class SkippingTestFramework(IMessageSink diagnostics) : XunitTestF
     private sealed class Executor(AssemblyName name, ISourceInformationProvider sources, IMessageSink diagnostics)
         : XunitTestFrameworkExecutor(name, sources, diagnostics)
     {
-        protected override void RunTestCases(IEnumerable<IXunitTestCase> tests, IMessageSink results, ITestFrameworkExecutionOptions options) =>
+        protected override void RunTestCases(
+            IEnumerable<IXunitTestCase> tests, IMessageSink results, ITestFrameworkExecutionOptions options) =>
             base.RunTestCases(tests, new SkippingSink(results), options);
     }
 
     private sealed class SkippingSink(IMessageSink results) : Xunit.LongLivedMarshalByRefObject, IMessageSink
     {
         public bool OnMessage(IMessageSinkMessage message) => results.OnMessage(
-            message is ITestFailed failed && Array.IndexOf(failed.ExceptionTypes, typeof(MissingNeedException).FullName) is >= 0 and var index
+            message is ITestFailed failed
+                && Array.IndexOf(failed.ExceptionTypes, typeof(MissingNeedException).FullName) is >= 0 and var index
                 ? new TestSkipped(failed.Test, failed.Messages[index])
                 : message);
     }

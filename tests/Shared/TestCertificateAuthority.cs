@@ -46,7 +46,9 @@ public sealed class TestCertificateAuthority
         var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest($"CN={name}", key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
-        _certificate = issuer is null ? request.CreateSelfSigned(Start, DateTimeOffset.UtcNow.AddDays(300)) : issuer.Sign(request, TimeSpan.FromDays(200)).CopyWithPrivateKey(key);
+        _certificate = issuer is null
+            ? request.CreateSelfSigned(Start, DateTimeOffset.UtcNow.AddDays(300))
+            : issuer.Sign(request, TimeSpan.FromDays(200)).CopyWithPrivateKey(key);
     }
 
     private static DateTimeOffset Start => DateTimeOffset.UtcNow.AddDays(-100);
@@ -104,6 +106,7 @@ public sealed class TestCertificateAuthority
         (AsymmetricAlgorithm?)certificate.GetRSAPrivateKey() ?? certificate.GetECDsaPrivateKey()!;
 
     private X509Certificate2 Sign(CertificateRequest request, TimeSpan validity) => request.Create(
-        _certificate.SubjectName, X509SignatureGenerator.CreateForECDsa(_certificate.GetECDsaPrivateKey()!), Start, DateTimeOffset.UtcNow + validity,
+        _certificate.SubjectName, X509SignatureGenerator.CreateForECDsa(_certificate.GetECDsaPrivateKey()!), Start,
+        DateTimeOffset.UtcNow + validity,
         BitConverter.GetBytes(Interlocked.Increment(ref _serial)).Reverse().ToArray());
 }

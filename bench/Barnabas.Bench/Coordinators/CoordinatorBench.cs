@@ -66,7 +66,8 @@ internal static class CoordinatorBench
     }
 
     private static double Measure(
-        (string Name, string Settings, Func<CoordinatorLoad, WorkloadResult> Run) workload, BenchKind kind, LoadTimes times, string settings)
+        (string Name, string Settings, Func<CoordinatorLoad, WorkloadResult> Run) workload, BenchKind kind, LoadTimes times,
+        string settings)
     {
         var folder = Directory.CreateTempSubdirectory("barnabas-coordinators-").FullName;
         try

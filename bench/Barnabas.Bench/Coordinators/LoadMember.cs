@@ -80,7 +80,8 @@ internal sealed class LoadMember(string groupId, string memberId, string[] topic
         (_epoch, _isJoined, _needsAcknowledgement) = (0, false, false);
     }
 
-    private static ConsumerGroupHeartbeatRequest.TopicPartitionsData ToTopicPartitions(IGrouping<Uuid, (Uuid Topic, int Partition)> topic) =>
+    private static ConsumerGroupHeartbeatRequest.TopicPartitionsData ToTopicPartitions(
+        IGrouping<Uuid, (Uuid Topic, int Partition)> topic) =>
         new() { TopicId = topic.Key, Partitions = [.. topic.Select(owned => owned.Partition)] };
 
     /// <summary>Sends the heartbeats that are due, and returns their number. Sleeps briefly if none is due.</summary>

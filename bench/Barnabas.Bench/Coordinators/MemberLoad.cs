@@ -30,7 +30,8 @@ internal static class MemberLoad
     }
 
     // Sends heartbeats until every member has its partition.
-    private static void WaitUntilStable(CoordinatorLoad load, List<LoadMember>[] members) => load.RunOnConnections(Connections, (i, client) =>
+    private static void WaitUntilStable(CoordinatorLoad load, List<LoadMember>[] members) =>
+        load.RunOnConnections(Connections, (i, client) =>
     {
         var due = new List<LoadMember>();
         while (!members[i].TrueForAll(m => m.IsStable && m.Owned.Count == 1))

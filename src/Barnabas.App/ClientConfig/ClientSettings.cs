@@ -51,7 +51,8 @@ internal sealed class ClientSettings
     public ClientSettings(string? brokers, string? file, IEnumerable<string> arguments, ClientKinds kinds)
     {
         (_kinds, _file) = (kinds, file);
-        _arguments = [.. arguments.Select(AdminCommand.ParseSetting).Select(pair => KeyValuePair.Create(pair.Key.Trim(), pair.Value.Trim()))];
+        _arguments =
+            [.. arguments.Select(AdminCommand.ParseSetting).Select(pair => KeyValuePair.Create(pair.Key.Trim(), pair.Value.Trim()))];
         if (file is not null)
         {
             _entries = ResolvePlaceholders(PropertiesFile.Read(file is "" ? throw new ArgumentException(
@@ -155,7 +156,8 @@ internal sealed class ClientSettings
 
     private static void Warn(string warning) => ErrorOutput.Report(warning);
 
-    private static bool IsKnown(string key) => CreateOptions(ClientKinds.Producer | ClientKinds.Consumer).Exists(client => client.IsKnownKey(key));
+    private static bool IsKnown(string key) =>
+        CreateOptions(ClientKinds.Producer | ClientKinds.Consumer).Exists(client => client.IsKnownKey(key));
 
     private static List<ClientOptions> CreateOptions(ClientKinds kinds)
     {
@@ -169,7 +171,8 @@ internal sealed class ClientSettings
     {
         var clients = CreateOptions(_kinds);
         return clients.Exists(options => options.IsKnownKey(key)) ? $"{key} has no effect on this client; remove it"
-            : IsKnown(key) ? $"{key} is a {(new ProducerOptions().IsKnownKey(key) ? "producer" : "consumer")} setting, and has no effect on "
+            : IsKnown(key)
+                ? $"{key} is a {(new ProducerOptions().IsKnownKey(key) ? "producer" : "consumer")} setting, and has no effect on "
                 + "this command; remove it"
             : clients[^1].Keys.DescribeUnknown(key);
     }

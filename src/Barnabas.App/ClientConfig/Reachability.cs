@@ -33,7 +33,8 @@ internal static class Reachability
         }
 
         cancellationToken.ThrowIfCancellationRequested();
-        throw new IOException($"cannot connect to {string.Join(" or ", problems)}; start a broker with 'barnabas start', or select another with --brokers");
+        throw new IOException(
+            $"cannot connect to {string.Join(" or ", problems)}; start a broker with 'barnabas start', or select another with --brokers");
     }
 
     /// <summary>Returns the address and the reason why connecting failed, or null if the port accepts connections.</summary>
@@ -53,7 +54,13 @@ internal static class Reachability
         }
         catch (SocketException exception)
         {
-            return $"{address} ({exception.SocketErrorCode switch { SocketError.ConnectionRefused => "connection refused", SocketError.HostNotFound => "unknown host", _ => exception.Message }})";
+            var reason = exception.SocketErrorCode switch
+            {
+                SocketError.ConnectionRefused => "connection refused",
+                SocketError.HostNotFound => "unknown host",
+                _ => exception.Message,
+            };
+            return $"{address} ({reason})";
         }
         catch (OperationCanceledException)
         {

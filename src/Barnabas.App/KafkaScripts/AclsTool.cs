@@ -11,7 +11,8 @@ internal static class AclsTool
 
     private static readonly (string Option, AclResource Kind)[] Kinds =
     [
-        ("topic", AclResource.Topic), ("group", AclResource.Group), ("cluster", AclResource.Cluster), ("transactional-id", AclResource.TransactionalId),
+        ("topic", AclResource.Topic), ("group", AclResource.Group), ("cluster", AclResource.Cluster),
+        ("transactional-id", AclResource.TransactionalId),
         ("delegation-token", AclResource.DelegationToken), ("user-principal", AclResource.User),
     ];
 
@@ -62,7 +63,8 @@ internal static class AclsTool
         return 0;
     }
 
-    private static async Task AddAsync(Admin admin, List<(Filter Resource, Acl Acl)> requested, TextWriter output, CancellationToken cancellationToken)
+    private static async Task AddAsync(
+        Admin admin, List<(Filter Resource, Acl Acl)> requested, TextWriter output, CancellationToken cancellationToken)
     {
         if (requested.Count == 0)
         {
@@ -97,7 +99,8 @@ internal static class AclsTool
     }
 
     private static async Task RemoveAsync(
-        Admin admin, ToolOptions arguments, List<Filter> resources, List<(Filter Resource, Acl Acl)> requested, TextWriter output, CancellationToken cancellationToken)
+        Admin admin, ToolOptions arguments, List<Filter> resources, List<(Filter Resource, Acl Acl)> requested, TextWriter output,
+        CancellationToken cancellationToken)
     {
         var all = await admin.Acls.ListAsync(cancellationToken).ConfigureAwait(false);
         foreach (var resource in resources)
@@ -116,7 +119,8 @@ internal static class AclsTool
             }
 
             var removed = all.Where(resource.Matches).Where(acl => named.Count == 0 || named.Exists(item =>
-                item.Principal == acl.Principal && item.Host == acl.Host && item.Operation == acl.Operation && item.IsDenial == acl.IsDenial)).ToList();
+                item.Principal == acl.Principal && item.Host == acl.Host && item.Operation == acl.Operation
+                    && item.IsDenial == acl.IsDenial)).ToList();
             if (removed.Count > 0)
             {
                 await admin.Acls.RemoveAsync(removed, cancellationToken).ConfigureAwait(false);
@@ -124,7 +128,8 @@ internal static class AclsTool
         }
     }
 
-    private static async Task ListAsync(Admin admin, ToolOptions arguments, List<Filter> resources, TextWriter output, CancellationToken cancellationToken)
+    private static async Task ListAsync(
+        Admin admin, ToolOptions arguments, List<Filter> resources, TextWriter output, CancellationToken cancellationToken)
     {
         var all = (await admin.Acls.ListAsync(cancellationToken).ConfigureAwait(false))
             .Where(acl => resources.Count == 0 || resources.Exists(resource => resource.Matches(acl))).ToList();
@@ -158,7 +163,8 @@ internal static class AclsTool
                 if (!AclText.AppliesTo(operation, resource.Kind))
                 {
                     throw new ArgumentException($"ResourceType {ToJavaName($"{resource.Kind}")} only supports operations "
-                        + string.Join(", ", Enum.GetValues<AclOperation>().Where(item => AclText.AppliesTo(item, resource.Kind)).Select(item => ToJavaName($"{item}"))));
+                        + string.Join(", ", Enum.GetValues<AclOperation>().Where(item => AclText.AppliesTo(item, resource.Kind))
+                            .Select(item => ToJavaName($"{item}"))));
                 }
 
                 Add(requested, arguments, resource, operation, isDenial: false);
@@ -168,7 +174,8 @@ internal static class AclsTool
 
         if (arguments.Has("idempotent") && arguments.Has("producer"))
         {
-            Add(requested, arguments, new Filter(AclResource.Cluster, Acl.ClusterName, Literal), AclOperation.IdempotentWrite, isDenial: false);
+            Add(requested, arguments, new Filter(AclResource.Cluster, Acl.ClusterName, Literal), AclOperation.IdempotentWrite,
+                isDenial: false);
         }
 
         return requested;
@@ -197,7 +204,8 @@ internal static class AclsTool
         var (produces, consumes) = (arguments.Has("producer"), arguments.Has("consumer"));
         return kind switch
         {
-            AclResource.Topic => (AclOperation[])[.. produces ? new[] { AclOperation.Describe, AclOperation.Write, AclOperation.Create } : [],
+            AclResource.Topic =>
+                (AclOperation[])[.. produces ? new[] { AclOperation.Describe, AclOperation.Write, AclOperation.Create } : [],
                 .. consumes ? new[] { AclOperation.Describe, AclOperation.Read } : []],
             AclResource.TransactionalId when produces => [AclOperation.Describe, AclOperation.Write],
             AclResource.Group when consumes => [AclOperation.Read],
@@ -208,10 +216,12 @@ internal static class AclsTool
     private static string FormatAcls(IEnumerable<Acl> acls) => string.Join('\n', acls.Select(acl => $"\t{FormatAcl(acl)}"));
 
     private static string FormatAcl(Acl acl) =>
-        $"(principal={acl.Principal}, host={acl.Host}, operation={ToJavaName($"{acl.Operation}")}, permissionType={(acl.IsDenial ? "DENY" : "ALLOW")})";
+        $"(principal={acl.Principal}, host={acl.Host}, operation={ToJavaName($"{acl.Operation}")}, "
+            + $"permissionType={(acl.IsDenial ? "DENY" : "ALLOW")})";
 
     private static string ToJavaName(string name) =>
-        string.Concat(name.Select((letter, index) => index > 0 && char.IsAsciiLetterUpper(letter) ? $"_{letter}" : $"{char.ToUpperInvariant(letter)}"));
+        string.Concat(name.Select(
+            (letter, index) => index > 0 && char.IsAsciiLetterUpper(letter) ? $"_{letter}" : $"{char.ToUpperInvariant(letter)}"));
 
     /// <summary>A resource pattern filter, formatted as Kafka's tool prints it. Immutable.</summary>
     private sealed record Filter(AclResource Kind, string Name, string Pattern)

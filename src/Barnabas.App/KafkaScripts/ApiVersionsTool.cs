@@ -7,15 +7,18 @@ namespace Barnabas.App.KafkaScripts;
 /// <summary><c>kafka-broker-api-versions</c>, which many containers use as a health check. Stateless.</summary>
 internal static class ApiVersionsTool
 {
-    public static KafkaTool Create() => new("kafka-broker-api-versions", "bootstrap-server= command-config=", new Dictionary<string, string>(), RunAsync);
+    public static KafkaTool Create() =>
+        new("kafka-broker-api-versions", "bootstrap-server= command-config=", new Dictionary<string, string>(), RunAsync);
 
     private static async Task<int> RunAsync(ToolOptions arguments, TextWriter output, CancellationToken cancellationToken)
     {
         var admin = arguments.CreateAdmin();
         await using var _ = admin.ConfigureAwait(false);
-        foreach (var broker in (await admin.Cluster.DescribeAsync(cancellationToken).ConfigureAwait(false)).Brokers.Where(broker => !broker.IsFenced))
+        foreach (var broker in (await admin.Cluster.DescribeAsync(cancellationToken).ConfigureAwait(false)).Brokers.Where(
+            broker => !broker.IsFenced))
         {
-            var served = (await admin.Cluster.ListApisAsync(broker.Id, cancellationToken).ConfigureAwait(false)).ToDictionary(api => api.Key);
+            var served =
+                (await admin.Cluster.ListApisAsync(broker.Id, cancellationToken).ConfigureAwait(false)).ToDictionary(api => api.Key);
             output.WriteLine($"{broker.Host}:{broker.Port} (id: {broker.Id} rack: {broker.Rack ?? "null"} isFenced: false) -> (");
             output.WriteLine(string.Join(",\n", served.Values.Select(FormatApi)));
             output.WriteLine(")");
@@ -26,7 +29,9 @@ internal static class ApiVersionsTool
 
     private static string FormatApi(ServedApi api)
     {
-        var range = api.MinVersion == api.MaxVersion ? api.MinVersion.ToString(CultureInfo.InvariantCulture) : $"{api.MinVersion} to {api.MaxVersion}";
+        var range = api.MinVersion == api.MaxVersion
+            ? api.MinVersion.ToString(CultureInfo.InvariantCulture)
+            : $"{api.MinVersion} to {api.MaxVersion}";
         if (!Enum.IsDefined((ApiKey)api.Key))
         {
             return $"\tUNKNOWN({api.Key}): {range}";
@@ -34,6 +39,7 @@ internal static class ApiVersionsTool
 
         var known = ApiTable.Get((ApiKey)api.Key);
         var usable = Math.Min(api.MaxVersion, known.LatestStable);
-        return $"\t{(ApiKey)api.Key}({api.Key}): {range} [{(usable >= Math.Max(api.MinVersion, known.Lowest) ? $"usable: {usable}" : "unusable")}]";
+        return $"\t{(ApiKey)api.Key}({api.Key}): "
+            + $"{range} [{(usable >= Math.Max(api.MinVersion, known.Lowest) ? $"usable: {usable}" : "unusable")}]";
     }
 }

@@ -11,7 +11,8 @@ internal static class ConfigsTool
     /// <summary>The entity types: the value of <c>--entity-type</c>, and the equivalent shorthand option.</summary>
     private static readonly (string Type, string Option, ConfigKind Kind)[] Entities =
     [
-        ("topics", "topic", ConfigKind.Topic), ("brokers", "broker", ConfigKind.Broker), ("broker-loggers", "broker-logger", ConfigKind.BrokerLogger),
+        ("topics", "topic", ConfigKind.Topic), ("brokers", "broker", ConfigKind.Broker),
+        ("broker-loggers", "broker-logger", ConfigKind.BrokerLogger),
         ("groups", "group", ConfigKind.Group), ("client-metrics", "client-metrics", ConfigKind.ClientMetrics),
     ];
 
@@ -31,11 +32,14 @@ internal static class ConfigsTool
     private static async Task<int> RunAsync(ToolOptions arguments, TextWriter output, CancellationToken cancellationToken)
     {
         var action = arguments.GetAction("describe", "alter");
-        arguments.AllowOnly(action, "entity-type entity-name entity-default topic broker broker-defaults broker-logger group client-metrics "
-            + "user user-defaults client client-defaults ip ip-defaults " + (action == "describe" ? "all" : "add-config add-config-file delete-config"));
+        arguments.AllowOnly(
+            action, "entity-type entity-name entity-default topic broker broker-defaults broker-logger group client-metrics "
+            + "user user-defaults client client-defaults ip ip-defaults "
+            + (action == "describe" ? "all" : "add-config add-config-file delete-config"));
         if (QuotaConfigs.IsSelected(arguments))
         {
-            return await QuotaConfigs.RunAsync(arguments, action == "alter" ? ReadChanges(arguments) : null, output, cancellationToken).ConfigureAwait(false);
+            return await QuotaConfigs.RunAsync(arguments, action == "alter" ? ReadChanges(arguments) : null, output, cancellationToken)
+                .ConfigureAwait(false);
         }
 
         var ((type, option, kind), name) = ReadEntity(arguments);
@@ -50,7 +54,9 @@ internal static class ConfigsTool
         if (changes is not null)
         {
             await admin.Configs.SetAsync(new ConfigResource(kind, name!), changes, cancellationToken).ConfigureAwait(false);
-            output.WriteLine(name!.Length == 0 ? $"Completed updating default config for {type} in the cluster." : $"Completed updating config for {option} {name}.");
+            output.WriteLine(name!.Length == 0
+                ? $"Completed updating default config for {type} in the cluster."
+                : $"Completed updating config for {option} {name}.");
             return 0;
         }
 
@@ -63,17 +69,21 @@ internal static class ConfigsTool
 
         foreach (var item in name is not null ? [name] : kind == ConfigKind.Broker ? [.. known, ""] : known)
         {
-            await DescribeAsync(admin, new ConfigResource(kind, item), type, option, arguments.Has("all"), output, cancellationToken).ConfigureAwait(false);
+            await DescribeAsync(admin, new ConfigResource(kind, item), type, option, arguments.Has("all"), output, cancellationToken)
+                .ConfigureAwait(false);
         }
 
         return 0;
     }
 
     private static async Task DescribeAsync(
-        Admin admin, ConfigResource resource, string type, string option, bool isAll, TextWriter output, CancellationToken cancellationToken)
+        Admin admin, ConfigResource resource, string type, string option, bool isAll, TextWriter output,
+        CancellationToken cancellationToken)
     {
         var configs = await admin.Configs.DescribeAsync(resource, cancellationToken).ConfigureAwait(false);
-        output.WriteLine(resource.Name.Length == 0 ? $"Default configs for {type} in the cluster are:" : $"{(isAll ? "All" : "Dynamic")} configs for {option} {resource.Name} are:");
+        output.WriteLine(resource.Name.Length == 0
+            ? $"Default configs for {type} in the cluster are:"
+            : $"{(isAll ? "All" : "Dynamic")} configs for {option} {resource.Name} are:");
         var dynamicSource = resource switch
         {
             { Kind: ConfigKind.Broker, Name: "" } => ConfigSource.AllBrokers,
@@ -85,8 +95,9 @@ internal static class ConfigsTool
         };
         foreach (var config in configs.Where(config => isAll || config.Source == dynamicSource))
         {
+            var synonyms = config.Synonyms.Select(synonym => $"{GetSourceName(synonym.Source)}:{synonym.Name}={synonym.Value ?? "null"}");
             output.WriteLine($"  {config.Name}={config.Value ?? "null"} sensitive={(config.IsSensitive ? "true" : "false")} synonyms={{"
-                + $"{string.Join(", ", config.Synonyms.Select(synonym => $"{GetSourceName(synonym.Source)}:{synonym.Name}={synonym.Value ?? "null"}"))}}}");
+                + $"{string.Join(", ", synonyms)}}}");
         }
     }
 
@@ -97,16 +108,20 @@ internal static class ConfigsTool
     {
         var named = Entities.Where(entity => arguments.Has(entity.Option)).ToArray();
         var isDefault = arguments.Has("entity-default") || arguments.Has("broker-defaults");
-        var type = arguments.GetValue("entity-type") ?? (arguments.Has("broker-defaults") ? "brokers" : named is [var only] ? only.Type : null);
+        var type = arguments.GetValue("entity-type")
+            ?? (arguments.Has("broker-defaults") ? "brokers" : named is [var only] ? only.Type : null);
         var entity = Array.Find(Entities, entity => entity.Type == type);
         if (entity.Type is null || named.Length > 1)
         {
-            throw new ArgumentException($"kafka-configs needs one --entity-type: {string.Join(", ", Entities.Select(item => item.Type))}, users, clients, ips");
+            throw new ArgumentException(
+                $"kafka-configs needs one --entity-type: {string.Join(", ", Entities.Select(item => item.Type))}, users, clients, ips");
         }
 
         var name = isDefault ? "" : arguments.GetValue("entity-name") ?? arguments.GetValue(entity.Option);
-        return isDefault && entity.Kind != ConfigKind.Broker ? throw new ArgumentException($"{type} have no default configuration; --entity-default applies to brokers")
-            : entity.Kind is ConfigKind.Broker or ConfigKind.BrokerLogger && name is { Length: > 0 } && !int.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out _)
+        return isDefault && entity.Kind != ConfigKind.Broker
+            ? throw new ArgumentException($"{type} have no default configuration; --entity-default applies to brokers")
+            : entity.Kind is ConfigKind.Broker or ConfigKind.BrokerLogger && name is { Length: > 0 }
+                && !int.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out _)
                 ? throw new ArgumentException($"the entity name of a broker must be its numeric ID, not '{name}'")
             : (entity, name);
     }
@@ -125,16 +140,21 @@ internal static class ConfigsTool
         foreach (var setting in Split(arguments.GetValue("add-config") ?? ""))
         {
             var separator = setting.IndexOf('=');
-            changes[separator > 0 ? setting[..separator].Trim() : throw new ArgumentException($"--add-config {setting}: expected KEY=VALUE, or KEY=[VALUE,VALUE]")] =
+            changes[separator > 0
+                ? setting[..separator].Trim()
+                : throw new ArgumentException($"--add-config {setting}: expected KEY=VALUE, or KEY=[VALUE,VALUE]")] =
                 setting[(separator + 1)..] is ['[', .. var list, ']'] ? list : setting[(separator + 1)..];
         }
 
-        foreach (var key in (arguments.GetValue("delete-config") ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
+        foreach (var key in (arguments.GetValue("delete-config") ?? "").Split(
+            ',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
         {
             changes[key] = null;
         }
 
-        return changes.Count > 0 ? changes : throw new ArgumentException("--alter needs --add-config, --add-config-file or --delete-config");
+        return changes.Count > 0
+            ? changes
+            : throw new ArgumentException("--alter needs --add-config, --add-config-file or --delete-config");
     }
 
     // Commas inside brackets are part of a value.
@@ -158,11 +178,13 @@ internal static class ConfigsTool
         return parts;
     }
 
-    private static async Task<IReadOnlyList<string>> ListNamesAsync(Admin admin, ConfigKind kind, CancellationToken cancellationToken) => kind switch
+    private static async Task<IReadOnlyList<string>> ListNamesAsync(Admin admin, ConfigKind kind, CancellationToken cancellationToken) =>
+        kind switch
     {
         ConfigKind.Topic => [.. (await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false)).Select(topic => topic.Name)],
         ConfigKind.Broker or ConfigKind.BrokerLogger =>
-            [.. (await admin.Cluster.DescribeAsync(cancellationToken).ConfigureAwait(false)).Brokers.Select(broker => broker.Id.ToString(CultureInfo.InvariantCulture))],
+            [.. (await admin.Cluster.DescribeAsync(cancellationToken).ConfigureAwait(false)).Brokers.Select(
+                broker => broker.Id.ToString(CultureInfo.InvariantCulture))],
         ConfigKind.Group => [.. (await admin.Groups.ListAsync(cancellationToken).ConfigureAwait(false)).Select(group => group.Id)
             .Union(await admin.Configs.ListAsync(kind, cancellationToken).ConfigureAwait(false)).Order(StringComparer.Ordinal)],
         _ => await admin.Configs.ListAsync(kind, cancellationToken).ConfigureAwait(false),

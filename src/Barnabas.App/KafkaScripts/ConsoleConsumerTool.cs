@@ -92,7 +92,10 @@ internal static class ConsoleConsumerTool
                 if (line.HasTime)
                 {
                     var configs = await admin.Configs.DescribeAsync(ConfigResource.Topic(name), cancellationToken).ConfigureAwait(false);
-                    line = new ConsoleMessageFormatter(ReadFormatterProperties(arguments)) { TimestampType = configs.First(config => config.Name == "message.timestamp.type").Value! };
+                    line = new ConsoleMessageFormatter(ReadFormatterProperties(arguments))
+                    {
+                        TimestampType = configs.First(config => config.Name == "message.timestamp.type").Value!,
+                    };
                 }
             }
             else
@@ -115,7 +118,8 @@ internal static class ConsoleConsumerTool
                 TopicPartition[] partitions = [.. topic.Partitions.Where(item => partition is null || item.Partition == partition)
                     .Select(item => new TopicPartition(topic.Name, item.Partition))];
                 consumer.Assign(partitions.Length > 0 ? partitions
-                    : throw new ArgumentException($"--partition {partition}: {topic.Name} has the partitions 0 to {topic.Partitions.Count - 1}"));
+                    : throw new ArgumentException(
+                        $"--partition {partition}: {topic.Name} has the partitions 0 to {topic.Partitions.Count - 1}"));
                 if (offset is { } startOffset)
                 {
                     consumer.Seek(partitions[0], startOffset);
@@ -162,7 +166,8 @@ internal static class ConsoleConsumerTool
 
         if (partition is null || arguments.Has("from-beginning"))
         {
-            throw new ArgumentException(partition is null ? "--offset needs --partition" : "--offset cannot be combined with --from-beginning; use one of them");
+            throw new ArgumentException(
+                partition is null ? "--offset needs --partition" : "--offset cannot be combined with --from-beginning; use one of them");
         }
 
         // For earliest, auto.offset.reset moves the consumer to the log start offset.
@@ -193,7 +198,8 @@ internal static class ConsoleConsumerTool
     {
         null or "DefaultMessageFormatter" or "LoggingMessageFormatter" => false,
         "NoOpMessageFormatter" => true,
-        _ => throw new ArgumentException($"--formatter {formatter}: Java classes are not supported; 'barnabas group lag GROUP' shows committed offsets, and "
+        _ => throw new ArgumentException(
+            $"--formatter {formatter}: Java classes are not supported; 'barnabas group lag GROUP' shows committed offsets, and "
             + "'barnabas consume -o jsonl' prints any record"),
     };
 
@@ -201,7 +207,8 @@ internal static class ConsoleConsumerTool
     /// Waits for a topic, because scripts often start the consumer first. Returns a null topic after the timeout, and whether the topic was
     /// created during the wait.
     /// </summary>
-    private static async Task<(TopicInfo? Topic, bool IsNew)> WaitForTopicAsync(Admin admin, string name, TimeSpan? idleTimeout, CancellationToken cancellationToken)
+    private static async Task<(TopicInfo? Topic, bool IsNew)> WaitForTopicAsync(
+        Admin admin, string name, TimeSpan? idleTimeout, CancellationToken cancellationToken)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         timeout.CancelAfter(idleTimeout ?? Timeout.InfiniteTimeSpan);

@@ -56,9 +56,12 @@ internal sealed class ConsoleMessageFormatter
     /// <exception cref="InvalidDataException">The key or value does not match its deserializer.</exception>
     public void Write(in PlainRecord record, IBufferWriter<byte> output)
     {
-        var (key, value) = (record.Key is null ? _nullLiteral : _key(record.Key), record.Value is null ? _nullLiteral : _value(record.Value));
+        var (key, value) =
+            (record.Key is null ? _nullLiteral : _key(record.Key), record.Value is null ? _nullLiteral : _value(record.Value));
         var isFirst = true;
-        Write(output, ref isFirst, _hasTime, record.TimestampMs < 0 ? "NO_TIMESTAMP" : $"{TimestampType}:{record.TimestampMs.ToString(CultureInfo.InvariantCulture)}");
+        Write(output, ref isFirst, _hasTime, record.TimestampMs < 0
+            ? "NO_TIMESTAMP"
+            : $"{TimestampType}:{record.TimestampMs.ToString(CultureInfo.InvariantCulture)}");
         Write(output, ref isFirst, _hasPartition, $"Partition:{record.Partition}");
         Write(output, ref isFirst, _hasOffset, $"Offset:{record.Offset}");
         Write(output, ref isFirst, _hasDelivery, "Delivery:NOT_PRESENT");
@@ -92,9 +95,12 @@ internal sealed class ConsoleMessageFormatter
     }
 
     private bool IsPrinted(string part, bool isDefault = false) =>
-        _properties.TryGetValue($"print.{part}", out var text) ? string.Equals(text.Trim(), "true", StringComparison.OrdinalIgnoreCase) : isDefault;
+        _properties.TryGetValue($"print.{part}", out var text)
+            ? string.Equals(text.Trim(), "true", StringComparison.OrdinalIgnoreCase)
+            : isDefault;
 
-    private byte[] GetBytes(string property, string defaultValue) => Encoding.UTF8.GetBytes(_properties.GetValueOrDefault(property, defaultValue));
+    private byte[] GetBytes(string property, string defaultValue) =>
+        Encoding.UTF8.GetBytes(_properties.GetValueOrDefault(property, defaultValue));
 
     private Func<byte[], byte[]> CreateDeserializer(string property)
     {
@@ -103,10 +109,14 @@ internal sealed class ConsoleMessageFormatter
         return name.Replace(package, "", StringComparison.Ordinal) switch
         {
             "" or "StringDeserializer" or "ByteArrayDeserializer" => static bytes => bytes,
-            "LongDeserializer" => static bytes => FormatNumber(bytes, sizeof(long), BinaryPrimitives.TryReadInt64BigEndian(bytes, out var number) ? number : 0),
-            "IntegerDeserializer" => static bytes => FormatNumber(bytes, sizeof(int), BinaryPrimitives.TryReadInt32BigEndian(bytes, out var number) ? number : 0),
-            "ShortDeserializer" => static bytes => FormatNumber(bytes, sizeof(short), BinaryPrimitives.TryReadInt16BigEndian(bytes, out var number) ? number : 0),
-            _ => throw new ArgumentException($"{property} {name}: only the String, ByteArray, Long, Integer and Short deserializers are supported; 'barnabas consume -o jsonl' prints any bytes in base64"),
+            "LongDeserializer" => static bytes =>
+                FormatNumber(bytes, sizeof(long), BinaryPrimitives.TryReadInt64BigEndian(bytes, out var number) ? number : 0),
+            "IntegerDeserializer" => static bytes =>
+                FormatNumber(bytes, sizeof(int), BinaryPrimitives.TryReadInt32BigEndian(bytes, out var number) ? number : 0),
+            "ShortDeserializer" => static bytes =>
+                FormatNumber(bytes, sizeof(short), BinaryPrimitives.TryReadInt16BigEndian(bytes, out var number) ? number : 0),
+            _ => throw new ArgumentException($"{property} {name}: only the String, ByteArray, Long, "
+                + $"Integer and Short deserializers are supported; 'barnabas consume -o jsonl' prints any bytes in base64"),
         };
     }
 

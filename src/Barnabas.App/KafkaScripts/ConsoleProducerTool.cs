@@ -33,9 +33,11 @@ internal static class ConsoleProducerTool
         var options = arguments.Client.Configure(new ProducerOptions());
         foreach (var (option, key) in new[]
         {
-            ("max-partition-memory-bytes", "batch.size"), ("batch-size", "batch.size"), ("request-required-acks", "acks"), ("timeout", "linger.ms"),
+            ("max-partition-memory-bytes", "batch.size"), ("batch-size", "batch.size"), ("request-required-acks", "acks"),
+            ("timeout", "linger.ms"),
             ("request-timeout-ms", "request.timeout.ms"), ("max-block-ms", "max.block.ms"), ("max-memory-bytes", "buffer.memory"),
-            ("message-send-max-retries", "retries"), ("retry-backoff-ms", "retry.backoff.ms"), ("metadata-expiry-ms", "metadata.max.age.ms"),
+            ("message-send-max-retries", "retries"), ("retry-backoff-ms", "retry.backoff.ms"),
+            ("metadata-expiry-ms", "metadata.max.age.ms"),
             ("socket-buffer-size", "send.buffer.bytes"),
         })
         {

@@ -48,10 +48,12 @@ internal static class ConsumerGroupsTool
         await using var _ = admin.ConfigureAwait(false);
         try
         {
-            var groups = action == "list" ? [] : arguments.Has("all-groups") ? [.. (await ListConsumerGroupsAsync(admin, cancellationToken).ConfigureAwait(false)).Select(group => group.Id)] : arguments.GetValues("group");
+            var groups = action == "list" ? [] : arguments.Has("all-groups") ? [.. (await ListConsumerGroupsAsync(admin, cancellationToken)
+                .ConfigureAwait(false)).Select(group => group.Id)] : arguments.GetValues("group");
             await run(admin, groups, output, cancellationToken).ConfigureAwait(false);
         }
-        catch (Exception exception) when (exception is BarnabasException or InvalidDataException or (IOException and not BrokenPipeException))
+        catch (Exception exception)
+            when (exception is BarnabasException or InvalidDataException or (IOException and not BrokenPipeException))
         {
             if (exception is BarnabasException denied && AuthorizationHint.GetResourceKind(denied.Error) is not null)
             {
@@ -59,7 +61,8 @@ internal static class ConsumerGroupsTool
             }
 
             // Kafka's tool exits with 0 here too, and scripts rely on that.
-            output.WriteLine($"\nError: Executing consumer group command failed due to {(exception is BarnabasException brokerError ? JavaStyleError.From(brokerError) : exception.Message)}");
+            output.WriteLine($"\nError: Executing consumer group command failed due to "
+                + $"{(exception is BarnabasException brokerError ? JavaStyleError.From(brokerError) : exception.Message)}");
         }
 
         return 0;
@@ -72,15 +75,20 @@ internal static class ConsumerGroupsTool
         return async (admin, _, output, cancellationToken) =>
         {
             var found = (await ListConsumerGroupsAsync(admin, cancellationToken).ConfigureAwait(false))
-                .Where(group => (states.Count == 0 || states.Contains(group.State)) && (kinds.Count == 0 || kinds.Contains(group.Kind))).ToList();
+                .Where(group => (states.Count == 0 || states.Contains(group.State)) && (kinds.Count == 0 || kinds.Contains(group.Kind)))
+                .ToList();
             if (!arguments.Has("state") && !arguments.Has("type"))
             {
                 found.ForEach(group => output.WriteLine(group.Id));
                 return;
             }
 
-            var table = new ToolTable([("GROUP", 25), .. arguments.Has("type") ? [("TYPE", 20)] : Array.Empty<(string, int)>(), .. arguments.Has("state") ? [("STATE", 20)] : Array.Empty<(string, int)>()]);
-            found.ForEach(group => table.Add([group.Id, .. arguments.Has("type") ? [group.Kind] : Array.Empty<object>(), .. arguments.Has("state") ? [group.State] : Array.Empty<object>()]));
+            var table = new ToolTable([("GROUP", 25), .. arguments.Has("type")
+                ? [("TYPE", 20)]
+                : Array.Empty<(string, int)>(), .. arguments.Has("state") ? [("STATE", 20)] : Array.Empty<(string, int)>()]);
+            found.ForEach(group => table.Add([group.Id, .. arguments.Has("type")
+                ? [group.Kind]
+                : Array.Empty<object>(), .. arguments.Has("state") ? [group.State] : Array.Empty<object>()]));
             table.Write(output);
         };
     }
@@ -97,7 +105,8 @@ internal static class ConsumerGroupsTool
             failures = exception.Failures;
         }
 
-        var deleted = string.Join(", ", groups.Where(group => !failures.Any(failure => failure.Item == group)).Select(group => $"'{group}'"));
+        var deleted =
+            string.Join(", ", groups.Where(group => !failures.Any(failure => failure.Item == group)).Select(group => $"'{group}'"));
         if (failures.Count == 0)
         {
             output.WriteLine($"Deletion of requested consumer groups ({deleted}) was successful.");
@@ -140,7 +149,9 @@ internal static class ConsumerGroupsTool
             var table = new ToolTable(("TOPIC", 15), ("PARTITION", 10), ("STATUS", 15));
             foreach (var partition in known)
             {
-                var failure = groupError ?? (failures.FirstOrDefault(item => item.Item == $"{partition}") is { } partitionFailure ? JavaStyleError.From(partitionFailure) : null);
+                var failure = groupError ?? (failures.FirstOrDefault(item => item.Item == $"{partition}") is { } partitionFailure
+                    ? JavaStyleError.From(partitionFailure)
+                    : null);
                 table.Add(partition.Topic, partition.Partition, failure is null ? "Successful" : $"Error: {failure}");
             }
 
@@ -157,13 +168,15 @@ internal static class ConsumerGroupsTool
     // Omits groups of other protocols, such as Kafka Connect.
     private static async Task<IEnumerable<GroupSummary>> ListConsumerGroupsAsync(Admin admin, CancellationToken cancellationToken) =>
         (await admin.Groups.ListAsync(cancellationToken).ConfigureAwait(false))
-            .Where(group => group.Kind == GroupKind.Consumer || (group.Kind == GroupKind.Classic && group.ProtocolType is "" or "consumer"));
+            .Where(group => group.Kind == GroupKind.Consumer
+                || (group.Kind == GroupKind.Classic && group.ProtocolType is "" or "consumer"));
 
     private static List<T> ReadEnumValues<T>(ToolOptions arguments, string option, params T[] others)
         where T : struct, Enum
     {
         var known = Enum.GetValues<T>().Skip(1).Except(others).ToList();
-        return [.. (arguments.GetValue(option) ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Select(name =>
+        return [.. (arguments.GetValue(option) ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
+            .Select(name =>
             Enum.TryParse<T>(name, ignoreCase: true, out var value) && known.Contains(value) ? value
                 : throw new ArgumentException($"--{option} {name}: expected one of {string.Join(", ", known)}"))];
     }

@@ -33,7 +33,9 @@ internal static class DelegationTokensTool
         arguments.Require("command-config");
         var periodMs = action == "describe" ? 0 : ParsePeriod(arguments.GetRequired(periodOption), periodOption);
         var key = action is "renew" or "expire" ? ParseHmac(arguments.GetRequired("hmac")) : [];
-        TimeSpan? period = periodMs < 0 ? null : TimeSpan.FromMilliseconds(Math.Min(periodMs, long.MaxValue / TimeSpan.TicksPerMillisecond));
+        TimeSpan? period = periodMs < 0
+            ? null
+            : TimeSpan.FromMilliseconds(Math.Min(periodMs, long.MaxValue / TimeSpan.TicksPerMillisecond));
         string[] owners = [.. arguments.GetValues("owner-principal")], renewers = [.. arguments.GetValues("renewer-principal")];
 
         // Validates the principals before anything is printed.
@@ -48,13 +50,17 @@ internal static class DelegationTokensTool
         switch (action)
         {
             case "create":
-                output.WriteLine($"Calling create token operation with renewers :{FormatList(renewers)} , max-life-time-period :{periodMs}");
-                var created = await admin.Tokens.CreateAsync(owners is [var owner] ? owner : null, renewers, period, cancellationToken).ConfigureAwait(false);
+                output.WriteLine(
+                    $"Calling create token operation with renewers :{FormatList(renewers)} , max-life-time-period :{periodMs}");
+                var created = await admin.Tokens.CreateAsync(owners is [var owner] ? owner : null, renewers, period, cancellationToken)
+                    .ConfigureAwait(false);
                 output.WriteLine($"Created delegation token with tokenId : {created.Id}");
                 Write(output, [created]);
                 break;
             case "describe":
-                output.WriteLine(owners.Length == 0 ? "Calling describe token operation for current user." : $"Calling describe token operation for owners: {FormatList(owners)}");
+                output.WriteLine(owners.Length == 0
+                    ? "Calling describe token operation for current user."
+                    : $"Calling describe token operation for owners: {FormatList(owners)}");
 
                 // Without an owner, Kafka's tool sends an empty owner list and shows no tokens.
                 var found = await admin.Tokens.ListAsync(owners.Length == 0 ? null : owners, cancellationToken).ConfigureAwait(false);
@@ -63,11 +69,14 @@ internal static class DelegationTokensTool
                 break;
             case "renew":
                 output.WriteLine($"Calling renew token operation with hmac :{arguments.GetValue("hmac")} , renew-time-period :{periodMs}");
-                output.WriteLine($"Completed renew operation. New expiry date : {FormatTime(await admin.Tokens.RenewAsync(key, period, cancellationToken).ConfigureAwait(false))}");
+                output.WriteLine($"Completed renew operation. New expiry date : "
+                    + $"{FormatTime(await admin.Tokens.RenewAsync(key, period, cancellationToken).ConfigureAwait(false))}");
                 break;
             default:
-                output.WriteLine($"Calling expire token operation with hmac :{arguments.GetValue("hmac")} , expire-time-period :{periodMs}");
-                output.WriteLine($"Completed expire operation. New expiry date : {FormatTime(await admin.Tokens.ExpireAsync(key, period, cancellationToken).ConfigureAwait(false))}");
+                output.WriteLine(
+                    $"Calling expire token operation with hmac :{arguments.GetValue("hmac")} , expire-time-period :{periodMs}");
+                output.WriteLine($"Completed expire operation. New expiry date : "
+                    + $"{FormatTime(await admin.Tokens.ExpireAsync(key, period, cancellationToken).ConfigureAwait(false))}");
                 break;
         }
 
@@ -76,20 +85,24 @@ internal static class DelegationTokensTool
 
     private static void Write(TextWriter output, IEnumerable<TokenInfo> tokens)
     {
-        output.Write(string.Format(CultureInfo.InvariantCulture, Row, "TOKENID", "HMAC", "OWNER", "REQUESTER", "RENEWERS", "ISSUEDATE", "EXPIRYDATE", "MAXDATE"));
+        output.Write(string.Format(
+            CultureInfo.InvariantCulture, Row, "TOKENID", "HMAC", "OWNER", "REQUESTER", "RENEWERS", "ISSUEDATE", "EXPIRYDATE", "MAXDATE"));
         foreach (var token in tokens)
         {
             output.Write(string.Format(
-                CultureInfo.InvariantCulture, Row, token.Id, Convert.ToBase64String(token.Hmac), token.Owner, token.Requester, FormatList(token.Renewers),
+                CultureInfo.InvariantCulture, Row, token.Id, Convert.ToBase64String(token.Hmac), token.Owner, token.Requester,
+                FormatList(token.Renewers),
                 FormatTime(token.Issued), FormatTime(token.Expires), FormatTime(token.ExpiresAtLatest)));
         }
     }
 
     private static string FormatList(IEnumerable<string> principals) => $"[{string.Join(", ", principals)}]";
 
-    private static string FormatTime(DateTimeOffset time) => time.ToLocalTime().ToString("yyyy-MM-dd'T'HH:mm", CultureInfo.InvariantCulture);
+    private static string FormatTime(DateTimeOffset time) =>
+        time.ToLocalTime().ToString("yyyy-MM-dd'T'HH:mm", CultureInfo.InvariantCulture);
 
-    private static long ParsePeriod(string text, string option) => long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var periodMs)
+    private static long ParsePeriod(string text, string option) =>
+        long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var periodMs)
         ? periodMs : throw new ArgumentException($"--{option} {text}: expected milliseconds, or -1 for the broker's default");
 
     private static byte[] ParseHmac(string text)

@@ -26,7 +26,9 @@ internal static class GroupDescriber
                     : await OffsetsAsync(admin, group, arguments.Has("verbose"), cancellationToken).ConfigureAwait(false);
                 if (group.Members.Count == 0 || group.State is GroupState.PreparingRebalance or GroupState.CompletingRebalance)
                 {
-                    Console.Error.WriteLine(group.Members.Count == 0 ? $"\nConsumer group '{id}' has no active members." : $"\nWarning: Consumer group '{id}' is rebalancing.");
+                    Console.Error.WriteLine(group.Members.Count == 0
+                        ? $"\nConsumer group '{id}' has no active members."
+                        : $"\nWarning: Consumer group '{id}' is rebalancing.");
                 }
 
                 output.WriteLine();
@@ -37,19 +39,24 @@ internal static class GroupDescriber
 
     private static async Task<ToolTable> OffsetsAsync(Admin admin, GroupInfo group, bool isVerbose, CancellationToken cancellationToken)
     {
-        var committed = isVerbose ? await admin.Groups.GetOffsetsAsync(group.Id, cancellationToken).ConfigureAwait(false) : new Dictionary<TopicPartition, GroupOffset>();
+        var committed = isVerbose
+            ? await admin.Groups.GetOffsetsAsync(group.Id, cancellationToken).ConfigureAwait(false)
+            : new Dictionary<TopicPartition, GroupOffset>();
         var table = new ToolTable([
             ("GROUP", 15), ("TOPIC", 15), ("PARTITION", 10), .. isVerbose ? [("LEADER-EPOCH", 15)] : Array.Empty<(string, int)>(),
             ("CURRENT-OFFSET", 15), ("LOG-END-OFFSET", 15), ("LAG", 15), ("CONSUMER-ID", 15), ("HOST", 15), ("CLIENT-ID", 0)]);
-        var lags = (await admin.Groups.GetLagAsync(group.Id, cancellationToken).ConfigureAwait(false)).OrderBy(lag => lag.Partition).ToList();
+        var lags = (await admin.Groups.GetLagAsync(group.Id, cancellationToken).ConfigureAwait(false)).OrderBy(lag => lag.Partition)
+            .ToList();
 
         // Kafka computes the lag from the high watermark, even when a transaction is open.
-        var ends = await admin.Topics.GetEndOffsetsAsync([.. lags.Where(lag => lag.End is not null).Select(lag => lag.Partition)], cancellationToken).ConfigureAwait(false);
+        var ends = await admin.Topics.GetEndOffsetsAsync(
+            [.. lags.Where(lag => lag.End is not null).Select(lag => lag.Partition)], cancellationToken).ConfigureAwait(false);
         foreach (var lag in lags)
         {
             long? end = ends.TryGetValue(lag.Partition, out var found) ? found : null;
             table.Add([
-                group.Id, lag.Partition.Topic, lag.Partition.Partition, .. isVerbose ? [committed.GetValueOrDefault(lag.Partition)?.LeaderEpoch] : Array.Empty<object?>(),
+                group.Id, lag.Partition.Topic, lag.Partition.Partition,
+                .. isVerbose ? [committed.GetValueOrDefault(lag.Partition)?.LeaderEpoch] : Array.Empty<object?>(),
                 lag.Committed, end, end - lag.Committed, lag.Member?.Id, lag.Member?.Host, lag.Member?.ClientId]);
         }
 
@@ -59,15 +66,21 @@ internal static class GroupDescriber
     private static ToolTable Members(GroupInfo group, bool isVerbose)
     {
         var table = new ToolTable([
-            ("GROUP", 15), ("CONSUMER-ID", 15), .. group.Members.Any(member => member.InstanceId is not null) ? [("GROUP-INSTANCE-ID", 17)] : Array.Empty<(string, int)>(),
+            ("GROUP", 15), ("CONSUMER-ID", 15),
+            .. group.Members.Any(member => member.InstanceId is not null) ? [("GROUP-INSTANCE-ID", 17)] : Array.Empty<(string, int)>(),
             ("HOST", 15), ("CLIENT-ID", 15), ("#PARTITIONS", 15),
-            .. isVerbose ? [("CURRENT-EPOCH", 15), ("CURRENT-ASSIGNMENT", 20), ("TARGET-EPOCH", 15), ("TARGET-ASSIGNMENT", 20)] : Array.Empty<(string, int)>()]);
+            .. isVerbose
+                ? [("CURRENT-EPOCH", 15), ("CURRENT-ASSIGNMENT", 20), ("TARGET-EPOCH", 15), ("TARGET-ASSIGNMENT", 20)]
+                : Array.Empty<(string, int)>()]);
         foreach (var member in group.Members)
         {
             table.Add([
-                group.Id, member.Id, .. group.Members.Any(candidate => candidate.InstanceId is not null) ? [member.InstanceId] : Array.Empty<object?>(),
+                group.Id, member.Id,
+                .. group.Members.Any(candidate => candidate.InstanceId is not null) ? [member.InstanceId] : Array.Empty<object?>(),
                 member.Host, member.ClientId, member.Partitions.Count,
-                .. isVerbose ? [member.Epoch, FormatAssignment(member.Partitions), group.AssignmentEpoch, FormatAssignment(member.Target ?? [])] : Array.Empty<object?>()]);
+                .. isVerbose
+                    ? [member.Epoch, FormatAssignment(member.Partitions), group.AssignmentEpoch, FormatAssignment(member.Target ?? [])]
+                    : Array.Empty<object?>()]);
         }
 
         return table;
@@ -85,6 +98,8 @@ internal static class GroupDescriber
         return table;
     }
 
-    private static string FormatAssignment(IEnumerable<TopicPartition> partitions) => string.Join(';', partitions.GroupBy(partition => partition.Topic)
-        .OrderBy(topic => topic.Key, StringComparer.Ordinal).Select(topic => $"{topic.Key}:{string.Join(',', topic.Select(partition => partition.Partition).Order())}"));
+    private static string FormatAssignment(IEnumerable<TopicPartition> partitions) =>
+        string.Join(';', partitions.GroupBy(partition => partition.Topic)
+        .OrderBy(topic => topic.Key, StringComparer.Ordinal)
+        .Select(topic => $"{topic.Key}:{string.Join(',', topic.Select(partition => partition.Partition).Order())}"));
 }

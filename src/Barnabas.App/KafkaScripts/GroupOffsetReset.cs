@@ -11,7 +11,8 @@ namespace Barnabas.App.KafkaScripts;
 internal static class GroupOffsetReset
 {
     /// <summary>The options that select the new offsets.</summary>
-    public static IReadOnlyList<string> Strategies => ["to-earliest", "to-latest", "to-current", "to-offset", "shift-by", "to-datetime", "by-duration", "from-file"];
+    public static IReadOnlyList<string> Strategies =>
+        ["to-earliest", "to-latest", "to-current", "to-offset", "shift-by", "to-datetime", "by-duration", "from-file"];
 
     /// <summary>Creates the action for the command line.</summary>
     /// <exception cref="ArgumentException">The options are missing or conflict.</exception>
@@ -30,14 +31,18 @@ internal static class GroupOffsetReset
 
         return async (admin, groups, output, cancellationToken) =>
         {
-            var files = strategy == "from-file" ? await ReadFileAsync(admin, arguments, groups, cancellationToken).ConfigureAwait(false) : null;
+            var files = strategy == "from-file"
+                ? await ReadFileAsync(admin, arguments, groups, cancellationToken).ConfigureAwait(false)
+                : null;
             var table = new ToolTable(("GROUP", 15), ("TOPIC", 15), ("PARTITION", 10), ("NEW-OFFSET", 15));
             var exported = new StringWriter { NewLine = "\n" };
             foreach (var group in groups)
             {
-                if (await GetStateAsync(admin, group, cancellationToken).ConfigureAwait(false) is not (GroupState.Empty or GroupState.Dead) and var state)
+                if (await GetStateAsync(admin, group, cancellationToken)
+                    .ConfigureAwait(false) is not (GroupState.Empty or GroupState.Dead) and var state)
                 {
-                    output.WriteLine($"\nError: Assignments can only be reset if the group '{group}' is inactive, but the current state is {state}.");
+                    output.WriteLine(
+                        $"\nError: Assignments can only be reset if the group '{group}' is inactive, but the current state is {state}.");
                     continue;
                 }
 
@@ -47,10 +52,12 @@ internal static class GroupOffsetReset
                     continue;
                 }
 
-                var plan = await PlanAsync(admin, group, strategy, files?[group] ?? [], arguments, output, cancellationToken).ConfigureAwait(false);
+                var plan = await PlanAsync(admin, group, strategy, files?[group] ?? [], arguments, output, cancellationToken)
+                    .ConfigureAwait(false);
                 if (arguments.Has("execute") && plan.Count > 0)
                 {
-                    await admin.Groups.SetOffsetsAsync(group, plan.ToDictionary(pair => pair.Key, pair => new GroupOffset(pair.Value)), cancellationToken).ConfigureAwait(false);
+                    await admin.Groups.SetOffsetsAsync(group, plan.ToDictionary(pair => pair.Key, pair => new GroupOffset(pair.Value)),
+                        cancellationToken).ConfigureAwait(false);
                 }
 
                 foreach (var (partition, offset) in plan.OrderBy(pair => pair.Key))
@@ -100,13 +107,17 @@ internal static class GroupOffsetReset
         CancellationToken cancellationToken)
     {
         var committed = await admin.Groups.GetOffsetsAsync(group, cancellationToken).ConfigureAwait(false);
-        TopicPartition[] partitions = [.. strategy == "from-file" ? fileOffsets.Keys : arguments.Has("all-topics") ? committed.Keys : await ResolvePartitionsAsync(admin, arguments, cancellationToken).ConfigureAwait(false)];
+        TopicPartition[] partitions = [.. strategy == "from-file" ? fileOffsets.Keys : arguments.Has("all-topics") ? committed.Keys
+            : await ResolvePartitionsAsync(admin, arguments, cancellationToken).ConfigureAwait(false)];
         var starts = await admin.Topics.GetBeginningOffsetsAsync(partitions, cancellationToken).ConfigureAwait(false);
         var ends = await admin.Topics.GetEndOffsetsAsync(partitions, cancellationToken).ConfigureAwait(false);
-        var times = ReadTime(strategy, arguments) is { } time ? await admin.Topics.GetOffsetsForTimeAsync(partitions, time, cancellationToken).ConfigureAwait(false) : ends;
+        var times = ReadTime(strategy, arguments) is { } time
+            ? await admin.Topics.GetOffsetsForTimeAsync(partitions, time, cancellationToken).ConfigureAwait(false)
+            : ends;
         foreach (var partition in partitions.Where(partition => !times.ContainsKey(partition)))
         {
-            output.WriteLine($"\nWarn: Partition {partition.Partition} from topic {partition.Topic} is empty. Falling back to latest known offset.");
+            output.WriteLine(
+                $"\nWarn: Partition {partition.Partition} from topic {partition.Topic} is empty. Falling back to latest known offset.");
         }
 
         var number = strategy is "to-offset" or "shift-by" ? ParseNumber(arguments.GetValue(strategy)!, strategy) : 0;
@@ -116,7 +127,8 @@ internal static class GroupOffsetReset
                 "to-earliest" => starts[partition],
                 "to-offset" => number,
                 "shift-by" => (Int128)number + (committed.GetValueOrDefault(partition)
-                    ?? throw new ArgumentException($"Cannot shift offset for partition {partition} since there is no current committed offset")).Offset,
+                    ?? throw new ArgumentException(
+                        $"Cannot shift offset for partition {partition} since there is no current committed offset")).Offset,
                 "to-current" => committed.GetValueOrDefault(partition)?.Offset ?? ends[partition],
                 "from-file" => fileOffsets[partition],
                 _ => times.GetValueOrDefault(partition, ends[partition]),
@@ -124,7 +136,8 @@ internal static class GroupOffsetReset
             starts[partition], ends[partition]));
     }
 
-    private static async Task<IReadOnlyList<TopicPartition>> ResolvePartitionsAsync(Admin admin, ToolOptions arguments, CancellationToken cancellationToken)
+    private static async Task<IReadOnlyList<TopicPartition>> ResolvePartitionsAsync(
+        Admin admin, ToolOptions arguments, CancellationToken cancellationToken)
     {
         var (known, unknown) = await TopicScope.FindAsync(admin, arguments.GetValues("topic"), cancellationToken).ConfigureAwait(false);
         return unknown.Count == 0 ? known : throw new InvalidDataException(new JavaStyleError(ErrorCode.UnknownTopicOrPartition).Message);
@@ -150,7 +163,8 @@ internal static class GroupOffsetReset
             return strategy switch
             {
                 "by-duration" => DateTimeOffset.UtcNow - XmlConvert.ToTimeSpan(text),
-                "to-datetime" when text.Contains('T', StringComparison.Ordinal) && RecordTime.TryParse(text, out var ms) => DateTimeOffset.FromUnixTimeMilliseconds(ms),
+                "to-datetime" when text.Contains('T', StringComparison.Ordinal) && RecordTime.TryParse(text, out var ms) =>
+                    DateTimeOffset.FromUnixTimeMilliseconds(ms),
                 "to-datetime" => throw new InvalidDataException($"--to-datetime {text}: expected a time such as 2026-01-31T10:00:00.000"),
                 _ => null,
             };
@@ -161,6 +175,7 @@ internal static class GroupOffsetReset
         }
     }
 
-    private static long ParseNumber(string text, string option) => long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) ? number
+    private static long ParseNumber(string text, string option) =>
+        long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) ? number
         : throw new InvalidDataException($"Cannot parse argument '{text}' of option {option}");
 }

@@ -27,6 +27,7 @@ internal static class JavaNumber
         // Java uses plain notation from 10^-3 up to, but excluding, 10^7.
         return exponent is < -3 or >= 7 ? $"{sign}{digits[0]}.{(digits.Length > 1 ? digits[1..] : "0")}E{exponent}"
             : exponent < 0 ? $"{sign}0.{new string('0', -exponent - 1)}{digits}"
-            : $"{sign}{digits.PadRight(exponent + 1, '0')[..(exponent + 1)]}.{(digits.Length > exponent + 1 ? digits[(exponent + 1)..] : "0")}";
+            : $"{sign}{digits.PadRight(exponent + 1, '0')[..(exponent + 1)]}."
+                + $"{(digits.Length > exponent + 1 ? digits[(exponent + 1)..] : "0")}";
     }
 }

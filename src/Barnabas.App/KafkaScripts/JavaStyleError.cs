@@ -13,17 +13,22 @@ internal sealed record JavaStyleError(ErrorCode Error, string? BrokerMessage = n
     {
         ErrorCode.GroupIdNotFound => "The group id does not exist.",
         ErrorCode.NonEmptyGroup => "The group is not empty.",
-        ErrorCode.GroupSubscribedToTopic => "Deleting offsets of a topic is forbidden while the consumer group is actively subscribed to it.",
+        ErrorCode.GroupSubscribedToTopic =>
+            "Deleting offsets of a topic is forbidden while the consumer group is actively subscribed to it.",
         ErrorCode.UnknownTopicOrPartition => "This server does not host this topic-partition.",
         _ => Error.ProtocolName(),
     };
 
     /// <summary>Formats the error as the Java client's exception, which scripts match.</summary>
-    public override string ToString() =>
-        $"org.apache.kafka.common.errors.{Error switch { ErrorCode.NonEmptyGroup => "GroupNotEmpty", ErrorCode.RequestTimedOut => "Timeout", _ => $"{Error}" }}Exception: {Message}";
+    public override string ToString()
+    {
+        var name = Error switch { ErrorCode.NonEmptyGroup => "GroupNotEmpty", ErrorCode.RequestTimedOut => "Timeout", _ => $"{Error}" };
+        return $"org.apache.kafka.common.errors.{name}Exception: {Message}";
+    }
 
     /// <summary>Returns the first error of a failed call.</summary>
-    public static JavaStyleError From(BarnabasException exception) => exception is AdminException { Failures: [var first, ..] } ? From(first) : new(exception.Error, exception.Message);
+    public static JavaStyleError From(BarnabasException exception) =>
+        exception is AdminException { Failures: [var first, ..] } ? From(first) : new(exception.Error, exception.Message);
 
     /// <summary>Converts the error of one item of a call.</summary>
     public static JavaStyleError From(AdminFailure failure) => new(failure.Error, failure.BrokerMessage);

@@ -60,7 +60,8 @@ internal static class KafkaScriptRunner
         PosixSignal? signal = null;
 
         // A write to a full pipe cannot be cancelled.
-        using var deadline = new Timer(_ => Environment.Exit(signal == PosixSignal.SIGTERM ? CommandRunner.Terminated : CommandRunner.Interrupted));
+        using var deadline =
+            new Timer(_ => Environment.Exit(signal == PosixSignal.SIGTERM ? CommandRunner.Terminated : CommandRunner.Interrupted));
         void Stop(PosixSignalContext context)
         {
             (signal, context.Cancel) = (signal ?? context.Signal, true);

@@ -70,7 +70,8 @@ internal static class OffsetFile
                 counts[topic] = counts.TryGetValue(topic, out var count) ? count
                     : (await admin.Topics.DescribeAsync(topic, cancellationToken).ConfigureAwait(false)).Partitions.Count;
             }
-            catch (BarnabasException exception) when (exception.Error is ErrorCode.UnknownTopicOrPartition or ErrorCode.InvalidTopicException)
+            catch (BarnabasException exception)
+                when (exception.Error is ErrorCode.UnknownTopicOrPartition or ErrorCode.InvalidTopicException)
             {
                 throw new InvalidDataException($"{path}, line {line}: there is no topic '{topic}'; {Expected}", exception);
             }

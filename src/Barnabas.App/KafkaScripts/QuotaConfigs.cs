@@ -12,7 +12,8 @@ internal static class QuotaConfigs
         [("users", "user", "user-principal"), ("clients", "client", "client-id"), ("ips", "ip", "ip")];
 
     /// <summary>Whether the command line selects a quota entity.</summary>
-    public static bool IsSelected(ToolOptions arguments) => arguments.GetValues("entity-type").Any(type => Array.Exists(Kinds, kind => kind.Type == type))
+    public static bool IsSelected(ToolOptions arguments) =>
+        arguments.GetValues("entity-type").Any(type => Array.Exists(Kinds, kind => kind.Type == type))
         || Array.Exists(Kinds, kind => arguments.Has(kind.Option) || arguments.Has($"{kind.Option}-defaults"));
 
     /// <summary>Describes quotas, or alters the quotas of one entity if there are changes.</summary>
@@ -28,7 +29,8 @@ internal static class QuotaConfigs
         var passwords = changes?.Keys.Count(ScramConfigs.IsScramKey) ?? 0;
         if (passwords > 0 && (passwords < changes!.Count || parts is not [{ Type: "users", Name.Length: > 0 }]))
         {
-            throw new ArgumentException(passwords < changes!.Count ? "quotas and SCRAM credentials cannot be altered together; run the command once for each"
+            throw new ArgumentException(
+                passwords < changes!.Count ? "quotas and SCRAM credentials cannot be altered together; run the command once for each"
                 : "SCRAM credentials need exactly one user: --entity-type users --entity-name NAME");
         }
 
@@ -43,7 +45,8 @@ internal static class QuotaConfigs
         {
             if (changes!.First() is { Value: null, Key: var mechanism } && !arguments.Has("force"))
             {
-                await UserCommands.RejectLockoutAsync(admin, arguments.Client, parts[0].Name!, mechanism, cancellationToken).ConfigureAwait(false);
+                await UserCommands.RejectLockoutAsync(admin, arguments.Client, parts[0].Name!, mechanism, cancellationToken)
+                    .ConfigureAwait(false);
             }
 
             await admin.Users.ChangeAsync(parts[0].Name!, ScramConfigs.Read(changes!), cancellationToken).ConfigureAwait(false);
@@ -54,15 +57,19 @@ internal static class QuotaConfigs
         if (changes is not null)
         {
             var entity = new QuotaEntity(GetName("users"), GetName("clients"), GetName("ips"));
-            var set = (await admin.Quotas.ListAsync(cancellationToken).ConfigureAwait(false)).FirstOrDefault(quota => quota.Entity == entity)?.Values;
-            if (changes.Where(change => change.Value is null && set?.ContainsKey(change.Key) != true).Select(change => change.Key).ToList() is [_, ..] missing)
+            var set = (await admin.Quotas.ListAsync(cancellationToken).ConfigureAwait(false)).FirstOrDefault(
+                quota => quota.Entity == entity)?.Values;
+            if (changes.Where(change => change.Value is null && set?.ContainsKey(change.Key) != true).Select(change => change.Key)
+                .ToList() is [_, ..] missing)
             {
                 throw new ArgumentException($"{entity} has no {string.Join(", ", missing)} to delete");
             }
 
             await admin.Quotas.SetAsync(
                 entity,
-                changes.ToDictionary(change => change.Key, change => change.Value is null ? null : (double?)ParseNumber(change.Key, change.Value)), cancellationToken)
+                changes.ToDictionary(change => change.Key, change => change.Value is null
+                    ? null
+                    : (double?)ParseNumber(change.Key, change.Value)), cancellationToken)
                 .ConfigureAwait(false);
             var (type, name) = parts[0];
             output.WriteLine(name!.Length == 0 ? $"Completed updating default config for {type} in the cluster."
@@ -79,7 +86,8 @@ internal static class QuotaConfigs
                 var entity = Kinds.Zip(names).Where(pair => pair.Second is not null)
                     .Select(pair => pair.Second!.Length == 0 ? $"the default {pair.First.Label}" : $"{pair.First.Label} '{pair.Second}'");
                 output.WriteLine($"Quota configs for {string.Join(", ", entity)} are "
-                    + string.Join(", ", quota.Values.OrderBy(value => value.Key, StringComparer.Ordinal).Select(value => $"{value.Key}={JavaNumber.Format(value.Value)}")));
+                    + string.Join(", ", quota.Values.OrderBy(value => value.Key, StringComparer.Ordinal)
+                        .Select(value => $"{value.Key}={JavaNumber.Format(value.Value)}")));
             }
         }
 
@@ -97,7 +105,8 @@ internal static class QuotaConfigs
     private static List<(string Type, string? Name)> ReadEntityParts(ToolOptions arguments)
     {
         var names = arguments.GetValuesInOrder("entity-name", "entity-default");
-        var parts = arguments.GetValues("entity-type").Select((type, i) => (Type: type, Name: i < names.Count ? names[i] ?? "" : null)).ToList();
+        var parts = arguments.GetValues("entity-type").Select((type, i) => (Type: type, Name: i < names.Count ? names[i] ?? "" : null))
+            .ToList();
 
         // With both a user and a client ID, Kafka's tool names the client ID in its output.
         foreach (var (type, option, _) in Kinds.OrderBy(kind => kind.Option, StringComparer.Ordinal))
@@ -110,11 +119,14 @@ internal static class QuotaConfigs
 
         return parts.Find(part => !Array.Exists(Kinds, kind => kind.Type == part.Type)) is { Type: { } otherType }
                 ? throw new ArgumentException($"--entity-type {otherType} cannot be combined with users, clients or ips")
-            : parts.Select(part => part.Type).Distinct().Count() < parts.Count ? throw new ArgumentException("each --entity-type can be given only once")
-            : parts.Count > 1 && parts.Exists(part => part.Type == "ips") ? throw new ArgumentException("--entity-type ips cannot be combined with another entity type")
+            : parts.Select(part => part.Type).Distinct().Count() < parts.Count
+                ? throw new ArgumentException("each --entity-type can be given only once")
+            : parts.Count > 1 && parts.Exists(part => part.Type == "ips")
+                ? throw new ArgumentException("--entity-type ips cannot be combined with another entity type")
             : parts;
     }
 
-    private static double ParseNumber(string key, string value) => double.TryParse(value, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
+    private static double ParseNumber(string key, string value) =>
+        double.TryParse(value, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
         ? number : throw new ArgumentException($"{key}={value}: expected a number");
 }

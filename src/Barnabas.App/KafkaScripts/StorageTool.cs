@@ -11,11 +11,13 @@ namespace Barnabas.App.KafkaScripts;
 /// <summary><c>kafka-storage</c>: formats the directories of a node before its first start. Stateless; blocks.</summary>
 internal static class StorageTool
 {
-    private const string VotersKey = "controller.quorum.voters", FeatureLevelsHint = "a new cluster starts with the feature levels of Kafka 4.3; change them while the cluster runs";
+    private const string VotersKey = "controller.quorum.voters",
+        FeatureLevelsHint = "a new cluster starts with the feature levels of Kafka 4.3; change them while the cluster runs";
 
     private static readonly Dictionary<string, string> ShortNames = new()
     {
-        ["-t"] = "--cluster-id", ["-c"] = "--config", ["-g"] = "--ignore-formatted", ["-s"] = "--standalone", ["-N"] = "--no-initial-controllers",
+        ["-t"] = "--cluster-id", ["-c"] = "--config", ["-g"] = "--ignore-formatted", ["-s"] = "--standalone",
+        ["-N"] = "--no-initial-controllers",
         ["-I"] = "--initial-controllers", ["-h"] = "--help", ["-r"] = "--release-version", ["-f"] = "--feature", ["-S"] = "--add-scram",
     };
 
@@ -44,7 +46,8 @@ internal static class StorageTool
         try
         {
             // Like Kafka's tool, this ignores the environment variables of a container.
-            var config = ConfigLoader.Load(new ConfigInputs { File = arguments.GetRequired("config"), AllowPublic = true }, warning => Console.Error.WriteLine($"barnabas: {warning}"));
+            var config = ConfigLoader.Load(new ConfigInputs { File = arguments.GetRequired("config"), AllowPublic = true },
+                warning => Console.Error.WriteLine($"barnabas: {warning}"));
             return action == "info" ? Info(config, output) : Format(config, arguments, output);
         }
         catch (Exception exception) when (StartupErrors.Explain(exception) is { } message)
@@ -59,21 +62,26 @@ internal static class StorageTool
         var voters = ReadInitialVoters(config, arguments);
         config = config.WithBootstrapUsers([.. arguments.GetValues("add-scram").Select(ScramArgument.Parse)]);
         var directories = StorageFormatter.Inspect(config);
-        if (directories.FirstOrDefault(directory => directory.Meta is { } meta && meta.ClusterId != cluster) is { Meta: { } foreignMeta } foreign)
+        if (directories.FirstOrDefault(
+            directory => directory.Meta is { } meta && meta.ClusterId != cluster) is { Meta: { } foreignMeta } foreign)
         {
             throw new StartupException($"{foreign.Path} belongs to cluster {foreignMeta.ClusterId}, not to {cluster}");
         }
 
         if (directories.FirstOrDefault(directory => directory.Meta is not null).Path is { } formatted && !arguments.Has("ignore-formatted"))
         {
-            throw new StartupException($"Log directory {formatted} is already formatted. Use --ignore-formatted to ignore this directory and format the others.");
+            throw new StartupException(
+                $"Log directory {formatted} is already formatted. Use --ignore-formatted to ignore this directory and format the others.");
         }
 
         // The metadata directory is formatted first, because the other directories depend on it.
-        foreach (var (path, _) in directories.Where(directory => directory.Meta is null).OrderByDescending(directory => directory.Path == config.MetadataLogDir))
+        foreach (var (path, _) in directories.Where(directory => directory.Meta is null)
+            .OrderByDescending(directory => directory.Path == config.MetadataLogDir))
         {
             StorageFormatter.Run(config, path, cluster, voters);
-            output.WriteLine($"Formatting {(path != config.MetadataLogDir ? "data" : voters.Count > 0 ? "dynamic metadata voter" : "metadata")} directory {path} "
+            output.WriteLine(
+                $"Formatting {(path != config.MetadataLogDir ? "data" : voters.Count > 0 ? "dynamic metadata voter" : "metadata")} "
+                    + $"directory {path} "
                 + $"with metadata.version {StorageFormatter.MetadataVersionName}.");
         }
 
@@ -89,12 +97,14 @@ internal static class StorageTool
     {
         var directories = StorageFormatter.Inspect(config);
         var problems = directories.Where(directory => directory.Meta is null)
-            .Select(directory => $"{directory.Path} {(Directory.Exists(directory.Path) ? "is not formatted." : "does not exist")}").ToList();
+            .Select(directory => $"{directory.Path} {(Directory.Exists(directory.Path) ? "is not formatted." : "does not exist")}")
+            .ToList();
         var found = directories.Where(directory => Directory.Exists(directory.Path)).Select(directory => directory.Path).ToList();
         Write(output, "Found log directory:", "Found log directories:", found);
         if (directories.FirstOrDefault(directory => directory.Meta is not null).Meta is { } meta)
         {
-            output.WriteLine($"Found metadata: {{cluster.id={meta.ClusterId}, {(meta.DirectoryId is { } id ? $"directory.id={id}, " : "")}node.id={meta.NodeId}, version=1}}\n");
+            output.WriteLine($"Found metadata: {{cluster.id={meta.ClusterId}, "
+                + $"{(meta.DirectoryId is { } id ? $"directory.id={id}, " : "")}node.id={meta.NodeId}, version=1}}\n");
         }
 
         Write(output, "Found problem:", "Found problems:", problems);
@@ -115,12 +125,15 @@ internal static class StorageTool
         var hasStaticVoters = config.Items(VotersKey).Length > 0;
         if (modes.Length > 1 || (hasStaticVoters && modes is [not "no-initial-controllers"]))
         {
-            throw new ArgumentException(hasStaticVoters ? $"{VotersKey} already lists the controllers; remove --{modes[0]}" : $"--{string.Join(" and --", modes)} cannot be combined; use one of them");
+            throw new ArgumentException(hasStaticVoters
+                ? $"{VotersKey} already lists the controllers; remove --{modes[0]}"
+                : $"--{string.Join(" and --", modes)} cannot be combined; use one of them");
         }
 
         if (!hasStaticVoters && config.HasController && modes.Length == 0)
         {
-            throw new ArgumentException($"{VotersKey} is not set, so pass one of --standalone, --initial-controllers and --no-initial-controllers");
+            throw new ArgumentException(
+                $"{VotersKey} is not set, so pass one of --standalone, --initial-controllers and --no-initial-controllers");
         }
 
         return modes is ["standalone"] ? [StorageFormatter.CreateStandaloneVoter(config)]
@@ -132,7 +145,9 @@ internal static class StorageTool
     {
         var (at, directory) = (text.IndexOf('@'), text.LastIndexOf(':'));
         return at > 0 && directory > at && int.TryParse(text[..at], NumberStyles.None, CultureInfo.InvariantCulture, out var node)
-            && HostAndPort.TryParse(text[(at + 1)..directory], out var host) && host.Port > 0 && Uuid.TryParse(text[(directory + 1)..], out var id)
-                ? new InitialVoter(node, host, id) : throw new ArgumentException($"--initial-controllers: '{text}' is not ID@HOST:PORT:DIRECTORY-ID");
+            && HostAndPort.TryParse(text[(at + 1)..directory], out var host) && host.Port > 0
+            && Uuid.TryParse(text[(directory + 1)..], out var id)
+                ? new InitialVoter(node, host, id)
+                : throw new ArgumentException($"--initial-controllers: '{text}' is not ID@HOST:PORT:DIRECTORY-ID");
     }
 }

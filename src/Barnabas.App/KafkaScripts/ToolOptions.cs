@@ -36,7 +36,9 @@ internal sealed class ToolOptions
         var known = $"{tool.Options} {tool.Subcommands} help version".Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)
             .Select(option => option.Split('=', 2)).ToDictionary(parts => parts[0], parts => parts.Length == 1 ? "" : "=" + parts[1]);
         var parsed = new ToolOptions(tool);
-        args = [.. args.Select((arg, index) => index == 0 && tool.Subcommands.Length > 0 && !arg.StartsWith('-') ? $"--{arg}" : tool.ShortNames.GetValueOrDefault(arg, arg))];
+        args = [.. args.Select((arg, index) => index == 0 && tool.Subcommands.Length > 0 && !arg.StartsWith('-')
+            ? $"--{arg}"
+            : tool.ShortNames.GetValueOrDefault(arg, arg))];
         for (var i = 0; i < args.Length; i++)
         {
             if (!args[i].StartsWith("--", StringComparison.Ordinal) || args[i].Length == 2)
@@ -86,10 +88,12 @@ internal sealed class ToolOptions
         : throw new ArgumentException($"Found multiple arguments for option {name}, but you asked for only one");
 
     /// <summary>Returns the values of a repeatable option.</summary>
-    public IReadOnlyList<string> GetValues(string name) => [.. _given.Where(option => option.Key == name && option.Value is not null).Select(option => option.Value!)];
+    public IReadOnlyList<string> GetValues(string name) =>
+        [.. _given.Where(option => option.Key == name && option.Value is not null).Select(option => option.Value!)];
 
     /// <summary>Returns the values of several options in command-line order, with null for an option without a value.</summary>
-    public IReadOnlyList<string?> GetValuesInOrder(params string[] names) => [.. _given.Where(option => names.Contains(option.Key)).Select(option => option.Value)];
+    public IReadOnlyList<string?> GetValuesInOrder(params string[] names) =>
+        [.. _given.Where(option => names.Contains(option.Key)).Select(option => option.Value)];
 
     /// <summary>Parses the values of several options as <c>KEY=VALUE</c> pairs.</summary>
     public IReadOnlyDictionary<string, string> GetSettings(params string[] names)
@@ -193,9 +197,12 @@ internal sealed class ToolOptions
     private string ReadBootstrapServers()
     {
         var text = GetRequired("bootstrap-server");
-        var hosts = text.Split(',').Select(broker => HostAndPort.TryParse(broker.Trim(), out var address) && address.Port > 0 && address.Host.Length > 0 ? address.Host
+        var hosts = text.Split(',').Select(
+            broker => HostAndPort.TryParse(broker.Trim(), out var address) && address.Port > 0 && address.Host.Length > 0 ? address.Host
             : throw new ArgumentException($"--bootstrap-server {broker}: expected HOST:PORT"));
-        return hosts.ToList().Exists(CanResolve) ? text : throw new ArgumentException($"--bootstrap-server {text}: cannot resolve the host");
+        return hosts.ToList().Exists(CanResolve)
+            ? text
+            : throw new ArgumentException($"--bootstrap-server {text}: cannot resolve the host");
     }
 
     private static bool CanResolve(string host)
@@ -213,6 +220,7 @@ internal sealed class ToolOptions
     private static string DescribeUnknownOption(KafkaTool tool, string name, IEnumerable<string> known) =>
         tool.Alternatives.TryGetValue(name, out var alternative) ? $"{tool.Name} does not support --{name}: {alternative}"
         : name is "zookeeper" or "broker-list" ? $"{tool.Name} has no --{name} since Kafka 4.0: use --bootstrap-server HOST:PORT"
-        : $"{tool.Name} has no option --{name}" + (Suggestions.FindOption(tool.Name, $"--{name}", [.. known.Select(option => $"--{option}")])
+        : $"{tool.Name} has no option --{name}"
+            + (Suggestions.FindOption(tool.Name, $"--{name}", [.. known.Select(option => $"--{option}")])
             is { } nearest ? $"; did you mean {nearest}?" : "");
 }

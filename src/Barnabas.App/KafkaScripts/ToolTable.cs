@@ -9,7 +9,8 @@ internal sealed class ToolTable(params (string Name, int Width)[] columns)
     private readonly List<string[]> _rows = [[.. columns.Select(column => column.Name)]];
 
     /// <summary>Adds a row.</summary>
-    public void Add(params object?[] cells) => _rows.Add([.. cells.Select(cell => Convert.ToString(cell, CultureInfo.InvariantCulture) is { Length: > 0 } text ? text : "-")]);
+    public void Add(params object?[] cells) =>
+        _rows.Add([.. cells.Select(cell => Convert.ToString(cell, CultureInfo.InvariantCulture) is { Length: > 0 } text ? text : "-")]);
 
     /// <summary>Prints the table.</summary>
     public void Write(TextWriter output)

@@ -10,7 +10,8 @@ internal static class TopicScope
     /// <summary>Returns the selected partitions, and the topics that do not exist.</summary>
     /// <exception cref="ArgumentException">A partition is not a number.</exception>
     /// <exception cref="InvalidDataException">A partition does not exist.</exception>
-    public static async Task<(List<TopicPartition> Known, List<string> Unknown)> FindAsync(Admin admin, IEnumerable<string> scopes, CancellationToken cancellationToken)
+    public static async Task<(List<TopicPartition> Known, List<string> Unknown)> FindAsync(
+        Admin admin, IEnumerable<string> scopes, CancellationToken cancellationToken)
     {
         var (known, unknown) = (new List<TopicPartition>(), new List<string>());
         foreach (var scope in scopes)
@@ -21,8 +22,10 @@ internal static class TopicScope
             {
                 var count = (await admin.Topics.DescribeAsync(topic, cancellationToken).ConfigureAwait(false)).Partitions.Count;
                 var requested = (colon < 0 ? Enumerable.Range(0, count) : scope[(colon + 1)..].Split(',').Select(ParsePartition)).ToList();
-                known.AddRange(requested.TrueForAll(partition => partition < count) ? requested.Select(partition => new TopicPartition(topic, partition))
-                    : throw new InvalidDataException($"The partitions \"{string.Join(", ", requested.Where(partitionId => partitionId >= count).Select(partitionId => $"{topic}-{partitionId}"))}\" do not exist"));
+                var missing = requested.Where(partition => partition >= count).Select(partition => $"{topic}-{partition}").ToList();
+                known.AddRange(missing.Count == 0
+                    ? requested.Select(partition => new TopicPartition(topic, partition))
+                    : throw new InvalidDataException($"The partitions \"{string.Join(", ", missing)}\" do not exist"));
             }
             catch (BarnabasException exception) when (exception.Error == ErrorCode.UnknownTopicOrPartition)
             {

@@ -27,14 +27,17 @@ internal static class TopicsTool
         var action = arguments.GetAction("create", "list", "describe", "alter", "delete");
         if (action == "alter" && arguments.Has("config"))
         {
-            throw new ArgumentException("--config applies only to --create; use 'kafka-configs --alter --topic NAME --add-config KEY=VALUE'");
+            throw new ArgumentException(
+                "--config applies only to --create; use 'kafka-configs --alter --topic NAME --add-config KEY=VALUE'");
         }
 
         arguments.AllowOnly(action, action switch
         {
             "create" => "topic partitions replication-factor replica-assignment config if-not-exists",
             "list" => "topic exclude-internal",
-            "describe" => $"topic topic-id if-exists exclude-internal topics-with-overrides partition-size-limit-per-response {string.Join(' ', PartitionFilters)}",
+            "describe" =>
+                $"topic topic-id if-exists exclude-internal topics-with-overrides partition-size-limit-per-response "
+                    + $"{string.Join(' ', PartitionFilters)}",
             "alter" => "topic partitions if-exists",
             _ => "topic if-exists",
         });
@@ -64,7 +67,8 @@ internal static class TopicsTool
         }
         catch (Exception exception) when (exception is BarnabasException or ArgumentException)
         {
-            output.WriteLine($"Error while executing topic command : {(exception is BarnabasException brokerError ? JavaStyleError.From(brokerError).Message : exception.Message)}");
+            output.WriteLine($"Error while executing topic command : "
+                + $"{(exception is BarnabasException brokerError ? JavaStyleError.From(brokerError).Message : exception.Message)}");
             return 1;
         }
     }
@@ -74,8 +78,10 @@ internal static class TopicsTool
         var name = arguments.GetRequired("topic");
         var topic = new NewTopic(name, arguments.GetNumber("partitions"), arguments.GetNumber("replication-factor"))
         {
-            Configs = arguments.GetValues("config").Select(config => config.Contains('=', StringComparison.Ordinal) ? AdminCommand.ParseSetting(config)
-                : throw new ArgumentException("requirement failed: Invalid topic config: all configs to be added must be in the format \"key=val\".")).ToDictionary(),
+            Configs = arguments.GetValues("config")
+                .Select(config => config.Contains('=', StringComparison.Ordinal) ? AdminCommand.ParseSetting(config)
+                : throw new ArgumentException(
+                    "requirement failed: Invalid topic config: all configs to be added must be in the format \"key=val\".")).ToDictionary(),
             ReplicaAssignment = arguments.GetValue("replica-assignment") is { } placement ? ParseReplicaAssignment(placement) : null,
         };
         if (name.AsSpan().ContainsAny('.', '_'))
@@ -102,7 +108,8 @@ internal static class TopicsTool
     }
 
     private static async Task ListAsync(Admin admin, ToolOptions arguments, TextWriter output, CancellationToken cancellationToken) =>
-        output.WriteLine(string.Join('\n', (await FindAsync(admin, arguments, cancellationToken).ConfigureAwait(false)).Select(topic => topic.Name)));
+        output.WriteLine(
+            string.Join('\n', (await FindAsync(admin, arguments, cancellationToken).ConfigureAwait(false)).Select(topic => topic.Name)));
 
     private static async Task AlterAsync(Admin admin, ToolOptions arguments, CancellationToken cancellationToken)
     {
@@ -124,7 +131,8 @@ internal static class TopicsTool
     private static async Task DescribeAsync(Admin admin, ToolOptions arguments, TextWriter output, CancellationToken cancellationToken)
     {
         var topics = await FindRequiredAsync(admin, arguments, cancellationToken).ConfigureAwait(false);
-        var reassignments = (await admin.Replicas.ListReassignmentsAsync(cancellationToken).ConfigureAwait(false)).ToDictionary(move => move.Partition);
+        var reassignments =
+            (await admin.Replicas.ListReassignmentsAsync(cancellationToken).ConfigureAwait(false)).ToDictionary(move => move.Partition);
         var settings = topics.Select(topic => admin.Configs.DescribeAsync(ConfigResource.Topic(topic.Name), cancellationToken)).ToList();
         await Task.WhenAll(settings).ConfigureAwait(false);
         var filter = PartitionFilters.FirstOrDefault(arguments.Has);
@@ -135,21 +143,27 @@ internal static class TopicsTool
             {
                 var first = topic.Partitions.FirstOrDefault();
                 var replicas = first is null ? 0
-                    : first.Replicas.Count - (reassignments.TryGetValue(new TopicPartition(topic.Name, first.Partition), out var move) ? move.Adding.Count : 0);
-                output.WriteLine($"Topic: {topic.Name}\tTopicId: {topic.Id}\tPartitionCount: {topic.Partitions.Count}\tReplicationFactor: {replicas}\t"
+                    : first.Replicas.Count - (reassignments.TryGetValue(new TopicPartition(topic.Name, first.Partition), out var move)
+                        ? move.Adding.Count
+                        : 0);
+                output.WriteLine(
+                    $"Topic: {topic.Name}\tTopicId: {topic.Id}\tPartitionCount: {topic.Partitions.Count}\tReplicationFactor: {replicas}\t"
                     + $"Configs: {string.Join(',', changed.Select(config => $"{config.Name}={config.Value}"))}");
             }
 
             var minIsr = int.Parse(configs.FirstOrDefault(config => config.Name == MinIsrKey)?.Value ?? "1", CultureInfo.InvariantCulture);
-            var shown = topic.Partitions.Where(partition => !arguments.Has("topics-with-overrides") && MatchesFilter(filter, partition, minIsr)).ToList();
+            var shown = topic.Partitions.Where(
+                partition => !arguments.Has("topics-with-overrides") && MatchesFilter(filter, partition, minIsr)).ToList();
 
             // Only a partition below its minimum ISR has eligible leader replicas (ELR).
             var eligibleLeaders = !shown.Exists(partition => partition.Isr.Count < Math.Min(minIsr, partition.Replicas.Count)) ? null
-                : await AdminCalls.IfSupportedAsync(admin.Replicas.GetEligibleLeadersAsync(topic.Name, cancellationToken)).ConfigureAwait(false);
+                : await AdminCalls.IfSupportedAsync(admin.Replicas.GetEligibleLeadersAsync(topic.Name, cancellationToken))
+                    .ConfigureAwait(false);
             foreach (var partition in shown)
             {
                 output.WriteLine(FormatPartition(
-                    topic, partition, reassignments.GetValueOrDefault(new TopicPartition(topic.Name, partition.Partition)), eligibleLeaders?.GetValueOrDefault(partition.Partition)));
+                    topic, partition, reassignments.GetValueOrDefault(new TopicPartition(topic.Name, partition.Partition)),
+                    eligibleLeaders?.GetValueOrDefault(partition.Partition)));
             }
         }
     }
@@ -163,15 +177,21 @@ internal static class TopicsTool
         _ => true,
     };
 
-    private static string FormatPartition(TopicInfo topic, PartitionInfo partition, Reassignment? reassignments, Successors? eligibleLeaders)
+    private static string FormatPartition(
+        TopicInfo topic, PartitionInfo partition, Reassignment? reassignments, Successors? eligibleLeaders)
     {
-        var moves = reassignments is null ? "" : $"\tAdding Replicas: {string.Join(',', reassignments.Adding)}\tRemoving Replicas: {string.Join(',', reassignments.Removing)}";
-        return $"\tTopic: {topic.Name}\tPartition: {partition.Partition}\tLeader: {partition.Leader?.ToString(CultureInfo.InvariantCulture) ?? "none"}"
+        var moves = reassignments is null
+            ? ""
+            : $"\tAdding Replicas: {string.Join(',', reassignments.Adding)}\tRemoving Replicas: {string.Join(',', reassignments.Removing)}";
+        return $"\tTopic: {topic.Name}\tPartition: {partition.Partition}\tLeader: "
+            + $"{partition.Leader?.ToString(CultureInfo.InvariantCulture) ?? "none"}"
             + $"\tReplicas: {string.Join(',', partition.Replicas)}\tIsr: {string.Join(',', partition.Isr)}{moves}"
-            + $"\tElr: {string.Join(',', eligibleLeaders?.Eligible ?? [])}\tLastKnownElr: {string.Join(',', eligibleLeaders?.LastKnown ?? [])}";
+            + $"\tElr: {string.Join(',', eligibleLeaders?.Eligible ?? [])}\tLastKnownElr: "
+            + $"{string.Join(',', eligibleLeaders?.LastKnown ?? [])}";
     }
 
-    private static async Task<IReadOnlyList<TopicInfo>> FindRequiredAsync(Admin admin, ToolOptions arguments, CancellationToken cancellationToken)
+    private static async Task<IReadOnlyList<TopicInfo>> FindRequiredAsync(
+        Admin admin, ToolOptions arguments, CancellationToken cancellationToken)
     {
         var found = await FindAsync(admin, arguments, cancellationToken).ConfigureAwait(false);
         return found.Count > 0 || arguments.Has("if-exists") ? found
@@ -185,10 +205,12 @@ internal static class TopicsTool
         var filter = arguments.GetValue("topic") is { } text ? new TopicFilter(text) : null;
         var id = arguments.GetValue("topic-id");
         return [.. (await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false)).Where(topic =>
-            (id is null ? filter?.Matches(topic.Name) != false : $"{topic.Id}" == id) && !(topic.IsInternal && arguments.Has("exclude-internal")))];
+            (id is null ? filter?.Matches(topic.Name) != false : $"{topic.Id}" == id)
+                && !(topic.IsInternal && arguments.Has("exclude-internal")))];
     }
 
     private static IReadOnlyList<IReadOnlyList<int>> ParseReplicaAssignment(string text) =>
-        [.. text.Split(',').Select(partition => partition.Split(':').Select(broker => int.TryParse(broker, NumberStyles.None, CultureInfo.InvariantCulture, out var id)
+        [.. text.Split(',').Select(partition =>
+            partition.Split(':').Select(broker => int.TryParse(broker, NumberStyles.None, CultureInfo.InvariantCulture, out var id)
             ? id : throw new ArgumentException($"--replica-assignment {text}: '{broker}' is not a broker ID")).ToArray())];
 }

@@ -33,10 +33,13 @@ internal static class LocalClusterStarter
         {
             var first = nodes[Array.FindIndex(runs, run => run.IsCompleted)];
             StopAsync(nodes, runs, leaveTimeout: TimeSpan.Zero).GetAwaiter().GetResult();
-            throw new StartupException(first.StartupError is { Length: > 0 } startupError ? startupError : "a node exited during startup without an error message");
+            throw new StartupException(first.StartupError is { Length: > 0 } startupError
+                ? startupError
+                : "a node exited during startup without an error message");
         }
 
-        return new StartedBroker([.. plan.Nodes.Select(node => node.Client)], () => StopAsync(nodes, runs, LeaveTimeout), WaitForFailureAsync(runs))
+        return new StartedBroker(
+            [.. plan.Nodes.Select(node => node.Client)], () => StopAsync(nodes, runs, LeaveTimeout), WaitForFailureAsync(runs))
         {
             Nodes = nodes.Length,
             Http = [.. ready.Result.OfType<IPEndPoint>()],
@@ -69,7 +72,8 @@ internal static class LocalClusterStarter
         // A managed build may run as `dotnet barnabas.dll`.
         var program = Environment.ProcessPath!;
         string[] first = Path.GetFileNameWithoutExtension(program) == "dotnet" ? [Environment.GetCommandLineArgs()[0]] : [];
-        var startInfo = new ProcessStartInfo(program, [.. first, "start", StartArguments.MemberOption, .. CreateNodeArguments(arguments, node).ToCommandLine()])
+        var startInfo = new ProcessStartInfo(
+            program, [.. first, "start", StartArguments.MemberOption, .. CreateNodeArguments(arguments, node).ToCommandLine()])
         {
             RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
         };

@@ -48,12 +48,14 @@ internal sealed class NodeProcess(LocalClusterNode node, ProcessStartInfo startI
             exits = exit.Uptime > StableUptime ? 1 : exits;
             if (exits == MaxConsecutiveExits)
             {
-                log.Error("nodes", $"node {node.Id} exited {MaxConsecutiveExits} times in a row, last {exit.Reason}, and will not be restarted; fix the cause, and "
+                log.Error("nodes", $"node {node.Id} exited {MaxConsecutiveExits} times in a row, last {exit.Reason}, "
+                    + $"and will not be restarted; fix the cause, and "
                     + "restart the cluster");
                 return;
             }
 
-            log.Warn("nodes", $"node {node.Id} exited {exit.Reason}; restarting it in {RestartDelay.TotalSeconds} s while the other nodes keep running");
+            log.Warn("nodes",
+                $"node {node.Id} exited {exit.Reason}; restarting it in {RestartDelay.TotalSeconds} s while the other nodes keep running");
             await Task.Delay(RestartDelay, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
@@ -144,7 +146,9 @@ internal sealed class NodeProcess(LocalClusterNode node, ProcessStartInfo startI
         var (source, message) = (line.GetProperty("source").GetString()!, line.GetProperty("message").GetString()!);
         if (source == "program" && message == StartupBanner.Ready)
         {
-            var metrics = line.TryGetProperty("metrics", out var address) ? IPEndPoint.Parse(new Uri(address.GetString()!).Authority) : null;
+            var metrics = line.TryGetProperty("metrics", out var address)
+                ? IPEndPoint.Parse(new Uri(address.GetString()!).Authority)
+                : null;
             if (!_ready.TrySetResult(metrics))
             {
                 log.Info("nodes", $"node {node.Id} is ready again");

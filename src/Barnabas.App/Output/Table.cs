@@ -56,7 +56,8 @@ internal sealed class Table(params string[] columns)
 
     private string FormatTable()
     {
-        var rows = _rows.Select(row => row.Select(FormatCell).ToArray()).Prepend([.. columns.Select(column => column.ToUpperInvariant())]).ToList();
+        var rows = _rows.Select(row => row.Select(FormatCell).ToArray()).Prepend([.. columns.Select(column => column.ToUpperInvariant())])
+            .ToList();
         var widths = columns.Select((_, column) => rows.Max(row => row[column].Length)).ToArray();
         var text = new StringBuilder();
         foreach (var row in rows)
@@ -65,7 +66,8 @@ internal sealed class Table(params string[] columns)
             {
                 // Numbers are right-aligned.
                 var isNumber = _rows.Exists(cells => cells[i] is long or int or double);
-                text.Append(isNumber ? row[i].PadLeft(widths[i]) : i + 1 < row.Length ? row[i].PadRight(widths[i]) : row[i]).Append(i + 1 < row.Length ? "  " : "\n");
+                text.Append(isNumber ? row[i].PadLeft(widths[i]) : i + 1 < row.Length ? row[i].PadRight(widths[i]) : row[i])
+                    .Append(i + 1 < row.Length ? "  " : "\n");
             }
         }
 

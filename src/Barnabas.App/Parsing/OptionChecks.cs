@@ -35,7 +35,9 @@ internal static class OptionChecks
         return option;
     }
 
-    /// <summary>Allows a single-valued option to be repeated, so that a caller can override the value that a script or an image sets.</summary>
+    /// <summary>
+    /// Allows a single-valued option to be repeated, so that a caller can override the value that a script or an image sets.
+    /// </summary>
     public static Option<string?> LastValueWins(this Option<string?> option)
     {
         // For an option with one value, this is the only effect of the property.

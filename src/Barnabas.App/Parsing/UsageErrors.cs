@@ -69,7 +69,8 @@ internal static class UsageErrors
             { IdentifierTokenCount: 0, Option.Required: true } => $"{name} needs {option.Name} {option.HelpName}",
             { Implicit: false, Tokens: [], IdentifierTokenCount: > 0 } => DescribeMissingValue(option),
             { Tokens: [var given] } when (type == typeof(int) || type == typeof(long))
-                && !error.Message.StartsWith(option.Name, StringComparison.Ordinal) => $"{option.Name} {given.Value}: expected a whole number",
+                && !error.Message.StartsWith(option.Name, StringComparison.Ordinal) =>
+                    $"{option.Name} {given.Value}: expected a whole number",
             _ => error.Message,
         };
     }
@@ -83,7 +84,8 @@ internal static class UsageErrors
         return args is not [var name, ..] || name.StartsWith('-') || commands.Contains(name) ? null
             : $"unknown command '{name}'; " + (Suggestions.FindCommand(name, commands) is { } nearest ? $"did you mean '{nearest}'?"
                 : File.Exists(name) ? $"did you mean 'barnabas start {name}'?"
-                : $"the commands are {string.Join(", ", commands)}. Kafka's tools, such as kafka-topics.sh, also work with a running broker");
+                : $"the commands are {string.Join(", ", commands)}. Kafka's tools, such as kafka-topics.sh, "
+                    + $"also work with a running broker");
     }
 
     private static string? FindMissingSubcommand(ParseResult parsed)

@@ -9,4 +9,5 @@ namespace Barnabas.App.Records;
 /// <param name="Value">The value; null differs from empty.</param>
 /// <param name="Headers">The headers, in order. Names may repeat.</param>
 internal readonly record struct PlainRecord(
-    string? Topic, int Partition, long Offset, long TimestampMs, byte[]? Key, byte[]? Value, IReadOnlyList<KeyValuePair<string, byte[]?>> Headers);
+    string? Topic, int Partition, long Offset, long TimestampMs, byte[]? Key, byte[]? Value,
+    IReadOnlyList<KeyValuePair<string, byte[]?>> Headers);

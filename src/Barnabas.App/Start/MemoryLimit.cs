@@ -3,7 +3,9 @@ using Barnabas.Broker.Platform;
 
 namespace Barnabas.App.Start;
 
-/// <summary>The memory that this process may use. The runtime reports the limit of a container, but not that of <c>ulimit -v</c>. Stateless.</summary>
+/// <summary>
+/// The memory that this process may use. The runtime reports the limit of a container, but not that of <c>ulimit -v</c>. Stateless.
+/// </summary>
 internal static partial class MemoryLimit
 {
     private const int MaxArenasOption = -8;
@@ -14,7 +16,9 @@ internal static partial class MemoryLimit
     /// <summary>The part that managed objects may fill: the runtime reserves half of a limited address space for them.</summary>
     public static long HeapBytes => Math.Min(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes, ResourceLimits.AddressSpaceBytes / 2);
 
-    /// <summary>Under <c>ulimit -v</c>, keeps glibc from reserving 64 MiB for each thread, which leaves no address space for their stacks.</summary>
+    /// <summary>
+    /// Under <c>ulimit -v</c>, keeps glibc from reserving 64 MiB for each thread, which leaves no address space for their stacks.
+    /// </summary>
     public static void ShareOneMallocArena()
     {
         try

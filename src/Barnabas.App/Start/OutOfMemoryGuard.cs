@@ -19,7 +19,8 @@ internal static unsafe partial class OutOfMemoryGuard
     /// <summary>Exits the process at the first <see cref="OutOfMemoryException"/> from now on.</summary>
     /// <param name="advice">The second half of the message. The default is for a broker.</param>
     public static void Install(
-        string advice = "The broker exits; no acknowledged data is lost, and the next start recovers. Give it more memory, or reduce the number of "
+        string advice = "The broker exits; no acknowledged data is lost, and the next start recovers. Give it more memory, "
+            + "or reduce the number of "
             + "groups, producers and partitions")
     {
         var megabytes = MemoryLimit.Bytes >> 20;

@@ -31,7 +31,8 @@ internal static class StartCommand
         var minLevel = arguments.Verbose ? LogLevel.Debug : arguments.Quiet ? LogLevel.Warn : LogLevel.Info;
         var log = new OperatorLog(Console.OpenStandardOutput(), isJson, minLevel);
         MemoryMonitor.Changed = isShort => log.Warn("memory", isShort
-            ? "memory is nearly exhausted: new groups, transactional IDs and topics are rejected, and other requests continue; give the broker more memory"
+            ? "memory is nearly exhausted: new groups, transactional IDs and topics are rejected, and other requests continue; "
+                + "give the broker more memory"
             : "memory has recovered: new groups, transactional IDs and topics are accepted again");
         try
         {
@@ -120,7 +121,8 @@ internal static class StartCommand
             CredentialsFile.Write(file, user, password, CreateClientOptions(config), CredentialsFile.Default);
             return password;
         }
-        catch (Exception exception) when (exception is ArgumentException or IOException or UnauthorizedAccessException or PlatformNotSupportedException)
+        catch (Exception exception)
+            when (exception is ArgumentException or IOException or UnauthorizedAccessException or PlatformNotSupportedException)
         {
             throw new StartupException(exception.Message, exception);
         }

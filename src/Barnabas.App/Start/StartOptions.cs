@@ -39,7 +39,8 @@ internal sealed class StartOptions
 
     private readonly Option<string?> _tls = CreateValue("--tls", "FILE", "Enable TLS, with the node's key and certificate from this file");
 
-    private readonly Option<string[]> _config = new("--config") { Description = "Set a configuration key; repeatable", HelpName = "KEY=VALUE" };
+    private readonly Option<string[]> _config =
+        new("--config") { Description = "Set a configuration key; repeatable", HelpName = "KEY=VALUE" };
     private readonly Option<bool> _strict = CreateFlag("--strict", "Fail on unknown configuration keys instead of warning");
     private readonly Option<bool> _verbose = CreateFlag("--verbose", "Log debug messages and stack traces");
     private readonly Option<bool> _quiet = CreateFlag("--quiet", "Log only warnings and errors");
@@ -54,7 +55,8 @@ internal sealed class StartOptions
     {
         Command = command;
         command.Add(_file);
-        Option[] options = [_data, _listen, _nodes, _user, _passwordFile, _save, _tls, _config, _strict, _verbose, _quiet, _allowPublic, _member];
+        Option[] options =
+            [_data, _listen, _nodes, _user, _passwordFile, _save, _tls, _config, _strict, _verbose, _quiet, _allowPublic, _member];
         foreach (var option in options)
         {
             command.Add(option);
@@ -83,7 +85,9 @@ internal sealed class StartOptions
     {
         var options = ForStart();
         var parsed = options.Command.Parse(args, CommandLine.Parsing);
-        return parsed.Errors.Count == 0 && UsageErrors.FindInvalidAssignment(parsed, args) is null ? options.Read(parsed.CommandResult) : null;
+        return parsed.Errors.Count == 0 && UsageErrors.FindInvalidAssignment(parsed, args) is null
+            ? options.Read(parsed.CommandResult)
+            : null;
     }
 
     /// <summary>Returns the values of a valid command line.</summary>
@@ -96,7 +100,8 @@ internal sealed class StartOptions
         }
 
         return new StartArguments(
-            GetLast(result.GetResult(_file)), GetValue(_data), GetValue(_listen), settings, IsSet(_verbose), IsSet(_quiet), IsSet(_allowPublic),
+            GetLast(result.GetResult(_file)), GetValue(_data), GetValue(_listen), settings, IsSet(_verbose), IsSet(_quiet),
+            IsSet(_allowPublic),
             IsSet(_strict), ParseNodeCount(GetValue(_nodes)), IsSet(_member), GetValue(_user), GetValue(_passwordFile), GetValue(_tls),
             GetValue(_save));
 
@@ -108,7 +113,8 @@ internal sealed class StartOptions
         new Option<string?>(name) { Description = description, HelpName = helpName }.LastValueWins();
 
     // Without a value, so that --insecure-allow-public=false is an error and a following file name is never consumed.
-    private static Option<bool> CreateFlag(string name, string description) => new(name) { Description = description, Arity = ArgumentArity.Zero };
+    private static Option<bool> CreateFlag(string name, string description) =>
+        new(name) { Description = description, Arity = ArgumentArity.Zero };
 
     private static string? GetLast(SymbolResult? result) => result?.Tokens is [.., var last] ? last.Value : null;
 
@@ -154,7 +160,8 @@ internal sealed class StartOptions
                 var error = token.Value.Length == 0 ? UsageErrors.DescribeMissingValue(option)
                     : option == _config ? FindSettingError(token.Value)
                     : option == _nodes && !LocalClusterPlan.IsSupportedCount(ParseNodeCount(token.Value))
-                        ? $"--nodes {token.Value}: expected {LocalClusterPlan.SupportedCounts}; an even number of nodes adds no fault tolerance"
+                        ? $"--nodes {token.Value}: expected {LocalClusterPlan.SupportedCounts}; "
+                            + $"an even number of nodes adds no fault tolerance"
                     : null;
                 if (error is not null)
                 {

@@ -45,7 +45,8 @@ internal static class StartupBanner
         return banner.ToString();
     }
 
-    private static string FormatMetricsUrls(StartedBroker broker) => string.Join(", ", broker.Http.Select(endPoint => $"http://{endPoint}/metrics"));
+    private static string FormatMetricsUrls(StartedBroker broker) =>
+        string.Join(", ", broker.Http.Select(endPoint => $"http://{endPoint}/metrics"));
 
     private static string DescribeDurability(BrokerConfig config)
     {
@@ -62,7 +63,9 @@ internal static class StartupBanner
                 + "(or set barnabas.insecure.allow.public=true)";
         }
 
-        return config.AllowPublic && config.Listeners.Any(listener => !listener.UsesSasl) ? "remote clients can connect without authentication" : null;
+        return config.AllowPublic && config.Listeners.Any(listener => !listener.UsesSasl)
+            ? "remote clients can connect without authentication"
+            : null;
     }
 
     private static void WriteFields(Utf8JsonWriter json, BrokerConfig config, StartedBroker broker, long readyMs)

@@ -179,7 +179,8 @@ public sealed class ByteWriter(int capacityBytes = 512) : IBufferWriter<byte>, I
 
     private void Grow(int additionalBytes)
     {
-        var size = Math.Max(Math.Max(checked(Length + additionalBytes), MinCapacityBytes), (int)Math.Min((long)_buffer.Length * 2, Array.MaxLength));
+        var size = Math.Max(
+            Math.Max(checked(Length + additionalBytes), MinCapacityBytes), (int)Math.Min((long)_buffer.Length * 2, Array.MaxLength));
         var grown = ArrayPool<byte>.Shared.Rent(size);
         _buffer.AsSpan(0, Length).CopyTo(grown);
         if (_buffer.Length > 0)

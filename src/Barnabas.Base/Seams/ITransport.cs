@@ -16,13 +16,14 @@ public interface ITransport
     /// <param name="loops">The loops that own the accepted sockets, assigned round-robin. The first also accepts. Their hosts must support
     /// this transport's events.</param>
     /// <param name="acceptor">Receives each connection.</param>
-    /// <param name="paused">Whether to leave connections in the backlog until <see cref="ITransportListener.Paused"/> is set to false.</param>
+    /// <param name="paused">Whether to leave connections in the backlog until <see cref="ITransportListener.Paused"/> is set to
+    /// false.</param>
     /// <exception cref="IOException">The address cannot be bound.</exception>
     ITransportListener Listen(IPEndPoint endPoint, int maxBacklog, IReadOnlyList<Loop> loops, ITransportAcceptor acceptor, bool paused);
 
     /// <summary>
-    /// Starts connecting. The first <see cref="ITransportEvents.OnWritable"/> signals success, and <see cref="ITransportEvents.OnBroken"/> signals
-    /// failure. There is no timeout; the owner closes the socket to give up.
+    /// Starts connecting. The first <see cref="ITransportEvents.OnWritable"/> signals success, and <see cref="ITransportEvents.OnBroken"/>
+    /// signals failure. There is no timeout; the owner closes the socket to give up.
     /// </summary>
     /// <param name="host">The host name or address that was resolved, for verifying the peer's identity.</param>
     /// <param name="endPoint">The peer's address.</param>
@@ -69,8 +70,8 @@ public interface ITransportAcceptor
 public interface ITransportEvents
 {
     /// <summary>
-    /// Data or the end of the stream is available. Raised at most once per turn while that holds and <see cref="ITransportSocket.Reading"/> is
-    /// on, and possibly once more after reading is turned off.
+    /// Data or the end of the stream is available. Raised at most once per turn while that holds and <see cref="ITransportSocket.Reading"/>
+    /// is on, and possibly once more after reading is turned off.
     /// </summary>
     void OnReadable();
 
@@ -78,8 +79,8 @@ public interface ITransportEvents
     void OnWritable();
 
     /// <summary>
-    /// The connection is closed in both directions, and the owner should call <see cref="ITransportSocket.Close"/>. Raised even while reading is
-    /// off, if the platform can detect it.
+    /// The connection is closed in both directions, and the owner should call <see cref="ITransportSocket.Close"/>. Raised even while
+    /// reading is off, if the platform can detect it.
     /// </summary>
     void OnBroken();
 }
@@ -101,9 +102,9 @@ public interface ITransportSocket
     int Receive(Span<byte> buffer);
 
     /// <summary>
-    /// Sends without blocking, and returns the number of bytes accepted or <see cref="TransportResult.Broken"/>. After a partial send, the owner
-    /// waits for <see cref="ITransportEvents.OnWritable"/>, and its next call must start with the unsent bytes. The buffer may be reused as soon
-    /// as the call returns.
+    /// Sends without blocking, and returns the number of bytes accepted or <see cref="TransportResult.Broken"/>. After a partial send, the
+    /// owner waits for <see cref="ITransportEvents.OnWritable"/>, and its next call must start with the unsent bytes. The buffer may be
+    /// reused as soon as the call returns.
     /// </summary>
     /// <param name="bytes">At least one byte.</param>
     /// <param name="more">Whether more data follows immediately, so that a small packet should be held back.</param>

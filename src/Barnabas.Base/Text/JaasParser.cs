@@ -31,7 +31,9 @@ public static class JaasParser
         }
 
         var entry = ReadEntry(tokens);
-        return tokens.Next() == JaasTokenizer.End ? entry : throw new FormatException("only one login module is allowed, but more text follows its semicolon");
+        return tokens.Next() == JaasTokenizer.End
+            ? entry
+            : throw new FormatException("only one login module is allowed, but more text follows its semicolon");
     }
 
     /// <summary>Parses a JAAS file into its login modules by section name, such as <c>KafkaServer</c>.</summary>
@@ -51,7 +53,9 @@ public static class JaasParser
             var entries = new List<JaasEntry>();
             while (tokens.Next() is var next && next != '}')
             {
-                entries.Add(next == JaasTokenizer.WordToken ? ReadEntry(tokens) : throw new FormatException($"{DescribeSection()} is not closed with }};"));
+                entries.Add(next == JaasTokenizer.WordToken
+                    ? ReadEntry(tokens)
+                    : throw new FormatException($"{DescribeSection()} is not closed with }};"));
             }
 
             if (tokens.Next() != ';')
@@ -91,7 +95,8 @@ public static class JaasParser
             var key = tokens.Word ?? "";
             if (tokens.Next() != '=' || tokens.Next() == JaasTokenizer.End || tokens.Word is not { } value)
             {
-                throw new FormatException("an option's value is missing or needs quotes: write name=\"value\", and escape \" and \\ with \\");
+                throw new FormatException(
+                    "an option's value is missing or needs quotes: write name=\"value\", and escape \" and \\ with \\");
             }
 
             options[key] = value;

@@ -75,14 +75,17 @@ internal sealed class JaasTokenizer(string text)
             }
 
             var isBlockComment = _position + 1 < text.Length && text[_position + 1] == '*';
-            var end = isBlockComment ? text.IndexOf("*/", _position + 2, StringComparison.Ordinal) : text.AsSpan(_position).IndexOfAny('\n', '\r') is >= 0 and var length ? _position + length : -1;
+            var end = isBlockComment
+                ? text.IndexOf("*/", _position + 2, StringComparison.Ordinal)
+                : text.AsSpan(_position).IndexOfAny('\n', '\r') is >= 0 and var length ? _position + length : -1;
             _position = end < 0 ? text.Length : isBlockComment ? end + 2 : end;
         }
     }
 
     private char SkipNumber()
     {
-        if (text[_position] == '-' && (_position + 1 == text.Length || !(char.IsAsciiDigit(text[_position + 1]) || text[_position + 1] == '.')))
+        if (text[_position] == '-'
+            && (_position + 1 == text.Length || !(char.IsAsciiDigit(text[_position + 1]) || text[_position + 1] == '.')))
         {
             _position++;
             return '-';

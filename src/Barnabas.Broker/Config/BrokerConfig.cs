@@ -175,7 +175,10 @@ public sealed class BrokerConfig
 
         while (true)
         {
-            var config = new BrokerConfig(_static, clusterWide, perBroker) { Listeners = Listeners, HttpListen = HttpListen, Controllers = Controllers, IgnoredConflicts = ignoredConflicts };
+            var config = new BrokerConfig(_static, clusterWide, perBroker)
+            {
+                Listeners = Listeners, HttpListen = HttpListen, Controllers = Controllers, IgnoredConflicts = ignoredConflicts,
+            };
             if (ConfigRelations.Find(config) is not { } conflict)
             {
                 return config;
@@ -215,7 +218,8 @@ public sealed class BrokerConfig
 
         return new BrokerConfig(settings, _dynamicDefault, _dynamic)
         {
-            Listeners = Listeners, HttpListen = HttpListen, Controllers = Controllers, IgnoredConflicts = IgnoredConflicts, NewClusterId = NewClusterId,
+            Listeners = Listeners, HttpListen = HttpListen, Controllers = Controllers, IgnoredConflicts = IgnoredConflicts,
+            NewClusterId = NewClusterId,
             BootstrapUsers = BootstrapUsers,
         };
     }
@@ -223,14 +227,16 @@ public sealed class BrokerConfig
     /// <summary>Returns a copy with additional users for cluster bootstrap. See <see cref="BootstrapUser"/>.</summary>
     public BrokerConfig WithBootstrapUsers(IEnumerable<MetadataRecord> users) => new(_static, _dynamicDefault, _dynamic)
     {
-        Listeners = Listeners, HttpListen = HttpListen, Controllers = Controllers, IgnoredConflicts = IgnoredConflicts, NewClusterId = NewClusterId,
+        Listeners = Listeners, HttpListen = HttpListen, Controllers = Controllers, IgnoredConflicts = IgnoredConflicts,
+        NewClusterId = NewClusterId,
         BootstrapUsers = [.. BootstrapUsers, .. users],
     };
 
     /// <summary>Returns a copy with controller addresses that do not come from a configuration key.</summary>
     internal BrokerConfig WithControllers(IReadOnlyList<HostAndPort> controllers) => new(_static, _dynamicDefault, _dynamic)
     {
-        Listeners = Listeners, HttpListen = HttpListen, Controllers = controllers, IgnoredConflicts = IgnoredConflicts, NewClusterId = NewClusterId,
+        Listeners = Listeners, HttpListen = HttpListen, Controllers = controllers, IgnoredConflicts = IgnoredConflicts,
+        NewClusterId = NewClusterId,
         BootstrapUsers = BootstrapUsers,
     };
 

@@ -54,7 +54,8 @@ internal static class ConfigRelations
         ?? (config.NodeId < 0 ? new ConfigConflict(["broker.id"], $"node.id is {config.NodeId}; set it to 0 or more") : null);
 
     private static ConfigConflict? CheckValues(BrokerConfig config) =>
-        CheckNodeId(config) ?? CheckLogs(config) ?? CheckCleaner(config) ?? CheckCodecs(config) ?? CheckNetwork(config) ?? CheckGroups(config)
+        CheckNodeId(config) ?? CheckLogs(config) ?? CheckCleaner(config) ?? CheckCodecs(config) ?? CheckNetwork(config)
+            ?? CheckGroups(config)
         ?? CheckOrderedPairs(config);
 
     // At startup the listeners are not parsed yet; the node validates their SASL settings later.
@@ -71,7 +72,8 @@ internal static class ConfigRelations
         }
         catch (StartupException exception)
         {
-            string[] changed = [.. config.Dynamic.Keys.Concat(config.DynamicDefault.Keys).Where(key => key.Contains("sasl.", StringComparison.Ordinal)).Distinct()];
+            string[] changed = [.. config.Dynamic.Keys.Concat(config.DynamicDefault.Keys)
+                .Where(key => key.Contains("sasl.", StringComparison.Ordinal)).Distinct()];
             return changed.Length > 0 ? new ConfigConflict(changed, exception.Message) : null;
         }
     }
@@ -86,7 +88,8 @@ internal static class ConfigRelations
     }
 
     private static ConfigConflict? CheckNodeId(BrokerConfig config) => config.Long("broker.id") == config.NodeId ? null
-        : new ConfigConflict(["broker.id", "node.id"], $"broker.id is {config.Text("broker.id")} and node.id is {config.NodeId}, but both name "
+        : new ConfigConflict(
+            ["broker.id", "node.id"], $"broker.id is {config.Text("broker.id")} and node.id is {config.NodeId}, but both name "
             + "the same setting; remove broker.id");
 
     private static ConfigConflict? CheckGroups(BrokerConfig config)
@@ -96,7 +99,8 @@ internal static class ConfigRelations
             var (heartbeat, session) = ($"group.{kind}.heartbeat.interval.ms", $"group.{kind}.session.timeout.ms");
             if (config.Long(heartbeat) >= config.Long(session))
             {
-                return new ConfigConflict([session, heartbeat], $"{session} is {config.Long(session)}, but must be greater than {heartbeat} "
+                return new ConfigConflict(
+                    [session, heartbeat], $"{session} is {config.Long(session)}, but must be greater than {heartbeat} "
                     + $"({config.Long(heartbeat)}), or members would expire between heartbeats; increase it");
             }
         }
@@ -170,7 +174,8 @@ internal static class ConfigRelations
         }
 
         return config.Long(Memory) / threads > MinCleanerThreadBytes ? null
-            : new ConfigConflict([Memory, Threads], $"{Memory} is {config.Long(Memory)}, which is too small for {threads} cleaner threads; each "
+            : new ConfigConflict(
+                [Memory, Threads], $"{Memory} is {config.Long(Memory)}, which is too small for {threads} cleaner threads; each "
                 + $"thread needs more than {MinCleanerThreadBytes} bytes");
     }
 
@@ -204,11 +209,13 @@ internal static class ConfigRelations
 
         if (config.Long(QueuedBytes) > 0 && config.Long(QueuedBytes) < config.Long(MaxRequestBytes))
         {
-            return new ConfigConflict([QueuedBytes, MaxRequestBytes], $"{QueuedBytes} is {config.Long(QueuedBytes)}, but must be at least {MaxRequestBytes} "
+            return new ConfigConflict(
+                [QueuedBytes, MaxRequestBytes], $"{QueuedBytes} is {config.Long(QueuedBytes)}, but must be at least {MaxRequestBytes} "
                 + $"({config.Long(MaxRequestBytes)}), or the largest request could never be read");
         }
 
         return config.Long(PerIp) == 0 && config.Items(Overrides).Length == 0
-            ? new ConfigConflict([PerIp, Overrides], $"{PerIp} is 0, which rejects all connections; list the allowed hosts in {Overrides}") : null;
+            ? new ConfigConflict([PerIp, Overrides], $"{PerIp} is 0, which rejects all connections; list the allowed hosts in {Overrides}")
+            : null;
     }
 }

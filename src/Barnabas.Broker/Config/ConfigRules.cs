@@ -178,7 +178,8 @@ public static class ConfigRules
         {
             var colon = item.IndexOf(':');
             // Kafka accepts empty items only in this list.
-            if (item.Length > 0 && (colon < 1 || colon == item.Length - 1 || !IsDigits(item.AsSpan(0, colon)) || !IsDigits(item.AsSpan(colon + 1))))
+            if (item.Length > 0
+                && (colon < 1 || colon == item.Length - 1 || !IsDigits(item.AsSpan(0, colon)) || !IsDigits(item.AsSpan(colon + 1))))
             {
                 return false;
             }

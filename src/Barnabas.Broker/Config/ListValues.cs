@@ -22,7 +22,8 @@ internal static class ListValues
         }
 
         return items.Length == 0 && Array.IndexOf(NeverEmpty, key.Name) >= 0
-            ? $"Configuration '{key.Name}' must not be empty. Valid values include: {(key.ValidValues.Length > 0 ? key.ValidValues : "any non-empty value")}"
+            ? $"Configuration '{key.Name}' must not be empty. Valid values include: "
+                + $"{(key.ValidValues.Length > 0 ? key.ValidValues : "any non-empty value")}"
             : null;
     }
 }

@@ -54,7 +54,10 @@ public sealed class NetworkConfig
 
     private static ListenerLimits GetListenerLimits(BrokerConfig config, string name)
     {
-        return new ListenerLimits { MaxConnections = GetLimit("max.connections"), MaxConnectionRate = GetLimit("max.connection.creation.rate") };
+        return new ListenerLimits
+        {
+            MaxConnections = GetLimit("max.connections"), MaxConnectionRate = GetLimit("max.connection.creation.rate"),
+        };
 
         int GetLimit(string key) => config.Find($"{ConfigLoader.ListenerPrefix}{name.ToLowerInvariant()}.{key}") is { } value
             ? int.Parse(value.AsSpan().Trim(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture) : int.MaxValue;

@@ -97,7 +97,8 @@ public sealed class TopicConfig
     private static string? Text(long? number) => number?.ToString(CultureInfo.InvariantCulture);
 
     /// <summary>Converts a broker key to milliseconds. A negative value means unlimited in every unit.</summary>
-    private long? ToMilliseconds(string name, long unitMs) => _broker.LongOrNull(name) is { } number ? (number < 0 ? -1 : number * unitMs) : null;
+    private long? ToMilliseconds(string name, long unitMs) =>
+        _broker.LongOrNull(name) is { } number ? (number < 0 ? -1 : number * unitMs) : null;
 
     private CompressionType? StoredCompression() => CompressionType switch
     {

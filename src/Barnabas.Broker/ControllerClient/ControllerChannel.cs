@@ -33,7 +33,9 @@ public sealed class ControllerChannel
 
     /// <summary>Returns a channel that follows the active controller to any node.</summary>
     internal static ControllerChannel Routed(QuorumDriver quorum, int nodeId, Authorizer? authorizer) =>
-        new(quorum, quorum.Dependencies.Peers is { } peers ? new ControllerRouter(quorum, peers, Local(quorum, authorizer), nodeId) : null, authorizer);
+        new(quorum, quorum.Dependencies.Peers is { } peers
+            ? new ControllerRouter(quorum, peers, Local(quorum, authorizer), nodeId)
+            : null, authorizer);
 
     /// <summary>
     /// Sends a request. A failure yields an error code and no response; after REQUEST_TIMED_OUT, the change may still take effect.
@@ -101,7 +103,9 @@ public sealed class ControllerChannel
         if (request is DescribeQuorumRequest localRequest)
         {
             var isLeader = _quorum.Status.IsLeader;
-            done(isLeader ? ErrorCode.None : ErrorCode.NotController, isLeader ? (TResponse)(IMessage)QuorumDescription.Create(_quorum, localRequest, version) : null);
+            done(isLeader
+                ? ErrorCode.None
+                : ErrorCode.NotController, isLeader ? (TResponse)(IMessage)QuorumDescription.Create(_quorum, localRequest, version) : null);
             return;
         }
 
@@ -123,7 +127,8 @@ public sealed class ControllerChannel
                 {
                     // Post it, because this callback runs inside a commit.
                     _quorum.Post(() => _quorum.VoterRequests.UpgradeToDynamicQuorum(
-                        (notLeader, errorResponse) => done(notLeader, notLeader != ErrorCode.None ? null : (TResponse?)(IMessage?)errorResponse ?? response)));
+                        (notLeader, errorResponse) =>
+                            done(notLeader, notLeader != ErrorCode.None ? null : (TResponse?)(IMessage?)errorResponse ?? response)));
                     return;
                 }
 

@@ -27,7 +27,8 @@ internal sealed class ControllerRouter
     {
         _quorum = quorum;
         _local = local;
-        _connections = new PeerConnectionPool(peers.Transport, quorum.Loop, peers.Randomness, $"{nodeId}") { Authentication = peers.Credentials };
+        _connections =
+            new PeerConnectionPool(peers.Transport, quorum.Loop, peers.Randomness, $"{nodeId}") { Authentication = peers.Credentials };
     }
 
     /// <summary>See <see cref="ControllerChannel.Send"/>.</summary>
@@ -52,12 +53,14 @@ internal sealed class ControllerRouter
         }
         else if (_quorum.Node.Raft.IsLeader)
         {
-            _local.Decide<TResponse>(pending.Request, pending.Version, remainingMs, (error, response) => OnResult(pending, error, response), pending.Caller);
+            _local.Decide<TResponse>(
+                pending.Request, pending.Version, remainingMs, (error, response) => OnResult(pending, error, response), pending.Caller);
         }
         else if (_quorum.Leader is { } leader)
         {
             // Heartbeats have a short timeout, which detects a hung controller and moves all pending requests to its successor.
-            ConnectTo(leader).Send(CreateCall(pending), Math.Min(remainingMs, pending.Request is BrokerHeartbeatRequest ? HeartbeatTimeoutMs : RequestTimeoutMs));
+            ConnectTo(leader).Send(CreateCall(pending),
+                Math.Min(remainingMs, pending.Request is BrokerHeartbeatRequest ? HeartbeatTimeoutMs : RequestTimeoutMs));
         }
         else
         {
@@ -85,14 +88,18 @@ internal sealed class ControllerRouter
         // This node's own requests are sent directly. A client's request is wrapped in an Envelope that carries its principal.
         if (pending.Caller is not { } caller)
         {
-            return new PeerCall<TResponse>(pending.Request, (response, _) => OnResult(pending, GetRetriableError(response), response)) { MaxVersion = pending.Version };
+            return new PeerCall<TResponse>(pending.Request, (response, _) => OnResult(pending, GetRetriableError(response), response))
+            {
+                MaxVersion = pending.Version,
+            };
         }
 
         using var frame = new ByteWriter();
         FrameCodec.WriteRequest(frame, pending.Request, pending.Version, 0, caller.ClientId);
         var envelope = new EnvelopeRequest
         {
-            RequestData = frame.Written.ToArray(), RequestPrincipal = ForwardedPrincipal.Write(caller.Principal), ClientHostAddress = caller.Address.GetAddressBytes(),
+            RequestData = frame.Written.ToArray(), RequestPrincipal = ForwardedPrincipal.Write(caller.Principal),
+            ClientHostAddress = caller.Address.GetAddressBytes(),
         };
         return new PeerCall<EnvelopeResponse>(envelope, (response, _) => OnResult(
             pending,
@@ -127,5 +134,6 @@ internal sealed class ControllerRouter
         _ => ErrorCode.None,
     };
 
-    private sealed record PendingRequest<TResponse>(IMessage Request, short Version, long DueUs, Action<ErrorCode, TResponse?> Done, Caller? Caller);
+    private sealed record PendingRequest<TResponse>(
+        IMessage Request, short Version, long DueUs, Action<ErrorCode, TResponse?> Done, Caller? Caller);
 }

@@ -35,7 +35,9 @@ internal sealed class CoordinatorCall
     public static GroupCaller CreateCaller(Request request) => new(
         System.Text.Encoding.UTF8.GetString(request.ClientId), "/" + request.Connection.RemoteEndPoint.Address, request.ApiVersion)
     {
-        CanDescribe = request.Permissions is { } permissions ? topic => permissions.IsAllowed(AclOperationCode.Describe, ResourceKind.Topic, topic) : null,
+        CanDescribe = request.Permissions is { } permissions
+            ? topic => permissions.IsAllowed(AclOperationCode.Describe, ResourceKind.Topic, topic)
+            : null,
     };
 
     /// <summary>Reports the response of the only operation. Any thread may call it.</summary>

@@ -28,7 +28,8 @@ internal sealed class MarkerWriter(ReplicaTable replicas, Func<MetadataImage> im
         var results = new ResultCollector(done);
         var markers = new MarkerAppend<TopicPartition>(results.Add, results.End);
         var remote = new Dictionary<int, List<TopicPartition>>();
-        using var batch = MarkerBatch.Create(markerRequest.ProducerId, markerRequest.Epoch, markerRequest.IsCommit, markerRequest.CoordinatorEpoch, clock.WallMs);
+        using var batch = MarkerBatch.Create(
+            markerRequest.ProducerId, markerRequest.Epoch, markerRequest.IsCommit, markerRequest.CoordinatorEpoch, clock.WallMs);
         var topics = image().Topics;
         foreach (var topicPartition in markerRequest.Partitions)
         {
@@ -46,7 +47,8 @@ internal sealed class MarkerWriter(ReplicaTable replicas, Func<MetadataImage> im
             }
             else if (error == ErrorCode.NotLeaderOrFollower && brokers is not null && partition.Leader != PartitionImage.NoLeader)
             {
-                (remote.TryGetValue(partition.Leader, out var leaderPartitions) ? leaderPartitions : remote[partition.Leader] = []).Add(topicPartition);
+                (remote.TryGetValue(partition.Leader, out var leaderPartitions) ? leaderPartitions : remote[partition.Leader] = []).Add(
+                    topicPartition);
             }
             else
             {
@@ -76,7 +78,8 @@ internal sealed class MarkerWriter(ReplicaTable replicas, Func<MetadataImage> im
                     TransactionResult = markerRequest.IsCommit,
                     CoordinatorEpoch = markerRequest.CoordinatorEpoch,
                     TransactionVersion = (sbyte)markerRequest.TransactionVersion,
-                    Topics = [.. partitions.GroupBy(topicPartition => topicPartition.Topic).Select(topic => new WriteTxnMarkersRequest.WritableTxnMarkerTopic
+                    Topics = [.. partitions.GroupBy(topicPartition => topicPartition.Topic)
+                        .Select(topic => new WriteTxnMarkersRequest.WritableTxnMarkerTopic
                     {
                         Name = topic.Key, PartitionIndexes = [.. topic.Select(topicPartition => topicPartition.Partition)],
                     })],

@@ -129,7 +129,9 @@ public abstract class PartitionCoordinators<TStateMachine, TRecord, TConfig>
         }
 
         var topic = Image.Topics.Find(_topic);
-        var replica = topic is null || !HasValidSession() ? null : _replicas.Find(topic.Id, CoordinatorPartition.GetPartition(name, topic.Partitions.Length));
+        var replica = topic is null || !HasValidSession()
+            ? null
+            : _replicas.Find(topic.Id, CoordinatorPartition.GetPartition(name, topic.Partitions.Length));
         if (replica is null)
         {
             operation.Finish(ErrorCode.NotCoordinator);
@@ -157,7 +159,8 @@ public abstract class PartitionCoordinators<TStateMachine, TRecord, TConfig>
     // Rejects new keys with an error that clients retry.
     private void SubmitIfKnown(string name, Replica replica, Operation<TStateMachine, TRecord> operation, Action? submitted)
     {
-        if (FindCoordinator(replica) is { Host.State: StateMachineStatus.Active } stateMachine && !Contains(stateMachine.Host.StateMachine, name))
+        if (FindCoordinator(replica) is { Host.State: StateMachineStatus.Active } stateMachine
+            && !Contains(stateMachine.Host.StateMachine, name))
         {
             operation.Finish(ErrorCode.CoordinatorLoadInProgress);
         }

@@ -41,7 +41,8 @@ internal sealed class TransactionCoordinatorClient(TransactionCoordinators local
                     ProducerId = parameters.ProducerId,
                     ProducerEpoch = parameters.Epoch,
                     VerifyOnly = parameters.VerifyOnly,
-                    Topics = [.. parameters.Partitions.GroupBy(topicPartition => topicPartition.Topic).Select(topic => new AddPartitionsToTxnRequest.AddPartitionsToTxnTopic
+                    Topics = [.. parameters.Partitions.GroupBy(topicPartition => topicPartition.Topic)
+                        .Select(topic => new AddPartitionsToTxnRequest.AddPartitionsToTxnTopic
                     {
                         Name = topic.Key, Partitions = [.. topic.Select(topicPartition => topicPartition.Partition)],
                     })],
@@ -53,13 +54,15 @@ internal sealed class TransactionCoordinatorClient(TransactionCoordinators local
 
     private static int FindCoordinator(MetadataImage image, string transactionalId) =>
         image.Topics.Find(TransactionPartition.Topic) is { } topic
-            ? topic.Partitions[CoordinatorPartition.GetPartition(transactionalId, topic.Partitions.Length)].Leader : PartitionImage.NoLeader;
+            ? topic.Partitions[CoordinatorPartition.GetPartition(transactionalId, topic.Partitions.Length)].Leader
+            : PartitionImage.NoLeader;
 
     private static AddedPartitions Read(AddPartitionsToTxnResponse? response)
     {
         if (response is not { ErrorCode: ErrorCode.None, ResultsByTransaction: [var result] })
         {
-            return new AddedPartitions(response is { ErrorCode: not ErrorCode.None } failed ? failed.ErrorCode : ErrorCode.CoordinatorNotAvailable, []);
+            return new AddedPartitions(
+                response is { ErrorCode: not ErrorCode.None } failed ? failed.ErrorCode : ErrorCode.CoordinatorNotAvailable, []);
         }
 
         var absent = new List<TopicPartition>();

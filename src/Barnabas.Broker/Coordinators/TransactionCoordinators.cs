@@ -47,18 +47,21 @@ public sealed class TransactionCoordinators(TransactionCoordinatorsDependencies 
     : PartitionCoordinators<TransactionCoordinator, TransactionRecord, TransactionConfig>(
         TransactionPartition.Topic, dependencies.Replicas, dependencies.Metadata, dependencies.Config)
 {
-    private readonly MarkerWriter _markers = new(dependencies.Replicas, () => dependencies.Metadata.Image, dependencies.Clock, dependencies.Brokers);
+    private readonly MarkerWriter _markers =
+        new(dependencies.Replicas, () => dependencies.Metadata.Image, dependencies.Clock, dependencies.Brokers);
 
     /// <summary>The current level of the feature <c>transaction.version</c>.</summary>
     public short TransactionVersion => Image.Features.GetLevel(SupportedFeatures.TransactionVersion);
 
     private protected override bool Contains(TransactionCoordinator stateMachine, string name) => stateMachine.Contains(name);
 
-    private protected override PartitionStateMachine<TransactionCoordinator, TransactionRecord> Create(Replica replica, StateMachineErrors errors)
+    private protected override PartitionStateMachine<TransactionCoordinator, TransactionRecord> Create(
+        Replica replica, StateMachineErrors errors)
     {
         var coordinator = new TransactionCoordinator(Config, replica.Shard.Loop);
         var stateMachine = new PartitionStateMachine<TransactionCoordinator, TransactionRecord>(
-            replica, coordinator, new TransactionRecordCodec(), errors, dependencies.Background, dependencies.Report) { Progress = Progress };
+            replica, coordinator, new TransactionRecordCodec(), errors, dependencies.Background,
+            dependencies.Report) { Progress = Progress };
         coordinator.Attach(new TransactionDependencies
         {
             Submit = operation => stateMachine.Host.Submit(operation, stateMachine.Loop.NowWallMs),

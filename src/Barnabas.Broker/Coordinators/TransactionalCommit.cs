@@ -24,7 +24,9 @@ internal sealed class TransactionalCommit(
 
     private void Verify(TransactionVerifier verifier)
     {
-        var guard = verifier.IsRequiredForOffsets(version) ? TransactionGuard.Create(replica, request.ProducerId, request.ProducerEpoch) : null;
+        var guard = verifier.IsRequiredForOffsets(version)
+            ? TransactionGuard.Create(replica, request.ProducerId, request.ProducerEpoch)
+            : null;
         if (guard is not { } activeGuard)
         {
             Commit(ErrorCode.None);
@@ -36,7 +38,9 @@ internal sealed class TransactionalCommit(
         // If a marker arrived in the meantime, usually from the previous transaction, the client must retry so that the verification is
         // repeated. A more specific error would be fatal to the client.
         verifier.VerifyOffsets(request.TransactionalId, producer, version, error => replica.Shard.Loop.Post(new ActionTask(() =>
-            Commit(error == ErrorCode.None && !activeGuard.IsValid(replica, request.ProducerId) ? ErrorCode.CoordinatorLoadInProgress : error))));
+            Commit(error == ErrorCode.None && !activeGuard.IsValid(replica, request.ProducerId)
+                ? ErrorCode.CoordinatorLoadInProgress
+                : error))));
     }
 
     private void Commit(ErrorCode error)

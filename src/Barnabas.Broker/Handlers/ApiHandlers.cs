@@ -190,5 +190,6 @@ internal static class ApiHandlers
     private static Api Both(Func<AdminContext, IRequestHandler> create) => new(node => create(node.Admin), create);
 
     /// <summary>The handler factories of one API, for each kind of listener that serves it. Immutable.</summary>
-    private sealed record Api(Func<BrokerHandlerDependencies, IRequestHandler>? OnBroker, Func<AdminContext, IRequestHandler>? OnController);
+    private sealed record Api(
+        Func<BrokerHandlerDependencies, IRequestHandler>? OnBroker, Func<AdminContext, IRequestHandler>? OnController);
 }

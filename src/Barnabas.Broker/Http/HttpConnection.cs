@@ -80,7 +80,8 @@ internal sealed class HttpConnection(
         {
             if (_headBytes == MaxHeadBytes)
             {
-                return await RespondAsync(HttpReply.FromText(431, $"the request headers exceed {MaxHeadBytes} bytes"), null).ConfigureAwait(false);
+                return await RespondAsync(HttpReply.FromText(431, $"the request headers exceed {MaxHeadBytes} bytes"), null)
+                    .ConfigureAwait(false);
             }
 
             return false;

@@ -53,7 +53,8 @@ internal static class FreePorts
             ListenSocket.Open(new IPEndPoint(address, port), 1).Dispose();
             return false;
         }
-        catch (IOException exception) when (exception.InnerException is SocketException { SocketErrorCode: SocketError.AddressAlreadyInUse })
+        catch (IOException exception)
+            when (exception.InnerException is SocketException { SocketErrorCode: SocketError.AddressAlreadyInUse })
         {
             return true;
         }

@@ -19,7 +19,9 @@ internal static class LocalClusterDirectories
     /// <summary>Returns the number of node subdirectories; 0 for a missing directory or the directory of a single node.</summary>
     /// <exception cref="IOException">The disk failed.</exception>
     public static int Count(IDisk disk, string directory) =>
-        !disk.DirectoryExists(directory) || disk.FileExists(Path.Join(directory, MetaProperties.FileName)) ? 0 : FindNodeIds(disk, directory).Count;
+        !disk.DirectoryExists(directory) || disk.FileExists(Path.Join(directory, MetaProperties.FileName))
+            ? 0
+            : FindNodeIds(disk, directory).Count;
 
     /// <summary>Creates the subdirectories of a new cluster. Returns the ID of an existing cluster, or null.</summary>
     /// <exception cref="StartupException">The directory holds a different cluster layout.</exception>
@@ -49,7 +51,8 @@ internal static class LocalClusterDirectories
         }
 
         Validate(directory, found, count);
-        return found.Select(node => MetaProperties.Read(disk, GetNodeDirectory(directory, node))?.ClusterId).FirstOrDefault(id => id is not null);
+        return found.Select(node => MetaProperties.Read(disk, GetNodeDirectory(directory, node))?.ClusterId)
+            .FirstOrDefault(id => id is not null);
     }
 
     private static void Validate(string directory, List<int> found, int count)
@@ -57,13 +60,15 @@ internal static class LocalClusterDirectories
         var isComplete = found[^1] == found.Count && LocalClusterPlan.IsSupportedCount(found.Count);
         if (found[^1] > count || (isComplete && found.Count != count))
         {
-            throw new StartupException($"{directory} holds the data of {found[^1]} nodes, not of {count}: start it with --nodes {found[^1]}, or "
+            throw new StartupException(
+                $"{directory} holds the data of {found[^1]} nodes, not of {count}: start it with --nodes {found[^1]}, or "
                 + "choose another directory with --data");
         }
 
         foreach (var node in Enumerable.Range(1, count).Except(found))
         {
-            throw new StartupException($"the node directory {GetNodeDirectory(directory, node)} is missing: restore it, or create it as an empty "
+            throw new StartupException(
+                $"the node directory {GetNodeDirectory(directory, node)} is missing: restore it, or create it as an empty "
                 + "directory, so that the node replicates its data from the other nodes");
         }
     }

@@ -49,7 +49,8 @@ public sealed record LocalClusterPlan(string ClusterId, IReadOnlyList<LocalClust
     {
         if (LocalClusterDirectories.Count(new FileDisk(), config.LogDirs[0]) is > 1 and var count)
         {
-            throw new StartupException($"{config.LogDirs[0]} holds the data of {count} nodes: start it with --nodes {count}, or choose another "
+            throw new StartupException(
+                $"{config.LogDirs[0]} holds the data of {count} nodes: start it with --nodes {count}, or choose another "
                 + "directory with --data");
         }
     }
@@ -66,8 +67,13 @@ public sealed record LocalClusterPlan(string ClusterId, IReadOnlyList<LocalClust
         CheckKeys(config, count);
         var listener = config.Items("listeners")[0];
         var hostStart = listener.IndexOf("://", StringComparison.Ordinal) + "://".Length;
-        var first = HostAndPort.TryParse(listener[hostStart..], out var address) ? address : throw new StartupException($"'{listener}' is not a valid listener");
-        first = first with { Port = SelectFirstPort(config.Listeners.First(candidate => !candidate.IsController).Bind.Address, first.Port, count) };
+        var first = HostAndPort.TryParse(listener[hostStart..], out var address)
+            ? address
+            : throw new StartupException($"'{listener}' is not a valid listener");
+        first = first with
+        {
+            Port = SelectFirstPort(config.Listeners.First(candidate => !candidate.IsController).Bind.Address, first.Port, count),
+        };
         IDisk disk = new FileDisk();
         var cluster = LocalClusterDirectories.Prepare(disk, config.LogDirs[0], count) ?? config.NewClusterId
             ?? StorageFormatter.NewId().ToString();
@@ -105,7 +111,8 @@ public sealed record LocalClusterPlan(string ClusterId, IReadOnlyList<LocalClust
     {
         if (Array.FindAll(PerNodeKeys, key => IsSet(config, key)) is { Length: > 0 } perNodeKeys)
         {
-            throw new StartupException($"{config.GetOrigin(perNodeKeys[0])}: {string.Join(", ", perNodeKeys)} cannot be set for {count} nodes, because each "
+            throw new StartupException(
+                $"{config.GetOrigin(perNodeKeys[0])}: {string.Join(", ", perNodeKeys)} cannot be set for {count} nodes, because each "
                 + "node needs a different value; remove the per-node keys");
         }
 
@@ -128,10 +135,12 @@ public sealed record LocalClusterPlan(string ClusterId, IReadOnlyList<LocalClust
 
         var last = requested + (2 * count) - 1;
         return last > ushort.MaxValue
-            ? throw new StartupException($"{count} nodes need {2 * count} consecutive ports, which do not fit above {requested}; choose a lower port "
+            ? throw new StartupException(
+                $"{count} nodes need {2 * count} consecutive ports, which do not fit above {requested}; choose a lower port "
                 + "with --listen HOST:PORT")
             : FreePorts.FindTaken(address, requested, 2 * count) is { } taken
-            ? throw new StartupException($"port {taken} is in use, and {count} nodes need the ports {requested} to {last}; stop the process that "
+            ? throw new StartupException(
+                $"port {taken} is in use, and {count} nodes need the ports {requested} to {last}; stop the process that "
                 + "uses it, or choose other ports with --listen HOST:PORT")
             : requested;
     }

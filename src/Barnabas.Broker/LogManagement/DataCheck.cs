@@ -45,9 +45,11 @@ public sealed class DataCheck(string path)
             return new DataCheck(Path.GetDirectoryName(_path)!) { OnLogStarted = OnLogStarted }.CheckFile(_path, this, cancellationToken);
         }
 
-        return !_disk.DirectoryExists(_path) ? throw new IOException($"{_path} does not exist; specify a file, a partition directory or a data directory")
+        return !_disk.DirectoryExists(_path)
+            ? throw new IOException($"{_path} does not exist; specify a file, a partition directory or a data directory")
             : _disk.FileExists(Path.Join(_path, MetaProperties.FileName)) ? CheckDirectory(_path, _ => true, cancellationToken)
-            : _disk.FileExists(Path.Join(_path, "..", MetaProperties.FileName)) ? CheckDirectory(Path.GetDirectoryName(_path)!, folder => folder == _path, cancellationToken)
+            : _disk.FileExists(Path.Join(_path, "..", MetaProperties.FileName))
+                ? CheckDirectory(Path.GetDirectoryName(_path)!, folder => folder == _path, cancellationToken)
             : _disk.List(_path).Any(IsSegment) ? CheckStandaloneLog(_path)
             : throw new IOException($"{_path} contains no log and is not a data directory");
     }
@@ -93,7 +95,8 @@ public sealed class DataCheck(string path)
             yield return problem;
         }
 
-        foreach (var found in directory.Partitions.Where(found => isSelected(found.Path) && found.Partition.Topic != TopicNames.ClusterMetadata))
+        foreach (var found in directory.Partitions.Where(
+            found => isSelected(found.Path) && found.Partition.Topic != TopicNames.ClusterMetadata))
         {
             cancellationToken.ThrowIfCancellationRequested();
             foreach (var problem in CheckPartition(root, found, directory.WasClean))
@@ -123,7 +126,8 @@ public sealed class DataCheck(string path)
         try
         {
             new QuorumStateFile(dryRunDisk, folder).Load();
-            var location = new MetadataLocation(dryRunDisk, root, new MetadataLogConfig(), message => found.Add(new DataProblem(folder, message, "repairs this and continues")));
+            var location = new MetadataLocation(dryRunDisk, root, new MetadataLogConfig(),
+                message => found.Add(new DataProblem(folder, message, "repairs this and continues")));
             var loaded = MetadataLoader.Load(location, new MetadataPublisher(), SystemClock.Instance.WallMs);
             _image = loaded.Replica.Images.Latest;
             LogCount += isSelected(folder) ? 1 : 0;
@@ -144,7 +148,8 @@ public sealed class DataCheck(string path)
         }
 
         var stray = _image.Topics.Count > 0 && (found.TopicId is not { } id || _image.Topics.Find(id)?.Name != found.Partition.Topic)
-            ? new[] { new DataProblem(found.Path, "the metadata has no topic with this name and ID", "renames it with the suffix -stray and ignores it") } : [];
+            ? new[] { new DataProblem(
+                found.Path, "the metadata has no topic with this name and ID", "renames it with the suffix -stray and ignores it") } : [];
         return stray.Concat(CheckLog(found.Path, found.Partition, wasClean, dryRunDisk =>
         {
             using var directory = LogDirectory.Open(dryRunDisk, root, default);
@@ -154,7 +159,9 @@ public sealed class DataCheck(string path)
 
     private IEnumerable<DataProblem> CheckStandaloneLog(string folder)
     {
-        var partition = TopicPartition.TryParse(Path.GetFileName(folder), out var parsed) ? parsed : new TopicPartition(Path.GetFileName(folder), 0);
+        var partition = TopicPartition.TryParse(Path.GetFileName(folder), out var parsed)
+            ? parsed
+            : new TopicPartition(Path.GetFileName(folder), 0);
         return CheckLog(folder, partition, wasClean: false, dryRunDisk => OpenAll(dryRunDisk, folder, partition));
     }
 
@@ -168,15 +175,18 @@ public sealed class DataCheck(string path)
             var startupReport = Recover(start);
             Describe(folder, startupReport, found);
             var fullReport = Recover(dryRunDisk => OpenAll(dryRunDisk, folder, partition));
-            found.AddRange(fullReport.CorruptRanges.Where(problem => !IsKnown(problem, startupReport)).Select(problem => ToProblem(folder, problem, Undetected)));
+            found.AddRange(fullReport.CorruptRanges.Where(problem => !IsKnown(problem, startupReport))
+                .Select(problem => ToProblem(folder, problem, Undetected)));
             if (fullReport.BytesTruncated > 0 && startupReport.BytesTruncated == 0)
             {
                 found.Add(new DataProblem(folder, $"the last {fullReport.BytesTruncated} bytes of the log are corrupt", Undetected));
             }
 
             // Ignore the indexes of segments that recovery rescans, because a killed broker leaves them incomplete.
-            found.AddRange(IndexCheck.Run(_disk, folder, wasClean ? 0 : startupReport.SegmentsScanned).Where(index => !startupReport.Rebuilt.Contains(index))
-                .Select(index => new DataProblem(index, "the index does not match the records", "may trust it: delete the file, and the broker rebuilds it")));
+            found.AddRange(IndexCheck.Run(_disk, folder, wasClean ? 0 : startupReport.SegmentsScanned)
+                .Where(index => !startupReport.Rebuilt.Contains(index))
+                .Select(index => new DataProblem(
+                    index, "the index does not match the records", "may trust it: delete the file, and the broker rebuilds it")));
         }
         catch (IOException e)
         {
@@ -196,7 +206,8 @@ public sealed class DataCheck(string path)
 
     private OpenedLog OpenAll(IDisk dryRunDisk, string folder, TopicPartition partition) => PartitionLog.Open(new LogOpenRequest
     {
-        Disk = dryRunDisk, DirectoryPath = folder, Partition = partition, Config = GetConfig(partition.Topic), NowMs = SystemClock.Instance.WallMs,
+        Disk = dryRunDisk, DirectoryPath = folder, Partition = partition, Config = GetConfig(partition.Topic),
+        NowMs = SystemClock.Instance.WallMs,
     });
 
     // Offset gaps are valid in compacted logs.
@@ -211,19 +222,24 @@ public sealed class DataCheck(string path)
     {
         if (report.BytesTruncated > 0 && report.Lost.Count == 0)
         {
-            found.Add(new DataProblem(folder, $"the last {report.BytesTruncated} bytes of the log are not a complete batch", "truncates them"));
+            found.Add(
+                new DataProblem(folder, $"the last {report.BytesTruncated} bytes of the log are not a complete batch", "truncates them"));
         }
 
         found.AddRange(report.Lost.Select(lost => new DataProblem(
-            folder, $"the records {lost.FirstOffset} to {lost.NextOffset - 1} are lost: they were not flushed when the host went down", "keeps the records after them")));
-        found.AddRange(report.Rebuilt.Select(file => new DataProblem(file, "the file is missing or invalid", "rebuilds it from the records")));
+            folder, $"the records {lost.FirstOffset} to {lost.NextOffset - 1} are lost: they were not flushed when the host went down",
+            "keeps the records after them")));
+        found.AddRange(
+            report.Rebuilt.Select(file => new DataProblem(file, "the file is missing or invalid", "rebuilds it from the records")));
         found.AddRange(report.CorruptSwaps.Select(name => new DataProblem(
             Path.Join(folder, name), "the compaction output is invalid", "deletes it and keeps the segments that it would have replaced")));
-        found.AddRange(report.CorruptRanges.Select(problem => ToProblem(folder, problem, "leaves it in place and serves the records around it")));
+        found.AddRange(
+            report.CorruptRanges.Select(problem => ToProblem(folder, problem, "leaves it in place and serves the records around it")));
     }
 
     private static bool IsKnown(CorruptRange problem, RecoveryReport report) =>
-        report.CorruptRanges.Contains(problem) || report.Lost.Any(lost => lost.FirstOffset <= problem.FirstOffset && problem.FirstOffset < lost.NextOffset);
+        report.CorruptRanges.Contains(problem)
+            || report.Lost.Any(lost => lost.FirstOffset <= problem.FirstOffset && problem.FirstOffset < lost.NextOffset);
 
     private static DataProblem ToProblem(string folder, CorruptRange problem, string start) => new(
         Path.Join(folder, $"{problem.SegmentBaseOffset:D20}.log"), $"{problem}, are corrupt", start);

@@ -78,7 +78,8 @@ internal static class DataDirectoryOpener
             var cluster = opened[config.MetadataLogDir].Meta;
             if (config.NewClusterId is { } configuredId && configuredId != cluster.ClusterId)
             {
-                options.Log.Warn("storage", $"CLUSTER_ID is {configuredId}, but {config.MetadataLogDir} belongs to cluster {cluster.ClusterId} and "
+                options.Log.Warn(
+                    "storage", $"CLUSTER_ID is {configuredId}, but {config.MetadataLogDir} belongs to cluster {cluster.ClusterId} and "
                     + "keeps that ID; CLUSTER_ID applies only to new directories");
             }
 
@@ -126,7 +127,8 @@ internal static class DataDirectoryOpener
         }
 
         return new VoterSet([.. configured.Select(voter => new Voter(
-            new ReplicaKey(voter.Id, Uuid.Zero), [new VoterEndpoint(self.Listener, voter.Address.Host, (ushort)voter.Address.Port)], 0, 1))]);
+            new ReplicaKey(voter.Id, Uuid.Zero), [new VoterEndpoint(self.Listener, voter.Address.Host, (ushort)voter.Address.Port)], 0,
+            1))]);
     }
 
     private static bool IsEmpty(DataDirectoryOptions options, string path, Dictionary<string, IOException> offline)
@@ -209,7 +211,8 @@ internal static class DataDirectoryOpener
         }
     }
 
-    private static bool HasMetadata(LogDirectory directory) => directory.Partitions.Any(p => p.Partition.Topic == TopicNames.ClusterMetadata);
+    private static bool HasMetadata(LogDirectory directory) =>
+        directory.Partitions.Any(p => p.Partition.Topic == TopicNames.ClusterMetadata);
 
     private static void CheckConsistent(BrokerConfig config, Dictionary<string, LogDirectory> opened)
     {
@@ -233,7 +236,8 @@ internal static class DataDirectoryOpener
             if (directory != main && HasMetadata(directory))
             {
                 throw new StartupException(HasMetadata(main)
-                    ? $"{path} and {main.Path} both have a metadata log: one is a copy of the other, or an earlier metadata.log.dir; remove "
+                    ? $"{path} and {main.Path} both have a metadata log: one is a copy of the other, "
+                        + $"or an earlier metadata.log.dir; remove "
                         + $"the copy from log.dirs, or move the older {MetadataLog.DirectoryName} elsewhere"
                     : $"the metadata log is in {path}, but metadata.log.dir is {main.Path}; set metadata.log.dir={path}");
             }
@@ -267,11 +271,13 @@ internal static class DataDirectoryOpener
         }
         else
         {
-            QuorumFormat.Run(options.Disk, path, CreateVoter(options.Config, directoryId, options.VoterEndpoints), options.Clock.WallMs, options.Config.BootstrapUsers);
+            QuorumFormat.Run(options.Disk, path, CreateVoter(options.Config, directoryId, options.VoterEndpoints), options.Clock.WallMs,
+                options.Config.BootstrapUsers);
         }
 
         var clusterId = options.Cluster?.Id ?? options.Config.NewClusterId ?? options.Randomness.NextUuid().ToString();
         LogDirectory.Format(options.Disk, path, new MetaProperties(clusterId, options.Config.NodeId, directoryId));
-        options.Log.Info("storage", $"formatted {path} for a new cluster of {(options.Config.HasPeers ? "several controllers" : "one node")}");
+        options.Log.Info(
+            "storage", $"formatted {path} for a new cluster of {(options.Config.HasPeers ? "several controllers" : "one node")}");
     }
 }

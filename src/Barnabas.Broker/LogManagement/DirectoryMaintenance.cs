@@ -13,7 +13,8 @@ internal sealed class DirectoryMaintenance
     private readonly Func<IReadOnlyList<Replica>> _replicas;
     private IOException? _error;
 
-    public DirectoryMaintenance(ReplicaDirectory directory, ReplicaTable table, Loop loop, MaintenanceIntervals times, FreeSpaceMonitor space)
+    public DirectoryMaintenance(
+        ReplicaDirectory directory, ReplicaTable table, Loop loop, MaintenanceIntervals times, FreeSpaceMonitor space)
     {
         Directory = directory;
         _replicas = () => table.Snapshot(directory.Health);

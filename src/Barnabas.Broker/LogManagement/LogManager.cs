@@ -95,7 +95,8 @@ internal sealed class LogManager : IMetadataSubscriber
     /// Opens the existing logs, applies the metadata image and starts maintenance; then runs <paramref name="loaded"/>. If the node fails
     /// while the logs are opened, nothing is started.
     /// </summary>
-    public void Load(MetadataImage image, Action loaded) => new StartupLogLoader(_dependencies, Replicas, Directories, Fail).Run(image, logs =>
+    public void Load(MetadataImage image, Action loaded) =>
+        new StartupLogLoader(_dependencies, Replicas, Directories, Fail).Run(image, logs =>
     {
         if (Volatile.Read(ref _hasFailed))
         {
@@ -130,7 +131,8 @@ internal sealed class LogManager : IMetadataSubscriber
                 _moves.Stop,
                 Replicas.Stop,
                 done => AsyncSteps.RunConcurrently(Replicas.Table.Snapshot().Select(Retire), done),
-                done => AsyncSteps.RunConcurrently(_maintenance.Select<DirectoryMaintenance, Action<Action>>(maintenance => maintenance.Maintenance.Stop), done),
+                done => AsyncSteps.RunConcurrently(
+                    _maintenance.Select<DirectoryMaintenance, Action<Action>>(maintenance => maintenance.Maintenance.Stop), done),
             ],
             () => CloseLogs(closed));
     }
@@ -205,7 +207,8 @@ internal sealed class LogManager : IMetadataSubscriber
 
         if (error is not null)
         {
-            _dependencies.Log.Error("storage", $"{maintenance.Directory.Files.Path} could not be closed cleanly; it will be recovered at the next startup", error);
+            _dependencies.Log.Error("storage",
+                $"{maintenance.Directory.Files.Path} could not be closed cleanly; it will be recovered at the next startup", error);
         }
 
         return false;

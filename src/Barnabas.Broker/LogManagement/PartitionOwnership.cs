@@ -46,7 +46,8 @@ internal static class PartitionOwnership
         }
 
         var registration = current.Brokers.Find(nodeId);
-        var isRegistered = registration is { Directories: var ids } && (ids.IsEmpty || directories.Any(directory => ids.Contains(directory.Id)));
+        var isRegistered = registration is { Directories: var ids }
+            && (ids.IsEmpty || directories.Any(directory => ids.Contains(directory.Id)));
         var reason = !hasKnown && !isRegistered ? "has never known this broker's directories"
             : cleanEpoch > (registration?.Epoch ?? current.EndOffset) ? "is older than this broker's last shutdown"
             : null;

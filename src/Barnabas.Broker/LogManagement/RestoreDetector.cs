@@ -86,7 +86,8 @@ internal sealed class RestoreDetector
     /// <summary>
     /// Returns the replicas that the controller could still elect although other brokers may have newer records. Any thread may call it.
     /// </summary>
-    public List<ReplicaAssignment> FindElectable(MetadataImage image) => !IsRestored || !image.Features.MetadataVersion.HasDirectories ? [] :
+    public List<ReplicaAssignment> FindElectable(MetadataImage image) =>
+        !IsRestored || !image.Features.MetadataVersion.HasDirectories ? [] :
     [
         .. from topic in image.Topics.All
            from entry in topic.Partitions.Index()
@@ -96,7 +97,9 @@ internal sealed class RestoreDetector
            select new ReplicaAssignment(topic.Id, entry.Index, DirectoryIds.Outdated),
     ];
 
-    /// <summary>Removes the file, once the local log has this start's registration and the controller knows of old replicas. Blocks.</summary>
+    /// <summary>
+    /// Removes the file, once the local log has this start's registration and the controller knows of old replicas. Blocks.
+    /// </summary>
     public void Complete(long brokerEpoch)
     {
         var others = _directories.Logs.Where(log => log != _directories.Metadata).ToList();
@@ -130,7 +133,9 @@ internal sealed class RestoreDetector
         var path = Path.Join(directory.Path, EpochFileName);
         try
         {
-            return _disk.FileExists(path) && long.TryParse(SmallFile.Read(_disk, path), CultureInfo.InvariantCulture, out var epoch) ? epoch : null;
+            return _disk.FileExists(path) && long.TryParse(SmallFile.Read(_disk, path), CultureInfo.InvariantCulture, out var epoch)
+                ? epoch
+                : null;
         }
         catch (IOException)
         {

@@ -34,11 +34,14 @@ internal sealed class StartupDirectoryChecks
         _loadedImage = driver.Node.Replica.Images.Latest;
         if (config.HasBroker && config.HasPeers)
         {
-            _restore = new RestoreDetector(dependencies.Disk, directories, _nodeId, driver.Dependencies.Node.Controller.IncarnationId, _loadedImage);
+            _restore = new RestoreDetector(
+                dependencies.Disk, directories, _nodeId, driver.Dependencies.Node.Controller.IncarnationId, _loadedImage);
         }
     }
 
-    /// <summary>Fails the node if its partitions contradict the metadata, and detects directories that were restored from a backup.</summary>
+    /// <summary>
+    /// Fails the node if its partitions contradict the metadata, and detects directories that were restored from a backup.
+    /// </summary>
     public void Validate(Action done)
     {
         var image = _driver.Publisher.Image;
@@ -65,7 +68,8 @@ internal sealed class StartupDirectoryChecks
             return;
         }
 
-        _dependencies.Log.Warn("storage", $"this broker's directories are an old copy, so {replicas.Count} of its replicas will not lead until "
+        _dependencies.Log.Warn(
+            "storage", $"this broker's directories are an old copy, so {replicas.Count} of its replicas will not lead until "
             + "they have caught up. Start the other brokers. If 'barnabas doctor' then shows partitions without a leader, run the election "
             + "that it names");
         _createReports().Assign(
@@ -85,7 +89,8 @@ internal sealed class StartupDirectoryChecks
         }
     }
 
-    private void RunInBackground(Action work, Action done) => new Loop("start", _dependencies.Threads.Background, _dependencies.Clock).Post(new ActionTask(() =>
+    private void RunInBackground(Action work, Action done) =>
+        new Loop("start", _dependencies.Threads.Background, _dependencies.Clock).Post(new ActionTask(() =>
     {
         try
         {

@@ -12,7 +12,8 @@ namespace Barnabas.Broker.LogManagement;
 /// <summary>
 /// Opens the existing logs at startup and logs what recovery found. Immutable; the blocking work runs on background threads.
 /// </summary>
-internal sealed class StartupLogLoader(LogManagerDependencies dependencies, LocalReplicas replicas, ReplicaDirectories directories, Action<Exception> fail)
+internal sealed class StartupLogLoader(
+    LogManagerDependencies dependencies, LocalReplicas replicas, ReplicaDirectories directories, Action<Exception> fail)
 {
     /// <summary>
     /// Marks the directories as in use and opens their logs, one per core at a time. <paramref name="opened"/> receives the usable logs.
@@ -112,17 +113,20 @@ internal sealed class StartupLogLoader(LogManagerDependencies dependencies, Loca
     {
         if (report.HoleOffset is { } hole)
         {
-            dependencies.Log.Warn("recovery", $"{partition}: truncated the log to offset {hole}, where unflushed records are missing or corrupt; "
+            dependencies.Log.Warn(
+                "recovery", $"{partition}: truncated the log to offset {hole}, where unflushed records are missing or corrupt; "
                 + "this replica fetches the records from the leader again");
         }
         else if (report.BytesTruncated > 0)
         {
-            dependencies.Log.Info("recovery", $"{partition}: truncated {report.BytesTruncated} bytes of an incomplete write at the end of the log");
+            dependencies.Log.Info(
+                "recovery", $"{partition}: truncated {report.BytesTruncated} bytes of an incomplete write at the end of the log");
         }
 
         foreach (var lost in report.Lost)
         {
-            dependencies.Log.Error("recovery", $"{partition} lost the records from {lost.FirstOffset} to {lost.NextOffset - 1}, which had not "
+            dependencies.Log.Error(
+                "recovery", $"{partition} lost the records from {lost.FirstOffset} to {lost.NextOffset - 1}, which had not "
                 + "been flushed when the host went down; the records after them are kept");
         }
 

@@ -27,7 +27,8 @@ public static class StorageFormatter
 
     /// <summary>Returns this node as the only initial voter.</summary>
     /// <exception cref="StartupException">The node is not a controller.</exception>
-    public static InitialVoter CreateStandaloneVoter(BrokerConfig config) => new(config.NodeId, GetControllerListener(config).Advertised, NewId());
+    public static InitialVoter CreateStandaloneVoter(BrokerConfig config) =>
+        new(config.NodeId, GetControllerListener(config).Advertised, NewId());
 
     /// <summary>Returns a random cluster ID or directory ID.</summary>
     public static Uuid NewId() => new Randomness((ulong)Random.Shared.NextInt64()).NextUuid();
@@ -58,7 +59,8 @@ public static class StorageFormatter
             var listener = GetControllerListener(config).Name;
             id = voters.FirstOrDefault(voter => voter.NodeId == config.NodeId)?.DirectoryId ?? id;
             QuorumFormat.Run(disk, path, new VoterSet([.. voters.Select(voter => new Voter(
-                new ReplicaKey(voter.NodeId, voter.DirectoryId), [new VoterEndpoint(listener, voter.Address.Host, (ushort)voter.Address.Port)], 0, 1))]), nowMs, config.BootstrapUsers);
+                new ReplicaKey(voter.NodeId, voter.DirectoryId),
+                [new VoterEndpoint(listener, voter.Address.Host, (ushort)voter.Address.Port)], 0, 1))]), nowMs, config.BootstrapUsers);
         }
         else
         {
@@ -68,6 +70,7 @@ public static class StorageFormatter
         LogDirectory.Format(disk, path, new MetaProperties(clusterId, config.NodeId, id));
     }
 
-    private static ListenerConfig GetControllerListener(BrokerConfig config) => config.Listeners.FirstOrDefault(listener => listener.IsController)
+    private static ListenerConfig GetControllerListener(BrokerConfig config) =>
+        config.Listeners.FirstOrDefault(listener => listener.IsController)
         ?? throw new StartupException($"node {config.NodeId} does not have the controller role, so it cannot be an initial voter");
 }

@@ -43,7 +43,8 @@ public sealed class OperatorLog
 
     private OperatorLog(OperatorLog parent, int node)
     {
-        (_lock, _output, _isJson, _minLevel, _time, _node) = (parent._lock, parent._output, parent._isJson, parent._minLevel, parent._time, node);
+        (_lock, _output, _isJson, _minLevel, _time, _node) =
+            (parent._lock, parent._output, parent._isJson, parent._minLevel, parent._time, node);
     }
 
     /// <summary>A log that writes nothing.</summary>
@@ -62,16 +63,19 @@ public sealed class OperatorLog
     public void Forward(LogLevel level, string source, string message, string? exception) => Write(level, source, message, exception, null);
 
     /// <summary>Logs a diagnostic detail.</summary>
-    public void Debug(string source, string message, Exception? exception = null) => Write(LogLevel.Debug, source, message, FormatException(exception), null);
+    public void Debug(string source, string message, Exception? exception = null) =>
+        Write(LogLevel.Debug, source, message, FormatException(exception), null);
 
     /// <summary>Logs an infrequent, normal event.</summary>
     public void Info(string source, string message) => Write(LogLevel.Info, source, message, null, null);
 
     /// <summary>Logs a problem from which the broker recovers automatically.</summary>
-    public void Warn(string source, string message, Exception? exception = null) => Write(LogLevel.Warn, source, message, FormatException(exception), null);
+    public void Warn(string source, string message, Exception? exception = null) =>
+        Write(LogLevel.Warn, source, message, FormatException(exception), null);
 
     /// <summary>Logs a problem that requires operator action.</summary>
-    public void Error(string source, string message, Exception? exception = null) => Write(LogLevel.Error, source, message, FormatException(exception), null);
+    public void Error(string source, string message, Exception? exception = null) =>
+        Write(LogLevel.Error, source, message, FormatException(exception), null);
 
     /// <summary>Logs an event with additional fields, which appear only in JSON lines.</summary>
     public void Info(string source, string message, Action<Utf8JsonWriter> fields) => Write(LogLevel.Info, source, message, null, fields);

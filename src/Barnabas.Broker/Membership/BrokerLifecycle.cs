@@ -19,7 +19,8 @@ namespace Barnabas.Broker.Membership;
 /// <param name="isSingleNode">Whether the only controller runs in this node, in which case no periodic heartbeats are sent.</param>
 /// <param name="sessionTimeoutMs">The time without heartbeats after which the controller fences this broker.</param>
 public sealed class BrokerLifecycle(
-    int brokerId, ControllerChannel controller, QuorumDriver quorum, long intervalMs = 0, bool isSingleNode = true, long sessionTimeoutMs = 0) : IMetadataSubscriber
+    int brokerId, ControllerChannel controller, QuorumDriver quorum, long intervalMs = 0, bool isSingleNode = true,
+    long sessionTimeoutMs = 0) : IMetadataSubscriber
 {
     // The heartbeat interval while the broker waits to be unfenced or to shut down.
     private const long FastHeartbeatMs = 20;
@@ -44,8 +45,8 @@ public sealed class BrokerLifecycle(
         || quorum.Dependencies.Clock.MonotonicUs - Volatile.Read(ref _confirmedUs) < sessionTimeoutMs * 1000;
 
     /// <summary>
-    /// Registers the broker as fenced. While the previous incarnation's session is still active, retries for <paramref name="remainingMs"/>.
-    /// <paramref name="done"/> runs on the metadata loop.
+    /// Registers the broker as fenced. While the previous incarnation's session is still active, retries for
+    /// <paramref name="remainingMs"/>. <paramref name="done"/> runs on the metadata loop.
     /// </summary>
     public void Register(BrokerRegistrationRequest request, long remainingMs, Action<ErrorCode, BrokerRegistrationResponse?> done) =>
         controller.Send<BrokerRegistrationResponse>(

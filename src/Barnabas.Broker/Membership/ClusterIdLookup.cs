@@ -17,7 +17,8 @@ namespace Barnabas.Broker.Membership;
 /// <param name="report">Logs a warning, once, if the first round finds no cluster.</param>
 /// <param name="found">Receives the cluster ID.</param>
 internal sealed class ClusterIdLookup(
-    PeerConnectionPool connections, IReadOnlyList<HostAndPort> controllers, ExpectedCluster expected, Action<string> report, Action<string> found)
+    PeerConnectionPool connections, IReadOnlyList<HostAndPort> controllers, ExpectedCluster expected, Action<string> report,
+    Action<string> found)
 {
     private const sbyte ControllerEndpointType = 2;
     private const long RequestTimeoutMs = 5_000, RetryMs = 300;
@@ -31,7 +32,8 @@ internal sealed class ClusterIdLookup(
         foreach (var controller in _isStopped ? [] : controllers)
         {
             connections.GetConnection(controller).Send(
-                new PeerCall<DescribeClusterResponse>(new DescribeClusterRequest { EndpointType = ControllerEndpointType }, (response, error) =>
+                new PeerCall<DescribeClusterResponse>(
+                    new DescribeClusterRequest { EndpointType = ControllerEndpointType }, (response, error) =>
                 {
                     responses.Add(response is { ErrorCode: ErrorCode.None }
                         ? (controller, response.ClusterId, $"cluster {response.ClusterId}")

@@ -69,7 +69,8 @@ internal sealed class NodeRegistration(
                 Name = f.Name, MinSupportedVersion = f.Lowest, MaxSupportedVersion = f.Highest,
             })],
         };
-        lifecycle.Register(request, config.Quorum.RegistrationTimeoutMs, (error, response) => done(ToException(error) ?? ToRegistrationError(response!.ErrorCode)));
+        lifecycle.Register(request, config.Quorum.RegistrationTimeoutMs,
+            (error, response) => done(ToException(error) ?? ToRegistrationError(response!.ErrorCode)));
     }
 
     /// <summary>Unfences the broker. <paramref name="done"/> is called as in <see cref="RegisterController"/>.</summary>

@@ -18,12 +18,14 @@ internal static class RegistrationErrors
         ErrorCode.InvalidRegistration => ExplainCopiedDirectory(nodeId, directories, image),
         ErrorCode.UnsupportedVersion => ExplainUnsupportedFeature(image),
         _ => null,
-    } ?? $"the controller rejected the registration of broker {nodeId} ({error.ProtocolName()}); compare its configuration and version with those of the other nodes";
+    } ?? $"the controller rejected the registration of broker {nodeId} ({error.ProtocolName()}); "
+        + $"compare its configuration and version with those of the other nodes";
 
     private static string ExplainDuplicateId(int nodeId, MetadataImage image)
     {
         var location = image.Brokers.Find(nodeId) is { Endpoints: [var endpoint, ..] } ? $" at {endpoint.Host}:{endpoint.Port}" : "";
-        return $"another broker is running with node.id={nodeId}{location}; stop it, or give the newer of the two a different node.id and directory";
+        return $"another broker is running with node.id={nodeId}{location}; stop it, "
+            + $"or give the newer of the two a different node.id and directory";
     }
 
     private static string? ExplainCopiedDirectory(int nodeId, IEnumerable<LogDirectory> directories, MetadataImage image) => (
@@ -36,7 +38,8 @@ internal static class RegistrationErrors
 
     private static string? ExplainUnsupportedFeature(MetadataImage image) =>
         image.Features.All.FirstOrDefault(feature => !SupportedFeatures.IsSupported(feature.Name, feature.Level)) is { } unsupported
-            ? $"the cluster uses {unsupported.Name} {unsupported.Level}, which this version of Barnabas does not support; run a version that does, or lower "
+            ? $"the cluster uses {unsupported.Name} {unsupported.Level}, which this version of Barnabas does not support; "
+                + $"run a version that does, or lower "
                 + "the level with kafka-features downgrade"
             : null;
 }

@@ -39,7 +39,8 @@ public sealed class BrokerMeter : IDisposable
 
         _meter = new Meter(Name, null, [new KeyValuePair<string, object?>("node.id", nodeId)]);
         CreateRequestInstruments();
-        _meter.CreateObservableUpDownCounter("barnabas.partitions", () => partitions(), "{partition}", "Number of partitions on this broker");
+        _meter.CreateObservableUpDownCounter(
+            "barnabas.partitions", () => partitions(), "{partition}", "Number of partitions on this broker");
         _meter.CreateObservableUpDownCounter(
             "barnabas.connections", () => network.ConnectionCount, "{connection}", "Number of open connections");
         _meter.CreateObservableCounter(

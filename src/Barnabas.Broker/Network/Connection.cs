@@ -74,7 +74,9 @@ public sealed class Connection : ITransportEvents
 
     /// <summary>The principal and address that the connection's requests are authorized with.</summary>
     internal Caller Caller =>
-        _caller is { } cached && ReferenceEquals(cached.Principal, Principal) ? cached : _caller = new Caller(Principal, RemoteEndPoint.Address);
+        _caller is { } cached && ReferenceEquals(cached.Principal, Principal)
+            ? cached
+            : _caller = new Caller(Principal, RemoteEndPoint.Address);
 
     /// <summary>The SASL authentication state; null if the listener does not use SASL.</summary>
     internal SaslAuthenticator? Authenticator { get; }
@@ -163,7 +165,7 @@ public sealed class Connection : ITransportEvents
         {
             BeginTurn();
             _network.Touch(this);
-            Process();
+            ProcessFrames();
         }
     }
 
@@ -175,7 +177,7 @@ public sealed class Connection : ITransportEvents
         if (!IsClosed)
         {
             BeginTurn();
-            Process();
+            ProcessFrames();
         }
     }
 
@@ -275,7 +277,7 @@ public sealed class Connection : ITransportEvents
         switch (_frames.Receive(_socket))
         {
             case ReceiveOutcome.Received:
-                Process();
+                ProcessFrames();
                 break;
             case ReceiveOutcome.Stalled:
                 _socket.Reading = false;
@@ -308,7 +310,7 @@ public sealed class Connection : ITransportEvents
     /// <summary>
     /// Starts and sends as much as possible. This is never reentered: the loop below picks up requests that complete during the call.
     /// </summary>
-    private void Process()
+    private void ProcessFrames()
     {
         Check.That(!_working);
         _working = true;
@@ -393,7 +395,8 @@ public sealed class Connection : ITransportEvents
         try
         {
             var last = first;
-            while (last is { IsQueued: true } && HasCapacity && _framesLeft > 0 && _frames.IsNextFrameFor(last.ApiKey) && _frames.TryNext(out frame))
+            while (last is { IsQueued: true } && HasCapacity && _framesLeft > 0 && _frames.IsNextFrameFor(last.ApiKey)
+                && _frames.TryNext(out frame))
             {
                 last = Start(frame);
             }

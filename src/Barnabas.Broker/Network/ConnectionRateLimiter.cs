@@ -40,7 +40,8 @@ internal sealed class ConnectionRateLimiter
             ScheduleResume();
         }
 
-        RateLimiter CreateLimiter(int perSecond) => new(perSecond == int.MaxValue ? double.PositiveInfinity : perSecond, limits.MaxConnectionBurstUs, MaxPauseUs);
+        RateLimiter CreateLimiter(int perSecond) =>
+            new(perSecond == int.MaxValue ? double.PositiveInfinity : perSecond, limits.MaxConnectionBurstUs, MaxPauseUs);
     }
 
     /// <summary>Returns whether the listener must not accept connections now.</summary>

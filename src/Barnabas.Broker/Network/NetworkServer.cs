@@ -133,7 +133,8 @@ public sealed class NetworkServer
 
     /// <summary>
     /// Frees the ports, stops starting requests, completes parked requests, sends the remaining responses and closes all connections.
-    /// <paramref name="stopped"/> then runs on one of the loops. Slow clients delay the stop until <see cref="AbortConnections"/> is called.
+    /// <paramref name="stopped"/> then runs on one of the loops. Slow clients delay the stop until <see cref="AbortConnections"/> is
+    /// called.
     /// </summary>
     public void Stop(Action stopped) => AsyncSteps.RunInSequence(
         [
@@ -164,7 +165,8 @@ public sealed class NetworkServer
         if (!_counts.TryAdd(remote.Address))
         {
             Interlocked.Increment(ref _rejected);
-            _log.Debug?.Invoke($"rejected a connection from {remote.Address}: too many connections from this address (max.connections.per.ip)");
+            _log.Debug?.Invoke(
+                $"rejected a connection from {remote.Address}: too many connections from this address (max.connections.per.ip)");
             return false;
         }
 
@@ -214,7 +216,8 @@ public sealed class NetworkServer
             if (isOverQuota)
             {
                 Interlocked.Increment(ref _rejected);
-                _log.Debug?.Invoke($"rejected a connection from {socket.RemoteEndPoint.Address}: its connection rate quota would delay it by more than 5 s");
+                _log.Debug?.Invoke($"rejected a connection from {socket.RemoteEndPoint.Address}: "
+                    + $"its connection rate quota would delay it by more than 5 s");
             }
 
             return null;
@@ -275,7 +278,8 @@ public sealed class NetworkServer
     {
         var (listener, address) = (connection.Listener, connection.RemoteEndPoint.Address);
         var protocol = (listener.Sasl is null ? "" : "SASL_") + (listener.Tls is not null ? "SSL" : "PLAINTEXT");
-        _handshakeFailures.Warn(address, $"listener {listener.Name} closed the connection from {address}: {mismatch}; set security.protocol={protocol} on the client", connection.Loop.NowUs);
+        _handshakeFailures.Warn(address, $"listener {listener.Name} closed the connection from {address}: {mismatch}; "
+            + $"set security.protocol={protocol} on the client", connection.Loop.NowUs);
     }
 
     internal void OnClosed(Connection connection, string? reason)

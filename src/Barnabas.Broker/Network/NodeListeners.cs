@@ -33,7 +33,8 @@ internal sealed class NodeListeners
 
     /// <summary>Creates the networks without binding a listener.</summary>
     public NodeListeners(
-        BrokerConfig config, ITransport transport, INodeThreads threads, IClock clock, bool opensController, OperatorLog log, TlsManager? tls = null,
+        BrokerConfig config, ITransport transport, INodeThreads threads, IClock clock, bool opensController, OperatorLog log,
+        TlsManager? tls = null,
         SaslManager? sasl = null)
     {
         (_config, _log, _tls, _sasl) = (config, log, tls, sasl);
@@ -46,7 +47,8 @@ internal sealed class NodeListeners
         _clients = new NetworkServer(transport, Loops, config.Network.Limits, networkLog) { Quotas = Quotas };
         if (opensController && config.Listeners.Any(l => l.IsController))
         {
-            _controller = new NetworkServer(transport, [new Loop("network-control", threads.Control, clock)], config.Network.Limits, networkLog);
+            _controller =
+                new NetworkServer(transport, [new Loop("network-control", threads.Control, clock)], config.Network.Limits, networkLog);
         }
 
         Totals = _controller is null ? new NetworkTotals(_clients) : new NetworkTotals(_clients, _controller);
@@ -100,8 +102,10 @@ internal sealed class NodeListeners
         {
             var first = ListenerReader.GetControllerListener(_config).Name;
             var controllers = ControllerEndpoints.Count > 0 ? ControllerEndpoints
-                : [.. _config.Listeners.Where(l => l.IsController).Select(l => ToEndpoint(l, l.Advertised)).DefaultIfEmpty(new(first, "localhost", 9093, 0))];
-            return [.. controllers.OrderBy(endpoint => endpoint.Name != first).Select(endpoint => new VoterEndpoint(endpoint.Name, endpoint.Host, endpoint.Port))];
+                : [.. _config.Listeners.Where(l => l.IsController).Select(l => ToEndpoint(l, l.Advertised))
+                    .DefaultIfEmpty(new(first, "localhost", 9093, 0))];
+            return [.. controllers.OrderBy(endpoint => endpoint.Name != first)
+                .Select(endpoint => new VoterEndpoint(endpoint.Name, endpoint.Host, endpoint.Port))];
         }
     }
 
@@ -168,7 +172,8 @@ internal sealed class NodeListeners
         {
             return network.Listen(listener.Name, listener.Bind, ControllerApis, paused: true, _tls?.Find(listener));
         }
-        catch (IOException exception) when (exception.InnerException is SocketException { SocketErrorCode: SocketError.AddressAlreadyInUse })
+        catch (IOException exception)
+            when (exception.InnerException is SocketException { SocketErrorCode: SocketError.AddressAlreadyInUse })
         {
             if (!listener.CanUseAnyPort)
             {
@@ -177,7 +182,8 @@ internal sealed class NodeListeners
             }
 
             // The operator did not choose this port and clients never use it, so any free port will do.
-            var bound = network.Listen(listener.Name, new IPEndPoint(listener.Bind.Address, 0), ControllerApis, paused: true, _tls?.Find(listener));
+            var bound = network.Listen(
+                listener.Name, new IPEndPoint(listener.Bind.Address, 0), ControllerApis, paused: true, _tls?.Find(listener));
             _log.Info("network", $"port {listener.Bind.Port} is in use; the controller listens on {bound.EndPoint.Port}");
             return bound;
         }

@@ -229,5 +229,6 @@ internal sealed class Reply
         }
     }
 
-    private readonly record struct ReplySlice(IByteSource File, long Position, int Length, IFileLease? Lease, int BytesBefore, Action<IOException>? ReadFailed);
+    private readonly record struct ReplySlice(
+        IByteSource File, long Position, int Length, IFileLease? Lease, int BytesBefore, Action<IOException>? ReadFailed);
 }

@@ -59,8 +59,8 @@ public sealed class Request : LoopTask
         Lease.Span.Slice(_frameOffset + _header.ClientIdOffset, Math.Max(0, _header.ClientIdLength));
 
     /// <summary>
-    /// The buffer that holds the body, at a fixed address. Valid until <see cref="MarkApplied"/> or completion; retain it to use the bytes for
-    /// longer.
+    /// The buffer that holds the body, at a fixed address. Valid until <see cref="MarkApplied"/> or completion; retain it to use the bytes
+    /// for longer.
     /// </summary>
     public BufferLease Lease
     {
@@ -272,11 +272,13 @@ public sealed class Request : LoopTask
     internal void ExemptFromQuotas() => Allowance = null;
 
     /// <summary>
-    /// Like <see cref="ExemptFromQuotas"/>, for a request that merely claims to come from a broker: the sender needs the ClusterAction permission.
+    /// Like <see cref="ExemptFromQuotas"/>, for a request that merely claims to come from a broker: the sender needs the ClusterAction
+    /// permission.
     /// </summary>
     internal void ExemptIfBroker()
     {
-        if (Allowance is not null && Connection.Listener.Handlers.Authorizer?.GetPermissions(this).IsAllowed(AclOperationCode.ClusterAction) != false)
+        if (Allowance is not null
+            && Connection.Listener.Handlers.Authorizer?.GetPermissions(this).IsAllowed(AclOperationCode.ClusterAction) != false)
         {
             ExemptFromQuotas();
         }
@@ -294,7 +296,9 @@ public sealed class Request : LoopTask
         }
 
         var bytes = _reply.Bytes;
-        var offset = ThrottleTimeOffset > 0 ? ThrottleTimeOffset : ThrottleField.Find(_header.Api!, _header.Version, bytes.Written, ReplyBodyOffset);
+        var offset = ThrottleTimeOffset > 0
+            ? ThrottleTimeOffset
+            : ThrottleField.Find(_header.Api!, _header.Version, bytes.Written, ReplyBodyOffset);
         if (offset < 0 || offset + sizeof(int) > bytes.Length)
         {
             return throttleMs;

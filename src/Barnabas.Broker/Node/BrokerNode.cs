@@ -143,7 +143,8 @@ public sealed class BrokerNode : IAsyncDisposable
     private static TransportKind GetTransportKind(BrokerConfig config) => config.Text("barnabas.network.transport") switch
     {
         "epoll" when OperatingSystem.IsLinux() => TransportKind.Epoll,
-        "epoll" => throw new StartupException("barnabas.network.transport=epoll requires Linux; remove the setting, or set barnabas.network.transport=sockets"),
+        "epoll" => throw new StartupException(
+            "barnabas.network.transport=epoll requires Linux; remove the setting, or set barnabas.network.transport=sockets"),
         "sockets" => TransportKind.Sockets,
         _ => IoLoopGroup.DefaultKind,
     };

@@ -27,7 +27,8 @@ internal sealed class BrokerStage
     private readonly BrokerReplication _replication;
 
     /// <summary>Creates the components without opening a log, so that coordinators and replication see every replica.</summary>
-    public BrokerStage(NodeDependencies dependencies, NetworkStage network, MetadataStage metadata, NodeFailure failure, BrokerTraffic? traffic)
+    public BrokerStage(
+        NodeDependencies dependencies, NetworkStage network, MetadataStage metadata, NodeFailure failure, BrokerTraffic? traffic)
     {
         var (config, lifecycle) = (metadata.Config, metadata.Lifecycle);
         var (threads, clock, random) = (dependencies.Threads, dependencies.Clock, dependencies.Randomness);
@@ -37,7 +38,8 @@ internal sealed class BrokerStage
             metadata.Directories, metadata.Live, threads, clock, random.Split(), lifecycle, _reports, dependencies.Log, failure.Set));
 
         var listener = new ReplicationConfig(config).Listener;
-        HostAndPort? FindAddress(int brokerId) => metadata.Driver.Publisher.Image.Brokers.Find(brokerId)?.FindEndpoint(listener) is { } endpoint
+        HostAndPort? FindAddress(int brokerId) =>
+            metadata.Driver.Publisher.Image.Brokers.Find(brokerId)?.FindEndpoint(listener) is { } endpoint
             ? new HostAndPort(endpoint.Host, endpoint.Port)
             : null;
         var peers = new PeerConnectionPool(
@@ -46,7 +48,8 @@ internal sealed class BrokerStage
             Authentication = network.Sasl?.ToBrokers,
         };
         _dependencies = new BrokerStageDependencies(
-            config, metadata.Live, metadata.Admin, Logs, threads, clock, random.Split(), () => lifecycle.BrokerEpoch, dependencies.Log, traffic)
+            config, metadata.Live, metadata.Admin, Logs, threads, clock, random.Split(), () => lifecycle.BrokerEpoch, dependencies.Log,
+            traffic)
         {
             IsLowOnMemory = dependencies.IsLowOnMemory,
             MemoryBytes = dependencies.MemoryBytes,
@@ -91,7 +94,9 @@ internal sealed class BrokerStage
     /// <summary>Waits until the local replicas reflect the current metadata image.</summary>
     public void AwaitReplicas(Action done) => Logs.Replicas.WhenApplied(_metadata.Driver.Publisher.Image.EndOffset, done);
 
-    /// <summary>Subscribes the group coordinators to the metadata and fills the handler table. Call it before the first connection.</summary>
+    /// <summary>
+    /// Subscribes the group coordinators to the metadata and fills the handler table. Call it before the first connection.
+    /// </summary>
     public void RegisterHandlers(HandlerTable table)
     {
         var publisher = _metadata.Driver.Publisher;
@@ -111,12 +116,14 @@ internal sealed class BrokerStage
             Verifier = Coordinators.Verifier,
             ProducerIds = Coordinators.ProducerIds,
             AutoTopics = new AutoTopicCreator(
-                _dependencies.Admin.Controller, _dependencies.Quorum, () => _dependencies.Live.Broker, _dependencies.Admin.WhenPartitionsReady)
+                _dependencies.Admin.Controller, _dependencies.Quorum, () => _dependencies.Live.Broker,
+                _dependencies.Admin.WhenPartitionsReady)
             {
                 OnAttempt = new TopicCreationWarnings(_dependencies.Log, () => _dependencies.Live.Broker).Record,
             },
             DeletedTopics = deletedTopics,
-            FetchSessions = new FetchSessionCache(_dependencies.Config.Network.FetchSessionSlots, _dependencies.Clock, _dependencies.Randomness.Split()),
+            FetchSessions = new FetchSessionCache(
+                _dependencies.Config.Network.FetchSessionSlots, _dependencies.Clock, _dependencies.Randomness.Split()),
             ColdReads = new ColdReads(CreateBackgroundLoops("fetch-cold", 2), _dependencies.Clock, _dependencies.MemoryBytes),
             SlowBatches = CreateBackgroundLoops("produce-slow", 2),
             Lookups = CreateBackgroundLoops("lookups", 1)[0],

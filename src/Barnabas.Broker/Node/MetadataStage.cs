@@ -40,13 +40,15 @@ internal sealed class MetadataStage
         (_dependencies, _network, _failure, _getLogs) = (dependencies, network, failure, getLogs);
         (Config, Directories) = (config, directories);
         Live = new LiveConfig(config, dependencies.LogOverrides) { Changed = OnConfigChanged };
-        var settings = ControllerSettingsFactory.Create(config, Live, dependencies.Randomness.Split(), ClusterId, dependencies.Randomness.NextUuid()) with
+        var settings = ControllerSettingsFactory.Create(
+            config, Live, dependencies.Randomness.Split(), ClusterId, dependencies.Randomness.NextUuid()) with
         {
             ValidateCapacity = CheckCapacity, GetPartitionAccount = network.Listeners.Quotas.GetMutationAccount,
         };
         Driver = CreateDriver(settings, joinsVoters);
         var authorizer = !config.Authorization.IsEnabled ? null
-            : new Authorizer(config.Authorization.Settings, config.Authorization.IsShadow, network.Audit, () => Driver.Publisher.Image, () => Live.Broker);
+            : new Authorizer(config.Authorization.Settings, config.Authorization.IsShadow, network.Audit, () => Driver.Publisher.Image,
+                () => Live.Broker);
         Controller = ControllerChannel.Routed(Driver, config.NodeId, authorizer);
         Lifecycle = new BrokerLifecycle(
             config.NodeId, Controller, Driver, config.Quorum.BrokerHeartbeatIntervalMs, isSingleNode: !config.HasPeers,
@@ -153,7 +155,8 @@ internal sealed class MetadataStage
 
     private QuorumDriver CreateDriver(ControllerSettings settings, bool joinsVoters)
     {
-        var node = MetadataLogOpener.CreateNodeDependencies(Config, Directories.Metadata, _dependencies.Disk, _network.Listeners.VoterEndpoints, settings, _dependencies.LogOverrides) with
+        var node = MetadataLogOpener.CreateNodeDependencies(
+            Config, Directories.Metadata, _dependencies.Disk, _network.Listeners.VoterEndpoints, settings, _dependencies.LogOverrides) with
         {
             DataDirectories = Config.HasBroker ? Directories.Logs : [],
             Report = message => _dependencies.Log.Warn("metadata", message),
@@ -162,7 +165,8 @@ internal sealed class MetadataStage
         // A single node can gain peers later if it has a controller listener.
         var quorum = Config.Quorum;
         var peers = !Config.HasPeers && _network.Listeners.ControllerEndpoints.Count == 0 ? null : new QuorumPeers(
-            _network.ControllerTransport, _dependencies.Randomness.Split(), ClusterId, Config.Controllers, quorum.FetchTimeoutMs, quorum.RetryBackoffMs)
+            _network.ControllerTransport, _dependencies.Randomness.Split(), ClusterId, Config.Controllers, quorum.FetchTimeoutMs,
+            quorum.RetryBackoffMs)
         {
             BrokerTransport = _network.BrokerTransport,
             Credentials = _network.Sasl?.ToControllers,
@@ -171,7 +175,8 @@ internal sealed class MetadataStage
             AutoJoin = Config.HasController && (quorum.AutoJoin || joinsVoters),
         };
         return new QuorumDriver(
-            new QuorumDriverDependencies(node, _dependencies.Threads.Control, _dependencies.Threads.Background, _dependencies.Clock, _failure.Set) { Peers = peers });
+            new QuorumDriverDependencies(node, _dependencies.Threads.Control, _dependencies.Threads.Background, _dependencies.Clock,
+                _failure.Set) { Peers = peers });
     }
 
     private void SubscribeToMetadata(Authorizer? authorizer)
@@ -193,10 +198,12 @@ internal sealed class MetadataStage
 
     private void OnConfigChanged(BrokerConfig config)
     {
-        if (!_hasWarnedAboutSecrets && config.Dynamic.Keys.Concat(config.DynamicDefault.Keys).FirstOrDefault(ConfigLoader.IsSecret) is { } secret)
+        if (!_hasWarnedAboutSecrets
+            && config.Dynamic.Keys.Concat(config.DynamicDefault.Keys).FirstOrDefault(ConfigLoader.IsSecret) is { } secret)
         {
             _hasWarnedAboutSecrets = true;
-            _dependencies.Log.Warn("config", $"{secret} was set dynamically, so it is readable in the metadata log of every node; prefer setting it in a file");
+            _dependencies.Log.Warn("config",
+                $"{secret} was set dynamically, so it is readable in the metadata log of every node; prefer setting it in a file");
         }
 
         foreach (var conflict in config.IgnoredConflicts)
@@ -208,7 +215,9 @@ internal sealed class MetadataStage
     }
 
     private ApiError CheckCapacity(int newPartitions) =>
-        _dependencies.CheckProcessCapacity(newPartitions) is { IsNone: false } error ? error : _getLogs()?.CheckFreeSpace() ?? ApiError.None;
+        _dependencies.CheckProcessCapacity(newPartitions) is { IsNone: false } error
+            ? error
+            : _getLogs()?.CheckFreeSpace() ?? ApiError.None;
 
     // Until the logs are open, this broker has no replicas that could lag behind the metadata.
     private void WhenApplied(long offset, Action done)

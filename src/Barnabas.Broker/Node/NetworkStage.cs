@@ -53,7 +53,9 @@ internal sealed class NetworkStage
         }
     }
 
-    /// <summary>Stops reloading certificates and refreshing tokens. Call it last, because the shutdown still connects to other nodes.</summary>
+    /// <summary>
+    /// Stops reloading certificates and refreshing tokens. Call it last, because the shutdown still connects to other nodes.
+    /// </summary>
     public void StopCredentialRefresh()
     {
         Tls?.Stop();

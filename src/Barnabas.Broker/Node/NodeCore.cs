@@ -76,7 +76,8 @@ internal sealed class NodeCore
 
         CreateWarnings().WarnIfNodeIsUnauthorized(MetadataImage.Empty);
         _discovery = new ClusterDiscovery(
-            _config, _dependencies.Transport, _network.ControllerTransport, _dependencies.Threads, _dependencies.Clock, _dependencies.Randomness.Split(), _dependencies.Log,
+            _config, _dependencies.Transport, _network.ControllerTransport, _dependencies.Threads, _dependencies.Clock,
+            _dependencies.Randomness.Split(), _dependencies.Log,
             _network.Tls, _network.Sasl);
         _discovery.Start(_dependencies.Disk, cluster =>
         {
@@ -96,10 +97,12 @@ internal sealed class NodeCore
         Network.Bind();
         var (config, voter) = (_config = _config.WithBoundPorts(Network.BoundListeners), Network.VoterEndpoints);
         IReadOnlyList<HostAndPort> otherVoters = [];
-        _directories = DataDirectoryOpener.Open(new DataDirectoryOptions(config, _dependencies.Disk, _dependencies.Clock, _dependencies.Randomness, voter, _dependencies.Log)
+        _directories = DataDirectoryOpener.Open(
+            new DataDirectoryOptions(config, _dependencies.Disk, _dependencies.Clock, _dependencies.Randomness, voter, _dependencies.Log)
         {
             Cluster = _cluster,
-            ValidateMetadata = directory => otherVoters = MetadataLogOpener.Validate(config, directory, _dependencies.Disk, voter, _dependencies.Clock),
+            ValidateMetadata = directory =>
+                otherVoters = MetadataLogOpener.Validate(config, directory, _dependencies.Disk, voter, _dependencies.Clock),
         });
         if (!config.HasPeers && otherVoters.Count > 0)
         {
@@ -121,7 +124,9 @@ internal sealed class NodeCore
         Network.OpenController();
     }
 
-    /// <summary>Runs the startup steps that follow <see cref="Load"/>. Whether or not they succeed, the node must be stopped later.</summary>
+    /// <summary>
+    /// Runs the startup steps that follow <see cref="Load"/>. Whether or not they succeed, the node must be stopped later.
+    /// </summary>
     /// <param name="ended">Called when the listeners accept clients, or when the node has a <see cref="Failure"/>.</param>
     /// <param name="traffic">Where handlers count traffic per topic; null if metrics are not served.</param>
     /// <param name="watcher">Receives every metadata change from the time at which the logs are opened.</param>
@@ -198,7 +203,8 @@ internal sealed class NodeCore
 
     /// <summary>
     /// Shuts down from any point of the startup: completes the requests in flight, flushes, and writes the clean shutdown markers last.
-    /// <paramref name="stopped"/> runs on a thread that may block. Use <see cref="NodeListeners.AbortConnections"/> to stop waiting for clients.
+    /// <paramref name="stopped"/> runs on a thread that may block. Use <see cref="NodeListeners.AbortConnections"/> to stop waiting for
+    /// clients.
     /// </summary>
     public void Stop(Action stopped) => AsyncSteps.RunInSequence(
 
@@ -275,7 +281,8 @@ internal sealed class NodeCore
         if (_isOpen && _config.HasBroker && Failure is null)
         {
             Metadata.Directories.CloseClean(CleanDirectories, Metadata.Lifecycle.BrokerEpoch, (directory, e) => _dependencies.Log.Warn(
-                "broker", $"cannot write the clean shutdown marker to {directory.Path}; it will be recovered at the next startup: {e.Message}"));
+                "broker",
+                $"cannot write the clean shutdown marker to {directory.Path}; it will be recovered at the next startup: {e.Message}"));
         }
 
         _directories?.Dispose();

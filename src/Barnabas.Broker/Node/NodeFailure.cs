@@ -22,7 +22,9 @@ internal sealed class NodeFailure(Action<Exception> onFailure)
         }
     }
 
-    /// <summary>Returns the completion callback of a step: it records the step's error, if any, and then runs <paramref name="next"/>.</summary>
+    /// <summary>
+    /// Returns the completion callback of a step: it records the step's error, if any, and then runs <paramref name="next"/>.
+    /// </summary>
     public Action<Exception?> RecordThen(Action next) => error =>
     {
         if (error is not null)

@@ -28,7 +28,8 @@ internal sealed record PeerAuthentication(string? User, ISaslMechanism Mechanism
 /// <param name="send">Sends a call, or does nothing if the connection has since failed.</param>
 /// <param name="onComplete">Receives the session lifetime (0 for unlimited) or an error. An empty error has already been reported to the
 /// operator.</param>
-internal sealed class PeerSaslExchange(PeerAuthentication authentication, Loop loop, Action<PeerCall> send, Action<long, string?> onComplete)
+internal sealed class PeerSaslExchange(
+    PeerAuthentication authentication, Loop loop, Action<PeerCall> send, Action<long, string?> onComplete)
 {
     private ISaslConversation? _conversation;
     private long _sessionMs;
@@ -45,7 +46,8 @@ internal sealed class PeerSaslExchange(PeerAuthentication authentication, Loop l
         }
     }
 
-    private void SendHandshake() => send(new PeerCall<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = authentication.Mechanism.Name }, (response, _) =>
+    private void SendHandshake() =>
+        send(new PeerCall<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = authentication.Mechanism.Name }, (response, _) =>
     {
         if (response is { ErrorCode: ErrorCode.None })
         {

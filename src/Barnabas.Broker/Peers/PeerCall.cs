@@ -38,8 +38,8 @@ internal abstract class PeerCall(IMessage request)
 
 /// <summary>A call whose response is decoded into an object.</summary>
 /// <param name="request">The request to send.</param>
-/// <param name="done">Runs once on the connection's loop, never from within <see cref="PeerConnection.Send"/>, with the response or with null and the
-/// failure.</param>
+/// <param name="done">Runs once on the connection's loop, never from within <see cref="PeerConnection.Send"/>, with the response or with
+/// null and the failure.</param>
 internal sealed class PeerCall<TResponse>(IMessage request, Action<TResponse?, PeerFailure> done) : PeerCall(request)
     where TResponse : class, IMessage<TResponse>
 {

@@ -169,7 +169,9 @@ internal sealed class PeerConnection : ITransportEvents
     }
 
     void ITransportEvents.OnBroken() => OnFailure(
-        _state != ConnectionState.Connecting ? PeerFailure.Disconnected : _socket!.WasRefused ? PeerFailure.Refused : PeerFailure.Unreachable);
+        _state != ConnectionState.Connecting
+            ? PeerFailure.Disconnected
+            : _socket!.WasRefused ? PeerFailure.Refused : PeerFailure.Unreachable);
 
     private void BeginConnecting()
     {

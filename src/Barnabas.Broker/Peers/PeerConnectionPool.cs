@@ -51,7 +51,9 @@ internal sealed class PeerConnectionPool(ITransport transport, Loop loop, Random
         return connection;
     }
 
-    /// <summary>Closes every connection that <see cref="GetConnection"/> created. Bytes already written to a socket are still delivered.</summary>
+    /// <summary>
+    /// Closes every connection that <see cref="GetConnection"/> created. Bytes already written to a socket are still delivered.
+    /// </summary>
     public void Close()
     {
         foreach (var connection in _connections.Values)

@@ -1,7 +1,8 @@
 namespace Barnabas.Broker.Peers;
 
 /// <summary>
-/// The reason that a call over a <see cref="PeerConnection"/> got no response. The request may still have taken effect, unless it was not sent.
+/// The reason that a call over a <see cref="PeerConnection"/> got no response. The request may still have taken effect, unless it was not
+/// sent.
 /// </summary>
 public enum PeerFailure
 {

@@ -33,8 +33,8 @@ public sealed class BackgroundPool : IDisposable
     }
 
     /// <summary>
-    /// Queues a task, or returns false if <see cref="MaxQueuedTasks"/> tasks are queued. The caller then retries later or reports that it is
-    /// busy.
+    /// Queues a task, or returns false if <see cref="MaxQueuedTasks"/> tasks are queued. The caller then retries later or reports that it
+    /// is busy.
     /// </summary>
     public bool TryPost(LoopTask work)
     {

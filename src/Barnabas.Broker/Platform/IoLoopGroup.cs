@@ -174,7 +174,8 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
 
         public int Users { get; set; }
 
-        public static IoLoop NewLoop(TransportKind kind, string name) => kind == TransportKind.Epoll ? new EpollIoLoop(name) : new PortableIoLoop(name);
+        public static IoLoop NewLoop(TransportKind kind, string name) =>
+            kind == TransportKind.Epoll ? new EpollIoLoop(name) : new PortableIoLoop(name);
 
         public void Stop()
         {

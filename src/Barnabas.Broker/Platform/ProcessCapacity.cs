@@ -13,6 +13,7 @@ internal static class ProcessCapacity
             ? new ApiError(ErrorCode.PolicyViolation, $"Each of the {partitions} new partition(s) needs an open file, but too few "
                 + $"file descriptors are available: {DescriptorReserve.Advice}.")
         : MemoryMonitor.IsLow
-            ? new ApiError(ErrorCode.PolicyViolation, "The broker's memory is nearly exhausted: increase its memory limit, or delete topics.")
+            ? new ApiError(
+                ErrorCode.PolicyViolation, "The broker's memory is nearly exhausted: increase its memory limit, or delete topics.")
         : ApiError.None;
 }

@@ -84,5 +84,6 @@ internal static unsafe partial class SystemCalls
     public static int LastError => Marshal.GetLastPInvokeError();
 
     /// <summary>Creates an exception for <see cref="LastError"/>.</summary>
-    public static IOException CreateException(string call) => new($"{call}: {Marshal.GetPInvokeErrorMessage(Marshal.GetLastPInvokeError())}");
+    public static IOException CreateException(string call) =>
+        new($"{call}: {Marshal.GetPInvokeErrorMessage(Marshal.GetLastPInvokeError())}");
 }

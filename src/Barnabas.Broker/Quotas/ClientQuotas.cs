@@ -87,7 +87,9 @@ internal sealed class ClientQuotas(QuotaWindow window, QuotaWindow controllerWin
 
     /// <summary>Returns the account for the partitions that a client creates and deletes, or null if they are unlimited.</summary>
     public QuotaAccount? GetMutationAccount(string user, string clientId, long nowUs) =>
-        Volatile.Read(ref _clientRules)?.Find(QuotaKind.Mutations, user, clientId) is { } rule ? GetOrAddAccount(QuotaKind.Mutations, rule, nowUs) : null;
+        Volatile.Read(ref _clientRules)?.Find(QuotaKind.Mutations, user, clientId) is { } rule
+            ? GetOrAddAccount(QuotaKind.Mutations, rule, nowUs)
+            : null;
 
     /// <summary>Returns the account for connections from an address, or null if they are unlimited.</summary>
     public QuotaAccount? GetConnectionAccount(IPAddress address, long nowUs)

@@ -18,7 +18,8 @@ namespace Barnabas.Broker.Raft;
 /// loop.
 /// </summary>
 internal sealed class DeadBrokerDetector(
-    QuorumContext context, QuorumPeers peers, VoterAddresses voterAddresses, Action<Operation<ControllerStateMachine, MetadataRecord>> decide)
+    QuorumContext context, QuorumPeers peers, VoterAddresses voterAddresses,
+    Action<Operation<ControllerStateMachine, MetadataRecord>> decide)
 {
     private const long ProbeTimeoutMs = 2_000, RetryMs = 50, MaxVerifyBackoffMs = 60_000;
 
@@ -80,7 +81,8 @@ internal sealed class DeadBrokerDetector(
                 address.IsReachable = error is not (PeerFailure.Refused or PeerFailure.Unreachable);
                 if (!address.IsReachable)
                 {
-                    new LoopTimer(context.Loop, () => Verify(brokerId, address, endpoint, Math.Min(2 * backoffMs, MaxVerifyBackoffMs))).Set(backoffMs);
+                    new LoopTimer(context.Loop, () => Verify(brokerId, address, endpoint, Math.Min(2 * backoffMs, MaxVerifyBackoffMs))).Set(
+                        backoffMs);
                 }
             });
         }
@@ -120,7 +122,8 @@ internal sealed class DeadBrokerDetector(
                     if (error == PeerFailure.Refused && IsSilent())
                     {
                         decide(new ControllerOperation<object>(
-                            (stateMachine, decision) => BrokerHeartbeats.FenceDead(stateMachine, brokerId, broker.Epoch, decision), (_, _) => { }));
+                            (stateMachine, decision) => BrokerHeartbeats.FenceDead(stateMachine, brokerId, broker.Epoch, decision),
+                            (_, _) => { }));
                     }
                 });
             }

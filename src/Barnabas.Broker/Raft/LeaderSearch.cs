@@ -90,7 +90,8 @@ internal sealed class LeaderSearch
     {
         var message = $"the controller at {address} has another metadata history than {_context.Dependencies.MetadataDirectory}: {reason}. "
             + "The controllers were probably wiped or restored from an old copy. This node keeps its metadata and partitions, which may be "
-            + "the only complete copy. Restore the controllers' directories, or see 'Conflicting metadata histories' in docs/operate/controller-quorum.md";
+            + "the only complete copy. Restore the controllers' directories, "
+            + "or see 'Conflicting metadata histories' in docs/operate/controller-quorum.md";
         if (!hasOtherControllers)
         {
             throw new IOException(message);

@@ -23,7 +23,9 @@ internal sealed class MetadataExecutor
         _jobs = new MetadataJobQueue(background, report, PostFailure);
     }
 
-    /// <summary>Runs an action on the metadata loop. A failure takes effect before the next task, so a broken log accepts no more writes.</summary>
+    /// <summary>
+    /// Runs an action on the metadata loop. A failure takes effect before the next task, so a broken log accepts no more writes.
+    /// </summary>
     public void Post(Action action) => _loop.Post(new ActionTask(() => Run(action, _fail)));
 
     /// <summary>Runs an action on the calling thread, and posts its failure to the metadata loop.</summary>
@@ -38,8 +40,8 @@ internal sealed class MetadataExecutor
     public void PostJob(Action job, Action? release = null) => _jobs.Post(new MetadataJob(job, release ?? (static () => { })));
 
     /// <summary>
-    /// Runs an action that changes the log's files on the metadata loop while no job runs. It may block, because a follower has nothing more
-    /// urgent to do on that loop.
+    /// Runs an action that changes the log's files on the metadata loop while no job runs. It may block, because a follower has nothing
+    /// more urgent to do on that loop.
     /// </summary>
     public void PostExclusive(Action action) => _jobs.Pause(() => Post(() =>
     {

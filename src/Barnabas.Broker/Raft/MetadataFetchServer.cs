@@ -61,7 +61,9 @@ internal sealed class MetadataFetchServer(QuorumContext context, MetadataExecuto
     {
         var (status, replica) = (context.Status, context.Node.Replica);
         var error = call.Request.IsValid && call.MaxWaitMs >= 0 ? status.CheckLeader(call.Request.Epoch) : ErrorCode.InvalidRequest;
-        var validation = error == ErrorCode.None ? LogFetchValidation.Validate(call.Request, replica.Log.View, replica.LastSnapshot) : default;
+        var validation = error == ErrorCode.None
+            ? LogFetchValidation.Validate(call.Request, replica.Log.View, replica.LastSnapshot)
+            : default;
         return new MetadataFetchResult(error, validation, replica.Log.View, status);
     }
 
@@ -133,7 +135,9 @@ internal sealed class MetadataFetchServer(QuorumContext context, MetadataExecuto
     }
 }
 
-/// <summary>A fetch of the metadata log. Owned by the metadata loop once it is passed to <see cref="MetadataFetchServer.Submit"/>.</summary>
+/// <summary>
+/// A fetch of the metadata log. Owned by the metadata loop once it is passed to <see cref="MetadataFetchServer.Submit"/>.
+/// </summary>
 internal sealed class MetadataFetchCall
 {
     /// <summary>The fetching replica; a negative ID is an anonymous client.</summary>

@@ -19,7 +19,8 @@ namespace Barnabas.Broker.Raft;
 /// <param name="FetchTimeoutMs"><c>controller.quorum.fetch.timeout.ms</c>.</param>
 /// <param name="RetryBackoffMs"><c>controller.quorum.retry.backoff.ms</c>.</param>
 public sealed record QuorumPeers(
-    ITransport Transport, Randomness Randomness, string ClusterId, IReadOnlyList<HostAndPort> Servers, long FetchTimeoutMs, long RetryBackoffMs)
+    ITransport Transport, Randomness Randomness, string ClusterId, IReadOnlyList<HostAndPort> Servers, long FetchTimeoutMs,
+    long RetryBackoffMs)
 {
     /// <summary>The transport for connections to brokers, whose security settings may differ.</summary>
     public ITransport BrokerTransport { get; init; } = Transport;
@@ -67,7 +68,8 @@ internal sealed class MetadataFetcher
     {
         (_context, _executor, _voterAddresses, _drain) = (context, executor, voterAddresses, drain);
         _peers = peers;
-        _connections = new PeerConnectionPool(peers.Transport, context.Loop, peers.Randomness, $"raft-client-{Self.Id}") { Authentication = peers.Credentials };
+        _connections = new PeerConnectionPool(
+            peers.Transport, context.Loop, peers.Randomness, $"raft-client-{Self.Id}") { Authentication = peers.Credentials };
         _retryTimer = new LoopTimer(context.Loop, () => EndFetch(null));
         Search = new LeaderSearch(context, executor, peers);
     }
@@ -83,7 +85,8 @@ internal sealed class MetadataFetcher
 
     /// <summary>The leader's address, or null if it is unknown.</summary>
     public HostAndPort? Leader =>
-        !Search.HasConflict && (_followed == CurrentLeader ? _leader : FindAddress(Raft.State.LeaderId)) is { } address && !Search.IsForeign(address) ? address : null;
+        !Search.HasConflict && (_followed == CurrentLeader ? _leader : FindAddress(Raft.State.LeaderId)) is { } address
+            && !Search.IsForeign(address) ? address : null;
 
     private ReplicaKey Self => _context.Dependencies.Raft.Self.Key;
 
@@ -132,7 +135,8 @@ internal sealed class MetadataFetcher
         var request = CreateFetchRequest();
         (request.ReplicaState.ReplicaId, request.MaxWaitMs, request.MaxBytes) = (-1, 0, 1);
         var partition = request.Topics[0].Partitions[0];
-        (partition.FetchOffset, partition.LastFetchedEpoch, partition.ReplicaDirectoryId) = (last.LastOffset, last.PartitionLeaderEpoch, Uuid.Zero);
+        (partition.FetchOffset, partition.LastFetchedEpoch, partition.ReplicaDirectoryId) =
+            (last.LastOffset, last.PartitionLeaderEpoch, Uuid.Zero);
         return request;
     }
 
@@ -213,7 +217,9 @@ internal sealed class MetadataFetcher
         IsNamedLeader = partition.CurrentLeader.LeaderId == Self.Id;
         var endpoint = response.NodeEndpoints.Find(node => node.NodeId == partition.CurrentLeader.LeaderId);
         if (partition.CurrentLeader.LeaderEpoch >= 0
-            && !ObserveLeader(partition.CurrentLeader.LeaderId, partition.CurrentLeader.LeaderEpoch, endpoint is null ? null : new HostAndPort(endpoint.Host, endpoint.Port)))
+            && !ObserveLeader(partition.CurrentLeader.LeaderId, partition.CurrentLeader.LeaderEpoch, endpoint is null
+                ? null
+                : new HostAndPort(endpoint.Host, endpoint.Port)))
         {
             TryNextServer();
             return;
@@ -257,7 +263,8 @@ internal sealed class MetadataFetcher
     // A response without records reports a divergence or a snapshot, which the normal fetch reports again.
     private void Compare(in RecordBatchHeader localBatch, ReadOnlySpan<byte> records)
     {
-        if (RecordBatchHeader.TryRead(records, out var leaderBatch) && CommittedMetadata.CompareBatches(localBatch, leaderBatch) is { } conflict)
+        if (RecordBatchHeader.TryRead(records, out var leaderBatch)
+            && CommittedMetadata.CompareBatches(localBatch, leaderBatch) is { } conflict)
         {
             Reject(conflict);
             return;
@@ -365,7 +372,8 @@ internal sealed class MetadataFetcher
         };
         Send<FetchSnapshotResponse>(request, response =>
         {
-            if (response is { ErrorCode: ErrorCode.None, Topics: [{ Partitions: [{ ErrorCode: ErrorCode.None } chunk] }] } && ConfirmLeader())
+            if (response is { ErrorCode: ErrorCode.None, Topics: [{ Partitions: [{ ErrorCode: ErrorCode.None } chunk] }] }
+                && ConfirmLeader())
             {
                 _executor.PostJob(() => OnResponse(download, chunk));
                 return;

@@ -41,11 +41,13 @@ internal static class MetadataLogOpener
             if (config.HasController && raft.KRaftVersion == 0 && storedVoters.Count > 0
                 && !storedVoters.Order().SequenceEqual(raft.Voters.Voters.Select(voter => voter.Key.Id).Order()))
             {
-                throw new StartupException($"the static quorum in {directory.Path} consists of the nodes {string.Join(", ", storedVoters.Order())}, and "
+                throw new StartupException(
+                    $"the static quorum in {directory.Path} consists of the nodes {string.Join(", ", storedVoters.Order())}, and "
                     + $"cannot change until kraft.version is 1: {QuorumServers.VotersKey} must list exactly these nodes");
             }
 
-            otherVoters.AddRange(raft.Voters.Voters.Where(voter => voter.Key.Id != config.NodeId).SelectMany(voter => voter.Endpoints.Take(1))
+            otherVoters.AddRange(
+                raft.Voters.Voters.Where(voter => voter.Key.Id != config.NodeId).SelectMany(voter => voter.Endpoints.Take(1))
                 .Select(endpoint => new HostAndPort(endpoint.Host, endpoint.Port)));
             if (!config.HasPeers && otherVoters.Count == 0)
             {
@@ -62,7 +64,8 @@ internal static class MetadataLogOpener
 
     /// <summary>Returns the settings of the node's Raft node, metadata log and controller.</summary>
     public static MetadataNodeDependencies CreateNodeDependencies(
-        BrokerConfig config, LogDirectory directory, IDisk disk, ImmutableArray<VoterEndpoint> endpoints, ControllerSettings settings, LogOverrides overrides) =>
+        BrokerConfig config, LogDirectory directory, IDisk disk, ImmutableArray<VoterEndpoint> endpoints, ControllerSettings settings,
+        LogOverrides overrides) =>
         new()
         {
             Disk = disk,
@@ -70,9 +73,11 @@ internal static class MetadataLogOpener
             HasPeers = config.HasPeers,
             Raft = new RaftSettings(
                 DataDirectoryOpener.CreateVoter(config, directory.Id, endpoints),
-                DataDirectoryOpener.GetStaticVoters(config, endpoints[0], new QuorumStateFile(disk, Path.Join(directory.Path, MetadataLog.DirectoryName)).LoadStaticVoters()))
+                DataDirectoryOpener.GetStaticVoters(config, endpoints[0],
+                    new QuorumStateFile(disk, Path.Join(directory.Path, MetadataLog.DirectoryName)).LoadStaticVoters()))
             {
-                Timeouts = new RaftTimeouts(config.Quorum.ElectionTimeoutMs, config.Quorum.MaxElectionBackoffMs, config.Quorum.FetchTimeoutMs),
+                Timeouts = new RaftTimeouts(
+                    config.Quorum.ElectionTimeoutMs, config.Quorum.MaxElectionBackoffMs, config.Quorum.FetchTimeoutMs),
                 Seed = directory.Id.High ^ directory.Id.Low,
             },
             Controller = settings,

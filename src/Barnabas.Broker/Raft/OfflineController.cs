@@ -36,7 +36,8 @@ public static class OfflineController
     {
         using var directory = Open(config);
         using var dryRunDisk = new DryRunDisk(new FileDisk());
-        var node = MetadataNode.Load(CreateNodeDependencies(config, directory, dryRunDisk), new MetadataPublisher(), SystemClock.Instance.WallMs);
+        var node = MetadataNode.Load(
+            CreateNodeDependencies(config, directory, dryRunDisk), new MetadataPublisher(), SystemClock.Instance.WallMs);
         var image = node.Replica.Images.Latest;
         return new MetadataLogSummary(
             directory.Meta.ClusterId,
@@ -90,8 +91,10 @@ public static class OfflineController
     private static MetadataNodeDependencies CreateNodeDependencies(BrokerConfig config, LogDirectory directory, IDisk disk)
     {
         var controllerListener = config.Listeners.First(listener => listener.IsController);
-        var settings = ControllerSettingsFactory.Create(config, new LiveConfig(config), new Randomness(0), directory.Meta.ClusterId, default);
+        var settings =
+            ControllerSettingsFactory.Create(config, new LiveConfig(config), new Randomness(0), directory.Meta.ClusterId, default);
         return MetadataLogOpener.CreateNodeDependencies(
-            config, directory, disk, [new VoterEndpoint(controllerListener.Name, controllerListener.Advertised.Host, (ushort)controllerListener.Advertised.Port)], settings, LogOverrides.None);
+            config, directory, disk, [new VoterEndpoint(controllerListener.Name, controllerListener.Advertised.Host,
+                (ushort)controllerListener.Advertised.Port)], settings, LogOverrides.None);
     }
 }

@@ -6,8 +6,8 @@ using Barnabas.Cluster.Metadata;
 namespace Barnabas.Broker.Raft;
 
 /// <summary>
-/// The state that a <see cref="QuorumDriver"/> shares with its components. Only the driver sets it. Owned by the metadata loop, except where
-/// a member allows any thread.
+/// The state that a <see cref="QuorumDriver"/> shares with its components. Only the driver sets it. Owned by the metadata loop, except
+/// where a member allows any thread.
 /// </summary>
 internal sealed class QuorumContext(MetadataNodeDependencies dependencies, Loop loop, IClock clock)
 {

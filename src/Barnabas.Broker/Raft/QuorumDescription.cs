@@ -24,7 +24,9 @@ internal static class QuorumDescription
             {
                 var isMetadata = topic.TopicName == TopicNames.ClusterMetadata && partition.PartitionIndex == 0;
                 isMetadataRequested |= isMetadata;
-                topicResult.Partitions.Add(!isMetadata ? CreateUnknownPartition(partition.PartitionIndex) : isLeader ? DescribeMetadataPartition(quorum, version) : CreateNotLeader());
+                topicResult.Partitions.Add(!isMetadata
+                    ? CreateUnknownPartition(partition.PartitionIndex)
+                    : isLeader ? DescribeMetadataPartition(quorum, version) : CreateNotLeader());
             }
 
             response.Topics.Add(topicResult);

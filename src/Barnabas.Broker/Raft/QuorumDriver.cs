@@ -50,9 +50,11 @@ public sealed class QuorumDriver
     {
         _dependencies = dependencies;
         _context = new QuorumContext(dependencies.Node, new Loop("metadata", dependencies.Host, dependencies.Clock), dependencies.Clock);
-        _executor = new MetadataExecutor(Loop, new Loop("metadata-sync", dependencies.Background, dependencies.Clock), dependencies.Node.Report, Fail);
+        _executor = new MetadataExecutor(
+            Loop, new Loop("metadata-sync", dependencies.Background, dependencies.Clock), dependencies.Node.Report, Fail);
         _snapshots = new SnapshotScheduler(_context, _executor, new Loop("metadata-snapshot", dependencies.Background, dependencies.Clock));
-        _committed = new CommittedOffsetWriter(_context, _executor, new Loop("metadata-committed", dependencies.Background, dependencies.Clock));
+        _committed =
+            new CommittedOffsetWriter(_context, _executor, new Loop("metadata-committed", dependencies.Background, dependencies.Clock));
         ReadLoop = new Loop("metadata-reading", dependencies.Background, dependencies.Clock);
         Fetches = new MetadataFetchServer(_context, _executor, ReadLoop, Drain);
         _voterAddresses = new VoterAddresses(_context);
@@ -138,14 +140,17 @@ public sealed class QuorumDriver
         {
             var voters = string.Join(", ", raft.Voters.Voters.Select(voter => $"{voter.Key.Id} (directory {voter.Key.DirectoryId})"));
             throw new QuorumException(voters.Length == 0
-                ? $"{dependencies.LogDirectory} was formatted without a voter: list the other controllers in controller.quorum.bootstrap.servers, or format it with --standalone"
-                : $"node {self.Id} with directory {self.DirectoryId} is not a voter of the quorum in {dependencies.LogDirectory}: {voters}");
+                ? $"{dependencies.LogDirectory} was formatted without a voter: "
+                    + $"list the other controllers in controller.quorum.bootstrap.servers, or format it with --standalone"
+                : $"node {self.Id} with directory {self.DirectoryId} is not a voter of the quorum in "
+                    + $"{dependencies.LogDirectory}: {voters}");
         }
 
         if (raft.Voters.Voters.Length > 1)
         {
             throw new QuorumException(
-                $"{dependencies.LogDirectory} belongs to a quorum of {raft.Voters.Voters.Length} voters; list them in controller.quorum.bootstrap.servers");
+                $"{dependencies.LogDirectory} belongs to a quorum of {raft.Voters.Voters.Length} voters; "
+                    + $"list them in controller.quorum.bootstrap.servers");
         }
     }
 
@@ -211,7 +216,8 @@ public sealed class QuorumDriver
         {
             _isRejecting = failure is not null;
             _dependencies.Node.Report(_isRejecting
-                ? $"rejecting metadata changes, such as new topics and configurations, until the metadata log can be written: {failure!.Message}"
+                ? $"rejecting metadata changes, such as new topics and configurations, until the metadata log can be written: "
+                    + $"{failure!.Message}"
                 : "accepting metadata changes again");
         }
     }
@@ -342,7 +348,8 @@ public sealed class QuorumDriver
         Node.Controller.BeginLoad(Node.Journal.EndOffset);
         Node.Controller.EndLoad(Loop.NowWallMs);
         Node.Controller.Submit(
-            new ControllerOperation<object>((stateMachine, decision) => Activation.Decide(stateMachine, Node.Bootstrap, decision), (_, _) => { }),
+            new ControllerOperation<object>(
+                (stateMachine, decision) => Activation.Decide(stateMachine, Node.Bootstrap, decision), (_, _) => { }),
             Loop.NowWallMs);
         _timers.Update();
         Post(() => _deadBrokers?.CheckAllBrokers());
@@ -379,7 +386,8 @@ public sealed class QuorumDriver
         {
             _dependencies.Node.Report($"waiting for an active controller; trying {string.Join(" and ", peers.Servers)}"
                 + (_follower!.IsNamedLeader ? "; their leader has this node's ID: check that no two nodes have the same node.id"
-                    : Node.Raft.Voters.Voters.Length > 0 ? "" : "; no voter is known: one node must bootstrap the cluster as its only voter")
+                    : Node.Raft.Voters.Voters.Length > 0 ? ""
+                    : "; no voter is known: one node must bootstrap the cluster as its only voter")
                 + _follower.Search.Hint);
         }
     }

@@ -175,5 +175,6 @@ internal sealed class SnapshotScheduler
 
     private bool ExceedsRetentionBytes(long bytes) => Config.RetentionBytes >= 0 && bytes > Config.RetentionBytes;
 
-    private bool ExceedsRetentionTime(SnapshotFile file) => Config.RetentionMs >= 0 && _context.Loop.NowWallMs - file.WrittenMs > Config.RetentionMs;
+    private bool ExceedsRetentionTime(SnapshotFile file) =>
+        Config.RetentionMs >= 0 && _context.Loop.NowWallMs - file.WrittenMs > Config.RetentionMs;
 }

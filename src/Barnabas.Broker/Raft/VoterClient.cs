@@ -13,7 +13,8 @@ namespace Barnabas.Broker.Raft;
 /// fetch. Owned by the metadata loop.
 /// </summary>
 internal sealed class VoterClient(
-    QuorumContext context, QuorumPeers peers, LeaderSearch search, VoterAddresses voterAddresses, Action<RaftMessage, ReplicaKey, RaftReply> onReply)
+    QuorumContext context, QuorumPeers peers, LeaderSearch search, VoterAddresses voterAddresses,
+    Action<RaftMessage, ReplicaKey, RaftReply> onReply)
 {
     private const short PreVoteVersion = 2;
     private readonly PeerConnectionPool _connections = new(
@@ -64,7 +65,8 @@ internal sealed class VoterClient(
             connection.Close();
             done(response is not { ErrorCode: ErrorCode.None } ? null
                 : response.SupportedFeatures.Find(feature => feature.Name == SupportedFeatures.KRaftVersion) is { } kraft
-                    ? new FeatureRange(kraft.Name, kraft.MinVersion, kraft.MaxVersion) : new FeatureRange(SupportedFeatures.KRaftVersion, 0, 0));
+                    ? new FeatureRange(kraft.Name, kraft.MinVersion, kraft.MaxVersion)
+                    : new FeatureRange(SupportedFeatures.KRaftVersion, 0, 0));
         })
         {
             MinVersion = FeaturesVersion,
@@ -100,7 +102,8 @@ internal sealed class VoterClient(
     }
 
     private void SendRequest<TResponse>(
-        HostAndPort endpoint, RaftMessage message, Voter to, IMessage request, short minVersion, Func<TResponse, RaftReply?> read, Action tryNext)
+        HostAndPort endpoint, RaftMessage message, Voter to, IMessage request, short minVersion, Func<TResponse, RaftReply?> read,
+        Action tryNext)
         where TResponse : class, IMessage<TResponse>
     {
         var call = new PeerCall<TResponse>(request, (response, error) =>

@@ -87,7 +87,9 @@ internal sealed class VoterRegistration
     private void ReportError(ErrorCode error, string? message)
     {
         var warning = error is ErrorCode.None or ErrorCode.RequestTimedOut or ErrorCode.NotLeaderOrFollower or ErrorCode.FencedLeaderEpoch
-            or ErrorCode.UnknownLeaderEpoch ? null : $"the quorum leader rejected this controller as a voter: {error.ProtocolName()} {message}";
+            or ErrorCode.UnknownLeaderEpoch
+                ? null
+                : $"the quorum leader rejected this controller as a voter: {error.ProtocolName()} {message}";
         if (warning is not null && warning != _lastWarning)
         {
             _context.Dependencies.Report(warning);
@@ -102,7 +104,8 @@ internal sealed class VoterRegistration
         TimeoutMs = (int)_peers.RequestTimeoutMs,
         VoterId = Self.Key.Id,
         VoterDirectoryId = Self.Key.DirectoryId,
-        Listeners = [.. Self.Endpoints.Select(endpoint => new AddRaftVoterRequest.Listener { Name = endpoint.Listener, Host = endpoint.Host, Port = endpoint.Port })],
+        Listeners = [.. Self.Endpoints.Select(
+            endpoint => new AddRaftVoterRequest.Listener { Name = endpoint.Listener, Host = endpoint.Host, Port = endpoint.Port })],
         AckWhenCommitted = false,
     };
 
@@ -115,7 +118,8 @@ internal sealed class VoterRegistration
         CurrentLeaderEpoch = Raft.State.Epoch,
         VoterId = Self.Key.Id,
         VoterDirectoryId = Self.Key.DirectoryId,
-        Listeners = [.. Self.Endpoints.Select(endpoint => new UpdateRaftVoterRequest.Listener { Name = endpoint.Listener, Host = endpoint.Host, Port = endpoint.Port })],
+        Listeners = [.. Self.Endpoints.Select(
+            endpoint => new UpdateRaftVoterRequest.Listener { Name = endpoint.Listener, Host = endpoint.Host, Port = endpoint.Port })],
         KRaftVersionFeature = { MinSupportedVersion = Self.KRaftLowest, MaxSupportedVersion = Self.KRaftHighest },
     };
 }

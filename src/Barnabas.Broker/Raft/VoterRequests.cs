@@ -37,7 +37,8 @@ internal sealed class VoterRequests(QuorumContext context, QuorumPeers? peers, V
                 Add(add, outcome => Respond(outcome, o => new AddRaftVoterResponse { ErrorCode = o.Error, ErrorMessage = o.Message }));
                 break;
             case RemoveRaftVoterRequest remove:
-                Remove(remove, outcome => Respond(outcome, o => new RemoveRaftVoterResponse { ErrorCode = o.Error, ErrorMessage = o.Message }));
+                Remove(remove,
+                    outcome => Respond(outcome, o => new RemoveRaftVoterResponse { ErrorCode = o.Error, ErrorMessage = o.Message }));
                 break;
             case UpdateRaftVoterRequest update:
                 Respond(Update(update), o => CreateUpdateResponse(o.Error, context.Status, context.Listener));
@@ -53,9 +54,12 @@ internal sealed class VoterRequests(QuorumContext context, QuorumPeers? peers, V
     {
         void Respond(ApiError outcome) => done(
             outcome == NotLeader ? ErrorCode.NotController : ErrorCode.None,
-            outcome.IsNone || outcome == NotLeader ? null : new UpdateFeaturesResponse { ErrorCode = outcome.Error, ErrorMessage = outcome.Message });
+            outcome.IsNone || outcome == NotLeader
+                ? null
+                : new UpdateFeaturesResponse { ErrorCode = outcome.Error, ErrorMessage = outcome.Message });
 
-        var result = FirstError(() => Raft.IsLeader ? ApiError.None : NotLeader, () => Raft.KRaftVersion > 0 ? ApiError.None : ValidateCanChange());
+        var result =
+            FirstError(() => Raft.IsLeader ? ApiError.None : NotLeader, () => Raft.KRaftVersion > 0 ? ApiError.None : ValidateCanChange());
         if (!result.IsNone || Raft.KRaftVersion > 0)
         {
             Respond(result);
@@ -72,7 +76,10 @@ internal sealed class VoterRequests(QuorumContext context, QuorumPeers? peers, V
         return new UpdateRaftVoterResponse
         {
             ErrorCode = error,
-            CurrentLeader = new() { LeaderId = status.LeaderId, LeaderEpoch = status.LeaderEpoch, Host = endpoint?.Host ?? "", Port = endpoint?.Port ?? 0 },
+            CurrentLeader = new()
+            {
+                LeaderId = status.LeaderId, LeaderEpoch = status.LeaderEpoch, Host = endpoint?.Host ?? "", Port = endpoint?.Port ?? 0,
+            },
         };
     }
 
@@ -99,7 +106,8 @@ internal sealed class VoterRequests(QuorumContext context, QuorumPeers? peers, V
         var key = new ReplicaKey(request.VoterId, request.VoterDirectoryId);
         var endpoints = request.Listeners.Select(endpoint => new VoterEndpoint(endpoint.Name, endpoint.Host, endpoint.Port)).ToList();
         var result = FirstError(
-            () => ValidateRequest(request.ClusterId, key), () => ValidateListeners(endpoints), ValidateCanChange, () => Raft.VoterChanges!.ValidateAdd(key));
+            () => ValidateRequest(request.ClusterId, key), () => ValidateListeners(endpoints), ValidateCanChange,
+            () => Raft.VoterChanges!.ValidateAdd(key));
         if (!result.IsNone)
         {
             done(result);
@@ -117,11 +125,13 @@ internal sealed class VoterRequests(QuorumContext context, QuorumPeers? peers, V
 
             if (levels is not { } range)
             {
-                End(change, new ApiError(ErrorCode.RequestTimedOut, $"No response from node {key.Id} at {endpoint.Host}:{endpoint.Port}; check that it is running and reachable"));
+                End(change, new ApiError(ErrorCode.RequestTimedOut,
+                    $"No response from node {key.Id} at {endpoint.Host}:{endpoint.Port}; check that it is running and reachable"));
                 return;
             }
 
-            Await(change, Raft.VoterChanges!.Add(new Voter(key, [.. endpoints], range.Lowest, range.Highest), context.NowMs), request.AckWhenCommitted);
+            Await(change, Raft.VoterChanges!.Add(new Voter(key, [.. endpoints], range.Lowest, range.Highest), context.NowMs),
+                request.AckWhenCommitted);
         });
     }
 
@@ -144,7 +154,9 @@ internal sealed class VoterRequests(QuorumContext context, QuorumPeers? peers, V
         var key = new ReplicaKey(request.VoterId, request.VoterDirectoryId);
         var endpoints = request.Listeners.Select(endpoint => new VoterEndpoint(endpoint.Name, endpoint.Host, endpoint.Port)).ToList();
         var (lowest, highest) = (request.KRaftVersionFeature.MinSupportedVersion, request.KRaftVersionFeature.MaxSupportedVersion);
-        var error = IsOtherCluster(request.ClusterId) ? ErrorCode.InconsistentClusterId : context.Status.CheckLeader(request.CurrentLeaderEpoch);
+        var error = IsOtherCluster(request.ClusterId)
+            ? ErrorCode.InconsistentClusterId
+            : context.Status.CheckLeader(request.CurrentLeaderEpoch);
         var result = FirstError(
             () => new ApiError(error, error == ErrorCode.None ? null : ""),
             () => ValidateRequest(request.ClusterId, key),
@@ -172,12 +184,15 @@ internal sealed class VoterRequests(QuorumContext context, QuorumPeers? peers, V
 
     private ApiError ValidateRequest(string? clusterId, ReplicaKey key) =>
         IsOtherCluster(clusterId) ? new ApiError(
-            ErrorCode.InconsistentClusterId, $"The request is for cluster {clusterId}, but this is cluster {context.Dependencies.Controller.ClusterId}")
+            ErrorCode.InconsistentClusterId,
+            $"The request is for cluster {clusterId}, but this is cluster {context.Dependencies.Controller.ClusterId}")
         : !Raft.IsLeader ? NotLeader
-        : key.Id < 0 || key.DirectoryId == Uuid.Zero ? new ApiError(ErrorCode.InvalidRequest, "A voter needs a valid node ID and directory ID")
+        : key.Id < 0 || key.DirectoryId == Uuid.Zero
+            ? new ApiError(ErrorCode.InvalidRequest, "A voter needs a valid node ID and directory ID")
         : ApiError.None;
 
-    private ApiError ValidateListeners(List<VoterEndpoint> endpoints) => endpoints.Exists(endpoint => endpoint.Listener == context.Listener) ? ApiError.None
+    private ApiError ValidateListeners(List<VoterEndpoint> endpoints) =>
+        endpoints.Exists(endpoint => endpoint.Listener == context.Listener) ? ApiError.None
         : new ApiError(ErrorCode.InvalidRequest, $"A voter of this quorum needs an endpoint for the listener {context.Listener}");
 
     private ApiError ValidateCanChange() =>
@@ -190,7 +205,8 @@ internal sealed class VoterRequests(QuorumContext context, QuorumPeers? peers, V
     {
         var change = _current = new Change(done);
         change.Timer = new LoopTimer(context.Loop, () => End(change, new ApiError(
-            ErrorCode.RequestTimedOut, change.Offset < 0 ? "The new voter did not respond" : "The voter change was written but is not committed yet")));
+            ErrorCode.RequestTimedOut,
+            change.Offset < 0 ? "The new voter did not respond" : "The voter change was written but is not committed yet")));
         change.Timer.Set(Math.Max(timeoutMs, peers!.RequestTimeoutMs));
         return change;
     }

@@ -27,16 +27,19 @@ internal sealed class BrokerReplication
         var config = new ReplicationConfig(dependencies.Config);
         var random = dependencies.Randomness.Split();
         ReplicationThrottle CreateThrottle(string side) => new(
-            side, dependencies.Config.NodeId, key => dependencies.Admin.Config().LongOrNull(key), () => dependencies.Quorum.Publisher.Image);
+            side, dependencies.Config.NodeId, key => dependencies.Admin.Config().LongOrNull(key),
+            () => dependencies.Quorum.Publisher.Image);
         _loop = new Loop("replication", dependencies.Threads.Io[0], dependencies.Clock);
         LeaderThrottle = CreateThrottle("leader");
         _fetchers = new ReplicaFetchers(
             new ReplicaFetcherDependencies(
-                dependencies.Config.NodeId, dependencies.BrokerEpoch, config, CreateThrottle("follower"), dependencies.FindAddress, LostLeaders, warning => dependencies.Log.Warn("replication", warning)),
+                dependencies.Config.NodeId, dependencies.BrokerEpoch, config, CreateThrottle("follower"), dependencies.FindAddress,
+                LostLeaders, warning => dependencies.Log.Warn("replication", warning)),
             _loop,
             () => CreateFetcherLoop(transport, random.Split()));
         IsrProposals = new IsrProposals(
-            dependencies.Config.NodeId, dependencies.BrokerEpoch, dependencies.Admin.Controller, dependencies.Quorum.Publisher, config.MaxLagTimeMs,
+            dependencies.Config.NodeId, dependencies.BrokerEpoch, dependencies.Admin.Controller, dependencies.Quorum.Publisher,
+            config.MaxLagTimeMs,
             new Loop("in-sync", dependencies.Threads.Io[0], dependencies.Clock));
     }
 
@@ -76,7 +79,8 @@ internal sealed class BrokerReplication
         {
             if (!isCaughtUp)
             {
-                _dependencies.Log.Warn("replication", "shutting down although a follower is behind: the last records written with acks=1 may be lost");
+                _dependencies.Log.Warn(
+                    "replication", "shutting down although a follower is behind: the last records written with acks=1 may be lost");
             }
 
             done();
@@ -96,6 +100,7 @@ internal sealed class BrokerReplication
     {
         var number = _fetcherCount++;
         var loop = new Loop($"fetcher-{number}", _dependencies.Threads.Io[number % _dependencies.Threads.Io.Count], _dependencies.Clock);
-        return new PeerConnectionPool(transport, loop, random, $"broker-{_dependencies.Config.NodeId}-fetcher-{number}") { Authentication = _credentials };
+        return new PeerConnectionPool(
+            transport, loop, random, $"broker-{_dependencies.Config.NodeId}-fetcher-{number}") { Authentication = _credentials };
     }
 }

@@ -14,7 +14,8 @@ namespace Barnabas.Broker.Replication;
 /// these events can come in any order. Owned by its loop; any thread may notify it.
 /// </summary>
 internal sealed class IsrProposals(
-    int nodeId, Func<long> brokerEpoch, ControllerChannel controller, MetadataPublisher metadata, long maxLagMs, Loop loop) : IMetadataSubscriber
+    int nodeId, Func<long> brokerEpoch, ControllerChannel controller, MetadataPublisher metadata, long maxLagMs, Loop loop)
+        : IMetadataSubscriber
 {
     private const long RetryMs = 1_000;
     private readonly HashSet<Replica> _led = [];

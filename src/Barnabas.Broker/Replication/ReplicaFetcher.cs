@@ -21,7 +21,8 @@ namespace Barnabas.Broker.Replication;
 /// <param name="Lost">Records leaders whose connection was lost.</param>
 /// <param name="Warn">Notifies the operator of a leader or a partition that cannot be replicated.</param>
 internal sealed record ReplicaFetcherDependencies(
-    int NodeId, Func<long> BrokerEpoch, ReplicationConfig Config, ReplicationThrottle Throttle, Func<int, HostAndPort?> GetAddress, UnreachableLeaders Lost,
+    int NodeId, Func<long> BrokerEpoch, ReplicationConfig Config, ReplicationThrottle Throttle, Func<int, HostAndPort?> GetAddress,
+    UnreachableLeaders Lost,
     Action<string> Warn);
 
 /// <summary>
@@ -128,7 +129,8 @@ internal sealed class ReplicaFetcher
         _isInFlight = true;
         if (_dependencies.GetAddress(_leaderId) is not { } address)
         {
-            WarnIfPersistent($"it does not advertise the listener {_dependencies.Config.Listener}; use the same inter.broker.listener.name on all brokers");
+            WarnIfPersistent($"it does not advertise the listener {_dependencies.Config.Listener}; "
+                + $"use the same inter.broker.listener.name on all brokers");
             _retryTimer.Set(_dependencies.Config.BackoffMs);
             return;
         }
@@ -137,7 +139,8 @@ internal sealed class ReplicaFetcher
         {
             if (address == _dependencies.GetAddress(_dependencies.NodeId))
             {
-                WarnIfPersistent($"it advertises {address}, which is also this broker's address; give each broker a unique address in advertised.listeners");
+                WarnIfPersistent($"it advertises {address}, which is also this broker's address; "
+                    + $"give each broker a unique address in advertised.listeners");
                 _retryTimer.Set(_dependencies.Config.BackoffMs);
                 return;
             }
@@ -239,7 +242,8 @@ internal sealed class ReplicaFetcher
         {
             while (cursor.NextPartition())
             {
-                if (_partitions.TryGetValue((cursor.TopicId, cursor.Partition), out var followed) && followed is { IsInSession: true, IsBusy: false })
+                if (_partitions.TryGetValue((cursor.TopicId, cursor.Partition), out var followed)
+                    && followed is { IsInSession: true, IsBusy: false })
                 {
                     OnResponse(followed, cursor, frame);
                 }
@@ -343,7 +347,11 @@ internal sealed class ReplicaFetcher
                     Name = followed.Replica.Partition.Topic,
                     Partitions =
                     [
-                        new() { PartitionIndex = followed.Replica.Partition.Partition, CurrentLeaderEpoch = followed.LeaderEpoch, Timestamp = Earliest },
+                        new()
+                        {
+                            PartitionIndex = followed.Replica.Partition.Partition, CurrentLeaderEpoch = followed.LeaderEpoch,
+                            Timestamp = Earliest,
+                        },
                     ],
                 },
             ],
@@ -447,7 +455,8 @@ internal sealed class ReplicaFetcher
         // The connection reports authentication failures itself.
         if (_partitions.Count > 0 && failure is not (PeerFailure.Closed or PeerFailure.NotLoggedIn))
         {
-            WarnIfPersistent($"no response from {_connection!.Peer}; if that broker is running, check the firewall and its advertised.listeners");
+            WarnIfPersistent(
+                $"no response from {_connection!.Peer}; if that broker is running, check the firewall and its advertised.listeners");
         }
     }
 

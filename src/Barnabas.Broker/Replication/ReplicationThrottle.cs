@@ -28,7 +28,9 @@ internal sealed class ReplicationThrottle(string side, int nodeId, Func<string, 
 
     /// <summary>Returns how long replication of the replica to the follower must pause, or 0.</summary>
     public long GetPauseUs(Replica replica, int followerId, long nowUs) =>
-        IsEnabled && Volatile.Read(ref _paidUs) - nowUs is var pauseUs && pauseUs > BurstUs && IsThrottled(replica, followerId) ? pauseUs - BurstUs : 0;
+        IsEnabled && Volatile.Read(ref _paidUs) - nowUs is var pauseUs && pauseUs > BurstUs && IsThrottled(replica, followerId)
+            ? pauseUs - BurstUs
+            : 0;
 
     /// <summary>Records replicated bytes.</summary>
     public void RecordBytes(Replica replica, int followerId, int bytes, long nowUs)
@@ -71,7 +73,8 @@ internal sealed class ReplicationThrottle(string side, int nodeId, Func<string, 
         }
 
         var (topic, partition) = (replica.Partition.Topic, replica.Partition.Partition);
-        foreach (var item in (image().Configs.Find(new ConfigResource(ConfigKind.Topic, topic), _replicasKey) ?? "").Split(',', StringSplitOptions.TrimEntries))
+        foreach (var item in (image().Configs.Find(new ConfigResource(ConfigKind.Topic, topic), _replicasKey) ?? "").Split(
+            ',', StringSplitOptions.TrimEntries))
         {
             if (item == "*" || (item.EndsWith($":{_node}", StringComparison.Ordinal)
                 && item.StartsWith($"{partition.ToString(CultureInfo.InvariantCulture)}:", StringComparison.Ordinal)))

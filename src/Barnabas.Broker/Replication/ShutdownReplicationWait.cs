@@ -29,7 +29,8 @@ internal sealed class ShutdownReplicationWait
     /// <summary>Stops waiting. Thread-safe.</summary>
     public void Cancel() => _loop.Post(new ActionTask(() => End(isReplicated: false)));
 
-    private static Action<Action> WaitForReplication(Replica replica) => replicated => replica.Shard.Loop.Post(new ActionTask(() => replica.HandOver(replicated)));
+    private static Action<Action> WaitForReplication(Replica replica) =>
+        replicated => replica.Shard.Loop.Post(new ActionTask(() => replica.HandOver(replicated)));
 
     private void End(bool isReplicated)
     {

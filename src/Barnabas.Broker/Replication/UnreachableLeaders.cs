@@ -18,7 +18,8 @@ public sealed class UnreachableLeaders
     public bool Any => !Volatile.Read(ref _sinceUs).IsEmpty;
 
     /// <summary>Whether the broker was lost shortly before <paramref name="nowUs"/>, in monotonic microseconds.</summary>
-    public bool IsLost(int brokerId, long nowUs) => Volatile.Read(ref _sinceUs).TryGetValue(brokerId, out var sinceUs) && nowUs - sinceUs < MaxReplacementUs;
+    public bool IsLost(int brokerId, long nowUs) =>
+        Volatile.Read(ref _sinceUs).TryGetValue(brokerId, out var sinceUs) && nowUs - sinceUs < MaxReplacementUs;
 
     /// <summary>Marks a broker as lost at <paramref name="nowUs"/>, or as reachable again.</summary>
     public void SetLost(int brokerId, bool isLost, long nowUs) =>

@@ -17,17 +17,20 @@ public sealed class AclAdmin
     {
         var request = new DescribeAclsRequest
         {
-            ResourceTypeFilter = Any, ResourceNameFilter = null, PatternTypeFilter = Any, PrincipalFilter = null, HostFilter = null, Operation = Any,
+            ResourceTypeFilter = Any, ResourceNameFilter = null, PatternTypeFilter = Any, PrincipalFilter = null, HostFilter = null,
+            Operation = Any,
             PermissionType = Any,
         };
         var reply = await _calls.SendAsync<DescribeAclsResponse>(
-            RequestTarget.Any, request, "rules", response => (response.ErrorCode, response.ErrorMessage), _calls.Begin(cancel)).ConfigureAwait(false);
+            RequestTarget.Any, request, "rules", response => (response.ErrorCode, response.ErrorMessage),
+            _calls.Begin(cancel)).ConfigureAwait(false);
         return [.. reply.Resources.SelectMany(resource => resource.Acls, (resource, acl) =>
                 new Acl((AclResource)resource.ResourceType, resource.ResourceName, acl.Principal, (AclOperation)acl.Operation)
                 {
                     IsPrefix = resource.PatternType == Prefixed, Host = acl.Host, IsDenial = acl.PermissionType == Deny,
                 })
-            .OrderBy(acl => acl.Resource).ThenBy(acl => acl.Name, StringComparer.Ordinal).ThenBy(acl => acl.Principal, StringComparer.Ordinal)
+            .OrderBy(acl => acl.Resource).ThenBy(acl => acl.Name, StringComparer.Ordinal)
+            .ThenBy(acl => acl.Principal, StringComparer.Ordinal)
             .ThenBy(acl => acl.Operation).ThenBy(acl => acl.Host, StringComparer.Ordinal)];
     }
 
@@ -49,7 +52,8 @@ public sealed class AclAdmin
             })],
         };
         var reply = await _calls.SendAsync<CreateAclsResponse>(
-            RequestTarget.AnyWithoutHedging, request, response => AdminCalls.GetSharedError(response.Results.Select(result => result.ErrorCode)), _calls.Begin(cancel)).ConfigureAwait(false);
+            RequestTarget.AnyWithoutHedging, request, response =>
+                AdminCalls.GetSharedError(response.Results.Select(result => result.ErrorCode)), _calls.Begin(cancel)).ConfigureAwait(false);
         var failures = new AdminFailureCollector();
         foreach (var (acl, result) in acls.Zip(reply.Results))
         {
@@ -77,7 +81,8 @@ public sealed class AclAdmin
             })],
         };
         var reply = await _calls.SendAsync<DeleteAclsResponse>(
-            RequestTarget.AnyWithoutHedging, request, response => AdminCalls.GetSharedError(response.FilterResults.Select(result => result.ErrorCode)), _calls.Begin(cancel))
+            RequestTarget.AnyWithoutHedging, request,
+            response => AdminCalls.GetSharedError(response.FilterResults.Select(result => result.ErrorCode)), _calls.Begin(cancel))
             .ConfigureAwait(false);
         var failures = new AdminFailureCollector();
         var removed = new List<Acl>();

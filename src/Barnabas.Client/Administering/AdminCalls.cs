@@ -23,7 +23,8 @@ internal sealed class AdminCalls(ClientCore client, int timeoutMs)
     public Task<TResponse> SendAsync<TResponse>(
         RequestTarget target, IMessage request, Func<TResponse, ErrorCode> error, Deadline deadline, short highestVersion = short.MaxValue)
         where TResponse : class, IMessage<TResponse> =>
-        client.SendAsync<TResponse>(target, _ => request, response => GetRetriableError(response, error), deadline.RemainingMs, deadline.CancellationToken, highestVersion);
+        client.SendAsync<TResponse>(target, _ => request, response => GetRetriableError(response, error), deadline.RemainingMs,
+            deadline.CancellationToken, highestVersion);
 
     /// <summary>Sends a request about one item, and returns a successful response.</summary>
     /// <exception cref="AdminException">The response contains an error.</exception>
@@ -35,12 +36,14 @@ internal sealed class AdminCalls(ClientCore client, int timeoutMs)
     /// <summary>Sends a request whose fields depend on the negotiated version, and returns a successful response.</summary>
     /// <exception cref="AdminException">The response contains an error.</exception>
     public async Task<TResponse> SendAsync<TResponse>(
-        RequestTarget target, Func<short, IMessage> request, string item, Func<TResponse, (ErrorCode Error, string? Message)> error, Deadline deadline,
+        RequestTarget target, Func<short, IMessage> request, string item, Func<TResponse, (ErrorCode Error, string? Message)> error,
+        Deadline deadline,
         short highestVersion = short.MaxValue)
         where TResponse : class, IMessage<TResponse>
     {
         var reply = await client.SendAsync<TResponse>(
-            target, request, response => GetRetriableError(response, each => error(each).Error), deadline.RemainingMs, deadline.CancellationToken, highestVersion)
+            target, request, response => GetRetriableError(response, each => error(each).Error), deadline.RemainingMs,
+            deadline.CancellationToken, highestVersion)
                 .ConfigureAwait(false);
         var (code, message) = error(reply);
         AdminFailureCollector.ThrowIf(item, code, message);
@@ -160,7 +163,8 @@ internal sealed class AdminCalls(ClientCore client, int timeoutMs)
         client.Run(query.Begin);
         try
         {
-            return await query.Result.WaitAsync(TimeSpan.FromMilliseconds(deadline.RemainingMs), deadline.CancellationToken).ConfigureAwait(false);
+            return await query.Result.WaitAsync(TimeSpan.FromMilliseconds(deadline.RemainingMs), deadline.CancellationToken)
+                .ConfigureAwait(false);
         }
         catch (TimeoutException)
         {
@@ -184,6 +188,7 @@ internal sealed class AdminCalls(ClientCore client, int timeoutMs)
     /// Whether to retry. Kafka marks some errors as retriable that are final for an admin operation, such as an unknown topic.
     /// </summary>
     private static bool IsTransient(ErrorCode error) => error.IsRetriable() && error is not (
-        ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId or ErrorCode.ElectionNotNeeded or ErrorCode.PreferredLeaderNotAvailable
+        ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId or ErrorCode.ElectionNotNeeded
+            or ErrorCode.PreferredLeaderNotAvailable
         or ErrorCode.EligibleLeadersNotAvailable);
 }

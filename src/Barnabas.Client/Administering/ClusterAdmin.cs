@@ -26,7 +26,8 @@ public sealed class ClusterAdmin
         var leader = await quorum.ConfigureAwait(false) is { } found ? QuorumRequests.GetPartition(found).LeaderId : reply.ControllerId;
         return new ClusterInfo(
             reply.ClusterId, leader < 0 ? null : leader,
-            [.. (reply.Brokers ?? []).Select(broker => new BrokerInfo(broker.BrokerId, broker.Host, broker.Port, broker.Rack, broker.IsFenced))
+            [.. (reply.Brokers ?? []).Select(
+                broker => new BrokerInfo(broker.BrokerId, broker.Host, broker.Port, broker.Rack, broker.IsFenced))
                 .OrderBy(broker => broker.Id)]);
     }
 
@@ -44,7 +45,8 @@ public sealed class ClusterAdmin
     public async Task<IReadOnlyList<ServedApi>> ListApisAsync(int broker, CancellationToken cancel = default)
     {
         var reply = await _calls.SendAsync<ApiVersionsResponse>(
-            new RequestTarget.Node(broker), CreateApiVersionsRequest(), $"broker {broker}", response => (response.ErrorCode, null), _calls.Begin(cancel)).ConfigureAwait(false);
+            new RequestTarget.Node(broker), CreateApiVersionsRequest(), $"broker {broker}", response => (response.ErrorCode, null),
+            _calls.Begin(cancel)).ConfigureAwait(false);
         return [.. (reply.ApiKeys ?? []).Select(api => new ServedApi(api.ApiKey, api.MinVersion, api.MaxVersion)).OrderBy(api => api.Key)];
     }
 
@@ -52,7 +54,8 @@ public sealed class ClusterAdmin
     public async Task<IReadOnlyList<FeatureInfo>> ListFeaturesAsync(CancellationToken cancel = default)
     {
         var reply = await _calls.SendAsync<ApiVersionsResponse>(
-            RequestTarget.Any, CreateApiVersionsRequest(), "features", response => (response.ErrorCode, null), _calls.Begin(cancel)).ConfigureAwait(false);
+            RequestTarget.Any, CreateApiVersionsRequest(), "features", response => (response.ErrorCode, null),
+            _calls.Begin(cancel)).ConfigureAwait(false);
         var finalized = (reply.FinalizedFeatures ?? []).ToLookup(feature => feature.Name, feature => (int)feature.MaxVersionLevel);
         return [.. (reply.SupportedFeatures ?? []).Select(feature => new FeatureInfo(
             feature.Name, finalized[feature.Name].FirstOrDefault(), feature.MinVersion, feature.MaxVersion))
@@ -62,7 +65,8 @@ public sealed class ClusterAdmin
     /// <summary>Changes the finalized level of a feature.</summary>
     /// <exception cref="BarnabasException">A node does not support the level, or <paramref name="change"/> does not permit the
     /// downgrade.</exception>
-    public async Task SetFeatureAsync(string name, int level, FeatureChange change = FeatureChange.Upgrade, CancellationToken cancel = default)
+    public async Task SetFeatureAsync(
+        string name, int level, FeatureChange change = FeatureChange.Upgrade, CancellationToken cancel = default)
     {
         // Version 0 has only a flag, which means a safe downgrade.
         UpdateFeaturesRequest CreateRequest(short version) => new()
@@ -77,7 +81,8 @@ public sealed class ClusterAdmin
         };
 
         var reply = await _calls.SendAsync<UpdateFeaturesResponse>(
-            RequestTarget.AnyWithoutHedging, CreateRequest, name, response => (response.ErrorCode, response.ErrorMessage), _calls.Begin(cancel))
+            RequestTarget.AnyWithoutHedging, CreateRequest, name, response => (response.ErrorCode, response.ErrorMessage),
+            _calls.Begin(cancel))
             .ConfigureAwait(false);
         foreach (var result in reply.Results ?? [])
         {

@@ -18,11 +18,13 @@ public sealed class ConfigAdmin
     {
         var request = new DescribeConfigsRequest
         {
-            Resources = [new() { ResourceType = (sbyte)resource.Kind, ResourceName = resource.Name, ConfigurationKeys = null }], IncludeSynonyms = true,
+            Resources = [new() { ResourceType = (sbyte)resource.Kind, ResourceName = resource.Name, ConfigurationKeys = null }],
+            IncludeSynonyms = true,
         };
         var reply = await _calls.SendAsync<DescribeConfigsResponse>(
             GetTarget(resource, RequestTarget.Any), request, $"{resource}",
-            response => (AdminCalls.GetSingle(response.Results).ErrorCode, AdminCalls.GetSingle(response.Results).ErrorMessage), _calls.Begin(cancel))
+            response => (AdminCalls.GetSingle(response.Results).ErrorCode, AdminCalls.GetSingle(response.Results).ErrorMessage),
+            _calls.Begin(cancel))
             .ConfigureAwait(false);
         return [.. (AdminCalls.GetSingle(reply.Results).Configs ?? []).Select(config => ToEntry(resource, config))
             .OrderBy(config => config.Name, StringComparer.Ordinal)];
@@ -51,7 +53,8 @@ public sealed class ConfigAdmin
         };
         await _calls.SendAsync<IncrementalAlterConfigsResponse>(
             GetTarget(resource, RequestTarget.AnyWithoutHedging), request, $"{resource}",
-            response => (AdminCalls.GetSingle(response.Responses).ErrorCode, AdminCalls.GetSingle(response.Responses).ErrorMessage), _calls.Begin(cancel))
+            response => (AdminCalls.GetSingle(response.Responses).ErrorCode, AdminCalls.GetSingle(response.Responses).ErrorMessage),
+            _calls.Begin(cancel))
             .ConfigureAwait(false);
     }
 
@@ -84,10 +87,13 @@ public sealed class ConfigAdmin
             { Kind: ConfigKind.Broker, Name: "" } => ConfigSource.AllBrokers,
             _ => ConfigSource.Broker,
         };
-        var inherited = source == overrideSource ? config.Synonyms?.FirstOrDefault(synonym => (ConfigSource)synonym.Source != overrideSource)?.Value : config.Value;
+        var inherited = source == overrideSource
+            ? config.Synonyms?.FirstOrDefault(synonym => (ConfigSource)synonym.Source != overrideSource)?.Value
+            : config.Value;
         return new ConfigEntry(config.Name, config.Value, source, inherited, config.IsSensitive, config.ReadOnly)
         {
-            Synonyms = [.. (config.Synonyms ?? []).Select(synonym => new ConfigSynonym(synonym.Name, synonym.Value, (ConfigSource)synonym.Source))],
+            Synonyms = [.. (config.Synonyms ?? []).Select(
+                synonym => new ConfigSynonym(synonym.Name, synonym.Value, (ConfigSource)synonym.Source))],
         };
     }
 }

@@ -27,7 +27,8 @@ public sealed class GroupAdmin
         var lists = await AdminCalls.ForEachAsync(brokers, async broker =>
         {
             var reply = await _calls.SendAsync<ListGroupsResponse>(
-                new RequestTarget.Node(broker), new ListGroupsRequest(), $"broker {broker}", response => (response.ErrorCode, null), deadline)
+                new RequestTarget.Node(broker), new ListGroupsRequest(), $"broker {broker}", response => (response.ErrorCode, null),
+                deadline)
                 .ConfigureAwait(false);
             return reply.Groups ?? [];
         }).ConfigureAwait(false);
@@ -58,7 +59,8 @@ public sealed class GroupAdmin
     }
 
     /// <summary>Returns the committed offsets of a group.</summary>
-    public Task<IReadOnlyDictionary<TopicPartition, GroupOffset>> GetOffsetsAsync(string group, CancellationToken cancellationToken = default) =>
+    public Task<IReadOnlyDictionary<TopicPartition, GroupOffset>> GetOffsetsAsync(
+        string group, CancellationToken cancellationToken = default) =>
         GetOffsetsAsync(group, _calls.Begin(cancellationToken));
 
     /// <summary>Returns the lag of a group for each committed or assigned partition, sorted by topic and partition.</summary>
@@ -78,13 +80,17 @@ public sealed class GroupAdmin
         }
 
         TopicPartition[] partitions = [.. committed.Keys.Union(owners.Keys).Order()];
-        var view = await _calls.GetMetadataAsync([.. partitions.Select(partition => partition.Topic).Distinct()], deadline).ConfigureAwait(false);
-        TopicPartition[] withLeader = [.. partitions.Where(partition => view.Topics[partition.Topic].Partitions.ElementAtOrDefault(partition.Partition) is { Leader: >= 0 })];
+        var view = await _calls.GetMetadataAsync([.. partitions.Select(partition => partition.Topic).Distinct()], deadline)
+            .ConfigureAwait(false);
+        TopicPartition[] withLeader = [.. partitions.Where(
+            partition => view.Topics[partition.Topic].Partitions.ElementAtOrDefault(partition.Partition) is { Leader: >= 0 })];
         var startsTask = _calls.FindOffsetsAsync(withLeader.ToDictionary(partition => partition, _ => OffsetLookup.Earliest), deadline);
-        var ends = await _calls.FindOffsetsAsync(withLeader.ToDictionary(partition => partition, _ => OffsetLookup.Latest), deadline, readsCommitted: true).ConfigureAwait(false);
+        var ends = await _calls.FindOffsetsAsync(withLeader.ToDictionary(partition => partition, _ => OffsetLookup.Latest), deadline,
+            readsCommitted: true).ConfigureAwait(false);
         var starts = await startsTask.ConfigureAwait(false);
         return [.. partitions.Select(partition => new GroupLag(
-            partition, committed.GetValueOrDefault(partition)?.Offset, ends.TryGetValue(partition, out var found) ? found.Offset : null, owners.GetValueOrDefault(partition))
+            partition, committed.GetValueOrDefault(partition)?.Offset, ends.TryGetValue(partition, out var found) ? found.Offset : null,
+            owners.GetValueOrDefault(partition))
         {
             Start = starts.GetValueOrDefault(partition).Offset,
         })];
@@ -92,7 +98,8 @@ public sealed class GroupAdmin
 
     /// <summary>Overwrites committed offsets of a group. The group must have no members.</summary>
     /// <exception cref="AdminException">Some offsets were not changed.</exception>
-    public async Task SetOffsetsAsync(string group, IReadOnlyDictionary<TopicPartition, GroupOffset> offsets, CancellationToken cancel = default)
+    public async Task SetOffsetsAsync(
+        string group, IReadOnlyDictionary<TopicPartition, GroupOffset> offsets, CancellationToken cancel = default)
     {
         var request = new OffsetCommitRequest
         {
@@ -129,7 +136,8 @@ public sealed class GroupAdmin
             Topics = [.. partitions.GroupBy(partition => partition.Topic).Select(topic => new OffsetDeleteRequest.OffsetDeleteRequestTopic
             {
                 Name = topic.Key,
-                Partitions = [.. topic.Select(partition => new OffsetDeleteRequest.OffsetDeleteRequestPartition { PartitionIndex = partition.Partition })],
+                Partitions = [.. topic.Select(
+                    partition => new OffsetDeleteRequest.OffsetDeleteRequestPartition { PartitionIndex = partition.Partition })],
             })],
         };
         var reply = await _calls.SendAsync<OffsetDeleteResponse>(
@@ -157,7 +165,8 @@ public sealed class GroupAdmin
         {
             await _calls.SendAsync<DeleteGroupsResponse>(
                 GetCoordinatorTarget(group), new DeleteGroupsRequest { GroupsNames = [group] }, group,
-                response => (AdminCalls.GetSingle(response.Results).ErrorCode, AdminCalls.GetSingle(response.Results).ErrorMessage), deadline).ConfigureAwait(false);
+                response => (AdminCalls.GetSingle(response.Results).ErrorCode, AdminCalls.GetSingle(response.Results).ErrorMessage),
+                deadline).ConfigureAwait(false);
             return true;
         });
     }
@@ -173,7 +182,8 @@ public sealed class GroupAdmin
             GroupId = group,
             Members = [.. members.Select(member => new LeaveGroupRequest.MemberIdentity
             {
-                MemberId = member.InstanceId is null ? member.Id : "", GroupInstanceId = member.InstanceId, Reason = "removed by an operator",
+                MemberId = member.InstanceId is null ? member.Id : "", GroupInstanceId = member.InstanceId,
+                Reason = "removed by an operator",
             })],
         };
         var reply = await _calls.SendAsync<LeaveGroupResponse>(
@@ -197,7 +207,8 @@ public sealed class GroupAdmin
             version => version >= FirstVersionWithGroupList
                 ? new OffsetFetchRequest { Groups = [new() { GroupId = group, MemberEpoch = -1, Topics = null }] }
                 : new OffsetFetchRequest { GroupId = group, Topics = null },
-            group, response => (response.Groups is [var first, ..] ? first.ErrorCode : response.ErrorCode, null), deadline, LastVersionWithTopicNames)
+            group, response => (response.Groups is [var first, ..] ? first.ErrorCode : response.ErrorCode, null), deadline,
+            LastVersionWithTopicNames)
             .ConfigureAwait(false);
         var partitions = reply.Groups is [var found, ..]
             ? found.Topics.SelectMany(topic => topic.Partitions.Select(each =>

@@ -15,7 +15,8 @@ internal static class GroupDescriptions
         var classicTask = calls.SendAsync<DescribeGroupsResponse>(
             target, new DescribeGroupsRequest { Groups = [group] }, response => AdminCalls.GetSingle(response.Groups).ErrorCode, deadline);
         var consumerTask = AdminCalls.IfSupportedAsync(calls.SendAsync<ConsumerGroupDescribeResponse>(
-            target, new ConsumerGroupDescribeRequest { GroupIds = [group] }, response => AdminCalls.GetSingle(response.Groups).ErrorCode, deadline));
+            target, new ConsumerGroupDescribeRequest { GroupIds = [group] }, response => AdminCalls.GetSingle(response.Groups).ErrorCode,
+            deadline));
         var classic = AdminCalls.GetSingle((await classicTask.ConfigureAwait(false)).Groups);
         if (await consumerTask.ConfigureAwait(false) is { Groups: [{ ErrorCode: ErrorCode.None } consumer, ..] })
         {
@@ -33,7 +34,8 @@ internal static class GroupDescriptions
         return new GroupInfo(
             group, GroupKind.Classic, StateNames.Parse<GroupState>(classic.GroupState), classic.ProtocolData,
             [.. classic.Members.Select(member => new GroupMemberInfo(
-                member.MemberId, member.GroupInstanceId, member.ClientId, member.ClientHost, Read(classic.ProtocolType, member.MemberAssignment)))]);
+                member.MemberId, member.GroupInstanceId, member.ClientId, member.ClientHost,
+                Read(classic.ProtocolType, member.MemberAssignment)))]);
     }
 
     private static GroupMemberInfo ToInfo(ConsumerGroupDescribeResponse.Member member) => new(
@@ -43,7 +45,8 @@ internal static class GroupDescriptions
     };
 
     private static TopicPartition[] Read(ConsumerGroupDescribeResponse.Assignment assignment) =>
-        [.. assignment.TopicPartitions.SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.TopicName, partition)))];
+        [.. assignment.TopicPartitions.SelectMany(
+            topic => topic.Partitions.Select(partition => new TopicPartition(topic.TopicName, partition)))];
 
     /// <summary>
     /// Decodes an assignment. Other protocol types, such as Connect workers, have no partitions. Brokers do not validate these bytes.

@@ -27,15 +27,20 @@ public sealed class QuorumAdmin
     /// <param name="endpoints">The addresses at which other controllers reach it.</param>
     /// <param name="cancel">Cancels the wait.</param>
     /// <exception cref="AdminException">The quorum rejects the change.</exception>
-    public async Task AddVoterAsync(int id, Uuid directoryId, IReadOnlyCollection<ControllerEndpoint> endpoints, CancellationToken cancel = default)
+    public async Task AddVoterAsync(
+        int id, Uuid directoryId, IReadOnlyCollection<ControllerEndpoint> endpoints, CancellationToken cancel = default)
     {
         var request = new AddRaftVoterRequest
         {
             TimeoutMs = _calls.BrokerTimeoutMs, VoterId = id, VoterDirectoryId = directoryId,
-            Listeners = [.. endpoints.Select(endpoint => new AddRaftVoterRequest.Listener { Name = endpoint.Listener, Host = endpoint.Host, Port = (ushort)endpoint.Port })],
+            Listeners = [.. endpoints.Select(endpoint => new AddRaftVoterRequest.Listener
+            {
+                Name = endpoint.Listener, Host = endpoint.Host, Port = (ushort)endpoint.Port,
+            })],
         };
         var reply = await _calls.SendAsync<AddRaftVoterResponse>(
-            RequestTarget.AnyWithoutHedging, request, $"controller {id}", response => (response.ErrorCode, response.ErrorMessage), _calls.Begin(cancel))
+            RequestTarget.AnyWithoutHedging, request, $"controller {id}", response => (response.ErrorCode, response.ErrorMessage),
+            _calls.Begin(cancel))
             .ConfigureAwait(false);
     }
 
@@ -48,7 +53,8 @@ public sealed class QuorumAdmin
     {
         var request = new RemoveRaftVoterRequest { VoterId = id, VoterDirectoryId = directoryId };
         var reply = await _calls.SendAsync<RemoveRaftVoterResponse>(
-            RequestTarget.AnyWithoutHedging, request, $"controller {id}", response => (response.ErrorCode, response.ErrorMessage), _calls.Begin(cancel))
+            RequestTarget.AnyWithoutHedging, request, $"controller {id}", response => (response.ErrorCode, response.ErrorMessage),
+            _calls.Begin(cancel))
             .ConfigureAwait(false);
     }
 
@@ -63,5 +69,6 @@ public sealed class QuorumAdmin
     }
 
     private static QuorumNode ToNode(DescribeQuorumResponse.ReplicaState node) => new(
-        node.ReplicaId, node.ReplicaDirectoryId, node.LogEndOffset, ResponseTimestamps.FromMs(node.LastFetchTimestamp), ResponseTimestamps.FromMs(node.LastCaughtUpTimestamp));
+        node.ReplicaId, node.ReplicaDirectoryId, node.LogEndOffset, ResponseTimestamps.FromMs(node.LastFetchTimestamp),
+        ResponseTimestamps.FromMs(node.LastCaughtUpTimestamp));
 }

@@ -8,7 +8,8 @@ namespace Barnabas.Client.Administering;
 /// <param name="HighWatermark">The offset after the last committed metadata record.</param>
 /// <param name="Voters">The controllers that vote.</param>
 /// <param name="Observers">The brokers, and the controllers that do not vote.</param>
-public sealed record QuorumInfo(int? Leader, int LeaderEpoch, long HighWatermark, IReadOnlyList<QuorumNode> Voters, IReadOnlyList<QuorumNode> Observers);
+public sealed record QuorumInfo(
+    int? Leader, int LeaderEpoch, long HighWatermark, IReadOnlyList<QuorumNode> Voters, IReadOnlyList<QuorumNode> Observers);
 
 /// <summary>A replica of the metadata log.</summary>
 /// <param name="Id">The node ID.</param>

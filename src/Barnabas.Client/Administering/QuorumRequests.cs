@@ -9,8 +9,12 @@ internal static class QuorumRequests
 {
     public static async Task<DescribeQuorumResponse> DescribeAsync(AdminCalls calls, Deadline deadline)
     {
-        var request = new DescribeQuorumRequest { Topics = [new() { TopicName = "__cluster_metadata", Partitions = [new() { PartitionIndex = 0 }] }] };
-        return await calls.SendAsync<DescribeQuorumResponse>(RequestTarget.Any, request, "quorum", GetError, deadline).ConfigureAwait(false);
+        var request = new DescribeQuorumRequest
+        {
+            Topics = [new() { TopicName = "__cluster_metadata", Partitions = [new() { PartitionIndex = 0 }] }],
+        };
+        return await calls.SendAsync<DescribeQuorumResponse>(RequestTarget.Any, request, "quorum", GetError, deadline)
+            .ConfigureAwait(false);
     }
 
     public static DescribeQuorumResponse.PartitionData GetPartition(DescribeQuorumResponse response) =>

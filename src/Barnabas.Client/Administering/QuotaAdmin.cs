@@ -15,7 +15,8 @@ public sealed class QuotaAdmin
     public async Task<IReadOnlyList<ClientQuota>> ListAsync(CancellationToken cancel = default)
     {
         var reply = await _calls.SendAsync<DescribeClientQuotasResponse>(
-            RequestTarget.Any, new DescribeClientQuotasRequest(), "quotas", response => (response.ErrorCode, response.ErrorMessage), _calls.Begin(cancel))
+            RequestTarget.Any, new DescribeClientQuotasRequest(), "quotas", response => (response.ErrorCode, response.ErrorMessage),
+            _calls.Begin(cancel))
             .ConfigureAwait(false);
         return [.. (reply.Entries ?? []).Select(entry => new ClientQuota(
             new QuotaEntity(GetEntityName(entry, User), GetEntityName(entry, ClientId), GetEntityName(entry, Ip)),
@@ -38,14 +39,21 @@ public sealed class QuotaAdmin
                 {
                     Entity = [.. new[] { (User, entity.User), (ClientId, entity.ClientId), (Ip, entity.Ip) }
                         .Where(part => part.Item2 is not null)
-                        .Select(part => new AlterClientQuotasRequest.EntityData { EntityType = part.Item1, EntityName = part.Item2!.Length == 0 ? null : part.Item2 })],
-                    Ops = [.. values.Select(pair => new AlterClientQuotasRequest.OpData { Key = pair.Key, Value = pair.Value ?? 0, Remove = pair.Value is null })],
+                        .Select(part => new AlterClientQuotasRequest.EntityData
+                        {
+                            EntityType = part.Item1, EntityName = part.Item2!.Length == 0 ? null : part.Item2,
+                        })],
+                    Ops = [.. values.Select(pair => new AlterClientQuotasRequest.OpData
+                    {
+                        Key = pair.Key, Value = pair.Value ?? 0, Remove = pair.Value is null,
+                    })],
                 },
             ],
         };
         await _calls.SendAsync<AlterClientQuotasResponse>(
             RequestTarget.AnyWithoutHedging, request, $"{entity}",
-            response => (AdminCalls.GetSingle(response.Entries).ErrorCode, AdminCalls.GetSingle(response.Entries).ErrorMessage), _calls.Begin(cancel))
+            response => (AdminCalls.GetSingle(response.Entries).ErrorCode, AdminCalls.GetSingle(response.Entries).ErrorMessage),
+            _calls.Begin(cancel))
             .ConfigureAwait(false);
     }
 

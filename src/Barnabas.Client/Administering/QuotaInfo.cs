@@ -10,9 +10,11 @@ namespace Barnabas.Client.Administering;
 public readonly record struct QuotaEntity(string? User = null, string? ClientId = null, string? Ip = null)
 {
     /// <inheritdoc/>
-    public override string ToString() => string.Join(", ", new[] { Part("user", User), Part("client", ClientId), Part("ip", Ip) }.Where(part => part.Length > 0));
+    public override string ToString() =>
+        string.Join(", ", new[] { Part("user", User), Part("client", ClientId), Part("ip", Ip) }.Where(part => part.Length > 0));
 
-    private static string Part(string type, string? name) => name is null ? "" : name.Length == 0 ? $"every other {type}" : $"{type} {name}";
+    private static string Part(string type, string? name) =>
+        name is null ? "" : name.Length == 0 ? $"every other {type}" : $"{type} {name}";
 }
 
 /// <summary>The quotas of one entity.</summary>

@@ -27,7 +27,8 @@ public sealed class ReplicaAdmin
 
     /// <summary>Returns the eligible leader replicas (ELR) of a topic, by partition number.</summary>
     /// <exception cref="BarnabasException">The topic does not exist, or the brokers are older than Kafka 4.0.</exception>
-    public async Task<IReadOnlyDictionary<int, Successors>> GetEligibleLeadersAsync(string topic, CancellationToken cancellationToken = default)
+    public async Task<IReadOnlyDictionary<int, Successors>> GetEligibleLeadersAsync(
+        string topic, CancellationToken cancellationToken = default)
     {
         var deadline = _calls.Begin(cancellationToken);
         var found = new Dictionary<int, Successors>();
@@ -35,10 +36,12 @@ public sealed class ReplicaAdmin
         while (true)
         {
             var reply = await _calls.SendAsync<DescribeTopicPartitionsResponse>(
-                RequestTarget.Any, request, topic, response => (AdminCalls.GetSingle(response.Topics).ErrorCode, null), deadline).ConfigureAwait(false);
+                RequestTarget.Any, request, topic, response => (AdminCalls.GetSingle(response.Topics).ErrorCode, null),
+                deadline).ConfigureAwait(false);
             foreach (var partition in AdminCalls.GetSingle(reply.Topics).Partitions)
             {
-                found[partition.PartitionIndex] = new Successors([.. partition.EligibleLeaderReplicas ?? []], [.. partition.LastKnownElr ?? []]);
+                found[partition.PartitionIndex] =
+                    new Successors([.. partition.EligibleLeaderReplicas ?? []], [.. partition.LastKnownElr ?? []]);
             }
 
             if (reply.NextCursor is not { } next)
@@ -70,12 +73,14 @@ public sealed class ReplicaAdmin
             })],
         };
         var reply = await _calls.SendAsync<AlterPartitionReassignmentsResponse>(
-            RequestTarget.AnyWithoutHedging, request, "reassignments", response => (response.ErrorCode, response.ErrorMessage), _calls.Begin(cancel))
+            RequestTarget.AnyWithoutHedging, request, "reassignments", response => (response.ErrorCode, response.ErrorMessage),
+            _calls.Begin(cancel))
             .ConfigureAwait(false);
         var failures = new AdminFailureCollector();
         foreach (var topic in reply.Responses)
         {
-            topic.Partitions.ForEach(each => failures.Check($"{new TopicPartition(topic.Name, each.PartitionIndex)}", each.ErrorCode, each.ErrorMessage));
+            topic.Partitions.ForEach(
+                each => failures.Check($"{new TopicPartition(topic.Name, each.PartitionIndex)}", each.ErrorCode, each.ErrorMessage));
         }
 
         failures.ThrowIfAny();
@@ -104,13 +109,15 @@ public sealed class ReplicaAdmin
         var dirs = await AdminCalls.ForEachAsync(brokers, async broker =>
         {
             var reply = await _calls.SendAsync<DescribeLogDirsResponse>(
-                new RequestTarget.Node(broker), new DescribeLogDirsRequest { Topics = null }, $"broker {broker}", response => (response.ErrorCode, null), deadline)
+                new RequestTarget.Node(broker), new DescribeLogDirsRequest { Topics = null }, $"broker {broker}",
+                response => (response.ErrorCode, null), deadline)
                 .ConfigureAwait(false);
             return reply.Results.Select(dir => new LogDirInfo(
                 broker, dir.LogDir, dir.TotalBytes < 0 ? null : dir.TotalBytes, dir.UsableBytes < 0 ? null : dir.UsableBytes,
                 dir.ErrorCode != ErrorCode.None,
                 [.. dir.Topics.SelectMany(topic => topic.Partitions.Select(partition => new ReplicaInfo(
-                    new TopicPartition(topic.Name, partition.PartitionIndex), partition.PartitionSize, partition.OffsetLag, partition.IsFutureKey)))
+                    new TopicPartition(topic.Name, partition.PartitionIndex), partition.PartitionSize, partition.OffsetLag,
+                    partition.IsFutureKey)))
                     .OrderBy(replica => replica.Partition)]));
         }).ConfigureAwait(false);
         return [.. dirs.SelectMany(found => found)];
@@ -118,7 +125,8 @@ public sealed class ReplicaAdmin
 
     /// <summary>Starts moving replicas to another log directory of the same broker.</summary>
     /// <exception cref="AdminException">Some moves were rejected.</exception>
-    public async Task MoveToLogDirAsync(int broker, string path, IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancel = default)
+    public async Task MoveToLogDirAsync(
+        int broker, string path, IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancel = default)
     {
         var request = new AlterReplicaLogDirsRequest
         {
@@ -128,7 +136,10 @@ public sealed class ReplicaAdmin
                 {
                     Path = path,
                     Topics = [.. partitions.GroupBy(partition => partition.Topic).Select(topic =>
-                        new AlterReplicaLogDirsRequest.AlterReplicaLogDirTopic { Name = topic.Key, Partitions = [.. topic.Select(partition => partition.Partition)] })],
+                        new AlterReplicaLogDirsRequest.AlterReplicaLogDirTopic
+                        {
+                            Name = topic.Key, Partitions = [.. topic.Select(partition => partition.Partition)],
+                        })],
                 },
             ],
         };
@@ -157,7 +168,10 @@ public sealed class ReplicaAdmin
         {
             ElectionType = electionType, TimeoutMs = _calls.BrokerTimeoutMs,
             TopicPartitions = partitions is null ? null : [.. partitions.GroupBy(partition => partition.Topic).Select(topic =>
-                new ElectLeadersRequest.TopicPartitionsData { Topic = topic.Key, Partitions = [.. topic.Select(partition => partition.Partition)] })],
+                new ElectLeadersRequest.TopicPartitionsData
+                {
+                    Topic = topic.Key, Partitions = [.. topic.Select(partition => partition.Partition)],
+                })],
         };
         var reply = await _calls.SendAsync<ElectLeadersResponse>(
             RequestTarget.AnyWithoutHedging, request, "election", response => (GetError(response), null), _calls.Begin(cancellationToken))

@@ -7,7 +7,8 @@ namespace Barnabas.Client.Administering;
 /// <param name="Replicas">All current replicas, including those that are being added or removed.</param>
 /// <param name="Adding">The replicas that are being added.</param>
 /// <param name="Removing">The replicas that are removed on completion.</param>
-public sealed record Reassignment(TopicPartition Partition, IReadOnlyList<int> Replicas, IReadOnlyList<int> Adding, IReadOnlyList<int> Removing);
+public sealed record Reassignment(
+    TopicPartition Partition, IReadOnlyList<int> Replicas, IReadOnlyList<int> Adding, IReadOnlyList<int> Removing);
 
 /// <summary>A log directory of a broker.</summary>
 /// <param name="Broker">The broker ID.</param>
@@ -16,7 +17,8 @@ public sealed record Reassignment(TopicPartition Partition, IReadOnlyList<int> R
 /// <param name="UsableBytes">The free space in bytes, or null if the broker does not report it.</param>
 /// <param name="IsFailed">Whether the directory is offline, in which case no replicas are listed.</param>
 /// <param name="Replicas">The replicas in the directory.</param>
-public sealed record LogDirInfo(int Broker, string Path, long? TotalBytes, long? UsableBytes, bool IsFailed, IReadOnlyList<ReplicaInfo> Replicas);
+public sealed record LogDirInfo(
+    int Broker, string Path, long? TotalBytes, long? UsableBytes, bool IsFailed, IReadOnlyList<ReplicaInfo> Replicas);
 
 /// <summary>A replica in a log directory.</summary>
 /// <param name="Partition">The partition.</param>

@@ -29,15 +29,20 @@ public sealed class TokenAdmin
             OwnerPrincipalType = ownerPrincipal?.Type ?? (version >= FirstVersionWithOwner ? null : ""),
             OwnerPrincipalName = ownerPrincipal?.Name ?? (version >= FirstVersionWithOwner ? null : ""),
             MaxLifetimeMs = ToMilliseconds(lifetime),
-            Renewers = [.. renewerPrincipals.Select(renewer => new CreateDelegationTokenRequest.CreatableRenewers { PrincipalType = renewer.Type, PrincipalName = renewer.Name })],
+            Renewers = [.. renewerPrincipals.Select(renewer => new CreateDelegationTokenRequest.CreatableRenewers
+            {
+                PrincipalType = renewer.Type, PrincipalName = renewer.Name,
+            })],
         };
         var created = await _calls.SendAsync<CreateDelegationTokenResponse>(
-            RequestTarget.AnyWithoutHedging, CreateRequest, "the token", response => (response.ErrorCode, null), _calls.Begin(cancel)).ConfigureAwait(false);
+            RequestTarget.AnyWithoutHedging, CreateRequest, "the token", response => (response.ErrorCode, null),
+            _calls.Begin(cancel)).ConfigureAwait(false);
         return new TokenInfo(
             created.TokenId, created.Hmac, $"{created.PrincipalType}:{created.PrincipalName}",
             GetRequester(created.TokenRequesterPrincipalType, created.TokenRequesterPrincipalName)
                 ?? $"{created.PrincipalType}:{created.PrincipalName}",
-            [.. renewerPrincipals.Select(renewer => $"{renewer.Type}:{renewer.Name}")], ToTimestamp(created.IssueTimestampMs), ToTimestamp(created.ExpiryTimestampMs), ToTimestamp(created.MaxTimestampMs));
+            [.. renewerPrincipals.Select(renewer => $"{renewer.Type}:{renewer.Name}")], ToTimestamp(created.IssueTimestampMs),
+            ToTimestamp(created.ExpiryTimestampMs), ToTimestamp(created.MaxTimestampMs));
     }
 
     /// <summary>Lists the tokens that the calling principal may describe.</summary>
@@ -50,7 +55,8 @@ public sealed class TokenAdmin
         var request = new DescribeDelegationTokenRequest
         {
             Owners = owners?.Select(Split)
-                .Select(owner => new DescribeDelegationTokenRequest.DescribeDelegationTokenOwner { PrincipalType = owner.Type, PrincipalName = owner.Name }).ToList(),
+                .Select(owner => new DescribeDelegationTokenRequest.DescribeDelegationTokenOwner { PrincipalType = owner.Type,
+                    PrincipalName = owner.Name }).ToList(),
         };
         var reply = await _calls.SendAsync<DescribeDelegationTokenResponse>(
             RequestTarget.Any, request, "tokens", response => (response.ErrorCode, null), _calls.Begin(cancel)).ConfigureAwait(false);
@@ -69,7 +75,8 @@ public sealed class TokenAdmin
     /// <exception cref="AdminException">The cluster rejects the request.</exception>
     public async Task<DateTimeOffset> RenewAsync(byte[] key, TimeSpan? period = null, CancellationToken cancel = default) =>
         ToTimestamp((await _calls.SendAsync<RenewDelegationTokenResponse>(
-            RequestTarget.AnyWithoutHedging, new RenewDelegationTokenRequest { Hmac = key, RenewPeriodMs = ToMilliseconds(period) }, "the token", response => (response.ErrorCode, null),
+            RequestTarget.AnyWithoutHedging, new RenewDelegationTokenRequest { Hmac = key, RenewPeriodMs = ToMilliseconds(period) },
+            "the token", response => (response.ErrorCode, null),
             _calls.Begin(cancel)).ConfigureAwait(false)).ExpiryTimestampMs);
 
     /// <summary>Changes the expiry time of a token, and returns it.</summary>
@@ -79,12 +86,15 @@ public sealed class TokenAdmin
     /// <exception cref="AdminException">The cluster rejects the request.</exception>
     public async Task<DateTimeOffset> ExpireAsync(byte[] key, TimeSpan? period = null, CancellationToken cancel = default) =>
         ToTimestamp((await _calls.SendAsync<ExpireDelegationTokenResponse>(
-            RequestTarget.AnyWithoutHedging, new ExpireDelegationTokenRequest { Hmac = key, ExpiryTimePeriodMs = ToMilliseconds(period) }, "the token", response => (response.ErrorCode, null),
+            RequestTarget.AnyWithoutHedging, new ExpireDelegationTokenRequest { Hmac = key, ExpiryTimePeriodMs = ToMilliseconds(period) },
+            "the token", response => (response.ErrorCode, null),
             _calls.Begin(cancel)).ConfigureAwait(false)).ExpiryTimestampMs);
 
     /// <summary>Splits a principal such as <c>User:alice</c> into its type and name.</summary>
-    internal static (string Type, string Name) Split(string principal) => principal.IndexOf(':') is > 0 and var colon && colon + 1 < principal.Length
-        ? (principal[..colon], principal[(colon + 1)..]) : throw new ArgumentException($"expected a string in format principalType:principalName but got {principal}");
+    internal static (string Type, string Name) Split(string principal) =>
+        principal.IndexOf(':') is > 0 and var colon && colon + 1 < principal.Length
+        ? (principal[..colon], principal[(colon + 1)..])
+        : throw new ArgumentException($"expected a string in format principalType:principalName but got {principal}");
 
     /// <summary>Returns null for brokers before Kafka 3.3, where only the owner can request a token.</summary>
     private static string? GetRequester(string type, string name) => type.Length == 0 ? null : $"{type}:{name}";
@@ -92,5 +102,6 @@ public sealed class TokenAdmin
     private static long ToMilliseconds(TimeSpan? period) => period is { } value ? (long)Math.Ceiling(value.TotalMilliseconds) : -1;
 
     // A broker can return an expiry time beyond the range of DateTimeOffset.
-    private static DateTimeOffset ToTimestamp(long ms) => DateTimeOffset.FromUnixTimeMilliseconds(Math.Min(ms, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()));
+    private static DateTimeOffset ToTimestamp(long ms) =>
+        DateTimeOffset.FromUnixTimeMilliseconds(Math.Min(ms, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()));
 }

@@ -32,7 +32,8 @@ public sealed class TopicAdmin
         var deadline = _calls.Begin(cancel);
         var request = new CreateTopicsRequest { TimeoutMs = _calls.BrokerTimeoutMs, Topics = [.. topics.Select(ToRequest)] };
         var (reply, wasRetried) = await _calls.SendChangeAsync<CreateTopicsResponse>(
-            request, response => AdminCalls.GetSharedError((response.Topics ?? []).Select(topic => topic.ErrorCode)), deadline).ConfigureAwait(false);
+            request, response => AdminCalls.GetSharedError((response.Topics ?? []).Select(topic => topic.ErrorCode)),
+            deadline).ConfigureAwait(false);
         var failures = new AdminFailureCollector();
         var created = (reply.Topics ?? [])
             .Where(topic => (wasRetried && topic.ErrorCode == ErrorCode.TopicAlreadyExists)
@@ -52,10 +53,12 @@ public sealed class TopicAdmin
     {
         var request = new DeleteTopicsRequest
         {
-            TimeoutMs = _calls.BrokerTimeoutMs, Topics = [.. topics.Select(topic => new DeleteTopicsRequest.DeleteTopicState { Name = topic })],
+            TimeoutMs = _calls.BrokerTimeoutMs,
+            Topics = [.. topics.Select(topic => new DeleteTopicsRequest.DeleteTopicState { Name = topic })],
         };
         var (reply, wasRetried) = await _calls.SendChangeAsync<DeleteTopicsResponse>(
-            request, response => AdminCalls.GetSharedError((response.Responses ?? []).Select(topic => topic.ErrorCode)), _calls.Begin(cancel))
+            request, response => AdminCalls.GetSharedError((response.Responses ?? []).Select(topic => topic.ErrorCode)),
+            _calls.Begin(cancel))
             .ConfigureAwait(false);
         var failures = new AdminFailureCollector();
         foreach (var topic in (reply.Responses ?? []).Where(topic => !wasRetried || topic.ErrorCode != ErrorCode.UnknownTopicOrPartition))
@@ -80,7 +83,8 @@ public sealed class TopicAdmin
             Topics = [new CreatePartitionsRequest.CreatePartitionsTopic { Name = topic, Count = count, Assignments = null }],
         };
         await _calls.SendAsync<CreatePartitionsResponse>(
-            RequestTarget.AnyWithoutHedging, request, topic, response => (AdminCalls.GetSingle(response.Results).ErrorCode, AdminCalls.GetSingle(response.Results).ErrorMessage), deadline)
+            RequestTarget.AnyWithoutHedging, request, topic,
+            response => (AdminCalls.GetSingle(response.Results).ErrorCode, AdminCalls.GetSingle(response.Results).ErrorMessage), deadline)
             .ConfigureAwait(false);
         await WaitForLeadersAsync(new Dictionary<string, int> { [topic] = count }, deadline).ConfigureAwait(false);
     }
@@ -95,7 +99,8 @@ public sealed class TopicAdmin
     {
         var deadline = _calls.Begin(cancel);
         await _calls.FindLeadersAsync([.. before.Keys], deadline).ConfigureAwait(false);
-        var starts = await AdminCalls.ForEachAsync(before.Keys, partition => DeleteRecordsAsync(partition, before[partition], deadline)).ConfigureAwait(false);
+        var starts = await AdminCalls.ForEachAsync(before.Keys, partition => DeleteRecordsAsync(partition, before[partition], deadline))
+            .ConfigureAwait(false);
         return before.Keys.Zip(starts).ToDictionary(pair => pair.First, pair => pair.Second);
     }
 
@@ -128,7 +133,8 @@ public sealed class TopicAdmin
         ReplicationFactor = topic.ReplicaAssignment is null ? (short)(topic.ReplicationFactor ?? -1) : (short)-1,
         Assignments = [.. (topic.ReplicaAssignment ?? []).Select((brokers, index) =>
             new CreateTopicsRequest.CreatableReplicaAssignment { PartitionIndex = index, BrokerIds = [.. brokers] })],
-        Configs = [.. topic.Configs.Select(config => new CreateTopicsRequest.CreatableTopicConfig { Name = config.Key, Value = config.Value })],
+        Configs = [.. topic.Configs.Select(
+            config => new CreateTopicsRequest.CreatableTopicConfig { Name = config.Key, Value = config.Value })],
     };
 
     private static TopicInfo ToInfo(MetadataResponse.MetadataResponseTopic topic) => new(
@@ -161,7 +167,8 @@ public sealed class TopicAdmin
             Topics = [new() { Name = partition.Topic, Partitions = [new() { PartitionIndex = partition.Partition, Offset = before }] }],
         };
         var reply = await _calls.SendAsync<DeleteRecordsResponse>(
-            new RequestTarget.Leader(partition.Topic, partition.Partition), request, $"{partition}", response => (Partition(response).ErrorCode, null), deadline)
+            new RequestTarget.Leader(partition.Topic, partition.Partition), request, $"{partition}",
+            response => (Partition(response).ErrorCode, null), deadline)
             .ConfigureAwait(false);
         return Partition(reply).LowWatermark;
 
@@ -174,7 +181,8 @@ public sealed class TopicAdmin
     {
         var deadline = _calls.Begin(cancellationToken);
         await _calls.FindLeadersAsync(partitions, deadline).ConfigureAwait(false);
-        var found = await _calls.FindOffsetsAsync(partitions.Distinct().ToDictionary(partition => partition, _ => time), deadline).ConfigureAwait(false);
+        var found = await _calls.FindOffsetsAsync(partitions.Distinct().ToDictionary(partition => partition, _ => time), deadline)
+            .ConfigureAwait(false);
         return found.ToDictionary(pair => pair.Key, pair => pair.Value.Offset);
     }
 
@@ -187,16 +195,19 @@ public sealed class TopicAdmin
         for (var attempts = 1; counts.Count > 0; attempts++)
         {
             var view = await _calls.GetMetadataAsync([.. counts.Keys], deadline).ConfigureAwait(false);
-            if (counts.All(topic => view.Topics[topic.Key].Partitions.Count(partition => partition.Leader >= 0) >= topic.Value) || deadline.RemainingMs <= 1)
+            if (counts.All(topic => view.Topics[topic.Key].Partitions.Count(partition => partition.Leader >= 0) >= topic.Value)
+                || deadline.RemainingMs <= 1)
             {
                 break;
             }
 
-            await Task.Delay((int)RetryBackoff.GetDelayMs(initialBackoffMs, maxBackoffMs, attempts), deadline.CancellationToken).ConfigureAwait(false);
+            await Task.Delay((int)RetryBackoff.GetDelayMs(initialBackoffMs, maxBackoffMs, attempts), deadline.CancellationToken)
+                .ConfigureAwait(false);
         }
 
         var partitions = counts.SelectMany(topic => Enumerable.Range(0, topic.Value).Select(index => new TopicPartition(topic.Key, index)));
-        await _calls.FindOffsetsAsync(partitions.ToDictionary(partition => partition, _ => OffsetLookup.Latest), deadline).ConfigureAwait(false);
+        await _calls.FindOffsetsAsync(partitions.ToDictionary(partition => partition, _ => OffsetLookup.Latest), deadline)
+            .ConfigureAwait(false);
     }
 
     /// <summary>The former name of <see cref="GetBeginningOffsetsAsync"/>.</summary>

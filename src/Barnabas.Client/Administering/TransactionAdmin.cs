@@ -20,13 +20,15 @@ public sealed class TransactionAdmin
         var lists = await AdminCalls.ForEachAsync(brokers, async broker =>
         {
             var reply = await _calls.SendAsync<ListTransactionsResponse>(
-                new RequestTarget.Node(broker), new ListTransactionsRequest(), $"broker {broker}", response => (response.ErrorCode, null), deadline)
+                new RequestTarget.Node(broker), new ListTransactionsRequest(), $"broker {broker}", response => (response.ErrorCode, null),
+                deadline)
                 .ConfigureAwait(false);
             return reply.TransactionStates;
         }).ConfigureAwait(false);
         return [.. lists.SelectMany(list => list).DistinctBy(found => found.TransactionalId)
             .OrderBy(found => found.TransactionalId, StringComparer.Ordinal)
-            .Select(found => new TransactionSummary(found.TransactionalId, found.ProducerId, StateNames.Parse<TransactionState>(found.TransactionState)))];
+            .Select(found => new TransactionSummary(
+                found.TransactionalId, found.ProducerId, StateNames.Parse<TransactionState>(found.TransactionState)))];
     }
 
     /// <summary>Describes the latest transaction of a transactional ID. Requires Kafka 3.0 or later.</summary>
@@ -35,20 +37,23 @@ public sealed class TransactionAdmin
     {
         var reply = await _calls.SendAsync<DescribeTransactionsResponse>(
             GetCoordinatorTarget(transactionalId), new DescribeTransactionsRequest { TransactionalIds = [transactionalId] },
-            transactionalId, response => (AdminCalls.GetSingle(response.TransactionStates).ErrorCode, null), _calls.Begin(cancel)).ConfigureAwait(false);
+            transactionalId, response => (AdminCalls.GetSingle(response.TransactionStates).ErrorCode, null),
+            _calls.Begin(cancel)).ConfigureAwait(false);
         var found = AdminCalls.GetSingle(reply.TransactionStates);
         return new TransactionInfo(
             transactionalId, StateNames.Parse<TransactionState>(found.TransactionState), found.ProducerId, found.ProducerEpoch,
             TimeSpan.FromMilliseconds(found.TransactionTimeoutMs),
             ResponseTimestamps.FromMs(found.TransactionStartTimeMs),
-            [.. found.Topics.SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.Topic, partition))).Order()]);
+            [.. found.Topics.SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.Topic, partition)))
+                .Order()]);
     }
 
     /// <summary>Fences the producers of a transactional ID, and aborts their open transaction.</summary>
     /// <exception cref="AdminException">The coordinator rejects the request.</exception>
     public async Task FenceAsync(string transactionalId, CancellationToken cancel = default)
     {
-        var request = new InitProducerIdRequest { TransactionalId = transactionalId, TransactionTimeoutMs = 1, ProducerId = -1, ProducerEpoch = -1 };
+        var request =
+            new InitProducerIdRequest { TransactionalId = transactionalId, TransactionTimeoutMs = 1, ProducerId = -1, ProducerEpoch = -1 };
         var reply = await _calls.SendAsync<InitProducerIdResponse>(
             GetCoordinatorTarget(transactionalId), request, transactionalId, response => (response.ErrorCode, null), _calls.Begin(cancel))
             .ConfigureAwait(false);
@@ -56,16 +61,19 @@ public sealed class TransactionAdmin
 
     /// <summary>Lists the producers whose state a partition holds.</summary>
     /// <exception cref="BarnabasException">The partition does not exist.</exception>
-    public async Task<IReadOnlyList<ProducerInfo>> DescribeProducersAsync(TopicPartition partition, CancellationToken cancellationToken = default)
+    public async Task<IReadOnlyList<ProducerInfo>> DescribeProducersAsync(
+        TopicPartition partition, CancellationToken cancellationToken = default)
     {
         var deadline = _calls.Begin(cancellationToken);
         await _calls.FindLeadersAsync([partition], deadline).ConfigureAwait(false);
         var reply = await _calls.SendAsync<DescribeProducersResponse>(
             new RequestTarget.Leader(partition.Topic, partition.Partition),
             new DescribeProducersRequest { Topics = [new() { Name = partition.Topic, PartitionIndexes = [partition.Partition] }] },
-            $"{partition}", response => (GetPartitionResult(response).ErrorCode, GetPartitionResult(response).ErrorMessage), deadline).ConfigureAwait(false);
+            $"{partition}", response => (GetPartitionResult(response).ErrorCode, GetPartitionResult(response).ErrorMessage),
+            deadline).ConfigureAwait(false);
         return [.. GetPartitionResult(reply).ActiveProducers.Select(producer => new ProducerInfo(
-            partition, producer.ProducerId, producer.ProducerEpoch, producer.LastSequence, ResponseTimestamps.FromMs(producer.LastTimestamp), producer.CoordinatorEpoch,
+            partition, producer.ProducerId, producer.ProducerEpoch, producer.LastSequence,
+            ResponseTimestamps.FromMs(producer.LastTimestamp), producer.CoordinatorEpoch,
             producer.CurrentTxnStartOffset < 0 ? null : producer.CurrentTxnStartOffset))];
 
         static DescribeProducersResponse.PartitionResponse GetPartitionResult(DescribeProducersResponse response) =>
@@ -98,10 +106,12 @@ public sealed class TransactionAdmin
         };
         await _calls.SendAsync<WriteTxnMarkersResponse>(
             new RequestTarget.Leader(partition.Topic, partition.Partition), request, $"{partition}", response =>
-                (AdminCalls.GetSingle(AdminCalls.GetSingle(AdminCalls.GetSingle(response.Markers).Topics).Partitions).ErrorCode, null), deadline).ConfigureAwait(false);
+                (AdminCalls.GetSingle(AdminCalls.GetSingle(AdminCalls.GetSingle(response.Markers).Topics).Partitions).ErrorCode, null),
+                deadline).ConfigureAwait(false);
     }
 
-    private static RequestTarget.Coordinator GetCoordinatorTarget(string transactionalId) => new(CoordinatorKind.Transaction, transactionalId);
+    private static RequestTarget.Coordinator GetCoordinatorTarget(string transactionalId) =>
+        new(CoordinatorKind.Transaction, transactionalId);
 
     /// <summary>The former name of <see cref="DescribeProducersAsync"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]

@@ -16,7 +16,8 @@ public sealed class UserAdmin
     internal UserAdmin(AdminCalls calls) => _calls = calls;
 
     /// <summary>Lists the users that have SCRAM credentials, sorted by name.</summary>
-    public async Task<IReadOnlyList<UserInfo>> ListAsync(CancellationToken cancel = default) => [.. (await DescribeAsync(cancel).ConfigureAwait(false))
+    public async Task<IReadOnlyList<UserInfo>> ListAsync(CancellationToken cancel = default) =>
+        [.. (await DescribeAsync(cancel).ConfigureAwait(false))
         .Select(user => new UserInfo(user.Name, [.. user.Hashes.Select(hash => ToMechanism(hash.Hash))]))];
 
     /// <summary>
@@ -49,10 +50,12 @@ public sealed class UserAdmin
     }
 
     /// <summary>Lists the users with their mechanisms and iteration counts, sorted by name.</summary>
-    internal async Task<IReadOnlyList<(string Name, IReadOnlyList<(ScramHash Hash, int Iterations)> Hashes)>> DescribeAsync(CancellationToken cancellationToken)
+    internal async Task<IReadOnlyList<(string Name, IReadOnlyList<(ScramHash Hash, int Iterations)> Hashes)>> DescribeAsync(
+        CancellationToken cancellationToken)
     {
         var reply = await _calls.SendAsync<DescribeUserScramCredentialsResponse>(
-            RequestTarget.Any, new DescribeUserScramCredentialsRequest { Users = null }, "users", response => (response.ErrorCode, response.ErrorMessage),
+            RequestTarget.Any, new DescribeUserScramCredentialsRequest { Users = null }, "users",
+            response => (response.ErrorCode, response.ErrorMessage),
             _calls.Begin(cancellationToken)).ConfigureAwait(false);
         return [.. reply.Results.Select(user => (user.User, GetCredentials(user))).OrderBy(user => user.User, StringComparer.Ordinal)];
     }
@@ -64,11 +67,13 @@ public sealed class UserAdmin
         var request = new AlterUserScramCredentialsRequest
         {
             Deletions = [.. changes.Where(change => change.Password is null)
-                .Select(change => new AlterUserScramCredentialsRequest.ScramCredentialDeletion { Name = name, Mechanism = change.Hash.Type })],
+                .Select(change =>
+                    new AlterUserScramCredentialsRequest.ScramCredentialDeletion { Name = name, Mechanism = change.Hash.Type })],
             Upsertions = [.. changes.Where(change => change.Password is not null).Select(change => CreateUpsertion(name, change))],
         };
         return _calls.SendAsync<AlterUserScramCredentialsResponse>(
-            RequestTarget.AnyWithoutHedging, request, name, response => (AdminCalls.GetSingle(response.Results).ErrorCode, AdminCalls.GetSingle(response.Results).ErrorMessage),
+            RequestTarget.AnyWithoutHedging, request, name,
+            response => (AdminCalls.GetSingle(response.Results).ErrorCode, AdminCalls.GetSingle(response.Results).ErrorMessage),
             _calls.Begin(cancellationToken));
     }
 
@@ -84,10 +89,13 @@ public sealed class UserAdmin
     }
 
     // Mechanisms that this version does not recognize are omitted.
-    private static IReadOnlyList<(ScramHash Hash, int Iterations)> GetCredentials(DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult user) =>
-        [.. user.CredentialInfos.Where(info => ScramHash.Find(info.Mechanism) is not null).Select(info => (ScramHash.Find(info.Mechanism)!, info.Iterations))];
+    private static IReadOnlyList<(ScramHash Hash, int Iterations)> GetCredentials(
+        DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult user) =>
+        [.. user.CredentialInfos.Where(info => ScramHash.Find(info.Mechanism) is not null)
+            .Select(info => (ScramHash.Find(info.Mechanism)!, info.Iterations))];
 
-    private static SaslMechanism ToMechanism(ScramHash hash) => hash == ScramHash.Sha256 ? SaslMechanism.ScramSha256 : SaslMechanism.ScramSha512;
+    private static SaslMechanism ToMechanism(ScramHash hash) =>
+        hash == ScramHash.Sha256 ? SaslMechanism.ScramSha256 : SaslMechanism.ScramSha512;
 }
 
 /// <summary>A change to one SCRAM credential. Immutable.</summary>

@@ -37,7 +37,8 @@ internal sealed class BrokerApiVersions
     public string DescribeMissing(ApiKey api, short minVersion, short maxVersion)
     {
         var missing = _ranges.TryGetValue(api, out var supported)
-            ? $"the broker supports {api} versions {supported.Lowest} to {supported.Highest}, and this client needs one from {minVersion} to "
+            ? $"the broker supports {api} versions {supported.Lowest} to {supported.Highest}, "
+                + $"and this client needs one from {minVersion} to "
                 + $"{maxVersion}"
             : $"the broker does not support {api}";
         return $"{missing}; this operation needs {GetRequirement(api, minVersion)}";

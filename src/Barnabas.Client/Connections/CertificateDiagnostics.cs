@@ -22,7 +22,8 @@ internal sealed class CertificateDiagnostics
     }
 
     /// <summary>Returns the handshake's exception, or one with a specific reason if the certificate was rejected.</summary>
-    public AuthenticationException Explain(AuthenticationException error) => _rejection is null ? error : new AuthenticationException(_rejection, error);
+    public AuthenticationException Explain(AuthenticationException error) =>
+        _rejection is null ? error : new AuthenticationException(_rejection, error);
 
     private static string? DescribeRejection(SslPolicyErrors errors, X509Certificate2? certificate, X509Chain? chain, string? host)
     {
@@ -33,11 +34,13 @@ internal sealed class CertificateDiagnostics
 
         var status = (chain?.ChainStatus ?? []).Aggregate(X509ChainStatusFlags.NoError, (all, each) => all | each.Status);
         return status.HasFlag(X509ChainStatusFlags.NotTimeValid)
-                ? $"the broker's certificate is expired or not yet valid: it is valid from {certificate.NotBefore:yyyy-MM-dd HH:mm} to {certificate.NotAfter:yyyy-MM-dd HH:mm}"
+                ? $"the broker's certificate is expired or not yet valid: "
+                    + $"it is valid from {certificate.NotBefore:yyyy-MM-dd HH:mm} to {certificate.NotAfter:yyyy-MM-dd HH:mm}"
             : (status & (X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.PartialChain)) != 0 && !HasTrustedElement(chain!)
                 ? "the broker's certificate is not signed by a trusted CA; set ssl.ca.location to the file with its CA certificate"
             : errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch)
-                ? $"the broker's certificate is for {GetHostNames(certificate)}, not for {host}; connect to one of those names, or reissue the certificate"
+                ? $"the broker's certificate is for {GetHostNames(certificate)}, not for {host}; connect to one of those names, "
+                    + $"or reissue the certificate"
             : $"the broker's certificate was rejected: {status}";
     }
 
@@ -48,7 +51,8 @@ internal sealed class CertificateDiagnostics
     private static string GetHostNames(X509Certificate2 certificate)
     {
         var names = certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>()
-            .SelectMany(names => names.EnumerateDnsNames().Concat(names.EnumerateIPAddresses().Select(address => address.ToString()))).ToList();
+            .SelectMany(names => names.EnumerateDnsNames().Concat(names.EnumerateIPAddresses().Select(address => address.ToString())))
+            .ToList();
         return names.Count > 0 ? string.Join(", ", names) : "no host";
     }
 }

@@ -66,9 +66,11 @@ internal sealed class ClientCore : IAsyncDisposable
     }
 
     /// <summary>Runs an <see cref="RetryingRequest{TResponse}"/> from any thread, and returns its response.</summary>
-    /// <exception cref="BarnabasException">The request timed out, or <paramref name="getError"/> found an error in the response.</exception>
+    /// <exception cref="BarnabasException">The request timed out, or <paramref name="getError"/> found an error in the
+    /// response.</exception>
     public async Task<TResponse> SendAsync<TResponse>(
-        RequestTarget target, Func<short, IMessage> request, Func<TResponse, ErrorCode> getError, long timeoutMs, CancellationToken cancellationToken,
+        RequestTarget target, Func<short, IMessage> request, Func<TResponse, ErrorCode> getError, long timeoutMs,
+        CancellationToken cancellationToken,
         short highestVersion = short.MaxValue)
         where TResponse : class, IMessage<TResponse>
     {

@@ -109,7 +109,8 @@ internal sealed class ClientLoopThread : ILoopHost
                 }
 
                 Volatile.Write(ref _sleepsUntilUs, dueUs);
-                Monitor.Wait(_lock, remainingUs == long.MaxValue ? Timeout.Infinite : (int)Math.Min((remainingUs / 1000) + 1, int.MaxValue));
+                Monitor.Wait(
+                    _lock, remainingUs == long.MaxValue ? Timeout.Infinite : (int)Math.Min((remainingUs / 1000) + 1, int.MaxValue));
             }
         }
     }

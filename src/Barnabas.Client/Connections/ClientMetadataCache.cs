@@ -166,7 +166,8 @@ internal sealed class ClientMetadataCache
             var known = before.Topics.GetValueOrDefault(topic.Name!);
             var view = CreateTopicView(topic, known);
             topics[view.Name] = view;
-            hasChanged |= known is null || known.Id != view.Id || !known.Partitions.AsSpan().SequenceEqual(view.Partitions, LeaderComparer.Instance);
+            hasChanged |= known is null || known.Id != view.Id
+                || !known.Partitions.AsSpan().SequenceEqual(view.Partitions, LeaderComparer.Instance);
         }
 
         _view = new ClusterView

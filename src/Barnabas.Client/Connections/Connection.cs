@@ -44,7 +44,8 @@ internal sealed class Connection
     /// <param name="predecessor">A connection to drain first, so that requests stay in order.</param>
     /// <param name="onClosed">Called on the loop when the connection closes, before its calls return.</param>
     public Connection(
-        BrokerAddress broker, Loop loop, ConnectionSettings settings, int addressIndex, int priorFailures, bool probeSasl, Connection? predecessor,
+        BrokerAddress broker, Loop loop, ConnectionSettings settings, int addressIndex, int priorFailures, bool probeSasl,
+        Connection? predecessor,
         Action<Connection> onClosed)
     {
         Broker = broker;
@@ -483,14 +484,20 @@ internal sealed class Connection
         AuthenticationException => new(ErrorCode.SaslAuthenticationFailed, error.Message, error),
         MalformedException => new(ErrorCode.NetworkException, error.Message, error),
         _ when ApiVersions is null && error is IOException => new(
-            HandshakeDisconnectError, _settings.Tls is null ? "the broker closed the connection during the handshake: check whether the listener requires TLS or SASL (security.protocol)"
-                : "the broker closed the connection after the TLS handshake: it may require a client certificate (ssl.certificate.location)", error),
+            HandshakeDisconnectError,
+            _settings.Tls is null ? "the broker closed the connection during the handshake: "
+                + "check whether the listener requires TLS or SASL (security.protocol)"
+                : "the broker closed the connection after the TLS handshake: "
+                    + "it may require a client certificate (ssl.certificate.location)", error),
         _ when !_hasResponded && _settings.Sasl is null && error is IOException && !IsIdle => new(
-            HandshakeDisconnectError, "the broker closed the connection at the first request: it may require SASL authentication (security.protocol, sasl.mechanism), or this is a controller's port", error),
+            HandshakeDisconnectError,
+            "the broker closed the connection at the first request: it may require SASL authentication (security.protocol, "
+                + "sasl.mechanism), or this is a controller's port", error),
         _ => new(ErrorCode.NetworkException, error.Message, error) { IsExpected = error is IOException && IsIdle },
     };
 
-    private ErrorCode HandshakeDisconnectError => _priorFailures + 1 >= _settings.MaxHandshakeDisconnects ? ErrorCode.SaslAuthenticationFailed : ErrorCode.NetworkException;
+    private ErrorCode HandshakeDisconnectError =>
+        _priorFailures + 1 >= _settings.MaxHandshakeDisconnects ? ErrorCode.SaslAuthenticationFailed : ErrorCode.NetworkException;
 
     /// <summary>Whether no response is outstanding, so that closing the connection is harmless.</summary>
     private bool IsIdle

@@ -40,7 +40,8 @@ internal sealed class Endpoint(BrokerAddress address, Loop loop, ConnectionSetti
         if (Connection is null || Connection.RenewAtUs <= loop.NowUs)
         {
             ConsecutiveFailures = Connection is { HasResponded: true } ? 0 : ConsecutiveFailures;
-            Connection = new Connection(address, loop, settings, _addressIndex, ConsecutiveFailures, _probeSasl, Connection, OnConnectionClosed);
+            Connection =
+                new Connection(address, loop, settings, _addressIndex, ConsecutiveFailures, _probeSasl, Connection, OnConnectionClosed);
         }
 
         watch.Watch(Connection);

@@ -27,7 +27,8 @@ internal sealed class FrameReader(Stream stream, int maxFrameBytes) : IDisposabl
         var length = BinaryPrimitives.ReadInt32BigEndian(_buffer.AsSpan(_start));
         if (length < sizeof(int) || length > maxFrameBytes)
         {
-            throw new MalformedException($"invalid frame size of {length} bytes (the maximum is {maxFrameBytes}): check that this is a Kafka port");
+            throw new MalformedException(
+                $"invalid frame size of {length} bytes (the maximum is {maxFrameBytes}): check that this is a Kafka port");
         }
 
         _start += sizeof(int);

@@ -61,7 +61,8 @@ internal sealed class Handshake(Stream stream, FrameReader frames, ConnectionSet
         if (offered is { ErrorCode: ErrorCode.UnsupportedSaslMechanism, Mechanisms: { } mechanisms })
         {
             throw new AuthenticationException($"the listener requires SASL authentication with {string.Join(" or ", mechanisms)}: set "
-                + $"security.protocol={(settings.Tls is null ? "SASL_PLAINTEXT" : "SASL_SSL")}, sasl.mechanism and sasl.jaas.config (Security.Sasl in .NET)");
+                + $"security.protocol={(settings.Tls is null ? "SASL_PLAINTEXT" : "SASL_SSL")}, "
+                + $"sasl.mechanism and sasl.jaas.config (Security.Sasl in .NET)");
         }
     }
 
@@ -70,7 +71,8 @@ internal sealed class Handshake(Stream stream, FrameReader frames, ConnectionSet
         var offered = Send<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = mechanism.Name }, SaslHandshakeVersion);
         if (offered.ErrorCode == ErrorCode.IllegalSaslState)
         {
-            throw new AuthenticationException($"the listener does not use SASL: set security.protocol={(settings.Tls is null ? "PLAINTEXT" : "SSL")} "
+            throw new AuthenticationException(
+                $"the listener does not use SASL: set security.protocol={(settings.Tls is null ? "PLAINTEXT" : "SSL")} "
                 + "(Security.Sasl in .NET)");
         }
 
@@ -116,6 +118,8 @@ internal sealed class Handshake(Stream stream, FrameReader frames, ConnectionSet
         }
 
         var response = FrameCodec.DecodeResponse<TResponse>(frame, version, out var correlationId);
-        return correlationId == _correlationId ? response : throw new MalformedException($"received correlation ID {correlationId}, expected {_correlationId}");
+        return correlationId == _correlationId
+            ? response
+            : throw new MalformedException($"received correlation ID {correlationId}, expected {_correlationId}");
     }
 }

@@ -136,7 +136,9 @@ internal sealed class RetryingRequest<TResponse> : IPendingRequest
         }
     }
 
-    /// <summary>Returns the target's endpoint. If it is unknown, starts a lookup that calls <see cref="Resume"/>, and returns null.</summary>
+    /// <summary>
+    /// Returns the target's endpoint. If it is unknown, starts a lookup that calls <see cref="Resume"/>, and returns null.
+    /// </summary>
     private Endpoint? FindEndpoint()
     {
         switch (Target)

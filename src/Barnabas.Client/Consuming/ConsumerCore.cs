@@ -97,7 +97,8 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
     /// <summary>Claims the cursor for a read loop, from any thread. Throws if another loop is reading.</summary>
     public RecordCursor BeginReading(ReadMode mode) => Interlocked.CompareExchange(ref _mode, mode, ReadMode.None) == ReadMode.None
         ? _cursor
-        : throw new InvalidOperationException("Another loop is already reading from this consumer. End it first, or use a separate consumer for each loop.");
+        : throw new InvalidOperationException(
+            "Another loop is already reading from this consumer. End it first, or use a separate consumer for each loop.");
 
     /// <summary>Releases the cursor. Called by the read loop that claimed it.</summary>
     public void EndReading() => _mode = ReadMode.None;
@@ -275,7 +276,8 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
 
     public void Revoke(IReadOnlyCollection<TopicPartition> partitions, Action released)
     {
-        AssignedPartition[] leaving = [.. partitions.Select(partition => _assigned.GetValueOrDefault(partition)).OfType<AssignedPartition>()];
+        AssignedPartition[] leaving =
+            [.. partitions.Select(partition => _assigned.GetValueOrDefault(partition)).OfType<AssignedPartition>()];
         foreach (var assigned in leaving)
         {
             assigned.IsRevoking = true;
@@ -532,7 +534,8 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
     private void FindPositions(IReadOnlyCollection<TopicPartition> partitions)
     {
         // Partitions for which the rebalance listener called Seek already have a position.
-        var unknown = partitions.Select(partition => _assigned.GetValueOrDefault(partition)).OfType<AssignedPartition>().Where(LacksPosition)
+        var unknown = partitions.Select(partition => _assigned.GetValueOrDefault(partition)).OfType<AssignedPartition>()
+            .Where(LacksPosition)
             .ToDictionary(assigned => assigned.TopicPartition);
         _positions.Find(
             [.. unknown.Keys],
@@ -540,7 +543,9 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
             {
                 if (unknown.TryGetValue(partition, out var assigned) && LacksPosition(assigned))
                 {
-                    StartRun(assigned, position.Offset, position.LeaderEpoch, FindTopicId(partition), position.IsCommitted ? position.Offset : -1);
+                    StartRun(assigned, position.Offset, position.LeaderEpoch, FindTopicId(partition), position.IsCommitted
+                        ? position.Offset
+                        : -1);
                     assigned.Source = PositionSource.Lookup;
 
                     // Positions arrive in bulk, so defer the fetch until one request can cover all of them.
@@ -557,7 +562,8 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
                 }
                 else if (remaining.Length > 0)
                 {
-                    new LoopTimer(Loop, () => FindPositions([.. remaining.Select(assigned => assigned.TopicPartition)])).Set(_core.Settings.RetryBackoffMs);
+                    new LoopTimer(Loop, () => FindPositions([.. remaining.Select(assigned => assigned.TopicPartition)])).Set(
+                        _core.Settings.RetryBackoffMs);
                 }
 
                 _fetcher.SendFetches();
@@ -616,7 +622,8 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
     {
         foreach (var revocation in _revocations.ToArray())
         {
-            if (!revocation.Partitions.Any(each => Buffer.Current?.Run.TopicPartition == each.TopicPartition || each.Run is { HasActiveWork: true }))
+            if (!revocation.Partitions.Any(
+                each => Buffer.Current?.Run.TopicPartition == each.TopicPartition || each.Run is { HasActiveWork: true }))
             {
                 CompleteRevocation(revocation);
             }
@@ -652,13 +659,16 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
     }
 
     /// <summary>A partition may have been lost during its revocation, and even assigned again.</summary>
-    private TopicPartition[] FindRemaining(PendingRevocation revocation) => [.. revocation.Partitions.Where(IsAssigned).Select(each => each.TopicPartition)];
+    private TopicPartition[] FindRemaining(PendingRevocation revocation) =>
+        [.. revocation.Partitions.Where(IsAssigned).Select(each => each.TopicPartition)];
 
     private bool IsAssigned(AssignedPartition assigned) => ReferenceEquals(_assigned.GetValueOrDefault(assigned.TopicPartition), assigned);
 
     private (long IdleMs, string Activity) GetReaderStatus() => (
         Buffer.HasWaiter ? 0 : Environment.TickCount64 - Math.Max(Volatile.Read(ref LastReadMs), Waiter.WaitEndMs),
-        Buffer.Current is { Run: var run } ? $"{run.TopicPartition} at offset {run.ProcessedTo}: a record has been in progress" : "no record was requested");
+        Buffer.Current is { Run: var run }
+            ? $"{run.TopicPartition} at offset {run.ProcessedTo}: a record has been in progress"
+            : "no record was requested");
 
     private void FailIfFinal(AssignedPartition assigned, CallFailure failure)
     {

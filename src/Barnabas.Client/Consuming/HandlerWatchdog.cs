@@ -55,12 +55,14 @@ internal sealed class HandlerWatchdog(Action<string> warn, CancellationToken sto
             if (elapsedMs >= timeoutMs / 2 && !_hasWarned)
             {
                 _hasWarned = true;
-                warn($"{run.TopicPartition} at offset {offset}: the handler has been running for {elapsedMs} ms, and is canceled at {timeoutMs} ms");
+                warn($"{run.TopicPartition} at offset {offset}: the handler has been running for {elapsedMs} ms, "
+                    + $"and is canceled at {timeoutMs} ms");
             }
 
             if (elapsedMs >= timeoutMs)
             {
-                warn($"{run.TopicPartition} at offset {offset}: the handler was canceled after {elapsedMs} ms. Do less work per record, or raise max.poll.interval.ms");
+                warn($"{run.TopicPartition} at offset {offset}: the handler was canceled after {elapsedMs} ms. Do less work per record, "
+                    + $"or raise max.poll.interval.ms");
             }
 
             if (elapsedMs >= timeoutMs || run.IsLost)

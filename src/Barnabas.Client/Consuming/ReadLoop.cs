@@ -35,7 +35,8 @@ internal sealed class ReadLoop<TKey, TValue> : IAsyncDisposable
     /// <param name="trackers">Tracks the processed records for <see cref="ReadMode.Handlers"/>; otherwise null.</param>
     /// <param name="cancellationToken">Ends the loop.</param>
     public ReadLoop(
-        ConsumerCore core, IDeserializer<TKey> keys, IDeserializer<TValue> values, ReadMode mode, OffsetTrackers? trackers, CancellationToken cancellationToken)
+        ConsumerCore core, IDeserializer<TKey> keys, IDeserializer<TValue> values, ReadMode mode, OffsetTrackers? trackers,
+        CancellationToken cancellationToken)
     {
         (_core, _keys, _values, _mode, _trackers, _cancellationToken) = (core, keys, values, mode, trackers, cancellationToken);
         _cursor = core.BeginReading(mode);
@@ -254,7 +255,8 @@ internal sealed class ReadLoop<TKey, TValue> : IAsyncDisposable
         KeyHash = _trackers is not null && record.Key.HasValue ? Murmur2.Hash(record.Key.Span) : null;
         Bytes = record.Key.Span.Length + record.Value.Span.Length;
         Current = new ConsumeRecord<TKey, TValue>(
-            cursor.Run, cursor.Offset, cursor.Batch.PartitionLeaderEpoch, cursor.GetTimestamp(record), Deserialize(_keys, record.Key, record),
+            cursor.Run, cursor.Offset, cursor.Batch.PartitionLeaderEpoch, cursor.GetTimestamp(record),
+            Deserialize(_keys, record.Key, record),
             Deserialize(_values, record.Value, record), GetHeaders(record));
         _delivered++;
         if (_mode != ReadMode.Batches)
@@ -281,7 +283,8 @@ internal sealed class ReadLoop<TKey, TValue> : IAsyncDisposable
             _cursor.Unread();
             _cursor.Run.UnreadableTo = _cursor.Offset + 1;
             throw new RecordException(
-                _cursor.Run.TopicPartition, _cursor.Offset, _cursor.Offset + 1, $"The {typeof(T).Name} cannot be deserialized: {error.Message}", error)
+                _cursor.Run.TopicPartition, _cursor.Offset, _cursor.Offset + 1,
+                $"The {typeof(T).Name} cannot be deserialized: {error.Message}", error)
             {
                 Key = record.Key.ToArray(), Value = record.Value.ToArray(),
             };

@@ -25,7 +25,8 @@ internal sealed class RecordDispatcher<TKey, TValue>(
     {
         using var drop = CancellationTokenSource.CreateLinkedTokenSource(stop.Token);
         HandlerWatchdog[] watchdogs = [.. Enumerable.Range(0, concurrency).Select(_ => new HandlerWatchdog(core.OnWarning, stop.Token))];
-        var workers = Task.WhenAll(watchdogs.Select(watchdog => Task.Run(() => WorkAsync(watchdog, stop, drop.Token), CancellationToken.None)));
+        var workers =
+            Task.WhenAll(watchdogs.Select(watchdog => Task.Run(() => WorkAsync(watchdog, stop, drop.Token), CancellationToken.None)));
         core.Loop.Post(new ActionTask(() => CheckHandlers(watchdogs, workers)));
         var isBeforeUnreadable = false;
         try
@@ -36,7 +37,8 @@ internal sealed class RecordDispatcher<TKey, TValue>(
                 var offsets = trackers.GetOrAdd(record.Run);
                 offsets.Add(record.Offset, record.LeaderEpoch);
                 _lanes.Add(new LaneRecord<TKey, TValue>(record, reader.Bytes, offsets), reader.KeyHash);
-                await _lanes.WaitForCapacityAsync(offsets, MaxPendingRecords, () => core.LastReadMs = Environment.TickCount64, stop.Token).ConfigureAwait(false);
+                await _lanes.WaitForCapacityAsync(offsets, MaxPendingRecords, () => core.LastReadMs = Environment.TickCount64, stop.Token)
+                    .ConfigureAwait(false);
             }
         }
         catch (OperationCanceledException) when (_failure is not null)
@@ -138,7 +140,8 @@ internal sealed class RecordDispatcher<TKey, TValue>(
     }
 
     /// <summary>Runs the handler once. Returns null if the record is processed, or the delay before a retry.</summary>
-    private async ValueTask<TimeSpan?> InvokeHandlerAsync(Lane<TKey, TValue> lane, ConsumeRecord<TKey, TValue> record, HandlerWatchdog watchdog, CancellationToken stop)
+    private async ValueTask<TimeSpan?> InvokeHandlerAsync(
+        Lane<TKey, TValue> lane, ConsumeRecord<TKey, TValue> record, HandlerWatchdog watchdog, CancellationToken stop)
     {
         var span = ProcessSpan.Begin(record, core.Settings.Member?.GroupId, core.ClientId);
         var cancellationToken = watchdog.Begin(record.Run, record.Offset);

@@ -57,7 +57,8 @@ internal sealed class TopicWatch(ClientCore core, IEnumerable<TopicPartition> as
             _dueUs[warning] = dueUs;
         }
 
-        if (Topics.Select(topic => NonRetriableErrors.FindInMetadata(view, null, topic)).FirstOrDefault(failure => failure is not null) is { } final)
+        if (Topics.Select(topic => NonRetriableErrors.FindInMetadata(view, null, topic))
+            .FirstOrDefault(failure => failure is not null) is { } final)
         {
             fail(final);
         }
@@ -76,7 +77,8 @@ internal sealed class TopicWatch(ClientCore core, IEnumerable<TopicPartition> as
             }
             else if (topic is { Error: ErrorCode.None, Partitions.Length: var count } && partition.Partition >= count)
             {
-                yield return $"Partition {partition} does not exist, and the consumer waits for it. The topic has partitions 0 to {count - 1}";
+                yield return $"Partition {partition} does not exist, and the consumer waits for it. "
+                    + $"The topic has partitions 0 to {count - 1}";
             }
         }
     }

@@ -84,15 +84,19 @@ internal sealed class ClientKeyTable
         }
 
         var nearest = FindNearest(key);
-        return Array.Exists(SecurityPrefixes, start => key.StartsWith(start, StringComparison.Ordinal)) || (nearest is not null && _critical.Contains(nearest))
+        return Array.Exists(SecurityPrefixes, start => key.StartsWith(start, StringComparison.Ordinal))
+            || (nearest is not null && _critical.Contains(nearest))
             ? throw new ArgumentException(nearest is not null ? DescribeUnknown(key)
-                : $"the security setting {key} is unknown and would have no effect; remove it, or use the key of the Java client or librdkafka")
+                : $"the security setting {key} is unknown and would have no effect; remove it, "
+                    + $"or use the key of the Java client or librdkafka")
             : false;
     }
 
     /// <summary>Returns the message for an unknown key, with a suggestion if a similar key exists.</summary>
     public string DescribeUnknown(string key) =>
-        FindNearest(key) is { } nearest ? $"the setting {key} is unknown: do you mean {nearest}?" : $"the setting {key} is unknown and has no effect";
+        FindNearest(key) is { } nearest
+            ? $"the setting {key} is unknown: do you mean {nearest}?"
+            : $"the setting {key} is unknown and has no effect";
 
     private string? FindNearest(string key) => NearestName.Find(key, _keys.Keys);
 }

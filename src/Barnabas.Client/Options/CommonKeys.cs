@@ -35,5 +35,6 @@ internal static class CommonKeys
     private static int ParseIdleMs(ClientSetting value) => value.Milliseconds(-1) is > 0 and var ms ? ms : int.MaxValue;
 
     /// <summary>librdkafka disables the refresh with -1, and the Java client refreshes as often as possible with 0.</summary>
-    private static int ParseAgeMs(ClientSetting value) => value.Milliseconds(-1) switch { -1 => int.MaxValue, 0 => MinMetadataAgeMs, var ms => ms };
+    private static int ParseAgeMs(ClientSetting value) =>
+        value.Milliseconds(-1) switch { -1 => int.MaxValue, 0 => MinMetadataAgeMs, var ms => ms };
 }

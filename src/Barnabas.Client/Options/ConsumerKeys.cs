@@ -12,7 +12,8 @@ internal static class ConsumerKeys
         .Add<ConsumerOptions>("group.instance.id", (options, value) => options.GroupInstanceId = value.Text)
         .Add<ConsumerOptions>(
             "group.protocol",
-            (options, value) => options.GroupProtocol = value.OneOf(("classic", GroupProtocol.Classic), ("consumer", GroupProtocol.Consumer)))
+            (options, value) =>
+                options.GroupProtocol = value.OneOf(("classic", GroupProtocol.Classic), ("consumer", GroupProtocol.Consumer)))
         .Add<ConsumerOptions>("group.remote.assignor", (options, value) => options.RemoteAssignor = value.Text)
         .Add<ConsumerOptions>("partition.assignment.strategy", SetAssignors)
         .Add<ConsumerOptions>("session.timeout.ms", (options, value) => options.SessionTimeoutMs = value.Int(1))
@@ -31,8 +32,10 @@ internal static class ConsumerKeys
         .Add<ConsumerOptions>("fetch.max.wait.ms fetch.wait.max.ms", (options, value) => options.MaxFetchWaitMs = value.Int(0))
         .Add<ConsumerOptions>("fetch.min.bytes", (options, value) => options.MinFetchBytes = value.Int(0))
         .Add<ConsumerOptions>("fetch.max.bytes", (options, value) => options.MaxFetchBytes = value.Int(0))
-        .Add<ConsumerOptions>("max.partition.fetch.bytes fetch.message.max.bytes", (options, value) => options.MaxPartitionFetchBytes = value.Int(1))
-        .Add<ConsumerOptions>("queued.max.messages.kbytes", (options, value) => options.BufferBytes = (int)Math.Min(value.Long(1) * 1024, int.MaxValue))
+        .Add<ConsumerOptions>(
+            "max.partition.fetch.bytes fetch.message.max.bytes", (options, value) => options.MaxPartitionFetchBytes = value.Int(1))
+        .Add<ConsumerOptions>(
+            "queued.max.messages.kbytes", (options, value) => options.BufferBytes = (int)Math.Min(value.Long(1) * 1024, int.MaxValue))
         .Add<ConsumerOptions>("default.api.timeout.ms", (options, value) => options.CallTimeoutMs = value.Int(1))
         .Add<ConsumerOptions>("max.poll.records", (options, value) => options.MaxPollRecords = value.Int(1))
         .Add<ConsumerOptions>("allow.auto.create.topics", (options, value) => options.AllowAutoCreateTopics = value.Bool())
@@ -50,7 +53,8 @@ internal static class ConsumerKeys
     /// <summary>Parses a list of librdkafka assignor names or Java class names.</summary>
     private static void SetAssignors(ConsumerOptions options, ClientSetting value) => options.Assignors =
     [
-        .. value.Text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Select(name => (value with { Text = name }).OneOf(
+        .. value.Text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
+            .Select(name => (value with { Text = name }).OneOf(
             ("range", GroupAssignor.Range), ("roundrobin", GroupAssignor.RoundRobin), ("sticky", GroupAssignor.Sticky),
             ("cooperative-sticky", GroupAssignor.CooperativeSticky), (JavaPackage + "RangeAssignor", GroupAssignor.Range),
             (JavaPackage + "RoundRobinAssignor", GroupAssignor.RoundRobin), (JavaPackage + "StickyAssignor", GroupAssignor.Sticky),
@@ -75,7 +79,8 @@ internal static class ConsumerKeys
         }
 
         options.OffsetReset = value.OneOf(
-            ("earliest", OffsetReset.Earliest), ("latest", OffsetReset.Latest), ("none", OffsetReset.None), ("smallest", OffsetReset.Earliest),
+            ("earliest", OffsetReset.Earliest), ("latest", OffsetReset.Latest), ("none", OffsetReset.None),
+            ("smallest", OffsetReset.Earliest),
             ("beginning", OffsetReset.Earliest), ("largest", OffsetReset.Latest), ("end", OffsetReset.Latest), ("error", OffsetReset.None));
     }
 

@@ -20,10 +20,12 @@ internal static class ProducerKeys
         .Add<ProducerOptions>("buffer.memory", (options, value) => options.BufferBytes = value.Long(1))
         .Add<ProducerOptions>("queue.buffering.max.kbytes", (options, value) => options.BufferBytes = value.Long(1, int.MaxValue) * 1024)
         .Add<ProducerOptions>("max.block.ms", (options, value) => options.MaxBlockMs = value.Milliseconds(0))
-        .Add<ProducerOptions>("delivery.timeout.ms message.timeout.ms", (options, value) => options.DeliveryTimeoutMs = value.Int(0) is > 0 and var ms ? ms : int.MaxValue)
+        .Add<ProducerOptions>("delivery.timeout.ms message.timeout.ms",
+            (options, value) => options.DeliveryTimeoutMs = value.Int(0) is > 0 and var ms ? ms : int.MaxValue)
         .Add<ProducerOptions>("max.in.flight.requests.per.connection max.in.flight", (options, value) => options.MaxInFlight = value.Int(1))
         .Add<ProducerOptions>("compression.type compression.codec", (options, value) => options.Compression = value.OneOf(
-            ("none", CompressionType.None), ("gzip", CompressionType.Gzip), ("snappy", CompressionType.Snappy), ("lz4", CompressionType.Lz4),
+            ("none", CompressionType.None), ("gzip", CompressionType.Gzip), ("snappy", CompressionType.Snappy),
+            ("lz4", CompressionType.Lz4),
             ("zstd", CompressionType.Zstd)))
         .Add<ProducerOptions>("compression.level", (options, value) => options.CompressionLevel = value.Int(int.MinValue))
         .Add<ProducerOptions>(
@@ -35,7 +37,8 @@ internal static class ProducerKeys
         .Add<ProducerOptions>("retries message.send.max.retries", (options, value) => options.MaxRetries = value.Int(0))
         .Add<ProducerOptions>("max.request.size message.max.bytes", (options, value) => options.MaxRequestBytes = value.Int(1))
         .Add<ProducerOptions>("partitioner partitioner.class", SetPartitioner)
-        .Add<ProducerOptions>("partitioner.ignore.keys", (options, value) => options.KeyHash = value.Bool() ? KeyHash.None : options.KeyHash)
+        .Add<ProducerOptions>(
+            "partitioner.ignore.keys", (options, value) => options.KeyHash = value.Bool() ? KeyHash.None : options.KeyHash)
         .Reject("enable.gapless.guarantee", "this producer continues after a failed record; use a transaction to avoid gaps", "false")
         .Reject("transaction.two.phase.commit.enable", "this producer has no two-phase commit; remove the key", "false")
         .IgnoreWithWarning("key.serializer value.serializer",
@@ -50,7 +53,8 @@ internal static class ProducerKeys
     private static void SetAcks(ProducerOptions options, ClientSetting value) =>
         options.Acks = value.OneOf(("all", Acks.All), ("-1", Acks.All), ("1", Acks.Leader), ("0", Acks.None));
 
-    private static void SetPartitioner(ProducerOptions options, ClientSetting value) => (options.KeyHash, options.KeylessSpread) = value.OneOf(
+    private static void SetPartitioner(ProducerOptions options, ClientSetting value) =>
+        (options.KeyHash, options.KeylessSpread) = value.OneOf(
         ("", (options.KeyHash, options.KeylessSpread)),
         ("org.apache.kafka.clients.producer.UniformStickyPartitioner", (KeyHash.None, KeylessSpread.Sticky)),
         ("consistent_random", (KeyHash.Crc32, KeylessSpread.Sticky)),

@@ -88,7 +88,8 @@ internal static class SaslKeys
         if (entry.Option("username") is { } username)
         {
             (security.Username, security.Password) = (username, entry.Option("password") ?? "");
-            security.IsDelegationToken = entry.Option("tokenauth") is { } isToken && isToken.Equals("true", StringComparison.OrdinalIgnoreCase);
+            security.IsDelegationToken = entry.Option("tokenauth") is { } isToken
+                && isToken.Equals("true", StringComparison.OrdinalIgnoreCase);
         }
         else if (!entry.Module.StartsWith(BearerPackage, StringComparison.Ordinal))
         {
@@ -102,7 +103,9 @@ internal static class SaslKeys
     }
 
     /// <summary>The file is read for each authentication, because another process renews the token.</summary>
-    private static Func<string> CreateTokenFileReader(ClientSetting value) => Uri.TryCreate(value.Text, UriKind.Absolute, out var uri) && uri.IsFile
+    private static Func<string> CreateTokenFileReader(ClientSetting value) =>
+        Uri.TryCreate(value.Text, UriKind.Absolute, out var uri) && uri.IsFile
         ? () => File.ReadAllText(uri.LocalPath).Trim()
-        : throw new ArgumentException($"{value.Key}: this client cannot request tokens from a provider; specify a file that contains a token, as file:///…");
+        : throw new ArgumentException(
+            $"{value.Key}: this client cannot request tokens from a provider; specify a file that contains a token, as file:///…");
 }

@@ -95,7 +95,9 @@ internal static class TlsSettings
         var clientCertificate = certificate.GetKeyAlgorithm() == Rsa ? WithRsaKey(certificate, key) : WithEcKey(certificate, key);
 
         // TLS on Windows cannot use ephemeral keys.
-        return OperatingSystem.IsWindows() ? X509CertificateLoader.LoadPkcs12(clientCertificate.Export(X509ContentType.Pkcs12), null) : clientCertificate;
+        return OperatingSystem.IsWindows()
+            ? X509CertificateLoader.LoadPkcs12(clientCertificate.Export(X509ContentType.Pkcs12), null)
+            : clientCertificate;
     }
 
     private static X509Certificate2 WithRsaKey(X509Certificate2 certificate, byte[] key)

@@ -351,7 +351,8 @@ internal sealed class BatchSender
     /// <summary>Assigns the sequence number. Returns false, and fails the batch, if it cannot be resent safely.</summary>
     private bool TryAssignSequence(PartitionQueue queue, OutgoingBatch batch)
     {
-        if (!Settings.IsIdempotent || queue.Sequence.TryAssignSequence(batch, Identity.ProducerId, Identity.Epoch, isAlone: queue.InFlight.Count == 1))
+        if (!Settings.IsIdempotent
+            || queue.Sequence.TryAssignSequence(batch, Identity.ProducerId, Identity.Epoch, isAlone: queue.InFlight.Count == 1))
         {
             return true;
         }

@@ -49,7 +49,8 @@ internal static class BatchSplitter
         var part = new OutgoingBatch(FrameBlocks.Rent(bytes), original.Results, original.Serial, original.OpenedUs)
         {
             // Each part counts as a retry and is sent alone. Otherwise, a later part could overtake one that is still too large.
-            Attempts = original.Attempts, FirstResult = original.FirstResult + index, ProducerId = original.ProducerId, ProducerEpoch = original.ProducerEpoch,
+            Attempts = original.Attempts, FirstResult = original.FirstResult + index, ProducerId = original.ProducerId,
+            ProducerEpoch = original.ProducerEpoch,
             MayBeWritten = original.MayBeWritten,
             Sequence = original.Sequence < 0 ? -1 : (int)(((long)original.Sequence + index) & int.MaxValue),
         };

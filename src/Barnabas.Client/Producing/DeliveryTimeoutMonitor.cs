@@ -37,7 +37,8 @@ internal sealed class DeliveryTimeoutMonitor
         foreach (var queue in _queues())
         {
             queue.CloseOlder(openedUs);
-            foreach (var batch in (includeInFlight ? queue.InFlight : []).Concat(queue.Waiting).Where(batch => !batch.IsCompleted && batch.OpenedUs <= openedUs).ToArray())
+            foreach (var batch in (includeInFlight ? queue.InFlight : []).Concat(queue.Waiting)
+                .Where(batch => !batch.IsCompleted && batch.OpenedUs <= openedUs).ToArray())
             {
                 queue.Waiting.Remove(batch);
                 records += batch.Count;

@@ -278,7 +278,8 @@ internal sealed class PartitionQueue : LoopTask
     {
         var wanted = open.Length + record.MaxSize;
         var bytes = FrameBlocks.GetBlockSize(wanted);
-        if (wanted > _sender.BatchBytes || bytes <= open.Block.CapacityBytes || !_sender.Memory.TryReserve(bytes - open.Block.CapacityBytes))
+        if (wanted > _sender.BatchBytes || bytes <= open.Block.CapacityBytes
+            || !_sender.Memory.TryReserve(bytes - open.Block.CapacityBytes))
         {
             return false;
         }

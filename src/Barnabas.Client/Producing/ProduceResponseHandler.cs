@@ -19,7 +19,8 @@ internal sealed class ProduceResponseHandler(BatchSender sender)
                 // An unsent attempt does not count, and the connection's own backoff applies to it.
                 batch.Attempts -= call.WasSent ? 0 : 1;
                 batch.MayBeWritten |= call.WasSent;
-                Fail(queue, batch, failure with { Message = $"{call.Connection.Broker}: {failure.Message}" }, backOff: call.WasSent && !failure.IsExpected);
+                Fail(queue, batch, failure with { Message = $"{call.Connection.Broker}: {failure.Message}" },
+                    backOff: call.WasSent && !failure.IsExpected);
             }
 
             sender.Core.Metadata.Refresh();
@@ -40,7 +41,8 @@ internal sealed class ProduceResponseHandler(BatchSender sender)
             else
             {
                 batch.MayBeWritten = true;
-                Fail(queue, batch, new CallFailure(ErrorCode.UnknownServerError, "the broker's response does not contain the partition"), backOff: true);
+                Fail(queue, batch, new CallFailure(ErrorCode.UnknownServerError, "the broker's response does not contain the partition"),
+                    backOff: true);
             }
         }
     }
@@ -122,7 +124,8 @@ internal sealed class ProduceResponseHandler(BatchSender sender)
     {
         if (result.ErrorCode == ErrorCode.MessageTooLarge)
         {
-            return $"MESSAGE_TOO_LARGE: a record of {batch.Length} bytes, {batch.SentBytes} as {sender.Settings.Compression} on the wire, is above "
+            return $"MESSAGE_TOO_LARGE: a record of {batch.Length} bytes, "
+                + $"{batch.SentBytes} as {sender.Settings.Compression} on the wire, is above "
                 + "max.message.bytes of the topic or message.max.bytes of the broker";
         }
 

@@ -52,7 +52,8 @@ internal sealed class ProducerCore : IAsyncDisposable
     /// <param name="record">The record, which is copied.</param>
     /// <param name="span">The span that ends with the record, or null.</param>
     /// <param name="cancellationToken">Cancels the wait for memory.</param>
-    public ValueTask<RecordPlace> Send(string topic, int partition, in SerializedRecord record, SendSpan? span, CancellationToken cancellationToken)
+    public ValueTask<RecordPlace> Send(
+        string topic, int partition, in SerializedRecord record, SendSpan? span, CancellationToken cancellationToken)
     {
         ObjectDisposedException.ThrowIf(Volatile.Read(ref _isDisposed) != 0, typeof(Producer<,>));
         _sender.Transactions?.ThrowIfNotOpen();
@@ -139,7 +140,8 @@ internal sealed class ProducerCore : IAsyncDisposable
         await _core.DisposeAsync().ConfigureAwait(false);
         if (unwritten > 0)
         {
-            throw new BarnabasException(ErrorCode.RequestTimedOut, $"{unwritten} records were not written when the producer was disposed, after waiting "
+            throw new BarnabasException(
+                ErrorCode.RequestTimedOut, $"{unwritten} records were not written when the producer was disposed, after waiting "
                 + $"{_settings.DisposeTimeoutMs} ms: {_core.Metadata.LastFailure?.Message ?? "the brokers are too slow"}");
         }
 
@@ -202,7 +204,8 @@ internal sealed class ProducerCore : IAsyncDisposable
         });
         if (!_sender.Memory.Wait(wanted, _settings.MaxBlockMs, cancellationToken))
         {
-            throw new BarnabasException(ErrorCode.RequestTimedOut, $"no buffer space for a record in {_settings.MaxBlockMs} ms (max.block.ms): "
+            throw new BarnabasException(
+                ErrorCode.RequestTimedOut, $"no buffer space for a record in {_settings.MaxBlockMs} ms (max.block.ms): "
                 + $"buffer.memory ({_settings.MemoryBytes} bytes) is full of records that the brokers have not acknowledged");
         }
     }

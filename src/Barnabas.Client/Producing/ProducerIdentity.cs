@@ -71,7 +71,9 @@ internal sealed class ProducerIdentity(ClientCore core, ProducerSettings setting
         };
         new RetryingRequest<InitProducerIdResponse>
         {
-            Target = isTransactional ? new RequestTarget.Coordinator(CoordinatorKind.Transaction, settings.TransactionalId!) : RequestTarget.Any,
+            Target = isTransactional
+                ? new RequestTarget.Coordinator(CoordinatorKind.Transaction, settings.TransactionalId!)
+                : RequestTarget.Any,
             CreateRequest = _ => request,
             GetError = response => response.ErrorCode,
             OnCompleted = OnResponse,

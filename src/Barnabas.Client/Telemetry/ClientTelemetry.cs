@@ -11,7 +11,8 @@ namespace Barnabas.Client.Telemetry;
 /// </summary>
 internal static class ClientTelemetry
 {
-    public const string System = "messaging.system.name", Topic = "messaging.destination.name", Partition = "messaging.destination.partition.id",
+    public const string System = "messaging.system.name", Topic = "messaging.destination.name",
+        Partition = "messaging.destination.partition.id",
         Group = "messaging.consumer.group.name", Operation = "messaging.operation.name", OperationType = "messaging.operation.type",
         ClientId = "messaging.client.id", Key = "kafka.message.key", Tombstone = "kafka.message.tombstone", Offset = "kafka.offset",
         ErrorType = "error.type";
@@ -41,7 +42,8 @@ internal static class ClientTelemetry
     private static readonly Histogram<double> ProcessDuration = Meter.CreateHistogram(
         "messaging.process.duration", "s", "The time that a handler took to process a record.", advice: Seconds);
 
-    public static ActivitySource Spans { get; } = new(new ActivitySourceOptions(Name) { Version = Version, TelemetrySchemaUrl = SchemaUrl });
+    public static ActivitySource Spans { get; } =
+        new(new ActivitySourceOptions(Name) { Version = Version, TelemetrySchemaUrl = SchemaUrl });
 
     public static bool MeasuresProcessing => ProcessDuration.Enabled;
 
@@ -69,7 +71,10 @@ internal static class ClientTelemetry
     /// <summary>Records the duration of a handler call.</summary>
     public static void RecordProcessed(string topic, string? group, TimeSpan duration, Exception? error)
     {
-        var tags = new TagList { { System, Kafka }, { Operation, Process }, { OperationType, Process }, { Topic, topic }, { Group, group } };
+        var tags = new TagList
+        {
+            { System, Kafka }, { Operation, Process }, { OperationType, Process }, { Topic, topic }, { Group, group },
+        };
         AddError(ref tags, error?.GetType().FullName);
         ProcessDuration.Record(duration.TotalSeconds, tags);
     }

@@ -50,7 +50,8 @@ internal readonly struct ProcessSpan
     {
         var origin = record.TraceContext;
         return ClientTelemetry.Spans.StartActivity(
-            ActivityKind.Consumer, origin, name: $"{ClientTelemetry.Process} {record.Topic}", links: origin == default ? null : [new ActivityLink(origin)],
+            ActivityKind.Consumer, origin, name: $"{ClientTelemetry.Process} {record.Topic}",
+            links: origin == default ? null : [new ActivityLink(origin)],
             tags:
             [
                 new(ClientTelemetry.System, ClientTelemetry.Kafka), new(ClientTelemetry.Operation, ClientTelemetry.Process),

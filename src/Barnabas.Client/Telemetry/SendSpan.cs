@@ -24,7 +24,8 @@ internal sealed class SendSpan
         var caller = Activity.Current;
         var origin = TraceHeaders.Find(record.Headers);
         var activity = ClientTelemetry.Spans.StartActivity(
-            ActivityKind.Producer, name: $"{ClientTelemetry.Send} {record.Topic}", links: origin == default ? null : [new ActivityLink(origin)],
+            ActivityKind.Producer, name: $"{ClientTelemetry.Send} {record.Topic}",
+            links: origin == default ? null : [new ActivityLink(origin)],
             tags:
             [
                 new(ClientTelemetry.System, ClientTelemetry.Kafka), new(ClientTelemetry.Operation, ClientTelemetry.Send),
@@ -40,7 +41,8 @@ internal sealed class SendSpan
         Activity.Current = caller;
         if (activity is { IsAllDataRequested: true })
         {
-            activity.SetTag(ClientTelemetry.Key, record.Key as string ?? (record.Key as IFormattable)?.ToString(null, CultureInfo.InvariantCulture));
+            activity.SetTag(
+                ClientTelemetry.Key, record.Key as string ?? (record.Key as IFormattable)?.ToString(null, CultureInfo.InvariantCulture));
         }
 
         return new SendSpan(activity);

@@ -12,7 +12,8 @@ internal static class TraceHeaders
     /// <summary>Returns the trace context of a consumed record, or the default value.</summary>
     public static ActivityContext Read(in ConsumeHeaders headers) =>
         headers.TryGetLast(Parent, out var parent) && parent.HasValue
-            ? Parse(Encoding.UTF8.GetString(parent.Span), headers.TryGetLast(State, out var state) ? Encoding.UTF8.GetString(state.Span) : null)
+            ? Parse(Encoding.UTF8.GetString(parent.Span), headers.TryGetLast(State, out var state) ? Encoding.UTF8.GetString(state.Span)
+            : null)
             : default;
 
     /// <summary>Returns the trace context that an outgoing record already has, such as a forwarded one, or the default value.</summary>

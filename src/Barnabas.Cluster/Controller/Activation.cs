@@ -10,7 +10,8 @@ public static class Activation
     /// <summary>
     /// Aborts a metadata transaction that the previous leader left open, and writes the bootstrap records to an empty log.
     /// </summary>
-    public static object Decide(ControllerStateMachine stateMachine, IReadOnlyList<MetadataRecord> bootstrap, Decision<MetadataRecord> decision)
+    public static object Decide(
+        ControllerStateMachine stateMachine, IReadOnlyList<MetadataRecord> bootstrap, Decision<MetadataRecord> decision)
     {
         if (stateMachine.IsInTransaction)
         {
@@ -36,7 +37,8 @@ public static class Activation
             decision.Add(record);
         }
 
-        if (bootstrap.Any(record => record.Message is FeatureLevelRecord { Name: SupportedFeatures.EligibleLeaderReplicas, FeatureLevel: > 0 }))
+        if (bootstrap.Any(
+            record => record.Message is FeatureLevelRecord { Name: SupportedFeatures.EligibleLeaderReplicas, FeatureLevel: > 0 }))
         {
             ClusterMinIsr.AddEnableElrRecords(stateMachine, decision);
         }

@@ -34,7 +34,8 @@ internal static class ClusterMinIsr
 
     /// <summary>Rejects changes that set a per-broker value or remove the cluster default.</summary>
     public static ApiError Check(
-        ControllerStateMachine stateMachine, ConfigResource resource, IReadOnlyList<ConfigChange> changes, IReadOnlyDictionary<string, string> after)
+        ControllerStateMachine stateMachine, ConfigResource resource, IReadOnlyList<ConfigChange> changes,
+        IReadOnlyDictionary<string, string> after)
     {
         if (!LeaderElection.IsElrEnabled(stateMachine.Image))
         {
@@ -46,7 +47,8 @@ internal static class ClusterMinIsr
             return CreateError("Broker-level min.insync.replicas cannot be altered while ELR is enabled.");
         }
 
-        return resource == ConfigResource.ClusterDefault && stateMachine.Image.Configs.Find(ConfigResource.ClusterDefault, Key) is not null && !after.ContainsKey(Key)
+        return resource == ConfigResource.ClusterDefault && stateMachine.Image.Configs.Find(ConfigResource.ClusterDefault, Key) is not null
+            && !after.ContainsKey(Key)
             ? CreateError("Cluster-level min.insync.replicas cannot be removed while ELR is enabled.")
             : ApiError.None;
     }

@@ -21,7 +21,8 @@ public sealed class CommittedMetadata
         File = new CommittedOffsetFile(dependencies.Disk, dependencies.MetadataDirectory);
         _offsetAtStart = File.Load(replica.Log);
 
-        // Kafka and older versions do not write the file. A broker is unfenced, and stops cleanly, only after its registration is committed.
+        // Kafka and older versions do not write the file. A broker is unfenced, and stops cleanly, only after its registration is
+        // committed.
         foreach (var broker in replica.Images.Latest.Brokers.Values)
         {
             if (broker.Epoch < replica.Log.EndOffset && (!broker.IsFenced || HasStoppedCleanly(broker)))
@@ -43,7 +44,8 @@ public sealed class CommittedMetadata
     /// </summary>
     public static string? CompareBatches(in RecordBatchHeader local, in RecordBatchHeader leaderBatch) =>
         leaderBatch.PartitionLeaderEpoch > local.PartitionLeaderEpoch
-        || (leaderBatch.PartitionLeaderEpoch, leaderBatch.BaseOffset, leaderBatch.Crc) == (local.PartitionLeaderEpoch, local.BaseOffset, local.Crc)
+        || (leaderBatch.PartitionLeaderEpoch, leaderBatch.BaseOffset, leaderBatch.Crc) == (local.PartitionLeaderEpoch, local.BaseOffset,
+            local.Crc)
             ? null
             : $"the leader has other records at offset {local.LastOffset} of epoch {local.PartitionLeaderEpoch}";
 

@@ -17,7 +17,8 @@ public static class ConfigChanges
         foreach (var requested in request.Resources)
         {
             var resource = new ConfigResource((ConfigKind)requested.ResourceType, requested.ResourceName);
-            var isDuplicate = request.Resources.Count(r => r.ResourceType == requested.ResourceType && r.ResourceName == requested.ResourceName) > 1;
+            var isDuplicate =
+                request.Resources.Count(r => r.ResourceType == requested.ResourceType && r.ResourceName == requested.ResourceName) > 1;
             var changes = requested.Configs.ConvertAll(c => new ConfigChange(c.Name, (ConfigChangeKind)c.ConfigOperation, c.Value));
             var error = isDuplicate ? DuplicateResource : Change(stateMachine, resource, changes, request.ValidateOnly, decision);
             response.Responses.Add(new IncrementalAlterConfigsResponse.AlterConfigsResourceResponse
@@ -40,7 +41,8 @@ public static class ConfigChanges
         foreach (var requested in request.Resources)
         {
             var resource = new ConfigResource((ConfigKind)requested.ResourceType, requested.ResourceName);
-            var isDuplicate = request.Resources.Count(r => r.ResourceType == requested.ResourceType && r.ResourceName == requested.ResourceName) > 1;
+            var isDuplicate =
+                request.Resources.Count(r => r.ResourceType == requested.ResourceType && r.ResourceName == requested.ResourceName) > 1;
             var changes = requested.Configs.ConvertAll(c => new ConfigChange(c.Name, ConfigChangeKind.Set, c.Value));
             if (changes.TrueForAll(change => change.Value is not null))
             {
@@ -65,7 +67,8 @@ public static class ConfigChanges
 
     /// <summary>Validates the changes to one resource and adds their records.</summary>
     internal static ApiError Add(
-        ControllerStateMachine stateMachine, ConfigResource resource, IReadOnlyList<ConfigChange> changes, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine, ConfigResource resource, IReadOnlyList<ConfigChange> changes,
+        Decision<MetadataRecord> decision)
     {
         var current = stateMachine.Image.Configs.GetValues(resource);
         var outcome = stateMachine.Settings.ValidateConfig(resource, current, changes);
@@ -92,7 +95,8 @@ public static class ConfigChanges
         }
 
         // The ELR was computed with the old min.insync.replicas and is no longer valid.
-        if (changesMinIsr && LeaderElection.IsElrEnabled(stateMachine.Image) && resource.Kind is ConfigKind.Topic or ConfigKind.Broker && decision.Count > before)
+        if (changesMinIsr && LeaderElection.IsElrEnabled(stateMachine.Image) && resource.Kind is ConfigKind.Topic or ConfigKind.Broker
+            && decision.Count > before)
         {
             var topic = resource.Kind == ConfigKind.Topic ? resource.Name : "";
             decision.Add(new MetadataRecord(ClearElrRecord.RecordType, 0, new ClearElrRecord { TopicName = topic }));

@@ -48,7 +48,8 @@ public static class ControllerApis
     }
 
     private static IMessage Dispatch(
-        ControllerStateMachine stateMachine, IMessage request, short version, Caller? caller, Decision<MetadataRecord> decision) => request switch
+        ControllerStateMachine stateMachine, IMessage request, short version, Caller? caller, Decision<MetadataRecord> decision) =>
+            request switch
         {
             CreateTopicsRequest typed => TopicCreation.Decide(stateMachine, typed, decision),
             DeleteTopicsRequest typed => TopicDeletion.Decide(stateMachine, typed, version, decision),

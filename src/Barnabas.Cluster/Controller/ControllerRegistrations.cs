@@ -30,12 +30,14 @@ public static class ControllerRegistrations
 
         if (!stateMachine.Image.Features.MetadataVersion.HasControllerUnregistration)
         {
-            return CreateErrorResponse(ErrorCode.UnsupportedVersion, "The current MetadataVersion is too old to support controller unregistration.");
+            return CreateErrorResponse(
+                ErrorCode.UnsupportedVersion, "The current MetadataVersion is too old to support controller unregistration.");
         }
 
         if (stateMachine.Image.Controllers.Find(request.ControllerId) is null)
         {
-            return CreateErrorResponse(ErrorCode.ControllerIdNotRegistered, $"Controller ID {request.ControllerId} is not currently registered.");
+            return CreateErrorResponse(
+                ErrorCode.ControllerIdNotRegistered, $"Controller ID {request.ControllerId} is not currently registered.");
         }
 
         decision.Add(new MetadataRecord(

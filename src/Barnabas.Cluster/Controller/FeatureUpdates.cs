@@ -62,7 +62,8 @@ public static class FeatureUpdates
 
     /// <summary>Whether the request upgrades kraft.version, which the Raft layer applies instead of a metadata record.</summary>
     public static bool UpgradesKRaftVersion(UpdateFeaturesRequest request) =>
-        !request.ValidateOnly && request.FeatureUpdates.Exists(update => update is { Feature: SupportedFeatures.KRaftVersion, MaxVersionLevel: > 0 });
+        !request.ValidateOnly
+            && request.FeatureUpdates.Exists(update => update is { Feature: SupportedFeatures.KRaftVersion, MaxVersionLevel: > 0 });
 
     private static string? ValidateUpdate(ControllerStateMachine stateMachine, string feature, short level, sbyte type, short kraftVersion)
     {

@@ -1,8 +1,8 @@
 namespace Barnabas.Cluster.Controller;
 
 /// <summary>
-/// The replication that the configuration specifies for <c>__consumer_offsets</c> or <c>__transaction_state</c>. Immutable. A key that is not
-/// set has Kafka's default, limited to what the cluster can provide, so that groups and transactions also work with one or two brokers.
+/// The replication that the configuration specifies for <c>__consumer_offsets</c> or <c>__transaction_state</c>. Immutable. A key that is
+/// not set has Kafka's default, limited to what the cluster can provide, so that groups and transactions also work with one or two brokers.
 /// </summary>
 /// <param name="Name">The topic.</param>
 /// <param name="ConfiguredReplicationFactor">The replication factor that the operator set, or null.</param>
@@ -16,6 +16,8 @@ public sealed record InternalTopic(string Name, short? ConfiguredReplicationFact
     public short GetReplicationFactor(int brokerCount) =>
         ConfiguredReplicationFactor ?? (short)Math.Clamp(brokerCount, 1, DefaultReplicationFactor);
 
-    /// <summary>The default minimum ISR size of the transaction log: Kafka's 2, unless one stopped broker would then block transactions.</summary>
+    /// <summary>
+    /// The default minimum ISR size of the transaction log: Kafka's 2, unless one stopped broker would then block transactions.
+    /// </summary>
     public static int GetDefaultMinIsr(int replicationFactor) => replicationFactor >= DefaultReplicationFactor ? 2 : 1;
 }

@@ -84,7 +84,8 @@ public sealed class MetadataNode
     /// <exception cref="MalformedException">A file has unsupported contents.</exception>
     public static MetadataNode Load(MetadataNodeDependencies dependencies, MetadataPublisher publisher, long nowMs)
     {
-        var location = new MetadataLocation(dependencies.Disk, dependencies.LogDirectory, dependencies.Log, dependencies.Report) { IsOnlyCopy = !dependencies.HasPeers };
+        var location = new MetadataLocation(
+            dependencies.Disk, dependencies.LogDirectory, dependencies.Log, dependencies.Report) { IsOnlyCopy = !dependencies.HasPeers };
         return new MetadataNode(dependencies, MetadataLoader.Load(location, publisher, nowMs));
     }
 

@@ -66,6 +66,7 @@ public static class QuorumRecovery
         }
 
         yield return new MetadataRecord(
-            ProducerIdsRecord.RecordType, 0, new ProducerIdsRecord { BrokerId = -1, BrokerEpoch = -1, NextProducerId = image.NextProducerId + ProducerIdStep });
+            ProducerIdsRecord.RecordType, 0,
+            new ProducerIdsRecord { BrokerId = -1, BrokerEpoch = -1, NextProducerId = image.NextProducerId + ProducerIdStep });
     }
 }

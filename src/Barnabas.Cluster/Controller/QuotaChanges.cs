@@ -28,7 +28,8 @@ public static class QuotaChanges
             // If an entity type is repeated, the last entry wins.
             var entity = entry.Entity.GroupBy(part => part.EntityType).Select(same => same.Last())
                 .OrderBy(part => part.EntityType, StringComparer.Ordinal).ToList();
-            var name = $"ClientQuotaEntity(entries={{{string.Join(", ", entity.Select(part => $"{part.EntityType}={part.EntityName ?? "null"}"))}}})";
+            var entries = entity.Select(part => $"{part.EntityType}={part.EntityName ?? "null"}");
+            var name = $"ClientQuotaEntity(entries={{{string.Join(", ", entries)}}})";
             var isDuplicate = results.ContainsKey(name) || entry.Ops.DistinctBy(op => op.Key).Count() < entry.Ops.Count;
             var problem = isDuplicate ? $"Ignoring duplicate entity {name}" : Validate(entity) ?? Validate(entity, entry.Ops);
             if (problem is null)
@@ -63,7 +64,8 @@ public static class QuotaChanges
         {
             ErrorCode = error,
             ErrorMessage = message,
-            Entity = entry.Entity.ConvertAll(part => new AlterClientQuotasResponse.EntityData { EntityType = part.EntityType, EntityName = part.EntityName }),
+            Entity = entry.Entity.ConvertAll(
+                part => new AlterClientQuotasResponse.EntityData { EntityType = part.EntityType, EntityName = part.EntityName }),
         }),
     };
 
@@ -71,7 +73,8 @@ public static class QuotaChanges
     {
         var record = new ClientQuotaRecord
         {
-            Entity = entity.ConvertAll(part => new ClientQuotaRecord.EntityData { EntityType = part.EntityType, EntityName = part.EntityName }),
+            Entity = entity.ConvertAll(
+                part => new ClientQuotaRecord.EntityData { EntityType = part.EntityType, EntityName = part.EntityName }),
             Key = op.Key,
             Value = op.Remove ? 0 : op.Value,
             Remove = op.Remove,

@@ -63,7 +63,8 @@ public static class SupportedFeatures
         {
             if (!IsSupported(feature.Name, feature.Level))
             {
-                yield return $"the cluster uses {feature.Name} {feature.Level}, which this version of Barnabas does not support: the features of "
+                yield return $"the cluster uses {feature.Name} {feature.Level}, which this version of Barnabas does not support: "
+                    + $"the features of "
                     + "that level are unavailable";
             }
             else if (feature.Name is ShareVersion or StreamsVersion)

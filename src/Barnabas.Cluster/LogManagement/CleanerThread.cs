@@ -63,8 +63,8 @@ internal sealed class CleanerThread
     public Replica? Assigned { get; set; }
 
     /// <summary>
-    /// Starts compacting a replica. <paramref name="skipsBackoff"/> disables the backoff, for a log that is written faster than it is compacted.
-    /// Call from any thread, after the previous run has ended.
+    /// Starts compacting a replica. <paramref name="skipsBackoff"/> disables the backoff, for a log that is written faster than it is
+    /// compacted. Call from any thread, after the previous run has ended.
     /// </summary>
     public void Begin(Replica replica, CompactionPlan plan, CompactionOptions order, bool skipsBackoff) => OnShard(replica, () =>
     {

@@ -72,7 +72,8 @@ internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies)
         catch (DiskAccessException e)
         {
             // Only this partition is affected. The next startup retries.
-            dependencies.Report($"{operation} failed: {e.Message}; give the broker's user write access to {directory.Files.Path} and its contents");
+            dependencies.Report(
+                $"{operation} failed: {e.Message}; give the broker's user write access to {directory.Files.Path} and its contents");
         }
         catch (IOException e)
         {

@@ -75,7 +75,8 @@ public sealed class LogMaintenance
         SchedulePeriodic(_intervals.RetentionCheckMs, _intervals.InitialDelayMs, ApplyRetention);
         SchedulePeriodic(_intervals.RecoveryCheckpointMs, _intervals.RecoveryCheckpointMs, () => Guard(_disk.WriteRecoveryPoints));
         SchedulePeriodic(_intervals.LogStartCheckpointMs, _intervals.LogStartCheckpointMs, () => Guard(_disk.WriteLogStarts));
-        SchedulePeriodic(_intervals.HighWatermarkCheckpointMs, _intervals.HighWatermarkCheckpointMs, () => Guard(_disk.WriteHighWatermarks));
+        SchedulePeriodic(
+            _intervals.HighWatermarkCheckpointMs, _intervals.HighWatermarkCheckpointMs, () => Guard(_disk.WriteHighWatermarks));
         SchedulePeriodic(_intervals.ProducerExpiryCheckMs, _intervals.ProducerExpiryCheckMs, ExpireProducers);
         if (_disk.Space is { } space)
         {

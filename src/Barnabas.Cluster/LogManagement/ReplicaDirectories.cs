@@ -59,6 +59,7 @@ public sealed class ReplicaDirectories(
         var online = all.Where(d => d.IsOnline).ToList();
         var open = online.FindAll(d => !IsCordoned(d));
         var candidates = open.Count > 0 ? open : online;
-        return candidates.Where(d => d.Health.FreeSpace.IsAvailable).MinBy(d => d.PartitionCount) ?? candidates.MinBy(d => d.PartitionCount);
+        return candidates.Where(d => d.Health.FreeSpace.IsAvailable).MinBy(d => d.PartitionCount)
+            ?? candidates.MinBy(d => d.PartitionCount);
     }
 }

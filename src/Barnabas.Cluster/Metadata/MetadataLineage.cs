@@ -46,7 +46,8 @@ public static class MetadataLineage
             for (var i = 0; i < topic.Partitions.Length; i++)
             {
                 var known = topic.Partitions[i];
-                if (other.Find(i) is not { } offered || offered.PartitionEpoch < known.PartitionEpoch || offered.LeaderEpoch < known.LeaderEpoch)
+                if (other.Find(i) is not { } offered || offered.PartitionEpoch < known.PartitionEpoch
+                    || offered.LeaderEpoch < known.LeaderEpoch)
                 {
                     return $"its snapshot lacks committed changes of {topic.Name}-{i}";
                 }
@@ -59,7 +60,9 @@ public static class MetadataLineage
     // Other brokers count only for a node without a registration: a Kafka broker registers with any controller that has its cluster id.
     private static bool AreRelated(MetadataImage local, MetadataImage snapshot, int nodeId) =>
         local.Topics.All.Any(topic => snapshot.Topics.Find(topic.Id) is not null)
-        || (local.Brokers.Find(nodeId) is { } localBroker ? IsIn(snapshot, localBroker) : local.Brokers.Values.Any(broker => IsIn(snapshot, broker)));
+        || (local.Brokers.Find(nodeId) is { } localBroker
+            ? IsIn(snapshot, localBroker)
+            : local.Brokers.Values.Any(broker => IsIn(snapshot, broker)));
 
     private static bool IsIn(MetadataImage image, BrokerImage broker) =>
         image.Brokers.Find(broker.Id) is { } other && (broker.Directories.IsEmpty || broker.Directories.Any(other.Directories.Contains));

@@ -77,8 +77,10 @@ public static class MetadataLoader
             {
                 log.Abandon();
                 throw new IOException(
-                    $"{Path.Join(location.LogDirectory, MetadataLog.DirectoryName)} has no records, but {location.LogDirectory} contains partitions "
-                    + $"such as {entry.Name}: the metadata log is missing; restore it from a backup, or move the partitions away to start empty");
+                    $"{Path.Join(location.LogDirectory, MetadataLog.DirectoryName)} has no records, "
+                        + $"but {location.LogDirectory} contains partitions "
+                    + $"such as {entry.Name}: the metadata log is missing; restore it from a backup, "
+                    + $"or move the partitions away to start empty");
             }
         }
     }

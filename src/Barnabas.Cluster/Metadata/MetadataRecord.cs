@@ -43,7 +43,8 @@ public sealed record MetadataRecord(short Type, short Version, IMessage Message)
     private static IMessage ReadBody(short type, ref ByteReader reader, short version) => type switch
     {
         RegisterBrokerRecord.RecordType => ReadMessage<RegisterBrokerRecord>(ref reader, version, RegisterBrokerRecord.HighestVersion),
-        UnregisterBrokerRecord.RecordType => ReadMessage<UnregisterBrokerRecord>(ref reader, version, UnregisterBrokerRecord.HighestVersion),
+        UnregisterBrokerRecord.RecordType =>
+            ReadMessage<UnregisterBrokerRecord>(ref reader, version, UnregisterBrokerRecord.HighestVersion),
         TopicRecord.RecordType => ReadMessage<TopicRecord>(ref reader, version, TopicRecord.HighestVersion),
         PartitionRecord.RecordType => ReadMessage<PartitionRecord>(ref reader, version, PartitionRecord.HighestVersion),
         ConfigRecord.RecordType => ReadMessage<ConfigRecord>(ref reader, version, ConfigRecord.HighestVersion),
@@ -59,19 +60,24 @@ public sealed record MetadataRecord(short Type, short Version, IMessage Message)
         ProducerIdsRecord.RecordType => ReadMessage<ProducerIdsRecord>(ref reader, version, ProducerIdsRecord.HighestVersion),
         BrokerRegistrationChangeRecord.RecordType =>
             ReadMessage<BrokerRegistrationChangeRecord>(ref reader, version, BrokerRegistrationChangeRecord.HighestVersion),
-        AccessControlEntryRecord.RecordType => ReadMessage<AccessControlEntryRecord>(ref reader, version, AccessControlEntryRecord.HighestVersion),
+        AccessControlEntryRecord.RecordType =>
+            ReadMessage<AccessControlEntryRecord>(ref reader, version, AccessControlEntryRecord.HighestVersion),
         RemoveAccessControlEntryRecord.RecordType =>
             ReadMessage<RemoveAccessControlEntryRecord>(ref reader, version, RemoveAccessControlEntryRecord.HighestVersion),
         NoOpRecord.RecordType => ReadMessage<NoOpRecord>(ref reader, version, NoOpRecord.HighestVersion),
-        ZkMigrationStateRecord.RecordType => ReadMessage<ZkMigrationStateRecord>(ref reader, version, ZkMigrationStateRecord.HighestVersion),
+        ZkMigrationStateRecord.RecordType =>
+            ReadMessage<ZkMigrationStateRecord>(ref reader, version, ZkMigrationStateRecord.HighestVersion),
         RemoveUserScramCredentialRecord.RecordType =>
             ReadMessage<RemoveUserScramCredentialRecord>(ref reader, version, RemoveUserScramCredentialRecord.HighestVersion),
-        BeginTransactionRecord.RecordType => ReadMessage<BeginTransactionRecord>(ref reader, version, BeginTransactionRecord.HighestVersion),
+        BeginTransactionRecord.RecordType =>
+            ReadMessage<BeginTransactionRecord>(ref reader, version, BeginTransactionRecord.HighestVersion),
         EndTransactionRecord.RecordType => ReadMessage<EndTransactionRecord>(ref reader, version, EndTransactionRecord.HighestVersion),
-        AbortTransactionRecord.RecordType => ReadMessage<AbortTransactionRecord>(ref reader, version, AbortTransactionRecord.HighestVersion),
+        AbortTransactionRecord.RecordType =>
+            ReadMessage<AbortTransactionRecord>(ref reader, version, AbortTransactionRecord.HighestVersion),
         RemoveDelegationTokenRecord.RecordType =>
             ReadMessage<RemoveDelegationTokenRecord>(ref reader, version, RemoveDelegationTokenRecord.HighestVersion),
-        RegisterControllerRecord.RecordType => ReadMessage<RegisterControllerRecord>(ref reader, version, RegisterControllerRecord.HighestVersion),
+        RegisterControllerRecord.RecordType =>
+            ReadMessage<RegisterControllerRecord>(ref reader, version, RegisterControllerRecord.HighestVersion),
         UnregisterControllerRecord.RecordType =>
             ReadMessage<UnregisterControllerRecord>(ref reader, version, UnregisterControllerRecord.HighestVersion),
         ClearElrRecord.RecordType => ReadMessage<ClearElrRecord>(ref reader, version, ClearElrRecord.HighestVersion),
@@ -85,7 +91,8 @@ public sealed record MetadataRecord(short Type, short Version, IMessage Message)
         if (version > highest)
         {
             throw new MalformedException(
-                $"the metadata log contains a {typeof(T).Name} of version {version}, but this version of Barnabas supports up to {highest}; "
+                $"the metadata log contains a {typeof(T).Name} of version {version}, "
+                    + $"but this version of Barnabas supports up to {highest}; "
                 + "use a newer version");
         }
 

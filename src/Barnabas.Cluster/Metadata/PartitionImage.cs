@@ -156,6 +156,8 @@ public static class DirectoryIds
     /// </summary>
     public static readonly Uuid Outdated = new(0, 98);
 
-    /// <summary>No directory of the broker has the replica. The broker creates it empty if an unclean election makes it the leader.</summary>
+    /// <summary>
+    /// No directory of the broker has the replica. The broker creates it empty if an unclean election makes it the leader.
+    /// </summary>
     public static readonly Uuid Missing = new(0, 99);
 }

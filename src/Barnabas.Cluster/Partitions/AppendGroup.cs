@@ -4,7 +4,8 @@ namespace Barnabas.Cluster.Partitions;
 
 /// <summary>
 /// Counts down the shards of one append. Each shard reports, from its own thread, once when its parts are appended and once when they are
-/// acknowledged; the last report invokes the callback. Owned by its creator before <see cref="Arm"/> and after <see cref="OnAcknowledged"/>.
+/// acknowledged; the last report invokes the callback. Owned by its creator before <see cref="Arm"/> and after
+/// <see cref="OnAcknowledged"/>.
 /// </summary>
 public abstract class AppendGroup
 {

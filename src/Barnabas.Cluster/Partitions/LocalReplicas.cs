@@ -163,7 +163,8 @@ public sealed class LocalReplicas
     /// Moves a replica to another directory, or cancels its move. <paramref name="respond"/> runs on the owning loop when the request is
     /// accepted or rejected. Thread-safe.
     /// </summary>
-    public void Move(TopicPartition partition, string path, Action<ErrorCode> respond) => Post(() => respond(Moves.RequestMove(partition, path)));
+    public void Move(TopicPartition partition, string path, Action<ErrorCode> respond) =>
+        Post(() => respond(Moves.RequestMove(partition, path)));
 
     /// <summary>Starts a round that <see cref="Stop"/> waits for. Call on the owning loop.</summary>
     internal ChangeRound BeginRound() => _rounds.Begin(_image.EndOffset);
@@ -186,7 +187,8 @@ public sealed class LocalReplicas
         foreach (var directory in _dependencies.Directories.All.Where(d => d.IsOnline))
         {
             directory.Health.Guard(() => directory.Files.PruneCheckpoints(directory.Files.Partitions
-                .Where(found => found.Error is not null || found.TopicId is null || found.TopicId == _image.Topics.Find(found.Partition.Topic)?.Id)
+                .Where(found => found.Error is not null || found.TopicId is null
+                    || found.TopicId == _image.Topics.Find(found.Partition.Topic)?.Id)
                 .Select(found => found.Partition).ToHashSet()));
         }
     }
@@ -281,7 +283,8 @@ public sealed class LocalReplicas
                             ReportDirectory(replica, topic.Partitions[i]);
                         }
                     }
-                    else if (topic.Partitions[i].GetDirectory(_dependencies.NodeId) == DirectoryIds.Missing && MayLackRecords(topic.Name, topic.Partitions[i]))
+                    else if (topic.Partitions[i].GetDirectory(_dependencies.NodeId) == DirectoryIds.Missing
+                        && MayLackRecords(topic.Name, topic.Partitions[i]))
                     {
                         QueueAdd(topic, i, round);
                     }
@@ -335,7 +338,8 @@ public sealed class LocalReplicas
         }
 
         var mayLackRecords = found is null && MayLackRecords(topic.Name, topic.Partitions[partition]);
-        if ((found?.Directory ?? Moves.TakePreferredDirectory(name) ?? _dependencies.Directories.ChooseDirectory(assigned, mayLackRecords)) is not { } directory)
+        if ((found?.Directory ?? Moves.TakePreferredDirectory(name)
+            ?? _dependencies.Directories.ChooseDirectory(assigned, mayLackRecords)) is not { } directory)
         {
             ReportMissing(name, topic.Id, assigned);
             return;
@@ -347,7 +351,8 @@ public sealed class LocalReplicas
             var log = found?.Log ?? (directory.Id == assigned ? RestoreStray(directory, name, topic.Id, state.Config) : null)
                 ?? directory.Files.CreateLog(name, topic.Id, state.Config, _dependencies.Loop.NowWallMs).Log;
             var highWatermark = found is null ? 0 : directory.Files.GetHighWatermark(name);
-            var replica = new Replica(directory.Shards.GetShard(topic.Id, partition), topic.Id, log, highWatermark, _dependencies.NodeId, state);
+            var replica =
+                new Replica(directory.Shards.GetShard(topic.Id, partition), topic.Id, log, highWatermark, _dependencies.NodeId, state);
             directory.PartitionCount++;
             Table.Add(replica);
             replica.Shard.Loop.Post(new ActionTask(replica.Begin));
@@ -400,14 +405,16 @@ public sealed class LocalReplicas
     {
         if (!_dependencies.Directories.AreAllOnline)
         {
-            _dependencies.Report($"{name} is not in any usable log directory (assigned: {assigned}): it is offline until its directory is restored");
+            _dependencies.Report(
+                $"{name} is not in any usable log directory (assigned: {assigned}): it is offline until its directory is restored");
             return;
         }
 
         Assignments.AddOffline(topicId, name.Partition, assigned, DirectoryIds.Missing);
         if (assigned != DirectoryIds.Missing || _startupDeltas is not null)
         {
-            _dependencies.Report($"{name} is not in any usable log directory: it is offline until its directory is restored or another replica is elected. "
+            _dependencies.Report(
+                $"{name} is not in any usable log directory: it is offline until its directory is restored or another replica is elected. "
                 + "If its records are lost, run 'kafka-leader-election.sh --bootstrap-server HOST:PORT --election-type unclean "
                 + $"--topic {name.Topic} --partition {name.Partition}'");
         }

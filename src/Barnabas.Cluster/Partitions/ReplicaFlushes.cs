@@ -18,7 +18,8 @@ internal sealed class ReplicaFlushes(Replica replica)
     /// <summary>
     /// The offset that this replica counts as stored: the log end offset, or the recovery point if too many records are unflushed.
     /// </summary>
-    public long StoredEndOffset => UnflushedCount > Config.MaxUnflushedRecords ? Math.Min(Log.RecoveryPoint, Log.LogEndOffset) : Log.LogEndOffset;
+    public long StoredEndOffset =>
+        UnflushedCount > Config.MaxUnflushedRecords ? Math.Min(Log.RecoveryPoint, Log.LogEndOffset) : Log.LogEndOffset;
 
     private PartitionLog Log => replica.Log;
 

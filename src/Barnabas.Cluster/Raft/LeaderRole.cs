@@ -87,7 +87,8 @@ internal sealed class LeaderRole : RaftRole
     /// <summary>Appends a new voter set, which takes effect immediately, and sends BeginQuorumEpoch to any new voter.</summary>
     public void ChangeVoters(VoterSet voters, long nowMs, short? kraftVersion = null)
     {
-        // Before the leader commits in its epoch, a previous leader's voter change could still commit, and two majorities could be disjoint.
+        // Before the leader commits in its epoch, a previous leader's voter change could still commit, and two majorities could be
+        // disjoint.
         Check.That(HasCommitted);
         if (kraftVersion is { } level)
         {

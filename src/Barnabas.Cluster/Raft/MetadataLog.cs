@@ -26,8 +26,8 @@ public sealed record MetadataLogConfig(
 
 /// <summary>
 /// The <c>__cluster_metadata-0</c> log. A disk failure throws <see cref="IOException"/> and stops the node, unless it is a
-/// <see cref="ResourceExhaustedException"/>. Opened by the loading thread, then owned by the metadata loop; its flush and delete jobs run on the
-/// metadata I/O thread.
+/// <see cref="ResourceExhaustedException"/>. Opened by the loading thread, then owned by the metadata loop; its flush and delete jobs run
+/// on the metadata I/O thread.
 /// </summary>
 public sealed class MetadataLog
 {
@@ -226,7 +226,9 @@ public sealed class MetadataLog
     public long FindDivergence(int epoch, long endOffset)
     {
         var local = _log.View.Epochs.GetEndOffset(epoch, EndOffset);
-        return local.StartOffset < 0 ? Math.Min(endOffset, EndOffset) : local.Epoch == epoch ? Math.Min(local.StartOffset, endOffset) : local.StartOffset;
+        return local.StartOffset < 0
+            ? Math.Min(endOffset, EndOffset)
+            : local.Epoch == epoch ? Math.Min(local.StartOffset, endOffset) : local.StartOffset;
     }
 
     /// <summary>Truncates uncommitted records that diverge from the leader's log. Blocks.</summary>
@@ -324,7 +326,8 @@ public sealed class MetadataLog
     {
         for (var position = 0; position < batches.Length;)
         {
-            if (!RecordBatchHeader.TryRead(batches[position..], out var header) || header.BaseOffset != offset || header.LastOffsetDelta < 0)
+            if (!RecordBatchHeader.TryRead(batches[position..], out var header) || header.BaseOffset != offset
+                || header.LastOffsetDelta < 0)
             {
                 return false;
             }
@@ -339,7 +342,8 @@ public sealed class MetadataLog
     private static long NextOffset(ReadOnlySpan<byte> batches)
     {
         var next = 0L;
-        for (var position = 0; position < batches.Length && RecordBatchHeader.TryRead(batches[position..], out var header); position += (int)header.SizeBytes)
+        for (var position = 0; position < batches.Length
+            && RecordBatchHeader.TryRead(batches[position..], out var header); position += (int)header.SizeBytes)
         {
             next = header.NextOffset;
         }

@@ -93,7 +93,8 @@ public sealed class RaftNode
     /// Whether this node may be elected: it is a voter, or its removal may not be committed yet. In the latter case, it may have the only
     /// complete log and be needed until others have replicated that record.
     /// </summary>
-    internal bool MayLead => IsVoter || (HasUncommittedVoterChange && Quorum.GetBefore(Quorum.VotersOffset).Voters.Find(Settings.Self.Key) is not null);
+    internal bool MayLead =>
+        IsVoter || (HasUncommittedVoterChange && Quorum.GetBefore(Quorum.VotersOffset).Voters.Find(Settings.Self.Key) is not null);
 
     /// <summary>Activates the node. A sole voter elects itself immediately. Messages from other nodes may have arrived already.</summary>
     public void Start(long nowMs)

@@ -18,7 +18,8 @@ public sealed class VoterChanges
     public ApiError ValidateAdd(ReplicaKey key) =>
         ValidateCanChange() is { IsNone: false } error ? error
         : _node.Voters.Voters.Any(voter => voter.Key.Id == key.Id)
-            ? new ApiError(ErrorCode.DuplicateVoter, $"Node {key.Id} is already a voter; to change its directory, remove the existing voter first")
+            ? new ApiError(
+                ErrorCode.DuplicateVoter, $"Node {key.Id} is already a voter; to change its directory, remove the existing voter first")
         : ApiError.None;
 
     /// <summary>Adds a voter that has recently caught up.</summary>
@@ -37,7 +38,8 @@ public sealed class VoterChanges
         // Nothing could commit while the majority depends on a node that has yet to replicate the log.
         if (_node.Followers!.Find(voter.Key) is not { } log || nowMs - log.CaughtUpMs > _node.Settings.Timeouts.CheckQuorumMs)
         {
-            return new ApiError(ErrorCode.RequestTimedOut, $"Node {voter.Key.Id} with directory {voter.Key.DirectoryId} is not fetching from the quorum, "
+            return new ApiError(
+                ErrorCode.RequestTimedOut, $"Node {voter.Key.Id} with directory {voter.Key.DirectoryId} is not fetching from the quorum, "
                 + "or has not caught up; start it first");
         }
 
@@ -122,6 +124,7 @@ public sealed class VoterChanges
         !_leader.HasCommitted ? new ApiError(ErrorCode.RequestTimedOut, "The leader has not committed a record in its epoch yet; try again")
         : _node.KRaftVersion == 0 ? new ApiError(
             ErrorCode.UnsupportedVersion, "The voters are set in controller.quorum.voters and cannot be changed while kraft.version is 0")
-        : _node.HasUncommittedVoterChange ? new ApiError(ErrorCode.RequestTimedOut, "The previous voter change is not committed yet; try again")
+        : _node.HasUncommittedVoterChange
+            ? new ApiError(ErrorCode.RequestTimedOut, "The previous voter change is not committed yet; try again")
         : ApiError.None;
 }

@@ -21,7 +21,8 @@ public sealed class VoterHistory
     public short KRaftVersion => _entries[^1].KRaftVersion;
 
     /// <summary>Adds a voter set that applies from an offset, or from the start for -1.</summary>
-    public void Add(long offset, VoterSet voters) => _entries.Add(_entries[^1] with { Offset = offset, Voters = voters, VotersOffset = offset });
+    public void Add(long offset, VoterSet voters) =>
+        _entries.Add(_entries[^1] with { Offset = offset, Voters = voters, VotersOffset = offset });
 
     /// <summary>Adds a kraft.version that applies from an offset.</summary>
     public void Add(long offset, short kraftVersion) => _entries.Add(_entries[^1] with { Offset = offset, KRaftVersion = kraftVersion });

@@ -59,7 +59,8 @@ public sealed class FollowTask(Replica replica, Action<FollowTask> done) : LoopT
     public override void Run()
     {
         var response = new LeaderResponse(
-            Requested.LeaderEpoch, Requested.EndOffset, Requested.LastEpoch, PartitionLog.TrimToCompleteBatches(Records), HighWatermark, LogStartOffset);
+            Requested.LeaderEpoch, Requested.EndOffset, Requested.LastEpoch, PartitionLog.TrimToCompleteBatches(Records), HighWatermark,
+            LogStartOffset);
         Error = ResetsLog ? replica.Following.ResetToLeaderStart(response)
             : Diverging is { } diverging ? replica.Following.Truncate(response, diverging)
             : replica.Following.Append(response);

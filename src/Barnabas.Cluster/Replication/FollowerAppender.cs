@@ -34,7 +34,8 @@ internal sealed class FollowerAppender(Replica replica)
         replica.Shard.Loop.CheckOwned();
         replica.PublishStaged();
         var error = Validate(response);
-        if (error == ErrorCode.None && response.Batches.Length > 0 && replica.Log.FindOverlappingBatchStart(response.Batches) is >= 0 and var start)
+        if (error == ErrorCode.None && response.Batches.Length > 0
+            && replica.Log.FindOverlappingBatchStart(response.Batches) is >= 0 and var start)
         {
             error = Change(response, log => log.TruncateFully(start, replica.Shard.Loop.NowWallMs));
         }
@@ -56,8 +57,8 @@ internal sealed class FollowerAppender(Replica replica)
 
     /// <summary>
     /// Truncates the records that the leader lacks. If this log does not have the leader's epoch, the next fetch may truncate further.
-    /// Returns the errors of <see cref="Validate"/>, REPLICA_NOT_AVAILABLE while a job uses the log's files, or KAFKA_STORAGE_ERROR. Blocks;
-    /// call on the shard.
+    /// Returns the errors of <see cref="Validate"/>, REPLICA_NOT_AVAILABLE while a job uses the log's files, or KAFKA_STORAGE_ERROR.
+    /// Blocks; call on the shard.
     /// </summary>
     public ErrorCode Truncate(in LeaderResponse response, EpochEntry diverging)
     {

@@ -255,7 +255,9 @@ internal sealed class FollowerProgress(Replica replica)
         public void OnFetch(long epoch, long fetchOffset, long start, long leaderEndOffset, long nowUs)
         {
             Epoch = epoch;
-            CaughtUpUs = fetchOffset >= leaderEndOffset ? nowUs : fetchOffset >= _leaderEndOffset ? Math.Max(CaughtUpUs, LastFetchUs) : CaughtUpUs;
+            CaughtUpUs = fetchOffset >= leaderEndOffset
+                ? nowUs
+                : fetchOffset >= _leaderEndOffset ? Math.Max(CaughtUpUs, LastFetchUs) : CaughtUpUs;
             (LastFetchUs, _leaderEndOffset) = (nowUs, leaderEndOffset);
             Volatile.Write(ref _end, fetchOffset);
             Volatile.Write(ref _start, start);

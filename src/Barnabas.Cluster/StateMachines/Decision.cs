@@ -50,8 +50,8 @@ public sealed class Decision<TRecord>
     public void DependsOn(long offset) => DependencyOffset = Math.Min(offset, NextOffset - 1);
 
     /// <summary>
-    /// Declares that the state machine will call <see cref="Operation{TStateMachine,TRecord}.Finish"/> itself, as for a member that waits for a
-    /// rebalance. Records may still be added.
+    /// Declares that the state machine will call <see cref="Operation{TStateMachine,TRecord}.Finish"/> itself, as for a member that waits
+    /// for a rebalance. Records may still be added.
     /// </summary>
     public void Defer() => IsDeferred = true;
 

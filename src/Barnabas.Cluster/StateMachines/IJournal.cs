@@ -10,7 +10,8 @@ public readonly record struct JournalAppend(ErrorCode Error, long LastOffset, bo
 
 /// <summary>
 /// Stores a state machine's records: the Raft metadata log, or a coordinator's partition. It notifies its
-/// <see cref="StateMachineHost{TStateMachine,TRecord}"/> when the high watermark advances or leadership is lost. Owned by the state machine's loop.
+/// <see cref="StateMachineHost{TStateMachine,TRecord}"/> when the high watermark advances or leadership is lost. Owned by the state
+/// machine's loop.
 /// </summary>
 public interface IJournal<TRecord>
 {

@@ -4,8 +4,8 @@ namespace Barnabas.Cluster.StateMachines;
 
 /// <summary>
 /// Replicated state that is a function of its records. Durable state changes only in <see cref="Replay"/>; an
-/// <see cref="Operation{TStateMachine,TRecord}"/> produces records and a reply. Soft state, such as session deadlines, is rebuilt after every
-/// load. Owned by the loop of its <see cref="StateMachineHost{TStateMachine,TRecord}"/>.
+/// <see cref="Operation{TStateMachine,TRecord}"/> produces records and a reply. Soft state, such as session deadlines, is rebuilt after
+/// every load. Owned by the loop of its <see cref="StateMachineHost{TStateMachine,TRecord}"/>.
 /// </summary>
 /// <typeparam name="TRecord">The decoded record type.</typeparam>
 public interface IStateMachine<TRecord>

@@ -27,11 +27,12 @@ public sealed class PartitionStateMachine<TStateMachine, TRecord> : ReplicaState
     private long _loadBeganUs, _progressDueUs;
 
     /// <summary>
-    /// Creates an unloaded state machine; <see cref="OnStateChanged"/> starts the load. <paramref name="background"/> is a loop that may block on
-    /// the disk. <paramref name="report"/> is called on the shard if the log cannot be replayed.
+    /// Creates an unloaded state machine; <see cref="OnStateChanged"/> starts the load. <paramref name="background"/> is a loop that may
+    /// block on the disk. <paramref name="report"/> is called on the shard if the log cannot be replayed.
     /// </summary>
     public PartitionStateMachine(
-        Replica replica, TStateMachine stateMachine, RecordCodec<TRecord> codec, StateMachineErrors errors, Loop background, Action<string> report)
+        Replica replica, TStateMachine stateMachine, RecordCodec<TRecord> codec, StateMachineErrors errors, Loop background,
+        Action<string> report)
     {
         _replica = replica;
         _background = background;
@@ -39,7 +40,8 @@ public sealed class PartitionStateMachine<TStateMachine, TRecord> : ReplicaState
         _codec = codec;
         _journal = new PartitionJournal<TRecord>(replica, codec);
         _replay = new PartitionReplay<TRecord>(replica, codec, ChunkBytes);
-        Host = new StateMachineHost<TStateMachine, TRecord>(stateMachine, _journal, errors) { Torn = () => Unload(ErrorCode.KafkaStorageError) };
+        Host = new StateMachineHost<TStateMachine, TRecord>(
+            stateMachine, _journal, errors) { Torn = () => Unload(ErrorCode.KafkaStorageError) };
     }
 
     /// <summary>Reports the progress of a long load on the shard, every five seconds and at the end.</summary>

@@ -15,5 +15,6 @@ internal sealed class IdleTransactionalIds
     public void Clear() => _ids.Clear();
 
     /// <summary>Returns the IDs last used at or before the given time, oldest first.</summary>
-    public IEnumerable<string> GetIdleSince(long lastUpdateMs) => _ids.TakeWhile(entry => entry.LastUpdateMs <= lastUpdateMs).Select(entry => entry.Id);
+    public IEnumerable<string> GetIdleSince(long lastUpdateMs) =>
+        _ids.TakeWhile(entry => entry.LastUpdateMs <= lastUpdateMs).Select(entry => entry.Id);
 }

@@ -4,7 +4,8 @@ using Barnabas.Cluster.Transactions.Records;
 namespace Barnabas.Cluster.Transactions;
 
 /// <summary>An operation that a transaction coordinator starts itself.</summary>
-internal abstract class InternalTransactionOperation : InternalCoordinatorOperation<TransactionCoordinator, TransactionRecord, TransactionConfig>;
+internal abstract class InternalTransactionOperation
+    : InternalCoordinatorOperation<TransactionCoordinator, TransactionRecord, TransactionConfig>;
 
 /// <summary>A request to a transaction coordinator.</summary>
 /// <inheritdoc cref="CoordinatorRequest{TStateMachine,TRecord,TConfig,TResponse}"/>

@@ -20,7 +20,8 @@ internal static class Transitions
     };
 
     /// <summary>Returns the state after InitProducerId, which bumps the epoch unless the request is a retry.</summary>
-    public static TransactionValue Initialized(TransactionValue value, short epoch, short lastEpoch, int timeoutMs, long nowMs) => value with
+    public static TransactionValue Initialized(TransactionValue value, short epoch, short lastEpoch, int timeoutMs, long nowMs) =>
+        value with
     {
         PreviousProducerId = value.ProducerId,
         NextProducerId = -1,

@@ -29,14 +29,17 @@ internal sealed class FailedRecordForwarder(ProducerOptions options, string grou
         }
 
         headers.RemoveAll(header => header.Key is Prefix + "error" or Prefix + "attempts");
-        headers.Add(CreateHeader(Prefix + "error", $"{error.GetType().FullName}: {error.Message[..Math.Min(error.Message.Length, MaxMessageChars)]}"));
+        headers.Add(CreateHeader(
+            Prefix + "error", $"{error.GetType().FullName}: {error.Message[..Math.Min(error.Message.Length, MaxMessageChars)]}"));
         headers.Add(CreateHeader(Prefix + "attempts", failures));
-        await _producer.Value.SendAsync(new ProduceRecord<byte[]?, byte[]?>(topic, record.Key, record.Value) { Headers = headers }, cancellationToken).ConfigureAwait(false);
+        await _producer.Value.SendAsync(new ProduceRecord<byte[]?, byte[]?>(topic, record.Key, record.Value) { Headers = headers },
+            cancellationToken).ConfigureAwait(false);
     }
 
     public ValueTask DisposeAsync() => _producer.IsValueCreated ? _producer.Value.DisposeAsync() : default;
 
-    private static KeyValuePair<string, byte[]?> CreateHeader(string name, IFormattable number) => CreateHeader(name, number.ToString(null, CultureInfo.InvariantCulture));
+    private static KeyValuePair<string, byte[]?> CreateHeader(string name, IFormattable number) =>
+        CreateHeader(name, number.ToString(null, CultureInfo.InvariantCulture));
 
     private static KeyValuePair<string, byte[]?> CreateHeader(string name, string text) => new(name, Encoding.UTF8.GetBytes(text));
 }

@@ -15,7 +15,8 @@ internal sealed class RecordProcessor(TimedHandler<RawRecord> handler, TimeSpan 
 
     /// <summary>Reads until the consumer is disposed or fails.</summary>
     public Task RunAsync(Consumer<byte[]?, byte[]?> consumer, CancellationToken cancellationToken) => consumer.HandleAsync(
-        HandleAsync, concurrency, (record, error, failures) => OnFailureAsync(record, error, failures, cancellationToken), cancellationToken);
+        HandleAsync, concurrency, (record, error, failures) => OnFailureAsync(record, error, failures, cancellationToken),
+        cancellationToken);
 
     private async ValueTask HandleAsync(RawRecord record, CancellationToken cancellationToken)
     {

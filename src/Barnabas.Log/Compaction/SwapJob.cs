@@ -30,7 +30,8 @@ public sealed class SwapJob
     private string Directory => _group.New.Directory;
 
     /// <summary>
-    /// Renames the files, unless that is already done or the partition was deleted. May be retried after a <see cref="ResourceExhaustedException"/>.
+    /// Renames the files, unless that is already done or the partition was deleted. May be retried after a
+    /// <see cref="ResourceExhaustedException"/>.
     /// </summary>
     public void Run()
     {

@@ -103,7 +103,9 @@ public sealed class LogCopy : IDisposable
 
             _readFrom = Math.Max(_log.LogEndOffset, view.LogStartOffset);
             _read = slice.Bytes.Data.Read(_buffer.Piece(0, slice.Bytes.Length).Span, slice.Bytes.Position);
-            return _read == slice.Bytes.Length ? true : throw new IOException($"The log of {_log.Partition} ends unexpectedly at offset {_readFrom}");
+            return _read == slice.Bytes.Length
+                ? true
+                : throw new IOException($"The log of {_log.Partition} ends unexpectedly at offset {_readFrom}");
         }
         finally
         {

@@ -46,7 +46,8 @@ internal static class DirectoryListing
             else
             {
                 throw new LogDirectoryException(
-                    $"{full} is not named TOPIC-PARTITION; move it elsewhere, because a log directory may contain only partition directories");
+                    $"{full} is not named TOPIC-PARTITION; move it elsewhere, "
+                        + $"because a log directory may contain only partition directories");
             }
         }
 
@@ -70,7 +71,8 @@ internal static class DirectoryListing
         {
             var topicId = PartitionMetadataFile.Read(disk, path, out var isCorrupt);
             return new PartitionDirectory(partition, topicId, path, isCorrupt
-                ? $"{path} has a corrupt partition.metadata, so its topic is unknown. The directory is unchanged; write the topic ID into the "
+                ? $"{path} has a corrupt partition.metadata, so its topic is unknown. The directory is unchanged; "
+                    + $"write the topic ID into the "
                     + "file or move the directory elsewhere, then restart the broker"
                 : null);
         }

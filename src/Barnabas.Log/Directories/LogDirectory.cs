@@ -117,7 +117,8 @@ public sealed class LogDirectory : IDisposable
                 return DirectoryKind.Kafka;
             }
 
-            var isExpected = entry.Name is DirectoryLock.FileName or "lost+found" or MetaProperties.FileName + ".tmp" || isUnfinished?.Invoke(entry) == true;
+            var isExpected = entry.Name is DirectoryLock.FileName or "lost+found" or MetaProperties.FileName + ".tmp"
+                || isUnfinished?.Invoke(entry) == true;
             unexpected ??= isExpected ? null : entry.Name;
         }
 
@@ -202,7 +203,8 @@ public sealed class LogDirectory : IDisposable
     public OpenedLog CreateFuture(
         TopicPartition partition, Uuid topicId, Uuid unique, LogConfig config, long startOffset, long nowMs) =>
         Create(
-            DirectoryListing.CreateUniqueName(partition, unique, DirectoryListing.FutureSuffix), partition, topicId, config, startOffset, nowMs);
+            DirectoryListing.CreateUniqueName(partition, unique, DirectoryListing.FutureSuffix), partition, topicId, config, startOffset,
+            nowMs);
 
     /// <summary>
     /// Opens a future log found at startup. This requires a clean shutdown, because a future log is synced only when it is closed. The

@@ -64,8 +64,8 @@ public sealed class FlushJob
     }
 
     /// <summary>
-    /// Like <see cref="Run"/>, but keeps the files open, so that the job can be retried after a <see cref="ResourceExhaustedException"/>. No other
-    /// exception permits a retry. Call <see cref="Abandon"/> afterwards.
+    /// Like <see cref="Run"/>, but keeps the files open, so that the job can be retried after a <see cref="ResourceExhaustedException"/>.
+    /// No other exception permits a retry. Call <see cref="Abandon"/> afterwards.
     /// </summary>
     public void RunAndKeepOpen()
     {

@@ -19,7 +19,8 @@ public sealed record AuxiliaryFile(string[] Columns, IReadOnlyList<object?[]> Ro
     public static AuxiliaryFile? Read(IDisk disk, string path)
     {
         var name = Path.GetFileName(path);
-        if (name.Length < OffsetDigits || !long.TryParse(name.AsSpan(0, OffsetDigits), NumberStyles.None, CultureInfo.InvariantCulture, out var offset))
+        if (name.Length < OffsetDigits
+            || !long.TryParse(name.AsSpan(0, OffsetDigits), NumberStyles.None, CultureInfo.InvariantCulture, out var offset))
         {
             return null;
         }
@@ -56,7 +57,8 @@ public sealed record AuxiliaryFile(string[] Columns, IReadOnlyList<object?[]> Ro
     private static AuxiliaryFile FromTransactionIndex(byte[] bytes, long baseOffset, string path)
     {
         var rows = new List<object?[]>();
-        foreach (var aborted in (TransactionIndex.FromBytes(bytes, baseOffset, long.MaxValue) ?? throw CreateMalformedException(path)).Entries)
+        foreach (var aborted in (TransactionIndex.FromBytes(bytes, baseOffset, long.MaxValue)
+            ?? throw CreateMalformedException(path)).Entries)
         {
             rows.Add([aborted.ProducerId, aborted.FirstOffset, aborted.LastOffset, aborted.LastStableOffset]);
         }
@@ -71,10 +73,12 @@ public sealed record AuxiliaryFile(string[] Columns, IReadOnlyList<object?[]> Ro
             ["producer id", "producer epoch", "coordinator epoch", "last sequence", "last offset", "last timestamp", "transaction start"],
             [.. states.Entries.Select(entry => new object?[]
             {
-                entry.ProducerId, (int)entry.Epoch, entry.CoordinatorEpoch, entry.LastSequence, entry.Count > 0 ? entry.Last.LastOffset : null,
+                entry.ProducerId, (int)entry.Epoch, entry.CoordinatorEpoch, entry.LastSequence,
+                entry.Count > 0 ? entry.Last.LastOffset : null,
                 entry.LastTimestampMs, entry.TransactionFirstOffset < 0 ? null : entry.TransactionFirstOffset,
             })]);
     }
 
-    private static MalformedException CreateMalformedException(string path) => new($"{path} is corrupt or is not the type of file that its name indicates; the broker rebuilds it from the records at startup");
+    private static MalformedException CreateMalformedException(string path) =>
+        new($"{path} is corrupt or is not the type of file that its name indicates; the broker rebuilds it from the records at startup");
 }

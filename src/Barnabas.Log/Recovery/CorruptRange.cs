@@ -13,6 +13,7 @@ namespace Barnabas.Log.Recovery;
 public sealed record CorruptRange(long SegmentBaseOffset, int Position, int EndPosition, long FirstOffset, long NextOffset)
 {
     /// <inheritdoc/>
-    public override string ToString() => $"bytes {Position} to {EndPosition - 1} of {SegmentNames.GetPath("", SegmentBaseOffset, SegmentNames.Data)}, with the records from "
+    public override string ToString() =>
+        $"bytes {Position} to {EndPosition - 1} of {SegmentNames.GetPath("", SegmentBaseOffset, SegmentNames.Data)}, with the records from "
         + $"{FirstOffset} " + (NextOffset == long.MaxValue ? "on" : $"to {NextOffset - 1}");
 }

@@ -204,7 +204,8 @@ internal sealed class LogLoader(LogOpenRequest request)
         var fileBytes = lease.Data.Length;
         var segment = new Segment(_disk, _directory, baseOffsets[index], lease, new SegmentIndexes()) { ModifiedMs = modifiedMs };
         var scan = new SegmentScan(segment, lease.Data, fileBytes, request.Config, NextBase(baseOffsets, index));
-        var epochs = scan.Run(_epochs, () => HasValidBatchAfter(baseOffsets, index), TruncatesAtHole ? request.RecoveryPoint : long.MaxValue);
+        var epochs =
+            scan.Run(_epochs, () => HasValidBatchAfter(baseOffsets, index), TruncatesAtHole ? request.RecoveryPoint : long.MaxValue);
         if (segment.CorruptRanges?.Where(IsUnflushed).ToArray() is { Length: > 0 } holes)
         {
             return ScanSegment(baseOffsets, index, RemoveHoles(segment, holes, NextBase(baseOffsets, index)), modifiedMs);
@@ -275,7 +276,8 @@ internal sealed class LogLoader(LogOpenRequest request)
         }
     }
 
-    private static long NextBase(List<long> baseOffsets, int index) => index < baseOffsets.Count - 1 ? baseOffsets[index + 1] : long.MaxValue;
+    private static long NextBase(List<long> baseOffsets, int index) =>
+        index < baseOffsets.Count - 1 ? baseOffsets[index + 1] : long.MaxValue;
 
     // Data above the recovery point is not guaranteed to survive a power failure.
     private bool IsUnflushed(CorruptRange range) => RemovesHoles && range.FirstOffset >= request.RecoveryPoint;

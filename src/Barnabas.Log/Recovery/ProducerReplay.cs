@@ -9,8 +9,8 @@ namespace Barnabas.Log.Recovery;
 internal static class ProducerReplay
 {
     /// <summary>
-    /// Returns the state as of <paramref name="endOffset"/>, starting from a snapshot at or below <paramref name="maxSnapshotOffset"/>. Invalid
-    /// snapshots are deleted and reported to <paramref name="onInvalid"/>. Replayed abort markers are reported to
+    /// Returns the state as of <paramref name="endOffset"/>, starting from a snapshot at or below <paramref name="maxSnapshotOffset"/>.
+    /// Invalid snapshots are deleted and reported to <paramref name="onInvalid"/>. Replayed abort markers are reported to
     /// <paramref name="onAborted"/>. No producer expires here: the wall clock may have jumped while the log was closed, and a producer that
     /// received no response retries with its old sequence.
     /// </summary>

@@ -58,7 +58,8 @@ internal sealed class SegmentScan(Segment segment, IDiskFile data, long fileByte
             }
 
             var end = validPosition < 0 ? fileBytes : validPosition;
-            segment.Skip(new CorruptRange(segment.BaseOffset, (int)position, (int)end, _next, validPosition < 0 ? long.MaxValue : nextOffset));
+            segment.Skip(
+                new CorruptRange(segment.BaseOffset, (int)position, (int)end, _next, validPosition < 0 ? long.MaxValue : nextOffset));
             position = end;
         }
 
@@ -70,7 +71,8 @@ internal sealed class SegmentScan(Segment segment, IDiskFile data, long fileByte
     /// <summary>Returns whether a complete, valid batch with plausible offsets starts at the position.</summary>
     internal bool TryReadBatch(long position, out StoredBatch batch)
     {
-        if (!StoredBatch.TryRead(ReadBytes(position, StoredBatch.HeaderBytes), out batch) || position + batch.SizeBytes > fileBytes || !CanFollow(batch))
+        if (!StoredBatch.TryRead(ReadBytes(position, StoredBatch.HeaderBytes), out batch) || position + batch.SizeBytes > fileBytes
+            || !CanFollow(batch))
         {
             return false;
         }

@@ -29,7 +29,8 @@ internal static class Truncation
         segment.LoadIndexes(); // The index files are deleted below.
         var position = segment.FindPosition(offset, segment.SizeBytes, mayRead: true);
         var (logEnd, maxTimestamp, maxTimestampOffset) = ScanRetained(segment, position, offset);
-        var active = segment.TruncateAt(position, logEnd, maxTimestamp, maxTimestampOffset); // This reads the indexes, so it precedes their deletion.
+        // This reads the indexes, so it precedes their deletion.
+        var active = segment.TruncateAt(position, logEnd, maxTimestamp, maxTimestampOffset);
         FaultPoint.Here("truncate.before-indexes");
         foreach (var suffix in SegmentNames.SegmentSuffixes[1..])
         {
@@ -93,7 +94,8 @@ internal static class Truncation
         if (data.Length is > 0 and var bytes)
         {
             data.Dispose();
-            throw new IOException($"Cannot create segment {path}: the file already contains {bytes} bytes; move it elsewhere if it is not needed");
+            throw new IOException(
+                $"Cannot create segment {path}: the file already contains {bytes} bytes; move it elsewhere if it is not needed");
         }
 
         return new Segment(disk, directory, baseOffset, new SegmentLease(data), new SegmentIndexes()) { ModifiedMs = nowMs };

@@ -149,7 +149,9 @@ internal static class JsonToWire
                 Codec.WriteBytes(w, isPresent ? element.GetBytesFromBase64() : [], f);
                 break;
             case FieldKind.Uuid:
-                w.WriteUuid(!isPresent ? Uuid.Zero : Uuid.TryParse(element.GetString()!, out var id) ? id : throw new JsonException("invalid UUID"));
+                w.WriteUuid(!isPresent
+                    ? Uuid.Zero
+                    : Uuid.TryParse(element.GetString()!, out var id) ? id : throw new JsonException("invalid UUID"));
                 break;
             case FieldKind.Bool:
                 w.WriteBool(isPresent ? element.GetBoolean() : field.Default == "true");

@@ -62,8 +62,8 @@ public readonly ref struct FetchedPartition
 
 /// <summary>
 /// Writes a Fetch response, versions 4 to 18, without allocating. Each count is declared before its items. Records are not written:
-/// <see cref="WritePartition"/> returns the position at which they belong, and the connection interleaves the written bytes with file slices.
-/// The frame size is the sum of both.
+/// <see cref="WritePartition"/> returns the position at which they belong, and the connection interleaves the written bytes with file
+/// slices. The frame size is the sum of both.
 /// <code>
 /// FrameCodec.WriteResponseHeader(bytes, ApiKey.Fetch, version, correlationId);
 /// var response = new FetchResponseWriter(bytes, version, throttleMs: 0, ErrorCode.None, sessionId, topicCount: 1);

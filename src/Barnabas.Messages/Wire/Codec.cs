@@ -320,7 +320,9 @@ internal static class Codec
     {
         tag = r.ReadUVarInt();
         var size = r.ReadUVarInt();
-        return size <= (uint)r.Remaining ? new ByteReader(r.ReadSpan((int)size)) : throw new MalformedException("a tagged field exceeds the remaining bytes");
+        return size <= (uint)r.Remaining
+            ? new ByteReader(r.ReadSpan((int)size))
+            : throw new MalformedException("a tagged field exceeds the remaining bytes");
     }
 
     /// <summary>Skips all tagged fields.</summary>

@@ -62,7 +62,9 @@ public sealed class CertificateStore
                 _ when bytes.Length > 0 && bytes[0] == DerSequence => ReadDer(bytes, password ?? keyPassword, includeKey),
                 _ => PemStore.Read(System.Text.Encoding.UTF8.GetString(bytes), keyPassword ?? password, includeKey),
             };
-            return certificates.Count > 0 ? new CertificateStore(certificates, key) : throw new CertificateStoreException("has no certificate");
+            return certificates.Count > 0
+                ? new CertificateStore(certificates, key)
+                : throw new CertificateStoreException("has no certificate");
         }
         catch (CryptographicException exception)
         {
@@ -97,7 +99,8 @@ public sealed class CertificateStore
         using var key = (AsymmetricAlgorithm?)keyCertificate.GetRSAPrivateKey() ?? keyCertificate.GetECDsaPrivateKey();
 
         // As in the other formats, the certificate is returned without its key. Callers attach the key.
-        return ([X509CertificateLoader.LoadCertificate(keyCertificate.RawData), .. all.Where(certificate => !ReferenceEquals(certificate, keyCertificate))],
+        return ([X509CertificateLoader.LoadCertificate(keyCertificate.RawData),
+            .. all.Where(certificate => !ReferenceEquals(certificate, keyCertificate))],
             ExportKey(key));
     }
 

@@ -50,7 +50,9 @@ internal static class PemStore
             var body = text[(labelEnd + Dashes.Length)..end].Trim();
 
             // Legacy encryption is described in headers, which end with a blank line.
-            var headersEnd = body.StartsWith("Proc-Type:", StringComparison.Ordinal) ? body.ReplaceLineEndings("\n").IndexOf("\n\n", StringComparison.Ordinal) : 0;
+            var headersEnd = body.StartsWith("Proc-Type:", StringComparison.Ordinal)
+                ? body.ReplaceLineEndings("\n").IndexOf("\n\n", StringComparison.Ordinal)
+                : 0;
             if (headersEnd < 0)
             {
                 throw new CertificateStoreException("has a private key without a blank line after its headers");
@@ -141,7 +143,8 @@ internal static class PemStore
         } : 0;
         if (keyBytes == 0)
         {
-            throw new CertificateStoreException("has a private key with an unsupported cipher; convert it to PKCS#8 with openssl pkcs8 -topk8");
+            throw new CertificateStoreException(
+                "has a private key with an unsupported cipher; convert it to PKCS#8 with openssl pkcs8 -topk8");
         }
 
         try
@@ -152,7 +155,8 @@ internal static class PemStore
         }
         catch (Exception exception) when (exception is CryptographicException or FormatException)
         {
-            throw new CertificateStoreException("has a private key that cannot be decrypted with its password; check ssl.key.password", exception);
+            throw new CertificateStoreException(
+                "has a private key that cannot be decrypted with its password; check ssl.key.password", exception);
         }
     }
 

@@ -26,7 +26,8 @@ internal static class Pkcs12TrustedEntries
         {
             return ReadWith(file, password ?? "");
         }
-        catch (Exception exception) when (string.IsNullOrEmpty(password) && exception is CryptographicException or CertificateStoreException)
+        catch (Exception exception)
+            when (string.IsNullOrEmpty(password) && exception is CryptographicException or CertificateStoreException)
         {
             // Writers disagree on whether an empty password has a terminator.
             return ReadWith(file, null);

@@ -61,15 +61,17 @@ public static class BatchCheck
         }));
 
     /// <summary>
-    /// Decompresses and validates a batch whose result was <see cref="BatchWork.Decompress"/>. This is slow, so call it on a background thread.
-    /// It buffers a window as large as the largest record or block, and at least 64 KiB.
+    /// Decompresses and validates a batch whose result was <see cref="BatchWork.Decompress"/>. This is slow, so call it on a background
+    /// thread. It buffers a window as large as the largest record or block, and at least 64 KiB.
     /// </summary>
     public static BatchCheckResult CheckCompressed(ReadOnlySpan<byte> batch, in RecordBatchHeader header, in BatchRules rules) =>
         TryCheckCompressed(batch, header, rules, rules.MaxDecompressedBytes, out var result)
             ? result
             : new BatchCheckResult(ErrorCode.MessageTooLarge, header);
 
-    /// <summary>Like <see cref="CheckCompressed"/>, but returns false as soon as the output exceeds <paramref name="maxDecompressedBytes"/>.</summary>
+    /// <summary>
+    /// Like <see cref="CheckCompressed"/>, but returns false as soon as the output exceeds <paramref name="maxDecompressedBytes"/>.
+    /// </summary>
     public static unsafe bool TryCheckCompressed(
         ReadOnlySpan<byte> batch, in RecordBatchHeader header, in BatchRules rules, int maxDecompressedBytes, out BatchCheckResult result)
     {
@@ -180,7 +182,8 @@ public static class BatchCheck
         {
             decompressedBytes += window.Length - before;
             var parseError = validator.Advance(window.Written, out var consumed);
-            if (parseError is RecordParseError.Malformed or RecordParseError.LengthOverlong || (validator.Done && consumed != window.Length))
+            if (parseError is RecordParseError.Malformed or RecordParseError.LengthOverlong
+                || (validator.Done && consumed != window.Length))
             {
                 return ErrorCode.InvalidRecord;
             }
@@ -196,5 +199,7 @@ public static class BatchCheck
     }
 
     private static ErrorCode ToErrorCode(RecordParseError parseError, CompressionType compression) =>
-        parseError == RecordParseError.LengthOverlong && compression == CompressionType.None ? ErrorCode.UnknownServerError : ErrorCode.InvalidRecord;
+        parseError == RecordParseError.LengthOverlong && compression == CompressionType.None
+            ? ErrorCode.UnknownServerError
+            : ErrorCode.InvalidRecord;
 }

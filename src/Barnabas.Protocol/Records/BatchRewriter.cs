@@ -32,7 +32,8 @@ public static class BatchRewriter
         using var decompressed = new ByteWriter(Math.Max(body.Length, 4096));
         try
         {
-            var error = RecordCompression.Decompress(header.Compression, body, decompressed, Math.Min(rules.MaxDecompressedBytes, MaxDecompressedBytes));
+            var error = RecordCompression.Decompress(
+                header.Compression, body, decompressed, Math.Min(rules.MaxDecompressedBytes, MaxDecompressedBytes));
             return error == ErrorCode.None
                 ? Rewrite(decompressed.Written, header, stored, rules, output)
                 : new BatchCheckResult(error, header);

@@ -29,8 +29,8 @@ internal struct RecordFields
     public long TimestampDelta;
 
     /// <summary>
-    /// Parses the record at <paramref name="position"/>, and rejects it if its length exceeds <paramref name="maxBytes"/>. Any negative key or
-    /// value length means null, and is normalized to -1.
+    /// Parses the record at <paramref name="position"/>, and rejects it if its length exceeds <paramref name="maxBytes"/>. Any negative key
+    /// or value length means null, and is normalized to -1.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static RecordParseError Read(ReadOnlySpan<byte> bytes, int position, int maxBytes, ref RecordFields record)
@@ -85,7 +85,9 @@ internal struct RecordFields
         return AreHeadersValid(ref start, position, end, record.HeaderCount) ? RecordParseError.None : RecordParseError.Malformed;
     }
 
-    /// <summary>Reads one header of a record that <see cref="Read"/> has validated, and advances <paramref name="position"/> past it.</summary>
+    /// <summary>
+    /// Reads one header of a record that <see cref="Read"/> has validated, and advances <paramref name="position"/> past it.
+    /// </summary>
     public static void ReadHeader(ReadOnlySpan<byte> bytes, scoped ref int position, out OptionalBytes key, out OptionalBytes value)
     {
         ref var start = ref MemoryMarshal.GetReference(bytes);

@@ -28,7 +28,8 @@ public ref struct RecordReader
         if (header.Compression != CompressionType.None || header.SizeBytes > batch.Length)
         {
             throw new MalformedException(
-                $"expected a complete uncompressed batch, but found {batch.Length} of {header.SizeBytes} bytes with codec {header.Compression}");
+                $"expected a complete uncompressed batch, "
+                    + $"but found {batch.Length} of {header.SizeBytes} bytes with codec {header.Compression}");
         }
 
         _records = batch[RecordBatchHeader.HeaderBytes..(int)header.SizeBytes];

@@ -14,7 +14,8 @@ namespace Barnabas.Protocol.Sasl;
 /// <param name="password">The password, or the token's HMAC.</param>
 /// <param name="newNonce">Returns a unique, unpredictable string without commas.</param>
 /// <param name="isToken">Whether the credentials are a delegation token.</param>
-public sealed class ScramMechanism(ScramHash hash, string username, string password, Func<string> newNonce, bool isToken = false) : ISaslMechanism
+public sealed class ScramMechanism(ScramHash hash, string username, string password, Func<string> newNonce, bool isToken = false)
+    : ISaslMechanism
 {
     // This limit stops a malicious broker from exhausting the client's CPU.
     private const int MaxIterations = 1_000_000;
@@ -27,7 +28,8 @@ public sealed class ScramMechanism(ScramHash hash, string username, string passw
     /// <inheritdoc/>
     public ISaslConversation Begin() => new Conversation(this, hash, newNonce());
 
-    private string CreateClientFirstMessage(string nonce) => $"n={ScramText.EscapeName(username)},r={nonce}{(isToken ? ",tokenauth=true" : "")}";
+    private string CreateClientFirstMessage(string nonce) =>
+        $"n={ScramText.EscapeName(username)},r={nonce}{(isToken ? ",tokenauth=true" : "")}";
 
     private byte[] Salt(string salt, byte[] bytes, int iterations)
     {
@@ -59,7 +61,8 @@ public sealed class ScramMechanism(ScramHash hash, string username, string passw
         private byte[] Prove(string challenge)
         {
             var (combinedNonce, salt) = (Field(challenge, "r"), Field(challenge, "s"));
-            if (!combinedNonce.StartsWith(nonce, StringComparison.Ordinal) || combinedNonce.Length == nonce.Length || !ScramText.TryDecode(salt, out var bytes)
+            if (!combinedNonce.StartsWith(nonce, StringComparison.Ordinal) || combinedNonce.Length == nonce.Length
+                || !ScramText.TryDecode(salt, out var bytes)
                 || !int.TryParse(Field(challenge, "i"), NumberStyles.None, CultureInfo.InvariantCulture, out var iterations)
                 || iterations is < ScramHash.MinIterations or > MaxIterations)
             {
@@ -79,7 +82,8 @@ public sealed class ScramMechanism(ScramHash hash, string username, string passw
         private byte[]? VerifyServerSignature(string last) =>
             ScramText.TryDecode(Field(last, "v"), out var signature) && CryptographicOperations.FixedTimeEquals(_expected, signature)
                 ? null
-                : throw new AuthenticationException("the broker's SCRAM signature is invalid: it does not know the user's password and may be an impostor");
+                : throw new AuthenticationException(
+                    "the broker's SCRAM signature is invalid: it does not know the user's password and may be an impostor");
 
         private static string Field(string message, string name) =>
             ScramText.Field(message, name) ?? throw new AuthenticationException($"the broker's SCRAM message has no field {name}");

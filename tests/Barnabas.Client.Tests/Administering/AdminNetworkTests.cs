@@ -24,14 +24,16 @@ public sealed class AdminNetworkTests
         Assert.Equal(6, (await admin.Topics.GetEndOffsetsAsync(partitions)).Count);
 
         string[] groups = [.. Enumerable.Range(0, 6).Select(i => $"g{i}")];
-        await Task.WhenAll(groups.Select(group => admin.Groups.SetOffsetsAsync(group, partitions.ToDictionary(topicPartition => topicPartition, _ => new GroupOffset(0)))));
+        await Task.WhenAll(groups.Select(group =>
+            admin.Groups.SetOffsetsAsync(group, partitions.ToDictionary(topicPartition => topicPartition, _ => new GroupOffset(0)))));
         Assert.Equal(groups, (await admin.Groups.ListAsync()).Select(group => group.Id));
         Assert.Equal(3, (await admin.Replicas.ListLogDirsAsync()).Count);
         Assert.Equal("3", (await admin.Configs.DescribeAsync(ConfigResource.Broker(3))).Single(entry => entry.Name == "node.id").Value);
 
         var other = topic.Partitions[0].Leader % 3 + 1;
         await admin.Replicas.ReassignAsync(new Dictionary<TopicPartition, IReadOnlyList<int>?> { [partitions[0]] = [other!.Value] });
-        Polling.Until(() => admin.Topics.DescribeAsync("t").Result.Partitions[0] is { Replicas: [var only], Leader: var leader } && only == other && leader == other);
+        Polling.Until(() => admin.Topics.DescribeAsync("t").Result.Partitions[0] is { Replicas: [var only], Leader: var leader }
+            && only == other && leader == other);
         Assert.Empty(await admin.Replicas.ListReassignmentsAsync());
         Assert.Equal(0, (await admin.Topics.GetEndOffsetsAsync(partitions))[partitions[0]]);
     }
@@ -72,7 +74,8 @@ public sealed class AdminNetworkTests
         await broker.DisposeAsync();
         Func<Task>[] calls =
         [
-            () => admin.Topics.ListAsync(), () => admin.Topics.GetEndOffsetsAsync([new TopicPartition("t", 0)]), () => admin.Groups.ListAsync(),
+            () => admin.Topics.ListAsync(), () => admin.Topics.GetEndOffsetsAsync([new TopicPartition("t", 0)]),
+            () => admin.Groups.ListAsync(),
             () => admin.Groups.DescribeAsync("g"),
         ];
         var errors = await Task.WhenAll(calls.Select(call => Assert.ThrowsAnyAsync<BarnabasException>(call)));
@@ -85,6 +88,7 @@ public sealed class AdminNetworkTests
         var pending = admin.Groups.GetLagAsync("g");
         await admin.DisposeAsync();
         Assert.Contains("disposed", (await Assert.ThrowsAnyAsync<BarnabasException>(() => pending)).Message, StringComparison.Ordinal);
-        Assert.Contains("disposed", (await Assert.ThrowsAnyAsync<BarnabasException>(() => admin.Groups.ListAsync())).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "disposed", (await Assert.ThrowsAnyAsync<BarnabasException>(() => admin.Groups.ListAsync())).Message, StringComparison.Ordinal);
     }
 }

@@ -34,13 +34,16 @@ public sealed class GroupAdminTests(BrokersFixture brokers)
                     break;
                 }
 
-                Polling.Until(() => admin.Groups.DescribeAsync(group).Result is { State: GroupState.Stable, Members: [{ Partitions.Count: 2 }] });
+                Polling.Until(
+                    () => admin.Groups.DescribeAsync(group).Result is { State: GroupState.Stable, Members: [{ Partitions.Count: 2 }] });
                 var described = await admin.Groups.DescribeAsync(group);
                 Assert.Equal((protocol, "tests"), (described.Kind, described.Members[0].ClientId));
                 Assert.Equal(brokers.Port(kind), (await admin.Groups.FindCoordinatorAsync(group)).Port);
-                Assert.Contains(new GroupSummary(group, protocol, GroupState.Stable) { ProtocolType = "consumer" }, await admin.Groups.ListAsync());
+                Assert.Contains(
+                    new GroupSummary(group, protocol, GroupState.Stable) { ProtocolType = "consumer" }, await admin.Groups.ListAsync());
                 var lag = await admin.Groups.GetLagAsync(group);
-                Assert.Equal([(0, null), (1, 2L)], lag.Select(entry => (entry.Partition.Partition, entry.Partition.Partition == 0 ? null : entry.Lag)));
+                Assert.Equal([(0, null), (1, 2L)],
+                    lag.Select(entry => (entry.Partition.Partition, entry.Partition.Partition == 0 ? null : entry.Lag)));
                 Assert.All(lag, entry => Assert.Equal(described.Members[0].Id, entry.Member!.Id));
                 var rejected = await Assert.ThrowsAsync<AdminException>(() => admin.Groups.DeleteAsync(group));
                 Assert.Equal(ErrorCode.NonEmptyGroup, rejected.Error);
@@ -78,14 +81,16 @@ public sealed class GroupAdminTests(BrokersFixture brokers)
         var topic = brokers.NewTopic(kind, partitions: 2);
         var (group, first, second) = ($"offsets-of-{topic}", new TopicPartition(topic, 0), new TopicPartition(topic, 1));
         await using var admin = Admins.To(brokers.Port(kind));
-        await admin.Groups.SetOffsetsAsync(group, new Dictionary<TopicPartition, GroupOffset> { [first] = new(7, "by hand"), [second] = new(8) });
+        await admin.Groups.SetOffsetsAsync(
+            group, new Dictionary<TopicPartition, GroupOffset> { [first] = new(7, "by hand"), [second] = new(8) });
         Assert.Equal(new GroupOffset(7, "by hand"), (await admin.Groups.GetOffsetsAsync(group))[first]);
         await admin.Groups.DeleteOffsetsAsync(group, [first]);
         Assert.Equal(second, Assert.Single(await admin.Groups.GetOffsetsAsync(group)).Key);
 
         // Offsets can outlive their topic, and computing the lag must not wait for a leader of the deleted topic.
         await admin.Topics.DeleteAsync(topic);
-        Polling.Until(() => admin.Groups.GetOffsetsAsync(group).Result.Count == 0 || admin.Groups.GetLagAsync(group).Result is [{ End: null }]);
+        Polling.Until(
+            () => admin.Groups.GetOffsetsAsync(group).Result.Count == 0 || admin.Groups.GetLagAsync(group).Result is [{ End: null }]);
         var missing = await Assert.ThrowsAsync<AdminException>(() => admin.Groups.DeleteAsync([$"no-{group}"]));
         Assert.Equal(ErrorCode.GroupIdNotFound, missing.Error);
     }
@@ -98,7 +103,10 @@ public sealed class GroupAdminTests(BrokersFixture brokers)
         await using var admin = Admins.To(brokers.Port(kind));
         var consumer = new Consumer<string, string>(brokers.Connect(kind), new ConsumerSettings
         {
-            Member = new MemberSettings { GroupId = group, InstanceId = "static", HeartbeatIntervalMs = 100, Assignors = [new RangeAssignor()] },
+            Member = new MemberSettings
+            {
+                GroupId = group, InstanceId = "static", HeartbeatIntervalMs = 100, Assignors = [new RangeAssignor()],
+            },
         });
         consumer.Subscribe(topic);
         var reading = consumer.ReadAsync().GetAsyncEnumerator();

@@ -13,7 +13,8 @@ public sealed class TokenAdminTests(BrokersFixture brokers)
     {
         await using var admin = CreateAdmin(kind, SecureListeners.User, SecureListeners.Password, isToken: false);
         var token = await admin.Tokens.CreateAsync("User:alice", ["User:me"], TimeSpan.FromHours(8));
-        Assert.Equal(("User:alice", "User:me", TimeSpan.FromHours(8)), (token.Owner, token.Requester, token.ExpiresAtLatest - token.Issued));
+        Assert.Equal(
+            ("User:alice", "User:me", TimeSpan.FromHours(8)), (token.Owner, token.Requester, token.ExpiresAtLatest - token.Issued));
 
         await UntilListedAsync(admin, 1);
         Assert.Equivalent(token, Assert.Single(await admin.Tokens.ListAsync(["User:alice"])), strict: true);

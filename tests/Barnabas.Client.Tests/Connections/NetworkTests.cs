@@ -29,7 +29,8 @@ public sealed class NetworkTests : IAsyncLifetime
     [Fact]
     public async Task Idle_connections_are_closed_by_the_client()
     {
-        await using var client = new ClientCore(BrokersFixture.CreateSettings(_broker.Port) with { MaxIdleMs = 20, OnWarning = _warnings.Enqueue });
+        await using var client =
+            new ClientCore(BrokersFixture.CreateSettings(_broker.Port) with { MaxIdleMs = 20, OnWarning = _warnings.Enqueue });
         for (var i = 0; i < 3; i++)
         {
             await Describe(client);
@@ -56,7 +57,8 @@ public sealed class NetworkTests : IAsyncLifetime
     public async Task Unresponsive_connection_is_closed_and_the_request_is_retried()
     {
         using var relay = new Relay(_broker.Port);
-        await using var client = new ClientCore(BrokersFixture.CreateSettings(relay.Port) with { RequestTimeoutMs = 200, ConnectTimeoutMs = 200 });
+        await using var client =
+            new ClientCore(BrokersFixture.CreateSettings(relay.Port) with { RequestTimeoutMs = 200, ConnectTimeoutMs = 200 });
         await Describe(client);
         relay.IsStalled = true;
         var pending = Describe(client);
@@ -186,5 +188,6 @@ public sealed class NetworkTests : IAsyncLifetime
 
     private static Task<DescribeClusterResponse> Describe(ClientCore client, RequestTarget? target = null, int timeoutMs = 30_000) =>
         client.SendAsync<DescribeClusterResponse>(
-            target ?? RequestTarget.Any, _ => new DescribeClusterRequest(), response => response.ErrorCode, timeoutMs, CancellationToken.None);
+            target ?? RequestTarget.Any, _ => new DescribeClusterRequest(), response => response.ErrorCode, timeoutMs,
+            CancellationToken.None);
 }

@@ -48,6 +48,7 @@ public sealed class RetryingRequestTests(BrokersFixture brokers)
         Assert.Single((await Describe(client, RequestTarget.Any)).Brokers!);
     }
 
-    private static Task<DescribeClusterResponse> Describe(ClientCore client, RequestTarget target) => client.SendAsync<DescribeClusterResponse>(
+    private static Task<DescribeClusterResponse> Describe(ClientCore client, RequestTarget target) =>
+        client.SendAsync<DescribeClusterResponse>(
         target, _ => new DescribeClusterRequest(), response => response.ErrorCode, TimeoutMs, CancellationToken.None);
 }

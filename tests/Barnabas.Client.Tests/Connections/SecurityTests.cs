@@ -105,7 +105,8 @@ public sealed class SecurityTests(BrokersFixture brokers)
             await producer.SendAsync(topic, null, $"{sent++}");
         }
 
-        Assert.Equal(Enumerable.Range(0, sent).Select(i => $"{i}"), TopicReader.ReadAll(brokers.Port(kind), topic).Select(record => record.Value));
+        Assert.Equal(
+            Enumerable.Range(0, sent).Select(i => $"{i}"), TopicReader.ReadAll(brokers.Port(kind), topic).Select(record => record.Value));
     }
 
     [Theory, OnBarnabas, OnKafka]

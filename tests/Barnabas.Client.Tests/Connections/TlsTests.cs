@@ -88,7 +88,8 @@ public sealed class TlsTests : IAsyncLifetime
         {
             ["listeners"] = $"PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0,SSL://127.0.0.1:{_port}", ["ssl.client.auth"] = "required",
             ["ssl.keystore.type"] = "PEM", ["ssl.truststore.type"] = "PEM", ["ssl.truststore.location"] = Write("root.pem", _root.Pem),
-            ["ssl.keystore.location"] = Write("broker.pem", _intermediate.IssueKeystore(new TestCertificateOptions { Host = "broker.example" })),
+            ["ssl.keystore.location"] = Write(
+                "broker.pem", _intermediate.IssueKeystore(new TestCertificateOptions { Host = "broker.example" })),
         },
     });
 

@@ -16,7 +16,8 @@ public sealed class BlockedPoolTests
     public void Heartbeats_continue_while_handlers_block_the_thread_pool()
     {
         const int Handlers = 24, Threads = 4;
-        using var broker = new Synchronous<EmbeddedBroker>(EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions { Config = BrokersFixture.Settings }));
+        using var broker =
+            new Synchronous<EmbeddedBroker>(EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions { Config = BrokersFixture.Settings }));
         BrokersFixture.CreateTopic(broker.Value.Port, "t");
         for (var i = 0; i < 2 * Handlers; i++)
         {

@@ -40,7 +40,8 @@ public sealed class GroupTests(BrokersFixture brokers)
             for (var batch = 0; batch < BatchesPerStep; batch++, written += RecordsPerBatch)
             {
                 WrittenRecords.Write(
-                    brokers.Port(kind), topic, batch % Partitions, Enumerable.Range(written, RecordsPerBatch).Select(value => value.ToString()));
+                    brokers.Port(kind), topic, batch % Partitions,
+                    Enumerable.Range(written, RecordsPerBatch).Select(value => value.ToString()));
             }
 
             await Task.Delay(random.Next(100)); // This only varies the timing.
@@ -50,7 +51,8 @@ public sealed class GroupTests(BrokersFixture brokers)
         await Task.WhenAll(members.Select(member => member.DisposeAsync().AsTask()));
         Assert.True(
             done.Select(int.Parse).Order().SequenceEqual(Enumerable.Range(0, written)),
-            $"seed {seed}: duplicates {string.Join(' ', done.GroupBy(value => value).Where(same => same.Count() > 1).Select(same => same.Key))}");
+            $"seed {seed}: duplicates "
+                + $"{string.Join(' ', done.GroupBy(value => value).Where(same => same.Count() > 1).Select(same => same.Key))}");
     }
 
     private Reader Join(BrokerKind kind, string protocol, string topic, ConcurrentQueue<string> done)

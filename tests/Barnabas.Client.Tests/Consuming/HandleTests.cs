@@ -125,7 +125,8 @@ public sealed class HandleTests(BrokersFixture brokers)
         Polling.Until(() => done.Count == Keys * RecordsPerKey);
         await consumer.DisposeAsync();
         await handling;
-        Assert.All(done.GroupBy(record => record.Key), key => Assert.Equal(Enumerable.Range(0, RecordsPerKey), key.Select(record => record.Value)));
+        Assert.All(done.GroupBy(record => record.Key),
+            key => Assert.Equal(Enumerable.Range(0, RecordsPerKey), key.Select(record => record.Value)));
     }
 
     [Fact]
@@ -200,7 +201,8 @@ public sealed class HandleTests(BrokersFixture brokers)
         Assert.Equal([0, 1, 2], done.Distinct());
         Assert.True(WasReported("the handler has been running for"));
 
-        bool WasReported(string what) => warnings.Any(warning => warning.StartsWith($"{topic}-0 at offset 1: {what}", StringComparison.Ordinal));
+        bool WasReported(string what) =>
+            warnings.Any(warning => warning.StartsWith($"{topic}-0 at offset 1: {what}", StringComparison.Ordinal));
     }
 
     [Theory, OnBarnabas(false), OnBarnabas(true), OnKafka(false), OnKafka(true)]
@@ -234,9 +236,11 @@ public sealed class HandleTests(BrokersFixture brokers)
     [Fact]
     public async Task Handler_is_canceled_when_its_partition_is_lost()
     {
-        var (topic, other) = (await CreateTopicWithRecords(BrokerKind.Barnabas, 1, 1), await CreateTopicWithRecords(BrokerKind.Barnabas, 1, 1));
+        var (topic, other) =
+            (await CreateTopicWithRecords(BrokerKind.Barnabas, 1, 1), await CreateTopicWithRecords(BrokerKind.Barnabas, 1, 1));
         var started = new ConcurrentQueue<string>();
-        await using var consumer = new Consumer<string, string>(brokers.Connect(BrokerKind.Barnabas), new ConsumerSettings { Reset = OffsetReset.Earliest });
+        await using var consumer =
+            new Consumer<string, string>(brokers.Connect(BrokerKind.Barnabas), new ConsumerSettings { Reset = OffsetReset.Earliest });
         consumer.Assign(new TopicPartition(topic, 0));
         var handling = consumer.HandleAsync(
             async (record, cancellationToken) =>
@@ -263,7 +267,8 @@ public sealed class HandleTests(BrokersFixture brokers)
     private async Task<string> CreateTopicWithRecords(BrokerKind kind, int keys, int recordsPerKey)
     {
         var topic = brokers.NewTopic(kind);
-        await using var producer = new Producer<string, string>(new ProducerOptions { BootstrapServers = $"127.0.0.1:{brokers.Port(kind)}" });
+        await using var producer =
+            new Producer<string, string>(new ProducerOptions { BootstrapServers = $"127.0.0.1:{brokers.Port(kind)}" });
         var sends = new List<Task>();
         for (var i = 0; i < keys * recordsPerKey; i++)
         {
@@ -278,7 +283,8 @@ public sealed class HandleTests(BrokersFixture brokers)
         return topic;
     }
 
-    private Consumer<string, string> SubscribeWithShortPollInterval(BrokerKind kind, string topic, bool usesConsumerProtocol, Action<string> warning)
+    private Consumer<string, string> SubscribeWithShortPollInterval(
+        BrokerKind kind, string topic, bool usesConsumerProtocol, Action<string> warning)
     {
         var consumer = new Consumer<string, string>(
             new ClientCore(BrokersFixture.CreateSettings(brokers.Port(kind)) with { OnWarning = warning }),

@@ -41,7 +41,8 @@ public sealed class MemberLifecycleTests(BrokersFixture brokers)
     public async Task Subscribing_while_a_loop_waits_delivers_records()
     {
         var topic = CreateTopicWithRecords(BrokerKind.Barnabas, 1, 3);
-        await using var reader = new Reader(new Consumer<string, string>(brokers.Connect(BrokerKind.Barnabas), Reader.Member("g-" + topic)));
+        await using var reader =
+            new Reader(new Consumer<string, string>(brokers.Connect(BrokerKind.Barnabas), Reader.Member("g-" + topic)));
         Polling.Until(() => reader.Consumer.IsReaderWaiting);
         reader.Consumer.Subscribe(topic);
         Polling.Until(() => reader.Handled.Count == 3);
@@ -53,7 +54,8 @@ public sealed class MemberLifecycleTests(BrokersFixture brokers)
         var topic = CreateTopicWithRecords(BrokerKind.Barnabas, 1, 3);
         var warnings = new System.Collections.Concurrent.ConcurrentQueue<string>();
         var client = new ClientCore(BrokersFixture.CreateSettings(brokers.Port(BrokerKind.Barnabas)) with { OnWarning = warnings.Enqueue });
-        await using var reader = new Reader(Subscribe(new Consumer<string, string>(client, Reader.Member("g-" + topic), new ThrowingListener()), topic));
+        await using var reader =
+            new Reader(Subscribe(new Consumer<string, string>(client, Reader.Member("g-" + topic), new ThrowingListener()), topic));
         Polling.Until(() => reader.Handled.Count == 3);
         await reader.DisposeAsync();
         Assert.Equal(2, warnings.Count(warning => warning.Contains("the listener's own", StringComparison.Ordinal)));
@@ -65,7 +67,8 @@ public sealed class MemberLifecycleTests(BrokersFixture brokers)
     {
         const int RecordsPerPartition = 50, ReadByOther = 20;
         var topic = CreateTopicWithRecords(kind, 2, RecordsPerPartition);
-        var settings = Reader.Member("g-" + topic, usesConsumerProtocol, member => member with { Assignors = [new CooperativeStickyAssignor()] });
+        var settings =
+            Reader.Member("g-" + topic, usesConsumerProtocol, member => member with { Assignors = [new CooperativeStickyAssignor()] });
         var (processing, release) = (new TaskCompletionSource<TopicPartition>(), new TaskCompletionSource());
         await using var slow = new Reader(Subscribe(kind, settings, topic), async record =>
         {
@@ -115,7 +118,8 @@ public sealed class MemberLifecycleTests(BrokersFixture brokers)
         {
             // The record in progress is also delivered to the other member, because it was never marked as processed.
             Assert.Equal(["0:3", "0:4"], await Reader.Take(other, 2));
-            Assert.Contains(warnings, warning => warning.Contains($"{topic}-0 at offset 3: a record has been in progress", StringComparison.Ordinal));
+            Assert.Contains(
+                warnings, warning => warning.Contains($"{topic}-0 at offset 3: a record has been in progress", StringComparison.Ordinal));
             await other.CommitAsync();
         }
 
@@ -183,7 +187,8 @@ public sealed class MemberLifecycleTests(BrokersFixture brokers)
         var topic = CreateTopicWithRecords(BrokerKind.Barnabas, 1, 0);
         var warnings = new System.Collections.Concurrent.ConcurrentQueue<string>();
         await using var consumer = Consumers.Create(
-            brokers.Port(BrokerKind.Barnabas), "g-" + topic, options => (options.PollIntervalMsMax, options.Notice) = (500, warnings.Enqueue));
+            brokers.Port(BrokerKind.Barnabas), "g-" + topic,
+            options => (options.PollIntervalMsMax, options.Notice) = (500, warnings.Enqueue));
         consumer.Subscribe(topic);
         using var cancellation = new CancellationTokenSource();
         await using var records = consumer.ReadAsync(cancellation.Token).GetAsyncEnumerator();
@@ -205,7 +210,8 @@ public sealed class MemberLifecycleTests(BrokersFixture brokers)
     public async Task Pause_lasts_while_the_partition_stays_assigned(BrokerKind kind, bool usesConsumerProtocol)
     {
         var topic = CreateTopicWithRecords(kind, 4, 0);
-        var settings = Reader.Member("g-" + topic, usesConsumerProtocol, member => member with { Assignors = [new CooperativeStickyAssignor()] });
+        var settings =
+            Reader.Member("g-" + topic, usesConsumerProtocol, member => member with { Assignors = [new CooperativeStickyAssignor()] });
         await using var first = new Reader(Subscribe(kind, settings, topic));
         Polling.Until(() => first.Consumer.Assignment.Count == 4);
         foreach (var at in first.Consumer.Assignment)
@@ -235,7 +241,8 @@ public sealed class MemberLifecycleTests(BrokersFixture brokers)
     {
         await using var classic = new Consumer<string, string>(brokers.Connect(kind), Reader.Member("g"));
         Assert.ThrowsAny<ArgumentException>(() => classic.SubscribePattern("["));
-        await using var consumer = new Consumer<string, string>(brokers.Connect(kind), Reader.Member("g-" + kind, usesConsumerProtocol: true));
+        await using var consumer =
+            new Consumer<string, string>(brokers.Connect(kind), Reader.Member("g-" + kind, usesConsumerProtocol: true));
         consumer.SubscribePattern("[");
         var error = await Assert.ThrowsAsync<BarnabasException>(() => Reader.Take(consumer, 1));
         Assert.Equal(ErrorCode.InvalidRegularExpression, error.Error);
@@ -248,7 +255,8 @@ public sealed class MemberLifecycleTests(BrokersFixture brokers)
         await using var reader = new Reader(Subscribe(kind, Reader.Member("g-" + topic, usesConsumerProtocol), topic));
         using (var client = new WireClient(brokers.Port(kind)))
         {
-            Polling.Until(() => client.Call<ListGroupsResponse>(new ListGroupsRequest(), 5).Groups.Any(group => group.GroupId == "g-" + topic && group.GroupState == "Stable"));
+            Polling.Until(() => client.Call<ListGroupsResponse>(new ListGroupsRequest(), 5).Groups.Any(
+                group => group.GroupId == "g-" + topic && group.GroupState == "Stable"));
         }
 
         BrokersFixture.CreateTopic(brokers.Port(kind), topic);
@@ -278,8 +286,10 @@ public sealed class MemberLifecycleTests(BrokersFixture brokers)
 
     private sealed class ThrowingListener : IRebalanceListener
     {
-        public ValueTask AssignedAsync(IReadOnlyCollection<TopicPartition> partitions) => throw new InvalidOperationException("the listener's own");
+        public ValueTask AssignedAsync(IReadOnlyCollection<TopicPartition> partitions) =>
+            throw new InvalidOperationException("the listener's own");
 
-        public ValueTask RevokedAsync(IReadOnlyCollection<TopicPartition> partitions) => throw new InvalidOperationException("the listener's own");
+        public ValueTask RevokedAsync(IReadOnlyCollection<TopicPartition> partitions) =>
+            throw new InvalidOperationException("the listener's own");
     }
 }

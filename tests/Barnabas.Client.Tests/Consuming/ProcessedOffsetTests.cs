@@ -78,7 +78,8 @@ public sealed class ProcessedOffsetTests(BrokersFixture brokers)
         await using var broker = await Barnabas.Broker.EmbeddedBroker.StartAsync();
         BrokersFixture.CreateTopic(broker.Port, "t");
         WrittenRecords.Write(broker.Port, "t", 0, "a", "b");
-        broker.Faults.Add(Messages.ApiKey.OffsetCommit, new Barnabas.Broker.Faults.RequestFault { Error = Base.ErrorCode.UnknownServerError }, times: 2);
+        broker.Faults.Add(
+            Messages.ApiKey.OffsetCommit, new Barnabas.Broker.Faults.RequestFault { Error = Base.ErrorCode.UnknownServerError }, times: 2);
         await using var reader = new Reader(Subscribe(broker.Port, Reader.Member("g") with { AutoCommitIntervalMs = 20 }, "t"));
         Polling.Until(() => reader.Consumer.GetCommittedOffsetAsync(new TopicPartition("t", 0)).Result == 2);
         Assert.Equal(0, broker.Faults.Pending);

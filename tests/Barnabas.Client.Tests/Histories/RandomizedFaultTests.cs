@@ -54,8 +54,10 @@ public sealed class RandomizedFaultTests(ITestOutputHelper output)
         }
 
         output.WriteLine(
-            $"{_coverage.Count} histories: {_coverage.Sum(coverage => coverage.Acknowledged)} records, {_coverage.Sum(coverage => coverage.Commits)} "
-            + $"commits, {_coverage.Sum(coverage => coverage.Aborts)} aborts, {_coverage.Sum(coverage => coverage.Clients)} clients, {_injected.Count} of "
+            $"{_coverage.Count} histories: {_coverage.Sum(coverage => coverage.Acknowledged)} records, "
+                + $"{_coverage.Sum(coverage => coverage.Commits)} "
+            + $"commits, {_coverage.Sum(coverage => coverage.Aborts)} aborts, {_coverage.Sum(coverage => coverage.Clients)} clients, "
+            + $"{_injected.Count} of "
             + $"{ApiErrors.ByApi.Values.Sum(errors => errors.Length)} error codes");
         Assert.True(_failures.IsEmpty, string.Join('\n', _failures));
     }

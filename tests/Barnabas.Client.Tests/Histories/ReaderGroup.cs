@@ -19,7 +19,8 @@ internal sealed class ReaderGroup(Scenario scenario, Random random)
     public bool HasFinished => _finished.Count == scenario.Inputs.Length;
 
     public Task RunAsync() => Task.WhenAll(
-        Enumerable.Range(0, _usesManualAssignment ? 1 : random.Next(1, 3)).Select(member => RunMemberAsync(member, new Random(random.Next())))
+        Enumerable.Range(0, _usesManualAssignment ? 1 : random.Next(1, 3))
+            .Select(member => RunMemberAsync(member, new Random(random.Next())))
             .ToArray());
 
     private async Task RunMemberAsync(int member, Random choices)

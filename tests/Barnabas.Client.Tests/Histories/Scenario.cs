@@ -107,7 +107,8 @@ internal sealed class Scenario : IDisposable
             MaxInFlight = random.Next(4) == 0 ? 1 : 5, MaxRetries = random.Next(8) == 0 && !IsHealed ? 2 : int.MaxValue,
             DeliveryTimeoutMs = random.Next(6) == 0 && !IsHealed ? 200 : 30_000,
         });
-        return new(new ProducerCore(options.ToConnectionSettings() with { OverdueMs = random.Next(2) == 0 ? 40 : 1000 }, options.ToSettings()),
+        return new(
+            new ProducerCore(options.ToConnectionSettings() with { OverdueMs = random.Next(2) == 0 ? 40 : 1000 }, options.ToSettings()),
             Serdes.Text!, Serdes.Text!);
     }
 

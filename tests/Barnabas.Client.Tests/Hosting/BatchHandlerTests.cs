@@ -65,7 +65,8 @@ public sealed class BatchHandlerTests(BrokersFixture brokers)
             },
             options =>
             {
-                (options.MaxBatchSize, options.MaxAttempts, options.MinRetryDelay, options.DeadLetterTopic) = (7, 2, TimeSpan.Zero, deadLetterTopic);
+                (options.MaxBatchSize, options.MaxAttempts, options.MinRetryDelay, options.DeadLetterTopic) =
+                    (7, 2, TimeSpan.Zero, deadLetterTopic);
                 options.RetryTopics.Add(new RetryTopic(retry, TimeSpan.FromMilliseconds(1)));
             }));
         await using var deadLetters = Consumers.Create(_port);

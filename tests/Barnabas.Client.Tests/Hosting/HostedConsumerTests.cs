@@ -86,10 +86,13 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
         await Hosts.StopAsync(host);
         Assert.Equal(key, deadLetter.Key);
         Assert.Equal(value, deadLetter.Value);
-        Assert.Equal(headers, deadLetter.Headers[..3], (expected, actual) => expected.Key == actual.Key && (expected.Value ?? [0]).SequenceEqual(actual.Value ?? [0]));
+        Assert.Equal(headers, deadLetter.Headers[..3],
+            (expected, actual) => expected.Key == actual.Key && (expected.Value ?? [0]).SequenceEqual(actual.Value ?? [0]));
         var added = deadLetter.Headers[3..].ToDictionary(header => header.Key, header => UTF8.GetString(header.Value!));
-        Assert.Equal((topic, "2", "0"), (added["barnabas.failed.topic"], added["barnabas.failed.partition"], added["barnabas.failed.offset"]));
-        Assert.Equal(("System.InvalidOperationException: number 2", "2"), (added["barnabas.failed.error"], added["barnabas.failed.attempts"]));
+        Assert.Equal(
+            (topic, "2", "0"), (added["barnabas.failed.topic"], added["barnabas.failed.partition"], added["barnabas.failed.offset"]));
+        Assert.Equal(
+            ("System.InvalidOperationException: number 2", "2"), (added["barnabas.failed.error"], added["barnabas.failed.attempts"]));
     }
 
     [Theory]
@@ -101,7 +104,8 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
         (string?, string?)[] records = [("42", "hangs"), .. Enumerable.Repeat(("42", "good"), 40)];
         var deadLetter = await GetFirstDeadLetterAsync(
             records, (record, cancellationToken) => new(Task.Delay(record.Value == "hangs" ? Timeout.Infinite : 0, cancellationToken)),
-            options => (options.MaxAttempts, options.AttemptTimeoutMs, options.Consumer.MaxPollIntervalMs) = (2, attemptTimeoutMs, pollIntervalMs));
+            options => (options.MaxAttempts, options.AttemptTimeoutMs, options.Consumer.MaxPollIntervalMs) =
+                (2, attemptTimeoutMs, pollIntervalMs));
         Assert.Equal("hangs", deadLetter.Value);
         Assert.Contains("did not finish within", deadLetter.Error);
     }
@@ -113,7 +117,8 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
         var large = new string('x', 10_000);
         var deadLetter = await GetFirstDeadLetterAsync(
             [("1", "small"), ("2", large), ("3", large)], (_, cancellationToken) => new(Task.Delay(Timeout.Infinite, cancellationToken)),
-            options => (options.MaxAttempts, options.AttemptTimeoutMs, options.Consumer.MaxPollIntervalMs, options.Consumer.BufferBytes) = (8, 100, 1000, 32_768));
+            options => (options.MaxAttempts, options.AttemptTimeoutMs, options.Consumer.MaxPollIntervalMs, options.Consumer.BufferBytes) =
+                (8, 100, 1000, 32_768));
         Assert.Contains("did not finish within", deadLetter.Error);
     }
 
@@ -143,7 +148,10 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
     public async Task Record_is_not_committed_until_the_dead_letter_topic_exists()
     {
         await using var broker = await EmbeddedBroker.StartAsync(
-            new EmbeddedBrokerOptions { Config = new Dictionary<string, string>(BrokersFixture.Settings) { ["auto.create.topics.enable"] = "false" } });
+            new EmbeddedBrokerOptions
+            {
+                Config = new Dictionary<string, string>(BrokersFixture.Settings) { ["auto.create.topics.enable"] = "false" },
+            });
         BrokersFixture.CreateTopic(broker.Port, "orders");
         await Hosts.WriteAsync(broker.Port, "orders", ("42", "a book"));
         var attempts = 0;
@@ -156,7 +164,8 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
                     Interlocked.Increment(ref attempts);
                     throw new InvalidOperationException();
                 },
-                options => (options.MinRetryDelayMs, options.MaxRetryDelayMs, options.MaxAttempts, options.DeadLetterTopic) = (1, 1, 1, "dead")),
+                options => (options.MinRetryDelayMs, options.MaxRetryDelayMs, options.MaxAttempts, options.DeadLetterTopic) =
+                    (1, 1, 1, "dead")),
             ("Producer:max.block.ms", "50"), ("Consumer:auto.commit.interval.ms", "1"));
         Polling.Until(() => Volatile.Read(ref attempts) > 2);
         Assert.Equal(0, await Hosts.GetCommittedOffsetAsync(broker.Port, "billing", "orders") ?? 0);
@@ -169,10 +178,12 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
     [Fact]
     public async Task Undeserializable_record_is_dead_lettered_and_the_next_is_handled()
     {
-        var (port, topic, deadLetterTopic) = (brokers.Port(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));
+        var (port, topic, deadLetterTopic) =
+            (brokers.Port(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));
         await Hosts.WriteAsync(port, topic, ("42", "{"), ("42", """{"Name":"a book"}"""));
         var seen = new ConcurrentQueue<string>();
-        var host = await Hosts.StartAsync(port, (_, barnabas) => barnabas.AddSerde(Serdes.Json(OrderJson.Default.Order)).AddConsumer<string, Order>(
+        var host = await Hosts.StartAsync(
+            port, (_, barnabas) => barnabas.AddSerde(Serdes.Json(OrderJson.Default.Order)).AddConsumer<string, Order>(
             "g-" + topic, topic,
             (record, _) =>
             {
@@ -220,7 +231,8 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
         var (port, topic) = (brokers.Port(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));
         await Hosts.WriteAsync(port, topic, ("42", "1"), ("42", "2"));
         var (started, resume) = (new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), new TaskCompletionSource());
-        var host = await Hosts.StartAsync(port, (_, barnabas) => barnabas.AddConsumer<string, string>("g-" + topic, topic, async (_, cancellationToken) =>
+        var host = await Hosts.StartAsync(
+            port, (_, barnabas) => barnabas.AddConsumer<string, string>("g-" + topic, topic, async (_, cancellationToken) =>
         {
             started.TrySetResult();
             await resume.Task.WaitAsync(cancellationToken);
@@ -239,7 +251,8 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
         var (port, topic) = (brokers.Port(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));
         await Hosts.WriteAsync(port, topic, ("42", "1"), ("42", "2"));
         var hangs = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var host = await Hosts.StartAsync(port, (_, barnabas) => barnabas.AddConsumer<string, string>("g-" + topic, topic, async (record, cancellationToken) =>
+        var host = await Hosts.StartAsync(
+            port, (_, barnabas) => barnabas.AddConsumer<string, string>("g-" + topic, topic, async (record, cancellationToken) =>
         {
             if (record.Value == "2")
             {
@@ -283,9 +296,11 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
 
     /// <summary>Handles the records one at a time, and returns the first dead letter.</summary>
     private async Task<(string Value, string Error)> GetFirstDeadLetterAsync(
-        (string?, string?)[] records, Func<ConsumeRecord<string, string>, CancellationToken, ValueTask> handle, Action<HandlingOptions> change)
+        (string?, string?)[] records, Func<ConsumeRecord<string, string>, CancellationToken, ValueTask> handle,
+        Action<HandlingOptions> change)
     {
-        var (port, topic, deadLetterTopic) = (brokers.Port(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));
+        var (port, topic, deadLetterTopic) =
+            (brokers.Port(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));
         await Hosts.WriteAsync(port, topic, records);
         var host = await Hosts.StartAsync(port, (_, barnabas) => barnabas.AddConsumer("g-" + topic, topic, handle, options =>
         {
@@ -295,7 +310,8 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
         try
         {
             var deadLetter = await Hosts.ReadFirstAsync(port, deadLetterTopic).WaitAsync(Polling.Limit);
-            return (UTF8.GetString(deadLetter.Value!), UTF8.GetString(deadLetter.Headers.Single(header => header.Key == "barnabas.failed.error").Value!));
+            return (UTF8.GetString(deadLetter.Value!),
+                UTF8.GetString(deadLetter.Headers.Single(header => header.Key == "barnabas.failed.error").Value!));
         }
         finally
         {

@@ -27,7 +27,8 @@ public sealed class HostingPageTests
     [Fact]
     public void Program_on_the_page_compiles()
     {
-        var parts = Snippets.In("docs/develop/hosted-consumers.md", "csharp").ToLookup(text => text.StartsWith("public class", StringComparison.Ordinal));
+        var parts = Snippets.In("docs/develop/hosted-consumers.md", "csharp")
+            .ToLookup(text => text.StartsWith("public class", StringComparison.Ordinal));
         Assert.Equal((7, 2), (parts[false].Count(), parts[true].Count()));
         var assemblies = ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator);
         var compilation = CSharpCompilation.Create(
@@ -45,12 +46,15 @@ public sealed class HostingPageTests
         var builder = Host.CreateEmptyApplicationBuilder(null);
         foreach (var json in Snippets.In("docs/develop/hosted-consumers.md", "json"))
         {
-            builder.Configuration.AddJsonStream(new MemoryStream(Encoding.UTF8.GetBytes(json.Replace("localhost:9092", broker.BootstrapServers))));
+            builder.Configuration.AddJsonStream(
+                new MemoryStream(Encoding.UTF8.GetBytes(json.Replace("localhost:9092", broker.BootstrapServers))));
         }
 
         (ProducerOptions Producer, HandlingOptions Handling) bound = (null!, null!);
-        builder.Services.AddBarnabas(builder.Configuration.GetSection("Kafka")).AddProducer<string, string>(options => bound.Producer = options)
-            .AddConsumer<string, string>("ledger", "orders", (_, _) => default, options => builder.Configuration.GetSection("Ledger").Bind(bound.Handling = options));
+        builder.Services.AddBarnabas(builder.Configuration.GetSection("Kafka"))
+            .AddProducer<string, string>(options => bound.Producer = options)
+            .AddConsumer<string, string>("ledger", "orders", (_, _) => default,
+                options => builder.Configuration.GetSection("Ledger").Bind(bound.Handling = options));
         var host = builder.Build();
         await host.StartAsync();
         await host.Services.GetRequiredService<Producer<string, string>>().SendAsync("orders", "42", "a book");

@@ -10,7 +10,8 @@ namespace Barnabas.Client.Tests.Hosting;
 internal static class Hosts
 {
     /// <summary>Starts a host whose consumers read from the earliest offset. The settings use configuration file keys.</summary>
-    public static async Task<IHost> StartAsync(int port, Action<IServiceCollection, BarnabasBuilder> add, params (string Key, string Value)[] settings)
+    public static async Task<IHost> StartAsync(
+        int port, Action<IServiceCollection, BarnabasBuilder> add, params (string Key, string Value)[] settings)
     {
         var builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Configuration.AddInMemoryCollection(
@@ -44,7 +45,8 @@ internal static class Hosts
     /// <summary>Returns the group's committed offset for the topic's partition 0.</summary>
     public static async Task<long?> GetCommittedOffsetAsync(int port, string group, string topic)
     {
-        await using var consumer = new Consumer<string, string>(new ConsumerOptions { BootstrapServers = $"127.0.0.1:{port}", GroupId = group });
+        await using var consumer =
+            new Consumer<string, string>(new ConsumerOptions { BootstrapServers = $"127.0.0.1:{port}", GroupId = group });
         return await consumer.GetCommittedOffsetAsync(new TopicPartition(topic, 0));
     }
 

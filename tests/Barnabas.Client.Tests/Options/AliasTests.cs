@@ -166,7 +166,8 @@ public sealed class AliasTests
     }
 
     private static IEnumerable<(PropertyInfo Alias, PropertyInfo Current)> GetPairs(Type type) =>
-        Properties[type].Split(' ').Select(pair => pair.Split('=')).Select(pair => (type.GetProperty(pair[0])!, type.GetProperty(pair[1])!));
+        Properties[type].Split(' ').Select(pair => pair.Split('='))
+            .Select(pair => (type.GetProperty(pair[0])!, type.GetProperty(pair[1])!));
 
     private static object? CreateOtherValue(PropertyInfo property, object target) =>
         property.GetValue(target) is bool flag ? !flag : Samples.First(property.PropertyType.IsInstanceOfType);

@@ -11,16 +11,19 @@ public sealed class ConsumerOptionsTests(BrokersFixture brokers)
     {
         var java = CreateOptions(
             ("group.id", "g"), ("fetch.max.wait.ms", "7"), ("max.partition.fetch.bytes", "1000"), ("auto.offset.reset", "earliest"),
-            ("partition.assignment.strategy", "org.apache.kafka.clients.consumer.RangeAssignor, org.apache.kafka.clients.consumer.CooperativeStickyAssignor"),
+            ("partition.assignment.strategy",
+                "org.apache.kafka.clients.consumer.RangeAssignor, org.apache.kafka.clients.consumer.CooperativeStickyAssignor"),
             ("key.deserializer", "x"), ("enable.auto.commit", "false"), ("isolation.level", "read_uncommitted"));
         var librdkafka = CreateOptions(
             ("group.id", "g"), ("fetch.wait.max.ms", "7"), ("fetch.message.max.bytes", "1000"), ("auto.offset.reset", "smallest"),
-            ("partition.assignment.strategy", "range,cooperative-sticky"), ("auto.commit.interval.ms", "0"), ("isolation.level", "read_uncommitted"));
+            ("partition.assignment.strategy", "range,cooperative-sticky"), ("auto.commit.interval.ms", "0"),
+            ("isolation.level", "read_uncommitted"));
         Assert.Empty(java.UnknownKeys.Concat(librdkafka.UnknownKeys));
         foreach (var settings in new[] { java.ToSettings(), librdkafka.ToSettings() })
         {
             Assert.Equal((7, 1000, OffsetReset.Earliest, 0, false), (
-                settings.MaxFetchWaitMs, settings.MaxPartitionFetchBytes, settings.Reset, settings.AutoCommitIntervalMs, settings.ReadsCommitted));
+                settings.MaxFetchWaitMs, settings.MaxPartitionFetchBytes, settings.Reset, settings.AutoCommitIntervalMs,
+                settings.ReadsCommitted));
             Assert.Equal(["range", "cooperative-sticky"], settings.Member!.Assignors.Select(assignor => assignor.Name));
         }
     }
@@ -50,7 +53,8 @@ public sealed class ConsumerOptionsTests(BrokersFixture brokers)
     {
         var topic = brokers.NewTopic(BrokerKind.Barnabas) + "-created";
         await using var reader = new Reader(
-            Consuming.Consumers.Create(brokers.Port(BrokerKind.Barnabas), topic, options => options.Set("allow.auto.create.topics", "true")));
+            Consuming.Consumers.Create(
+                brokers.Port(BrokerKind.Barnabas), topic, options => options.Set("allow.auto.create.topics", "true")));
         reader.Consumer.Subscribe(topic);
         Barnabas.Shared.Polling.Until(() => reader.Consumer.Assignment.Count > 0);
     }
@@ -76,7 +80,8 @@ public sealed class ConsumerOptionsTests(BrokersFixture brokers)
     [Fact]
     public void Session_timeout_not_above_the_heartbeat_interval_is_rejected() => Assert.Contains(
         "session.timeout.ms",
-        Assert.Throws<ArgumentException>(() => CreateOptions(("session.timeout.ms", "3000")).ToSettings()).Message, StringComparison.Ordinal);
+        Assert.Throws<ArgumentException>(() => CreateOptions(("session.timeout.ms", "3000")).ToSettings()).Message,
+        StringComparison.Ordinal);
 
     [Theory, OnBarnabas, OnKafka]
     public async Task Producer_and_consumer_created_from_options_round_trip_records(BrokerKind kind)

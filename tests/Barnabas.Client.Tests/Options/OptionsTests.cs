@@ -12,7 +12,8 @@ public sealed class OptionsTests
     {
         var java = CreateOptions(
             ("bootstrap.servers", "a:1,b:2"), ("linger.ms", "20"), ("batch.size", "1000"), ("compression.type", "zstd"),
-            ("delivery.timeout.ms", "5000"), ("max.in.flight.requests.per.connection", "3"), ("key.serializer", "org.apache…StringSerializer"));
+            ("delivery.timeout.ms", "5000"), ("max.in.flight.requests.per.connection", "3"),
+            ("key.serializer", "org.apache…StringSerializer"));
         var librdkafka = CreateOptions(
             ("metadata.broker.list", "a:1,b:2"), ("queue.buffering.max.ms", "20"), ("batch.size", "1000"), ("compression.codec", "zstd"),
             ("message.timeout.ms", "5000"), ("max.in.flight", "3"), ("statistics.interval.ms", "0"));
@@ -28,7 +29,8 @@ public sealed class OptionsTests
     [Theory]
     [InlineData("consistent_random", KeyHash.Crc32)]
     [InlineData("murmur2_random", KeyHash.Murmur2)]
-    public void Partitioner_accepts_librdkafka_names(string name, KeyHash hash) => Assert.Equal(hash, CreateOptions(("partitioner", name)).ToSettings().KeyHash);
+    public void Partitioner_accepts_librdkafka_names(string name, KeyHash hash) =>
+        Assert.Equal(hash, CreateOptions(("partitioner", name)).ToSettings().KeyHash);
 
     [Fact]
     public void Unknown_key_is_reported_once_with_a_suggestion()
@@ -37,7 +39,8 @@ public sealed class OptionsTests
         var options = CreateOptions(("bootstrap.servers", "localhost"), ("linger.sm", "5"), ("colour", "red"));
         options.OnWarning = warnings.Add;
         options.ToConnectionSettings();
-        Assert.Equal(["the setting linger.sm is unknown: do you mean linger.ms?", "the setting colour is unknown and has no effect"], warnings);
+        Assert.Equal(
+            ["the setting linger.sm is unknown: do you mean linger.ms?", "the setting colour is unknown and has no effect"], warnings);
     }
 
     [Theory]
@@ -62,7 +65,8 @@ public sealed class OptionsTests
         {
             File.WriteAllText(file, "Bag Attributes\n-----BEGIN PRIVATE KEY-----\ns3cret\n-----END PRIVATE KEY-----\n");
             var options = new ProducerOptions();
-            Assert.Contains("is a key or a certificate", Assert.Throws<ArgumentException>(() => options.SetFile(file)).Message, StringComparison.Ordinal);
+            Assert.Contains("is a key or a certificate", Assert.Throws<ArgumentException>(() => options.SetFile(file)).Message,
+                StringComparison.Ordinal);
             Assert.Empty(options.UnknownKeys);
         }
         finally
@@ -126,7 +130,8 @@ public sealed class OptionsTests
     [InlineData("sasl.jaas.config", "com.sun.security.auth.module.Krb5LoginModule required;")]
     public void Unsupported_SASL_setting_fails_only_when_SASL_is_used(string key, string value)
     {
-        var options = CreateOptions(("bootstrap.servers", "a"), ("sasl.mechanism", "PLAIN"), (key, value), ("security.protocol", "PLAINTEXT"));
+        var options =
+            CreateOptions(("bootstrap.servers", "a"), ("sasl.mechanism", "PLAIN"), (key, value), ("security.protocol", "PLAINTEXT"));
         Assert.Null(options.ToConnectionSettings().Sasl);
 
         options.Set("security.protocol", "SASL_PLAINTEXT");
@@ -164,7 +169,8 @@ public sealed class OptionsTests
             empty=
             """;
         Assert.Equal(
-            [new("linger.ms", "5"), new("client.id", "meA"), new("bootstrap.servers", "a:1,b:2"), new("ssl.key.password", "a=b\\c"), new("empty", "")],
+            [new("linger.ms", "5"), new("client.id", "meA"), new("bootstrap.servers", "a:1,b:2"), new("ssl.key.password", "a=b\\c"),
+                new("empty", "")],
             JavaProperties.Read(text).Select(entry => KeyValuePair.Create(entry.Key, entry.Value)));
     }
 
@@ -173,7 +179,8 @@ public sealed class OptionsTests
     {
         var options = CreateOptions(
             ("security.protocol", "SASL_SSL"), ("sasl.mechanism", "SCRAM-SHA-512"),
-            ("sasl.jaas.config", """org.apache.kafka.common.security.scram.ScramLoginModule required username="me" password="a \"b\"; c";"""));
+            ("sasl.jaas.config",
+                """org.apache.kafka.common.security.scram.ScramLoginModule required username="me" password="a \"b\"; c";"""));
         Assert.Equal((true, SaslMechanism.ScramSha512, "me", """a "b"; c"""), (
             options.Security.UseTls, options.Security.Sasl, options.Security.Username, options.Security.Password));
         Assert.NotNull(options.Security.ToSasl());
@@ -181,18 +188,21 @@ public sealed class OptionsTests
 
     [Fact]
     public void Http_token_endpoint_is_rejected_with_the_supported_alternative() => Assert.Contains(
-        "file:///", Assert.Throws<ArgumentException>(() => CreateOptions(("sasl.oauthbearer.token.endpoint.url", "https://id.example.org/token"))).Message, StringComparison.Ordinal);
+        "file:///", Assert.Throws<ArgumentException>(() =>
+            CreateOptions(("sasl.oauthbearer.token.endpoint.url", "https://id.example.org/token"))).Message, StringComparison.Ordinal);
 
     [Fact]
     public void SASL_without_a_mechanism_is_rejected() =>
-        Assert.Throws<ArgumentException>(() => CreateOptions(("bootstrap.servers", "a"), ("security.protocol", "SASL_SSL")).ToConnectionSettings());
+        Assert.Throws<ArgumentException>(
+            () => CreateOptions(("bootstrap.servers", "a"), ("security.protocol", "SASL_SSL")).ToConnectionSettings());
 
     [Theory]
     [InlineData("")]
     [InlineData("a:0")]
     [InlineData("a:1,b:x")]
     public void Invalid_bootstrap_servers_are_rejected(string servers) =>
-        Assert.Contains("BootstrapServers", Assert.Throws<ArgumentException>(() => CreateOptions(("bootstrap.servers", servers)).ToConnectionSettings()).Message, StringComparison.Ordinal);
+        Assert.Contains("BootstrapServers", Assert.Throws<ArgumentException>(
+            () => CreateOptions(("bootstrap.servers", servers)).ToConnectionSettings()).Message, StringComparison.Ordinal);
 
     private static ProducerOptions CreateOptions(params (string Key, string Value)[] settings) =>
         ProducerOptions.FromProperties(settings.Select(setting => new KeyValuePair<string, string>(setting.Key, setting.Value)));

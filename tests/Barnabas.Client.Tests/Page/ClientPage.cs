@@ -3,7 +3,8 @@ using Barnabas.Shared;
 namespace Barnabas.Client.Tests.Page;
 
 /// <summary>The compiled snippets of the .NET client page. Owned by the test class that uses it.</summary>
-public sealed class ClientPage() : BuiltPage(Snippets.In("docs/develop/dotnet-client.md", "csharp"), Readers, "using Barnabas.Client;", Slowed)
+public sealed class ClientPage()
+    : BuiltPage(Snippets.In("docs/develop/dotnet-client.md", "csharp"), Readers, "using Barnabas.Client;", Slowed)
 {
     private const string Readers = """
         using Barnabas.Client;

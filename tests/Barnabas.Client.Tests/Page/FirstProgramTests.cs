@@ -49,7 +49,8 @@ public sealed class FirstProgramTests
             }
             """;
         using var page = new BuiltPage(
-            Snippets.In("docs/develop/embedded-broker.md", "csharp"), Readers, "using Barnabas.Broker; using Barnabas.Broker.Faults; using Confluent.Kafka;");
+            Snippets.In("docs/develop/embedded-broker.md", "csharp"), Readers,
+            "using Barnabas.Broker; using Barnabas.Broker.Faults; using Confluent.Kafka;");
         Assert.True(page.Errors.Length == 0, page.Errors);
     }
 }

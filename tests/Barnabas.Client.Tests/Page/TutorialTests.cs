@@ -49,7 +49,8 @@ public sealed partial class TutorialTests
     private static BuiltPage Compile()
     {
         var blocks = Snippets.In("docs/get-started/tutorial-dotnet.md", "csharp").ToLookup(block => block.Contains("public "));
-        var lines = blocks[true].SelectMany(block => block.Split('\n')).ToLookup(line => line.StartsWith("using ", StringComparison.Ordinal));
+        var lines = blocks[true].SelectMany(block => block.Split('\n'))
+            .ToLookup(line => line.StartsWith("using ", StringComparison.Ordinal));
         string[] source =
         [
             "using System.Linq;", .. lines[true].Distinct(), .. lines[false], "class Reader { protected static string[] args => []; }",

@@ -19,7 +19,8 @@ public sealed class KeyPartitionerTests
     [InlineData(KeyHash.Murmur2)]
     [InlineData(KeyHash.Crc32)]
     [InlineData(KeyHash.None)]
-    public void Record_without_a_key_has_no_fixed_partition(KeyHash hash) => Assert.Equal(-1, KeyPartitioner.GetPartition(OptionalBytes.Null, hash, 3));
+    public void Record_without_a_key_has_no_fixed_partition(KeyHash hash) =>
+        Assert.Equal(-1, KeyPartitioner.GetPartition(OptionalBytes.Null, hash, 3));
 
     [Fact]
     public void Key_is_ignored_without_a_key_hash() => Assert.Equal(-1, KeyPartitioner.GetPartition(new byte[] { 1 }, KeyHash.None, 3));

@@ -58,7 +58,8 @@ public sealed class KeylessPartitionerTests
         var partition = new KeylessPartitioner(KeylessSpread.RoundRobin, 1000, new Randomness(4));
         var first = partition.Next([0, 0, 0, 0]);
         long[] queued = [0, 0, 0, 0];
-        Assert.Equal([(first + 1) % 4, (first + 2) % 4, (first + 3) % 4, first], Enumerable.Range(0, 4).Select(_ => partition.Next(queued)));
+        Assert.Equal(
+            [(first + 1) % 4, (first + 2) % 4, (first + 3) % 4, first], Enumerable.Range(0, 4).Select(_ => partition.Next(queued)));
         queued[(first + 1) % 4] = -1;
         Assert.Equal((first + 2) % 4, partition.Next(queued));
     }

@@ -32,7 +32,8 @@ public sealed class FaultTests : IAsyncLifetime
             new() { Error = ErrorCode.NotLeaderOrFollower }, new() { Error = ErrorCode.RequestTimedOut },
             new() { Error = ErrorCode.NotEnoughReplicas }, new() { Delay = TimeSpan.FromMilliseconds(5) },
         ];
-        var connections = BrokersFixture.CreateSettings(_broker.Port) with { ReconnectBackoffMs = 1, RetryBackoffMs = 1, MaxBackoffMs = 10 };
+        var connections =
+            BrokersFixture.CreateSettings(_broker.Port) with { ReconnectBackoffMs = 1, RetryBackoffMs = 1, MaxBackoffMs = 10 };
         await using (var producer = Producers.To(connections, Small))
         {
             for (var i = 0; i < count; i++)
@@ -82,7 +83,8 @@ public sealed class FaultTests : IAsyncLifetime
         var failed = sent.Count(task => task.IsFaulted);
         Assert.InRange(failed, 1, 1999);
         Assert.Equal(["first", .. Enumerable.Range(0, 2000).Where(i => !sent[i].IsFaulted).Select(i => $"{i}")], Values(Topic));
-        Assert.All(sent.Where(task => task.IsFaulted), task => Assert.Equal(ErrorCode.InvalidRecord, ((BarnabasException)task.Exception!.InnerException!).Error));
+        Assert.All(sent.Where(task => task.IsFaulted),
+            task => Assert.Equal(ErrorCode.InvalidRecord, ((BarnabasException)task.Exception!.InnerException!).Error));
     }
 
     [Fact]
@@ -195,7 +197,8 @@ public sealed class FaultTests : IAsyncLifetime
         _broker.Faults.Add(ApiKey.Produce, new RequestFault { Error = ErrorCode.TopicAuthorizationFailed });
         _ = producer.SendAsync(Topic, null, "lost");
         var error = await Assert.ThrowsAsync<BarnabasException>(() => producer.FlushAsync());
-        Assert.StartsWith("1 records that were not awaited were not written; the first failure: orders-0: TOPIC_AUTHORIZATION_FAILED", error.Message, StringComparison.Ordinal);
+        Assert.StartsWith("1 records that were not awaited were not written; the first failure: orders-0: TOPIC_AUTHORIZATION_FAILED",
+            error.Message, StringComparison.Ordinal);
         await producer.FlushAsync();
     }
 
@@ -237,7 +240,10 @@ public sealed class FaultTests : IAsyncLifetime
         string[] topics = ["one", "other"];
         Array.ForEach(topics, topic => BrokersFixture.CreateTopic(_broker.Port, topic));
         using var relay = await RestartBehindRelay();
-        var settings = new ProducerSettings { DeliveryTimeoutMs = 300, BatchBytes = 1 << 20, RequestBytes = 1, MaxInFlight = 50, IsIdempotent = false };
+        var settings = new ProducerSettings
+        {
+            DeliveryTimeoutMs = 300, BatchBytes = 1 << 20, RequestBytes = 1, MaxInFlight = 50, IsIdempotent = false,
+        };
         await using (var producer = Producers.To(BrokersFixture.CreateSettings(relay.Port), settings))
         {
             foreach (var topic in topics)
@@ -249,7 +255,8 @@ public sealed class FaultTests : IAsyncLifetime
             var expired = Enumerable.Range(0, 1000).Select(_ => producer.SendAsync("one", "one", new string('1', size)).AsTask()).ToArray();
             await Task.WhenAll(expired).ContinueWith(_ => { }, TaskScheduler.Default);
             Assert.All(expired, task => Assert.True(task.IsFaulted));
-            var others = Enumerable.Range(0, 1000).Select(_ => producer.SendAsync("other", "other", new string('2', size)).AsTask()).ToArray();
+            var others = Enumerable.Range(0, 1000).Select(_ => producer.SendAsync("other", "other", new string('2', size)).AsTask())
+                .ToArray();
             relay.IsStalled = false;
             await Task.WhenAll(others).ContinueWith(_ => { }, TaskScheduler.Default);
         }
@@ -283,7 +290,8 @@ public sealed class FaultTests : IAsyncLifetime
             Timestamp = time, Partition = 0, Headers = [new("a", "1"u8.ToArray()), new("a", null), new("é", [])],
         });
         var record = Assert.Single(TopicReader.ReadAll(_broker.Port, Topic));
-        Assert.Equal(DateTimeOffset.Parse("2026-03-01T00:00:00Z", CultureInfo.InvariantCulture).ToUnixTimeMilliseconds(), record.TimestampMs);
+        Assert.Equal(
+            DateTimeOffset.Parse("2026-03-01T00:00:00Z", CultureInfo.InvariantCulture).ToUnixTimeMilliseconds(), record.TimestampMs);
         Assert.Equal("a=1;a=null;é=;", record.Headers);
     }
 
@@ -322,7 +330,10 @@ public sealed class FaultTests : IAsyncLifetime
         {
             var member = new Consumer<string, string>(
                 new ClientCore(BrokersFixture.CreateSettings(_broker.Port)),
-                Reader.Member("g", change: member => member with { Assignors = [new CooperativeStickyAssignor()] }) with { AutoCommitIntervalMs = 0 });
+                Reader.Member("g", change: member => member with { Assignors = [new CooperativeStickyAssignor()] }) with
+                {
+                    AutoCommitIntervalMs = 0,
+                });
             member.Subscribe(input);
             return member;
         }

@@ -25,7 +25,8 @@ public sealed class ProducerApiTests
             throw new FormatException();
         });
 
-        Assert.Contains(warnings, warning => warning.Contains("1 records that were not awaited were not written", StringComparison.Ordinal));
+        Assert.Contains(
+            warnings, warning => warning.Contains("1 records that were not awaited were not written", StringComparison.Ordinal));
     }
 
     [Fact]

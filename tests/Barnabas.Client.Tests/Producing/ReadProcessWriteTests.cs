@@ -40,7 +40,8 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
             // On a slow host, a replica may be out of sync for a while.
             var isMoved = false;
             await Polling.Until(() => isMoved, async () =>
-                isMoved = await Record.ExceptionAsync(() => admin.Replicas.ElectPreferredLeadersAsync(all)) is null && await LeaderAsync() == replicas[0]);
+                isMoved = await Record.ExceptionAsync(() => admin.Replicas.ElectPreferredLeadersAsync(all)) is null
+                    && await LeaderAsync() == replicas[0]);
         });
         AssertCopiedOnce(cluster.GetPort((await LeaderAsync())!.Value), "output");
 
@@ -87,12 +88,14 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
             for (var partition = 0; partition < Partitions; partition++)
             {
                 var first = ((step * Partitions) + partition) * PerPartition;
-                WrittenRecords.Write(brokers.Port(kind), input, partition, Enumerable.Range(first, PerPartition).Select(value => value.ToString()));
+                WrittenRecords.Write(
+                    brokers.Port(kind), input, partition, Enumerable.Range(first, PerPartition).Select(value => value.ToString()));
             }
 
             if (members.Count < 2 || (members.Count < 4 && random.Next(2) == 0))
             {
-                var consumer = new Consumer<string, string>(brokers.Connect(kind), Reader.Member(output, protocol == "consumer", member => member with
+                var consumer =
+                    new Consumer<string, string>(brokers.Connect(kind), Reader.Member(output, protocol == "consumer", member => member with
                 {
                     Assignors = protocol == "range" ? [new RangeAssignor()] : [new CooperativeStickyAssignor()],
                 }) with { AutoCommitIntervalMs = 0, CloseTimeoutMs = 60_000 });
@@ -117,7 +120,8 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
         }
 
         Assert.Equal(
-            Enumerable.Range(0, Steps * Partitions * PerPartition), TopicReader.ReadCommitted(brokers.Port(kind), output).Select(record => int.Parse(record.Value!)).Order());
+            Enumerable.Range(0, Steps * Partitions * PerPartition),
+            TopicReader.ReadCommitted(brokers.Port(kind), output).Select(record => int.Parse(record.Value!)).Order());
 
         async Task WorkAsync(Consumer<string, string> consumer, string name)
         {
@@ -162,7 +166,8 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
         }
 
         var server = $"127.0.0.1:{port}";
-        await using var producer = new Producer<string?, string?>(new ProducerOptions { BootstrapServers = server, TransactionalId = output });
+        await using var producer =
+            new Producer<string?, string?>(new ProducerOptions { BootstrapServers = server, TransactionalId = output });
         var settings = new ConsumerSettings
         {
             Member = new MemberSettings { GroupId = output }, Reset = OffsetReset.Earliest, AutoCommitIntervalMs = 0,

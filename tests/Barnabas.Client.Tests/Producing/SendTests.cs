@@ -86,7 +86,8 @@ public sealed class SendTests(BrokersFixture brokers)
             Assert.Equal(i, (await sent[i]).Offset);
         }
 
-        Assert.Equal(Enumerable.Range(0, count).Select(i => $"{i}"), TopicReader.ReadAll(brokers.Port(kind), topic).Select(record => record.Key));
+        Assert.Equal(
+            Enumerable.Range(0, count).Select(i => $"{i}"), TopicReader.ReadAll(brokers.Port(kind), topic).Select(record => record.Key));
     }
 
     [Theory, OnBarnabas, OnKafka]

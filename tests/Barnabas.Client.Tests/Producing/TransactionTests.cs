@@ -15,7 +15,8 @@ public sealed class TransactionTests(BrokersFixture brokers)
     private static readonly ProducerSettings Settings = new() { TransactionalId = "writer", LingerMs = 1 };
 
     [Theory, OnBarnabas, OnKafka]
-    public Task Committed_records_are_visible_and_aborted_records_are_not(BrokerKind kind) => CommitAndAbort(brokers.Port(kind), brokers.NewTopic(kind, partitions: 2));
+    public Task Committed_records_are_visible_and_aborted_records_are_not(BrokerKind kind) =>
+        CommitAndAbort(brokers.Port(kind), brokers.NewTopic(kind, partitions: 2));
 
     [Fact]
     public async Task Transactions_work_at_transaction_version_1()
@@ -197,13 +198,17 @@ public sealed class TransactionTests(BrokersFixture brokers)
             new UpdateFeaturesRequest
             {
                 TimeoutMs = 30_000,
-                FeatureUpdates = [new() { Feature = "transaction.version", MaxVersionLevel = version, UpgradeType = version == 1 ? (sbyte)2 : (sbyte)1 }],
+                FeatureUpdates = [new()
+                {
+                    Feature = "transaction.version", MaxVersionLevel = version, UpgradeType = version == 1 ? (sbyte)2 : (sbyte)1,
+                }],
             },
             2);
         Assert.Equal(ErrorCode.None, set.ErrorCode);
 
         // Clients read the feature level when they connect, and the broker applies it shortly after the controller commits it.
-        Polling.Until(() => client.Call<ApiVersionsResponse>(new ApiVersionsRequest { ClientSoftwareName = "tests", ClientSoftwareVersion = "1" }, 3)
+        Polling.Until(
+            () => client.Call<ApiVersionsResponse>(new ApiVersionsRequest { ClientSoftwareName = "tests", ClientSoftwareVersion = "1" }, 3)
             .FinalizedFeatures!.Exists(feature => feature.Name == "transaction.version" && feature.MaxVersionLevel == version));
     }
 
@@ -255,18 +260,23 @@ public sealed class TransactionTests(BrokersFixture brokers)
 
         await producer.FlushAsync(); // the transactions have already reported the failures
         var expected = new[] { 0, 3 }.SelectMany(round => Enumerable.Range(0, 200).Select(i => $"{round}-{i}"));
-        Assert.Equal(expected.Order(StringComparer.Ordinal), ReadCommitted(port, topic, 0).Concat(ReadCommitted(port, topic, 1)).Order(StringComparer.Ordinal));
+        Assert.Equal(expected.Order(StringComparer.Ordinal),
+            ReadCommitted(port, topic, 0).Concat(ReadCommitted(port, topic, 1)).Order(StringComparer.Ordinal));
     }
 
     /// <summary>Returns the values that a read_committed consumer sees.</summary>
-    private static IEnumerable<string?> ReadCommitted(int port, string topic, int partition = 0) => TopicReader.ReadCommitted(port, topic, partition).Select(record => record.Value);
+    private static IEnumerable<string?> ReadCommitted(int port, string topic, int partition = 0) =>
+        TopicReader.ReadCommitted(port, topic, partition).Select(record => record.Value);
 
     private long GetCommittedOffset(BrokerKind kind, string group, string topic)
     {
         using var client = new WireClient(brokers.Port(kind));
         var response = Polling.Retry(
             () => client.Call<OffsetFetchResponse>(
-                new OffsetFetchRequest { RequireStable = true, Groups = [new() { GroupId = group, Topics = [new() { Name = topic, PartitionIndexes = [0] }] }] }, 8)
+                new OffsetFetchRequest
+                {
+                    RequireStable = true, Groups = [new() { GroupId = group, Topics = [new() { Name = topic, PartitionIndexes = [0] }] }],
+                }, 8)
                 .Groups![0],
             found => found.ErrorCode != ErrorCode.None || found.Topics![0].Partitions![0].ErrorCode != ErrorCode.None);
         return response.Topics![0].Partitions![0].CommittedOffset;

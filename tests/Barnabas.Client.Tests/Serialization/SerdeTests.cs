@@ -48,7 +48,8 @@ public sealed partial class SerdeTests
     [Fact]
     public void Number_with_the_wrong_size_or_null_is_rejected()
     {
-        Assert.Contains("3 bytes as Int32, which has 4", Assert.Throws<FormatException>(() => Serdes.Int32.Deserialize(new byte[3], false)).Message);
+        Assert.Contains(
+            "3 bytes as Int32, which has 4", Assert.Throws<FormatException>(() => Serdes.Int32.Deserialize(new byte[3], false)).Message);
         Assert.Contains("Int32?", Assert.Throws<FormatException>(() => Serdes.Int32.Deserialize(default, true)).Message);
     }
 

@@ -12,7 +12,8 @@ public sealed class BrokersFixture : IAsyncLifetime
     /// <summary>Short rebalance delays and heartbeat intervals keep the tests fast.</summary>
     internal static readonly Dictionary<string, string> Settings = new()
     {
-        ["group.initial.rebalance.delay.ms"] = "0", ["group.consumer.min.heartbeat.interval.ms"] = "100", ["group.consumer.heartbeat.interval.ms"] = "100",
+        ["group.initial.rebalance.delay.ms"] = "0", ["group.consumer.min.heartbeat.interval.ms"] = "100",
+        ["group.consumer.heartbeat.interval.ms"] = "100",
         ["group.consumer.assignment.interval.ms"] = "0",
 
         // Tests write records with old timestamps.
@@ -51,7 +52,8 @@ public sealed class BrokersFixture : IAsyncLifetime
                     new()
                     {
                         Name = name, NumPartitions = partitions, ReplicationFactor = replicas,
-                        Configs = [.. (config ?? []).Select(pair => new CreateTopicsRequest.CreatableTopicConfig { Name = pair.Key, Value = pair.Value })],
+                        Configs = [.. (config ?? []).Select(
+                            pair => new CreateTopicsRequest.CreatableTopicConfig { Name = pair.Key, Value = pair.Value })],
                     },
                 ],
             },

@@ -30,7 +30,8 @@ internal sealed class KafkaProcess : IDisposable
             .. BrokersFixture.Settings.Select(setting => $"{setting.Key}={setting.Value}"),
         ]);
         using (var format = Start(
-            "storage", "format", "--standalone", "-t", Uuid(), "-c", properties, "--add-scram", $"SCRAM-SHA-256=[name={SecureListeners.User},password={SecureListeners.Password}]",
+            "storage", "format", "--standalone", "-t", Uuid(), "-c", properties, "--add-scram",
+            $"SCRAM-SHA-256=[name={SecureListeners.User},password={SecureListeners.Password}]",
             "--add-scram", $"SCRAM-SHA-512=[name={SecureListeners.User},password={SecureListeners.Password}]"))
         {
             format.WaitForExit();
@@ -90,7 +91,8 @@ internal sealed class KafkaProcess : IDisposable
         try
         {
             using var client = new WireClient(Port);
-            return client.Call<ApiVersionsResponse>(new ApiVersionsRequest { ClientSoftwareName = "t", ClientSoftwareVersion = "1" }, 3).ErrorCode
+            return client.Call<ApiVersionsResponse>(
+                new ApiVersionsRequest { ClientSoftwareName = "t", ClientSoftwareVersion = "1" }, 3).ErrorCode
                 == ErrorCode.None;
         }
         catch (Exception error) when (error is SocketException or EndOfStreamException)

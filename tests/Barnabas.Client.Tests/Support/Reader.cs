@@ -26,7 +26,8 @@ internal sealed class Reader : IAsyncDisposable
     public Task Loop { get; }
 
     /// <summary>Returns the settings of a group member that starts at the earliest offset.</summary>
-    public static ConsumerSettings Member(string group, bool usesConsumerProtocol = false, Func<MemberSettings, MemberSettings>? change = null)
+    public static ConsumerSettings Member(
+        string group, bool usesConsumerProtocol = false, Func<MemberSettings, MemberSettings>? change = null)
     {
         var member = new MemberSettings { GroupId = group, HeartbeatIntervalMs = 100 };
         return new ConsumerSettings

@@ -26,14 +26,16 @@ internal sealed class SecureListeners : IDisposable
     /// <summary>Returns the broker configuration for these listeners, a PLAINTEXT listener and a controller listener.</summary>
     public Dictionary<string, string> CreateBrokerConfig(int port, int controllerPort) => new()
     {
-        ["listeners"] = $"PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controllerPort},TLS://127.0.0.1:{TlsPort},SASL://127.0.0.1:{SaslPort}",
+        ["listeners"] = $"PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controllerPort},"
+            + $"TLS://127.0.0.1:{TlsPort},SASL://127.0.0.1:{SaslPort}",
         ["listener.security.protocol.map"] = "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,TLS:SASL_SSL,SASL:SASL_PLAINTEXT",
         ["listener.name.tls.sasl.enabled.mechanisms"] = "PLAIN",
         ["listener.name.sasl.sasl.enabled.mechanisms"] = "SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER",
         ["listener.name.tls.plain.sasl.jaas.config"] = $"{Modules}plain.PlainLoginModule required user_{User}=\"{Password}\";",
         ["listener.name.sasl.scram-sha-256.sasl.jaas.config"] = $"{Modules}scram.ScramLoginModule required;",
         ["listener.name.sasl.scram-sha-512.sasl.jaas.config"] = $"{Modules}scram.ScramLoginModule required;",
-        ["listener.name.sasl.oauthbearer.sasl.jaas.config"] = $"{Modules}oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub=\"b\";",
+        ["listener.name.sasl.oauthbearer.sasl.jaas.config"] = $"{Modules}oauthbearer.OAuthBearerLoginModule required "
+            + $"unsecuredLoginStringClaim_sub=\"b\";",
         ["listener.name.sasl.oauthbearer.connections.max.reauth.ms"] = $"{SessionMs}",
         ["delegation.token.secret.key"] = "the secret of all nodes",
         ["ssl.keystore.location"] = Path.Combine(_folder, Certificates.KeyStore),

@@ -15,14 +15,16 @@ internal sealed record StoredRecord(long Offset, string? Key, string? Value, lon
 internal static class TopicReader
 {
     /// <summary>Returns all records up to the high watermark, without transaction markers.</summary>
-    public static List<StoredRecord> ReadAll(int port, string topic, int partition = 0) => Read(port, topic, partition, committedOnly: false);
+    public static List<StoredRecord> ReadAll(int port, string topic, int partition = 0) =>
+        Read(port, topic, partition, committedOnly: false);
 
     /// <summary>Returns the committed records, after waiting until no transaction is open.</summary>
     public static List<StoredRecord> ReadCommitted(int port, string topic, int partition = 0)
     {
         using (var client = new WireClient(port))
         {
-            Polling.Until(() => Fetch(client, topic, partition, 0, committedOnly: true) is var data && data.LastStableOffset == data.HighWatermark);
+            Polling.Until(
+                () => Fetch(client, topic, partition, 0, committedOnly: true) is var data && data.LastStableOffset == data.HighWatermark);
         }
 
         return Read(port, topic, partition, committedOnly: true);
@@ -46,10 +48,12 @@ internal static class TopicReader
             var data = Fetch(client, topic, partition, offset, committedOnly);
             var aborted = (data.AbortedTransactions ?? []).ToList();
             var before = offset;
-            for (ReadOnlySpan<byte> remaining = data.Records; RecordBatchHeader.TryRead(remaining, out var header) && header.SizeBytes <= remaining.Length;)
+            for (ReadOnlySpan<byte> remaining = data.Records; RecordBatchHeader.TryRead(remaining, out var header)
+                && header.SizeBytes <= remaining.Length;)
             {
                 // An aborted transaction extends from its first offset to its producer's next marker.
-                var open = aborted.Find(transaction => transaction.ProducerId == header.ProducerId && transaction.FirstOffset <= header.BaseOffset);
+                var open = aborted.Find(
+                    transaction => transaction.ProducerId == header.ProducerId && transaction.FirstOffset <= header.BaseOffset);
                 if (header.IsControl && open is not null)
                 {
                     aborted.Remove(open);
@@ -83,7 +87,8 @@ internal static class TopicReader
         var fetchPartition = new FetchRequest.FetchPartition { Partition = partition, FetchOffset = offset, PartitionMaxBytes = 1 << 20 };
         var request = new FetchRequest
         {
-            MaxWaitMs = 0, MinBytes = 0, IsolationLevel = committedOnly ? (sbyte)1 : (sbyte)0, Topics = [new() { Topic = topic, Partitions = [fetchPartition] }],
+            MaxWaitMs = 0, MinBytes = 0, IsolationLevel = committedOnly ? (sbyte)1 : (sbyte)0,
+            Topics = [new() { Topic = topic, Partitions = [fetchPartition] }],
         };
         return client.Call<FetchResponse>(request, 12).Responses![0].Partitions![0];
     }

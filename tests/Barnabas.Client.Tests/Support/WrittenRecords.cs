@@ -15,14 +15,16 @@ internal static class WrittenRecords
 
     /// <inheritdoc cref="Write(int, string, int, IEnumerable{string})"/>
     public static long Write(
-        int port, string topic, int partition, BatchOptions options, IEnumerable<string> values, string? transactionalId = null, bool hasOwnKeys = false)
+        int port, string topic, int partition, BatchOptions options, IEnumerable<string> values, string? transactionalId = null,
+        bool hasOwnKeys = false)
     {
         using var bytes = new ByteWriter();
         using var batch = new RecordBatchBuilder(bytes);
         batch.Begin(options);
         foreach (var value in values)
         {
-            batch.Append(1_700_000_000_000, System.Text.Encoding.UTF8.GetBytes(hasOwnKeys ? value : "k"), System.Text.Encoding.UTF8.GetBytes(value));
+            batch.Append(
+                1_700_000_000_000, System.Text.Encoding.UTF8.GetBytes(hasOwnKeys ? value : "k"), System.Text.Encoding.UTF8.GetBytes(value));
         }
 
         batch.End();

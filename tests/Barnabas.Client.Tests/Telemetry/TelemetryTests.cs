@@ -36,7 +36,8 @@ public sealed class TelemetryTests(BrokersFixture brokers)
         await handling;
         var (sent, processed) = (listener.Spans.First(), listener.Spans.Last());
         Assert.Equal(("send " + topic, ActivityKind.Producer, caller.SpanId), (sent.DisplayName, sent.Kind, sent.ParentSpanId));
-        Assert.Equal(("process " + topic, ActivityKind.Consumer, sent.SpanId), (processed.DisplayName, processed.Kind, processed.ParentSpanId));
+        Assert.Equal(
+            ("process " + topic, ActivityKind.Consumer, sent.SpanId), (processed.DisplayName, processed.Kind, processed.ParentSpanId));
         Assert.Equal((caller.TraceId, inHandler), (processed.TraceId, processed.SpanId));
         Assert.Equal(("kafka", "42", "0", 0L), (sent.GetTagItem("messaging.system.name"), sent.GetTagItem("kafka.message.key"),
             sent.GetTagItem("messaging.destination.partition.id"), sent.GetTagItem("kafka.offset")));
@@ -59,7 +60,8 @@ public sealed class TelemetryTests(BrokersFixture brokers)
                 break;
             }
 
-            await producer.SendAsync(new ProduceRecord<string, string>(topic, record.Key, record.Value) { Headers = record.Headers.ToArray() });
+            await producer.SendAsync(
+                new ProduceRecord<string, string>(topic, record.Key, record.Value) { Headers = record.Headers.ToArray() });
         }
 
         Assert.Equal(listener.Spans.First().Context.SpanId, Assert.Single(listener.Spans.Last().Links).Context.SpanId);
@@ -86,7 +88,8 @@ public sealed class TelemetryTests(BrokersFixture brokers)
         using var listener = new Listener(topic);
         await using var consumer = Subscribed(topic);
         var times = 0;
-        var handling = consumer.HandleAsync((_, _) => ++times < 3 ? throw new PostponeException(TimeSpan.FromMilliseconds(1)) : default, concurrency: 1);
+        var handling = consumer.HandleAsync(
+            (_, _) => ++times < 3 ? throw new PostponeException(TimeSpan.FromMilliseconds(1)) : default, concurrency: 1);
         Polling.Until(() => listener.Spans.Count == 3);
         await consumer.DisposeAsync();
         await handling;
@@ -111,7 +114,8 @@ public sealed class TelemetryTests(BrokersFixture brokers)
         Assert.InRange(Sum("messaging.client.operation.duration"), 1e-6, Polling.Limit.TotalSeconds);
         Assert.Equal(
             [null, "System.InvalidOperationException"],
-            listener.Measured.Where(measurement => measurement.Name == "messaging.process.duration").Select(measurement => measurement.Error));
+            listener.Measured.Where(measurement => measurement.Name == "messaging.process.duration")
+                .Select(measurement => measurement.Error));
     }
 
     private Consumer<string, string> Subscribed(string topic)

@@ -15,10 +15,12 @@ public sealed class LibraryTests(BrokerFixture fixture)
     private BrokerProcess Broker => fixture.Broker;
 
     [BrokerFact(Need.ConfluentPython, Apis = [Api.Fetch, Api.ListOffsets, Api.JoinGroup, Api.CreatePartitions, Api.DescribeConfigs])]
-    public void Confluent_kafka_python_administers_produces_and_consumes() => Run(DebianPython, "python/confluent.py", "none gzip snappy lz4 zstd");
+    public void Confluent_kafka_python_administers_produces_and_consumes() =>
+        Run(DebianPython, "python/confluent.py", "none gzip snappy lz4 zstd");
 
     [BrokerFact(Need.KafkaPython, Apis = [Api.Fetch, Api.ListOffsets, Api.JoinGroup, Api.CreatePartitions, Api.DescribeConfigs])]
-    public void Kafka_python_administers_produces_and_consumes() => Run(DebianPython, "python/kafka_python.py", "None gzip snappy lz4 zstd");
+    public void Kafka_python_administers_produces_and_consumes() =>
+        Run(DebianPython, "python/kafka_python.py", "None gzip snappy lz4 zstd");
 
     [BrokerFact(Need.Node, Apis = [Api.Fetch, Api.ListOffsets, Api.JoinGroup, Api.CreatePartitions, Api.DeleteRecords])]
     public void Kafkajs_administers_produces_and_consumes() => Run("node", "node/kafkajs.mjs", "none gzip snappy lz4");

@@ -29,7 +29,10 @@ public sealed class DeletedRecordsTests : IDisposable
         leader.Call<CreateTopicsResponse>(new CreateTopicsRequest
         {
             TimeoutMs = 60_000,
-            Topics = [new() { Name = "t", NumPartitions = -1, ReplicationFactor = -1, Assignments = [new() { PartitionIndex = 0, BrokerIds = [1, 2, 3] }] }],
+            Topics = [new()
+            {
+                Name = "t", NumPartitions = -1, ReplicationFactor = -1, Assignments = [new() { PartitionIndex = 0, BrokerIds = [1, 2, 3] }],
+            }],
         }, 5);
         Kcat.Produce(_brokers[0], "t", "a\nb\nc\n"u8.ToArray(), "-X", "acks=all").Succeeded();
 
@@ -57,7 +60,8 @@ public sealed class DeletedRecordsTests : IDisposable
         using var follower = new MessageConnection(broker.Port);
         return follower.Call<FetchResponse>(new FetchRequest
         {
-            MaxBytes = 100_000, Topics = [new() { Topic = "t", Partitions = [new() { Partition = 0, FetchOffset = 2, PartitionMaxBytes = 10_000 }] }],
+            MaxBytes = 100_000,
+            Topics = [new() { Topic = "t", Partitions = [new() { Partition = 0, FetchOffset = 2, PartitionMaxBytes = 10_000 }] }],
         }, 12).Responses[0].Partitions[0].LogStartOffset;
     }
 }

@@ -18,7 +18,8 @@ public sealed class DuplicateNodeIdTests
             $"controller.quorum.bootstrap.servers={first.BootstrapController}", $"log.dirs={folder.At("data")}",
         ]);
         using var duplicate = ChildProcess.Start(Checkout.Program, ["start", folder.At("twin.properties")], folder.Path);
-        Polling.Until(() => duplicate.HasExited || (duplicate.Output + duplicate.Errors).Contains("waiting for an active controller", StringComparison.Ordinal));
+        Polling.Until(() => duplicate.HasExited
+            || (duplicate.Output + duplicate.Errors).Contains("waiting for an active controller", StringComparison.Ordinal));
         Assert.Contains("check that no two nodes have the same node.id", duplicate.Output + duplicate.Errors);
         Assert.Equal(0, first.Terminate());
     }

@@ -24,7 +24,8 @@ public sealed class FetchFromFollowerTests : IDisposable
 
     private static readonly string[] ExpectedWhenLagging =
     [
-        "1 offset 4 rack b: error 0 high 3 nearest 2", "1 offset 3 rack c: error 0 high 3 nearest 3", "1 offset 5 rack c: error 0 high 3 nearest -1",
+        "1 offset 4 rack b: error 0 high 3 nearest 2", "1 offset 3 rack c: error 0 high 3 nearest 3",
+        "1 offset 5 rack c: error 0 high 3 nearest -1",
         "2 offset 2 rack b: error 0 high 3 nearest -1 records", "2 offset 3 rack b: error 0 high 3 nearest -1",
         "2 offset 5 rack b: error 0 high 3 nearest -1", "2 offset 6 rack b: error 1 high -1 nearest -1",
     ];
@@ -43,7 +44,8 @@ public sealed class FetchFromFollowerTests : IDisposable
     public void Consumer_is_redirected_to_its_rack_and_reads_only_committed_records()
     {
         RunScenario(BrokerKind.Barnabas);
-        var read = _tools.Run("console-consumer", "--bootstrap-server", _brokers[0].Bootstrap, "--topic", "t", "--from-beginning", "--max-messages", "5",
+        var read = _tools.Run(
+            "console-consumer", "--bootstrap-server", _brokers[0].Bootstrap, "--topic", "t", "--from-beginning", "--max-messages", "5",
             "--command-property", "client.rack=b");
         Assert.Equal("a\nb\nc\nd\ne\n", read);
     }
@@ -82,9 +84,13 @@ public sealed class FetchFromFollowerTests : IDisposable
         var response = connection.Call<FetchResponse>(new FetchRequest
         {
             MaxWaitMs = 100, MinBytes = 1, MaxBytes = 100_000, RackId = words[4] == "-" ? "" : words[4],
-            Topics = [new() { Topic = "t", Partitions = [new() { Partition = 0, FetchOffset = long.Parse(words[2]), PartitionMaxBytes = 10_000 }] }],
+            Topics = [new()
+            {
+                Topic = "t", Partitions = [new() { Partition = 0, FetchOffset = long.Parse(words[2]), PartitionMaxBytes = 10_000 }],
+            }],
         }, 12).Responses[0].Partitions[0];
-        return $"{line.Split(':')[0]}: error {(short)response.ErrorCode} high {response.HighWatermark} nearest {response.PreferredReadReplica}"
+        return $"{line.Split(':')[0]}: error {(short)response.ErrorCode} high {response.HighWatermark} nearest "
+            + $"{response.PreferredReadReplica}"
             + (response.Records?.Length > 0 ? " records" : "");
     }
 }

@@ -54,7 +54,8 @@ public sealed class MultiNodeStartTests
     {
         var children = Directory.GetDirectories($"/proc/{program.Id}/task").SelectMany(task =>
             File.ReadAllText(Path.Combine(task, "children")).Split(' ', StringSplitOptions.RemoveEmptyEntries));
-        var id = children.First(child => File.ReadAllText($"/proc/{child}/cmdline").Contains($"node.id={node}\0", StringComparison.Ordinal));
+        var id = children.First(
+            child => File.ReadAllText($"/proc/{child}/cmdline").Contains($"node.id={node}\0", StringComparison.Ordinal));
         using var killed = Process.GetProcessById(int.Parse(id));
         killed.Kill();
     }

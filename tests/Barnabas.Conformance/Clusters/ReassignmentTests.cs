@@ -25,13 +25,15 @@ public sealed class ReassignmentTests : IDisposable
         Create("moved", "1:2,2:1,1:2,2:1");
         var topics = Write("topics.json", """{"version": 1, "topics": [{"topic": "moved"}]}""");
         var proposed = Reassign("--topics-to-move-json-file", topics, "--broker-list", "1,3", "--generate");
-        var plan = Write("plan.json", proposed[(proposed.IndexOf("Proposed partition reassignment configuration", StringComparison.Ordinal) + 46)..]);
+        var plan = Write(
+            "plan.json", proposed[(proposed.IndexOf("Proposed partition reassignment configuration", StringComparison.Ordinal) + 46)..]);
 
         using var writer = new NumberWriter(_nodes[2].Bootstrap, "moved");
         var writing = Task.Run(() => Enumerable.Range(0, 5).ToList().ForEach(_ => writer.Write(RecordsPerRound)));
         Assert.Contains("Successfully started partition reassignments for moved-0,moved-1,moved-2,moved-3", Reassign(
             "--reassignment-json-file", plan, "--execute"));
-        var verified = Polling.Retry(() => Reassign("--reassignment-json-file", plan, "--verify"), text => text.Contains("still in progress"));
+        var verified =
+            Polling.Retry(() => Reassign("--reassignment-json-file", plan, "--verify"), text => text.Contains("still in progress"));
         Assert.Equal(4, verified.Split("is completed").Length - 1);
         writing.Wait();
 
@@ -55,7 +57,8 @@ public sealed class ReassignmentTests : IDisposable
         Assert.Matches(@"kept-0: replicas: 3,1\. adding: 3\. removing: 1\.", Reassign("--list"));
 
         var second = WritePlan("second.json", 1, 2);
-        Assert.Contains("Cannot execute because there is an existing partition assignment", ReassignExpectingFailure("--reassignment-json-file", second, "--execute"));
+        Assert.Contains("Cannot execute because there is an existing partition assignment",
+            ReassignExpectingFailure("--reassignment-json-file", second, "--execute"));
         Reassign("--reassignment-json-file", second, "--execute", "--additional");
         Polling.Until(() => Describe("kept").Contains("Partition: 1\tLeader: 2\tReplicas: 2\tIsr: 2"));
 
@@ -72,7 +75,8 @@ public sealed class ReassignmentTests : IDisposable
     {
         // ReassignmentThrottleTests checks the rate in the simulator.
         Create("slow", "1");
-        Kcat.Produce(_nodes[0], "slow", Encoding.ASCII.GetBytes(string.Concat(Enumerable.Repeat($"{new string('x', 99_999)}\n", 60)))).Succeeded();
+        Kcat.Produce(_nodes[0], "slow", Encoding.ASCII.GetBytes(string.Concat(Enumerable.Repeat($"{new string('x', 99_999)}\n", 60))))
+            .Succeeded();
         var plan = Write("plan.json", """{"version": 1, "partitions": [{"topic": "slow", "partition": 0, "replicas": [2]}]}""");
         Reassign("--reassignment-json-file", plan, "--execute", "--throttle", "2000000");
         Assert.Contains("leader.replication.throttled.replicas=0:1", Describe("slow"));
@@ -86,9 +90,11 @@ public sealed class ReassignmentTests : IDisposable
     private void Create(string topic, string assignment) => _tools.Run(
         "topics", "--bootstrap-server", _nodes[0].Bootstrap, "--create", "--topic", topic, "--replica-assignment", assignment);
 
-    private string Describe(string topic) => _tools.Run("topics", "--bootstrap-server", _nodes[0].Bootstrap, "--describe", "--topic", topic);
+    private string Describe(string topic) =>
+        _tools.Run("topics", "--bootstrap-server", _nodes[0].Bootstrap, "--describe", "--topic", topic);
 
-    private string Reassign(params string[] arguments) => _tools.Run("reassign-partitions", ["--bootstrap-server", _nodes[0].Bootstrap, .. arguments]);
+    private string Reassign(params string[] arguments) =>
+        _tools.Run("reassign-partitions", ["--bootstrap-server", _nodes[0].Bootstrap, .. arguments]);
 
     private string ReassignExpectingFailure(params string[] arguments)
     {

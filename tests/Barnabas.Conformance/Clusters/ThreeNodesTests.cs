@@ -39,23 +39,27 @@ public sealed class ThreeNodesTests
 
             var bootstrapServers = string.Join(',', nodes.Select(node => node.Bootstrap));
             using var writer = new NumberWriter(bootstrapServers, "kept");
-            using var script = ChildProcess.Start("node", [Checkout.At("tests/Barnabas.Conformance/clients/node/kafkajs_steady.mjs"), bootstrapServers, "kept-js"]);
+            using var script = ChildProcess.Start(
+                "node", [Checkout.At("tests/Barnabas.Conformance/clients/node/kafkajs_steady.mjs"), bootstrapServers, "kept-js"]);
 
             // kbench numbers its records only in latency mode. The records have no keys.
             using var goWriter = ChildProcess.Start(
-                Kbench, ["latency", "-brokers", bootstrapServers, "-topic", "kept-go", "-keep", "-idempotent", "-size", "8", "-rate", "50", "-seconds", "3600"]);
+                Kbench, ["latency", "-brokers", bootstrapServers, "-topic", "kept-go", "-keep", "-idempotent", "-size", "8", "-rate", "50",
+                    "-seconds", "3600"]);
             Polling.Until(() => ReadGoRecords(nodes[0]).Count > 0);
             for (var round = 0; round < Rounds; round++)
             {
                 var before = script.Output.Length;
                 Polling.Until(() => script.HasExited || script.Output.Length > before);
                 var (victim, survivor, count) = (nodes[round], nodes[(round + 1) % nodes.Length], (round + 1) * RecordsPerRound);
-                using var goReader = ChildProcess.Start(Kbench, ["consume", "-brokers", bootstrapServers, "-topic", "kept", "-records", $"{count}"]);
+                using var goReader =
+                    ChildProcess.Start(Kbench, ["consume", "-brokers", bootstrapServers, "-topic", "kept", "-records", $"{count}"]);
                 var killing = Task.Run(victim.Kill);
                 writer.Write(RecordsPerRound);
                 killing.Wait();
                 victim.Start();
-                Polling.Until(() => !tools.Run("topics", "--bootstrap-server", survivor.Bootstrap, "--describe", "--under-replicated-partitions")
+                Polling.Until(
+                    () => !tools.Run("topics", "--bootstrap-server", survivor.Bootstrap, "--describe", "--under-replicated-partitions")
                     .Contains("kept", StringComparison.Ordinal));
                 Assert.True(goReader.WaitForExit() == 0, goReader.Errors);
                 Assert.Contains($"\"records\":{count},", goReader.Output);
@@ -66,7 +70,8 @@ public sealed class ThreeNodesTests
 
             // The Go producer is still running. Wait for one more record, and check that every earlier record arrived.
             var sent = ReadGoRecords(nodes[0]).Max(record => record.Number) + 2;
-            AssertOnceAndInOrder(sent, Polling.Retry(() => ReadGoRecords(nodes[0]).FindAll(record => record.Number < sent), found => found.Count < sent));
+            AssertOnceAndInOrder(
+                sent, Polling.Retry(() => ReadGoRecords(nodes[0]).FindAll(record => record.Number < sent), found => found.Count < sent));
             goWriter.Signal(ChildProcess.SigKill);
 
             // The partitions, the transaction coordinator and the group coordinator are on different nodes.
@@ -92,8 +97,10 @@ public sealed class ThreeNodesTests
         var output = "";
         Polling.Until(() =>
         {
-            output += tools.RunWithInput("", "leader-election", "--bootstrap-server", node.Bootstrap, "--election-type", "preferred", "--all-topic-partitions").Text;
-            return Regex.Count(tools.Run("topics", "--bootstrap-server", node.Bootstrap, "--describe", "--topic", "kept"), @"Leader: (\d)\sReplicas: \1,") == 6;
+            output += tools.RunWithInput(
+                "", "leader-election", "--bootstrap-server", node.Bootstrap, "--election-type", "preferred", "--all-topic-partitions").Text;
+            return Regex.Count(tools.Run("topics", "--bootstrap-server", node.Bootstrap, "--describe", "--topic", "kept"),
+                @"Leader: (\d)\sReplicas: \1,") == 6;
         });
         Assert.Contains("Successfully completed leader election (PREFERRED)", output);
     }
@@ -105,25 +112,29 @@ public sealed class ThreeNodesTests
 
         Assert.Equal(0, nodes[2].Terminate());
         Assert.True(IsListed());
-        Assert.Contains("Broker 3 is no longer registered", tools.Run("cluster", "unregister", "--bootstrap-server", nodes[0].Bootstrap, "--id", "3"));
+        Assert.Contains(
+            "Broker 3 is no longer registered", tools.Run("cluster", "unregister", "--bootstrap-server", nodes[0].Bootstrap, "--id", "3"));
         Polling.Until(() => !IsListed());
     }
 
     private static void AssertOnceAndInOrder(int count, List<(string Key, int Number)> read)
     {
         Assert.Equal(Enumerable.Range(0, count), read.Select(record => record.Number).Order());
-        Assert.All(read.GroupBy(record => record.Key, record => record.Number), numbers => Assert.Equal(numbers.Order(), numbers.AsEnumerable()));
+        Assert.All(read.GroupBy(record => record.Key, record => record.Number),
+            numbers => Assert.Equal(numbers.Order(), numbers.AsEnumerable()));
     }
 
     private static List<(string Key, int Number)> ConsumeInGroup(BrokerProcess node) => ParseRecords(
-        Command.Run("kcat", ["-b", node.Bootstrap, "-G", $"readers-{node.Port}", "-X", "auto.offset.reset=earliest", "-e", "-q", "-K:", "kept"]).Succeeded());
+        Command.Run("kcat", ["-b", node.Bootstrap, "-G", $"readers-{node.Port}", "-X", "auto.offset.reset=earliest", "-e", "-q", "-K:",
+            "kept"]).Succeeded());
 
     // The partition serves as the key. kcat exits after an empty fetch, so the fetch must not wait for the producer's next record.
     private static List<(string Key, int Number)> ReadGoRecords(BrokerProcess node) =>
         ParseRecords(Kcat.Consume(node, "kept-go", "-X", "fetch.wait.max.ms=5", "-s", "value=>q", "-f", @"%p:%s\n"));
 
     private static List<(string Key, int Number)> ParseRecords(CommandResult read) =>
-        [.. read.Text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => line.Split(':')).Select(parts => (parts[0], int.Parse(parts[1])))];
+        [.. read.Text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => line.Split(':'))
+            .Select(parts => (parts[0], int.Parse(parts[1])))];
 
     private static byte[] CreateLines(int round) =>
         Encoding.ASCII.GetBytes(string.Concat(Enumerable.Range(round * RecordsPerRound, RecordsPerRound).Select(i => $"{i % Keys}:{i}\n")));

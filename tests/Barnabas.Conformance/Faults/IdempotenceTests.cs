@@ -22,7 +22,9 @@ public sealed class IdempotenceTests
             OnResponse = (api, _) =>
             {
                 var number = api == (int)Api.Produce ? Interlocked.Increment(ref responses) : 1;
-                var passage = number % SwallowEvery == 0 ? ProxyAction.Drop : number % CutEvery == 0 ? ProxyAction.Disconnect : ProxyAction.Forward;
+                var passage = number % SwallowEvery == 0
+                    ? ProxyAction.Drop
+                    : number % CutEvery == 0 ? ProxyAction.Disconnect : ProxyAction.Forward;
                 Interlocked.Add(ref lost, passage == ProxyAction.Forward ? 0 : 1);
                 return passage;
             },

@@ -30,10 +30,12 @@ public sealed class KillTests
             var producers = Enumerable.Range(0, Partitions).Select(p => new AckingProducer(broker.Port, Topic, p, next)).ToArray();
             var threads = producers.Select(producer => new Thread(producer.Run)).ToArray();
             Array.ForEach(threads, thread => thread.Start());
-            SpinWait.SpinUntil(() => CountAcknowledged(producers) >= AcknowledgementsBetweenKills || threads.Any(t => !t.IsAlive), Polling.Limit);
+            SpinWait.SpinUntil(
+                () => CountAcknowledged(producers) >= AcknowledgementsBetweenKills || threads.Any(t => !t.IsAlive), Polling.Limit);
             CreateTopic(broker, $"made-{round}", 1);
             broker.Kill();
-            Array.ForEach(threads, thread => Assert.True(thread.Join(Polling.Limit), "a producer did not stop after the broker was killed"));
+            Array.ForEach(
+                threads, thread => Assert.True(thread.Join(Polling.Limit), "a producer did not stop after the broker was killed"));
 
             Assert.All(producers, producer => Assert.Null(producer.Failure));
             Assert.True(CountAcknowledged(producers) >= AcknowledgementsBetweenKills, "too few acknowledgements before the kill");

@@ -33,7 +33,8 @@ public sealed class PowerCutTests
         using var writeback = new Writeback(centiseconds: 360_000);
         var lost = 0;
         var recoveryPoint = 0L;
-        Run(MixedLoad.BrokerSettings, 3000, broker => GetMaxRecoveryPoint(DurabilityGuarantee.FromCheckpoint(broker.DataFolder)) > recoveryPoint, (load, disk, broker) =>
+        Run(MixedLoad.BrokerSettings, 3000,
+            broker => GetMaxRecoveryPoint(DurabilityGuarantee.FromCheckpoint(broker.DataFolder)) > recoveryPoint, (load, disk, broker) =>
         {
             CutPower(load, disk, broker);
             var promise = DurabilityGuarantee.FromCheckpoint(broker.DataFolder);
@@ -69,7 +70,8 @@ public sealed class PowerCutTests
                     var responses = minResponses + random.Next(minResponses * 2);
                     SpinWait.SpinUntil(() => (load.ResponseCount >= responses && isReady(broker)) || load.HasEnded, Limit);
                     DataLossException.ThrowUnless(
-                        load.ResponseCount >= responses && isReady(broker), $"round {i}: {load.ResponseCount} of {responses} responses, or nothing was flushed");
+                        load.ResponseCount >= responses && isReady(broker),
+                        $"round {i}: {load.ResponseCount} of {responses} responses, or nothing was flushed");
                     round(load, disk, broker);
                 }
             }

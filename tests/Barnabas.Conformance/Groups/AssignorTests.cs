@@ -147,7 +147,8 @@ public sealed class AssignorTests
         public AssignmentInput CreateInput() => new(
             [.. _members.Select(m => new AssignedMember(
                 m.Id, m.Instance, m.Rack, [.. m.Topics.Select(t => _topics[t].Id).Order()],
-                [.. m.PreviousPartitions.Select(partition => new TopicIdPartition(_topics[partition.Topic].Id, partition.Partition)).Order()]))],
+                [.. m.PreviousPartitions.Select(partition => new TopicIdPartition(_topics[partition.Topic].Id, partition.Partition))
+                    .Order()]))],
             id => _topics.Find(t => t.Id == id).Racks.Count,
             (partition, rack) => _topics.Find(t => t.Id == partition.TopicId).Racks[partition.Partition].Contains(rack));
 
@@ -164,7 +165,8 @@ public sealed class AssignorTests
                     .Select(partition => (int.Parse(partition[0]), int.Parse(partition[1]))).ToList();
                 loads.Add(parts.Count);
                 moved += parts.Count(partition => !member.PreviousPartitions.Contains(partition));
-                rackMatches += parts.Count(partition => member.Rack is { } rack && _topics[partition.Item1].Racks[partition.Item2].Contains(rack));
+                rackMatches += parts.Count(
+                    partition => member.Rack is { } rack && _topics[partition.Item1].Racks[partition.Item2].Contains(rack));
             }
 
             loads.Sort();

@@ -17,7 +17,8 @@ internal static class ClusterHistoryRun
         using var machines = new VirtualHosts(Nodes);
         using var disk = LoopFileSystem.SkipReason is null ? new LoopFileSystem(DiskMegabytes) : null;
         var nodes = BrokerProcess.StartQuorum(
-            Nodes, CreateSettings(seed), hosts: machines, getDataFolder: id => id == Nodes && disk is not null ? Path.Combine(disk.Path, "data") : Path.Combine(folder, $"data{id}"));
+            Nodes, CreateSettings(seed), hosts: machines,
+            getDataFolder: id => id == Nodes && disk is not null ? Path.Combine(disk.Path, "data") : Path.Combine(folder, $"data{id}"));
         try
         {
             using var clientProcess = clients.Start(string.Join(',', nodes.Select(node => node.Bootstrap)), "all", file, seed);
@@ -38,7 +39,8 @@ internal static class ClusterHistoryRun
             // Save the node output for diagnosis. The directory is kept if the test fails.
             for (var node = 0; node < nodes.Length; node++)
             {
-                File.WriteAllText(Path.Combine(folder, $"node-{node + 1}.txt"), $"{nodes[node].Process.Output}{nodes[node].Process.Errors}");
+                File.WriteAllText(
+                    Path.Combine(folder, $"node-{node + 1}.txt"), $"{nodes[node].Process.Output}{nodes[node].Process.Errors}");
                 nodes[node].Dispose();
             }
         }

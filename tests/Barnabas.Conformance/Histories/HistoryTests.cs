@@ -12,7 +12,9 @@ namespace Barnabas.Conformance.Histories;
 internal sealed class ClusterHistoryFactAttribute : FactAttribute
 {
     public ClusterHistoryFactAttribute() =>
-        Skip = Target.Kind != BrokerKind.Barnabas ? "applies only to Barnabas" : Target.GetSkipReason([Need.Kafka], []) ?? VirtualHosts.SkipReason;
+        Skip = Target.Kind != BrokerKind.Barnabas
+            ? "applies only to Barnabas"
+            : Target.GetSkipReason([Need.Kafka], []) ?? VirtualHosts.SkipReason;
 }
 
 /// <summary>
@@ -68,7 +70,8 @@ public sealed class HistoryTests(HistoryClients clients, ITestOutputHelper outpu
             try
             {
                 SeededTestFolder.Run("history", (folder, seed) =>
-                    RecordAndCheck(write, isAllowed ?? (_ => false), folder, (seed % uint.MaxValue * VariantCount) + (ulong)(number % VariantCount), number));
+                    RecordAndCheck(write, isAllowed ?? (_ => false), folder,
+                        (seed % uint.MaxValue * VariantCount) + (ulong)(number % VariantCount), number));
             }
             catch (Exception error)
             {
@@ -82,7 +85,8 @@ public sealed class HistoryTests(HistoryClients clients, ITestOutputHelper outpu
     private static int GetEnvironmentInt(string name, int defaultValue) =>
         int.Parse(Environment.GetEnvironmentVariable(name) ?? $"{defaultValue}", CultureInfo.InvariantCulture);
 
-    private void RecordAndCheck(Func<string, ulong, (string File, int Faults)> write, Func<Anomaly, bool> isAllowed, string folder, ulong seed, int number)
+    private void RecordAndCheck(
+        Func<string, ulong, (string File, int Faults)> write, Func<Anomaly, bool> isAllowed, string folder, ulong seed, int number)
     {
         var (file, faults) = write(folder, seed);
         var history = HistoryReader.Read(File.ReadLines(file));
@@ -105,7 +109,8 @@ public sealed class HistoryTests(HistoryClients clients, ITestOutputHelper outpu
     {
         double seconds = Seconds * count;
         void AtLeast(double perSecond, string description, Func<(int Faults, Coverage Coverage), int> count) =>
-            Assert.True(totals.Sum(count) >= perSecond * seconds, $"insufficient coverage in {seconds} s: {totals.Sum(count)} {description}");
+            Assert.True(
+                totals.Sum(count) >= perSecond * seconds, $"insufficient coverage in {seconds} s: {totals.Sum(count)} {description}");
 
         AtLeast(0.01, "faults", total => total.Faults);
         AtLeast(1, "records acknowledged", total => total.Coverage.Acknowledged);

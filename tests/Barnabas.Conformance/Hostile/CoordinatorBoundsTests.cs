@@ -197,7 +197,8 @@ public sealed class CoordinatorBoundsTests : IDisposable
             response => response.Topics[0].Partitions[0].ErrorCode);
 
     // Sends many pipelined requests and asserts that each succeeds.
-    private static void SendPipelined<T>(MessageConnection connection, int count, short version, Func<int, IMessage> createRequest, Func<T, ErrorCode> getError)
+    private static void SendPipelined<T>(
+        MessageConnection connection, int count, short version, Func<int, IMessage> createRequest, Func<T, ErrorCode> getError)
         where T : IMessage<T>
     {
         const int inFlight = 500;

@@ -28,7 +28,8 @@ internal sealed partial class Transcript
     public string Play(Func<string, string, string[], CommandResult> run)
     {
         using var folder = new TemporaryFolder();
-        using var broker = BrokerProcess.Start(lines.Where(line => line.StartsWith("% ", StringComparison.Ordinal)).SelectMany(line => Words(line[2..]))
+        using var broker =
+            BrokerProcess.Start(lines.Where(line => line.StartsWith("% ", StringComparison.Ordinal)).SelectMany(line => Words(line[2..]))
             .Select(setting => setting.Split('=', 2)).ToDictionary(parts => parts[0], parts => parts[1]));
         var members = new List<ChildProcess>();
         var (text, input, key) = (new StringBuilder(), new StringBuilder(), "");
@@ -53,12 +54,14 @@ internal sealed partial class Transcript
                 else if (line.StartsWith("$ ", StringComparison.Ordinal))
                 {
                     var call = line.Replace(AnyOrder, "", StringComparison.Ordinal);
-                    string[] words = [.. Words(call[2..]).Select(word => word.Replace("localhost:9092", broker.Bootstrap, StringComparison.Ordinal)
+                    string[] words =
+                        [.. Words(call[2..]).Select(word => word.Replace("localhost:9092", broker.Bootstrap, StringComparison.Ordinal)
                         .Replace("DIR", folder.Path, StringComparison.Ordinal).Replace("HMAC", key, StringComparison.Ordinal))];
                     var result = run(words[0], $"{input}", words[1..]);
                     key = Hmacs().Match(result.Text) is { Success: true } match ? match.Value : key;
                     input.Clear();
-                    var output = Normalize(result.Text.Replace(broker.Bootstrap, "localhost:9092", StringComparison.Ordinal).Replace(folder.Path, "DIR", StringComparison.Ordinal));
+                    var output = Normalize(result.Text.Replace(broker.Bootstrap, "localhost:9092", StringComparison.Ordinal)
+                        .Replace(folder.Path, "DIR", StringComparison.Ordinal));
                     foreach (var outputLine in call == line ? output : output.Order(StringComparer.Ordinal))
                     {
                         text.Append($"| {outputLine}".TrimEnd()).Append('\n');
@@ -86,7 +89,8 @@ internal sealed partial class Transcript
         var index = lines.Zip(actual).TakeWhile(pair => pair.First == pair.Second).Count();
         var call = Array.FindLastIndex(lines, Math.Min(index, lines.Length - 1), line => line.StartsWith("$ ", StringComparison.Ordinal));
         Assert.True(index == lines.Length && index == actual.Length,
-            $"{Path.GetFileName(path)}:{index + 1}, {lines[call]}\nexpected: {lines.ElementAtOrDefault(index)}\nactual:   {actual.ElementAtOrDefault(index)}");
+            $"{Path.GetFileName(path)}:{index + 1}, {lines[call]}\nexpected: {lines.ElementAtOrDefault(index)}\nactual: "
+                + $"  {actual.ElementAtOrDefault(index)}");
     }
 
     /// <summary>
@@ -112,9 +116,11 @@ internal sealed partial class Transcript
 
     private static ChildProcess Join(BrokerProcess broker, string[] arguments)
     {
-        var member = ChildProcess.Start(Checkout.Program, [.. arguments, "--brokers", broker.Bootstrap, "-X", "auto.commit.interval.ms=100"]);
+        var member =
+            ChildProcess.Start(Checkout.Program, [.. arguments, "--brokers", broker.Bootstrap, "-X", "auto.commit.interval.ms=100"]);
         var group = arguments[Array.IndexOf(arguments, "--group") + 1];
-        Polling.Until(() => Command.Run(Checkout.Program, ["group", "lag", group, "-o", "jsonl", "--brokers", broker.Bootstrap]).Text is var lag
+        Polling.Until(
+            () => Command.Run(Checkout.Program, ["group", "lag", group, "-o", "jsonl", "--brokers", broker.Bootstrap]).Text is var lag
             && lag.Length > 0 && !lag.Contains(":null", StringComparison.Ordinal));
         return member;
     }

@@ -69,7 +69,8 @@ public sealed class PrometheusTests
         Assert.Equal([60], Query(prometheusPort, "sum(kafka_consumergroup_lag) by (consumergroup, topic)"));
         Kcat.Produce(broker, "t", lines).Succeeded();
         Assert.True(SpinWait.SpinUntil(
-            () => Query(prometheusPort, "sum(increase(kafka_server_brokertopicmetrics_messagesin_total{topic=\"t\"}[1m]))") is [> 0], Polling.Limit));
+            () => Query(prometheusPort, "sum(increase(kafka_server_brokertopicmetrics_messagesin_total{topic=\"t\"}[1m]))") is [> 0],
+            Polling.Limit));
         prometheus.Signal(ChildProcess.SigTerm);
         prometheus.WaitForExit();
     }

@@ -23,7 +23,8 @@ public sealed class ArchiveTests : IDisposable
         PageRunner.WaitUntilReady(broker);
         runner.AssertRoundTrip();
         PageRunner.Stop(broker);
-        Assert.Single(Directory.GetDirectories(runner.At("."), "barnabas-*"), unpacked => Directory.Exists(Path.Join(unpacked, "data", "greetings-0")));
+        Assert.Single(Directory.GetDirectories(runner.At("."), "barnabas-*"),
+            unpacked => Directory.Exists(Path.Join(unpacked, "data", "greetings-0")));
     }
 
     [BrokerFact(Need.Linux)]
@@ -32,7 +33,8 @@ public sealed class ArchiveTests : IDisposable
         using var runner = CreateRunnerWithArchive();
         var commands = Snippets.Commands(Snippets.With("docs/deploy/systemd.md", "sudo systemctl enable").Replace("sudo ", ""));
         runner.Run($"mkdir -p /etc/systemd/system /var/lib/barnabas\n{string.Join('\n', commands[..^1])}");
-        var unit = File.ReadLines(runner.At($"/etc/systemd/system/{commands[^1].Split(' ')[^1]}.service")).Select(line => line.Split('=', 2))
+        var unit = File.ReadLines(runner.At($"/etc/systemd/system/{commands[^1].Split(' ')[^1]}.service"))
+            .Select(line => line.Split('=', 2))
             .ToLookup(line => line[0], line => line[^1]);
         runner.Start($"env -C {unit["WorkingDirectory"].Single()} {unit["ExecStart"].Single()} --listen 9092");
         runner.AssertRoundTrip();

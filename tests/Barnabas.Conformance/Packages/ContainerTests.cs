@@ -23,7 +23,8 @@ public sealed class ContainerTests
         AssertRoundTrip(container, "localhost:9092");
         AssertRoundTrip(container, "broker:9093");
         Assert.True(Directory.Exists(container.At("var/lib/kafka/data/greetings-0")));
-        Assert.Contains("greetings\n", container.Run(default, "/opt/kafka/bin/kafka-topics.sh", "--bootstrap-server", "localhost:9092", "--list").Succeeded().Text);
+        Assert.Contains("greetings\n",
+            container.Run(default, "/opt/kafka/bin/kafka-topics.sh", "--bootstrap-server", "localhost:9092", "--list").Succeeded().Text);
         Assert.Equal(0, container.Stop());
     }
 

@@ -68,11 +68,17 @@ public sealed class PackageTests(PackedPackages packages) : IClassFixture<Packed
     {
         const string Options = "--listen 127.0.0.1:0 --data data";
         var folder = packages.CreateFolder($"tool-{commandIndex}");
-        var command = $"{Snippets.Commands(Snippets.With("docs/get-started/install.md", "dnx barnabas"))[commandIndex]} --source {Checkout.At("artifacts/packages")}";
+        var command = $"{Snippets.Commands(Snippets.With("docs/get-started/install.md", "dnx barnabas"))[commandIndex]} --source "
+            + $"{Checkout.At("artifacts/packages")}";
 
         // Not every SDK installation puts dnx on the PATH. It is a shortcut for dotnet dnx.
-        var script = commandIndex == 0 ? $"exec dotnet {command} --yes {Options}" : $"{command} && exec .dotnet/tools/barnabas start {Options}";
-        var environment = new Dictionary<string, string> { ["DOTNET_CLI_HOME"] = folder, ["NUGET_PACKAGES"] = Path.Join(folder, "packages"), ["DOTNET_NOLOGO"] = "1" };
+        var script = commandIndex == 0
+            ? $"exec dotnet {command} --yes {Options}"
+            : $"{command} && exec .dotnet/tools/barnabas start {Options}";
+        var environment = new Dictionary<string, string>
+        {
+            ["DOTNET_CLI_HOME"] = folder, ["NUGET_PACKAGES"] = Path.Join(folder, "packages"), ["DOTNET_NOLOGO"] = "1",
+        };
         using var tool = ChildProcess.Start("sh", ["-c", script], folder, environment);
         PageRunner.WaitUntilReady(tool);
         using (var client = new WireClient(int.Parse(Regex.Match(PageRunner.FindReadyLine(tool)!, @"127\.0\.0\.1:(\d+)").Groups[1].Value)))

@@ -3,17 +3,22 @@ using Barnabas.Conformance.Support;
 
 namespace Barnabas.Conformance.Packages;
 
-/// <summary>Applies the system call filter of a systemd unit as systemd.exec(5) describes it, without a running systemd. Stateless.</summary>
+/// <summary>
+/// Applies the system call filter of a systemd unit as systemd.exec(5) describes it, without a running systemd. Stateless.
+/// </summary>
 internal static partial class SystemCallFilter
 {
     private const string Seccomp = "libseccomp.so.2";
     private const uint Allow = 0x7FFF0000, KillProcess = 0x80000000, ReturnEperm = 0x00050001;
 
-    /// <summary>Runs <paramref name="start"/> on a thread that has the unit's filter. The processes that it starts inherit the filter.</summary>
+    /// <summary>
+    /// Runs <paramref name="start"/> on a thread that has the unit's filter. The processes that it starts inherit the filter.
+    /// </summary>
     public static void Run(string unitFile, Action start)
     {
         var unit = File.ReadLines(unitFile).Select(line => line.Split('=', 2)).ToLookup(line => line[0], line => line[^1]);
-        var allowed = unit["SystemCallFilter"].SelectMany(line => line.Split(' ')).Append("@default").SelectMany(Expand).Distinct().ToList();
+        var allowed = unit["SystemCallFilter"].SelectMany(line => line.Split(' ')).Append("@default").SelectMany(Expand).Distinct()
+            .ToList();
         var defaultAction = unit["SystemCallErrorNumber"].SingleOrDefault() switch
         {
             null => KillProcess,
@@ -33,7 +38,8 @@ internal static partial class SystemCallFilter
 
     private static IEnumerable<string> Expand(string name) => !name.StartsWith('@') ? [name]
         : Command.Run("systemd-analyze", ["syscall-filter", name]).Succeeded().Text
-            .Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Skip(1).Where(line => line[0] != '#').SelectMany(Expand);
+            .Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Skip(1).Where(line => line[0] != '#')
+            .SelectMany(Expand);
 
     private static void Load(List<string> allowed, uint defaultAction)
     {

@@ -89,7 +89,8 @@ public sealed partial class ClusterPageTests : IDisposable
 
     private void CreateTopic(string topic, string assignment)
     {
-        _runner.Run($"barnabas kafka-topics --bootstrap-server 127.0.0.1:9092 {AsAdmin} --create --topic {topic} --replica-assignment {assignment}");
+        _runner.Run($"barnabas kafka-topics --bootstrap-server 127.0.0.1:9092 {AsAdmin} --create --topic {topic} "
+            + $"--replica-assignment {assignment}");
         _runner.AssertRoundTrip(AsAdmin, topic);
     }
 

@@ -43,7 +43,8 @@ internal sealed partial class PageRunner : IDisposable
     public string Brokers { get; set; }
 
     /// <summary>Returns the broker's ready log line, or null if the broker is not ready yet.</summary>
-    public static string? FindReadyLine(ChildProcess broker) => broker.Output.Split('\n').LastOrDefault(line => line.Contains("\"message\":\"ready\"", StringComparison.Ordinal));
+    public static string? FindReadyLine(ChildProcess broker) =>
+        broker.Output.Split('\n').LastOrDefault(line => line.Contains("\"message\":\"ready\"", StringComparison.Ordinal));
 
     /// <summary>Waits until all brokers are ready. Fails the test if one exits.</summary>
     public static void WaitUntilReady(params ChildProcess[] brokers)
@@ -111,7 +112,8 @@ internal sealed partial class PageRunner : IDisposable
 
     /// <summary>Produces and consumes one record with the given client options.</summary>
     public void AssertRoundTrip(string options = "", string topic = "greetings") =>
-        Assert.Equal("hello\n", Run($"echo hello | barnabas produce {topic} {options}\nbarnabas consume {topic} --from start -n 1 {options}"));
+        Assert.Equal(
+            "hello\n", Run($"echo hello | barnabas produce {topic} {options}\nbarnabas consume {topic} --from start -n 1 {options}"));
 
     public void Dispose()
     {

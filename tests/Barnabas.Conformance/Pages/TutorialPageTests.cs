@@ -60,9 +60,11 @@ public sealed partial class TutorialPageTests : IDisposable
         foreach (var (command, output) in blocks.SelectMany(Transcript.Parse))
         {
             // A person types more slowly than the cluster converges, so read-only commands are repeated.
-            var isReadOnly = command.Contains("describe", StringComparison.Ordinal) || command.Contains("can-stop", StringComparison.Ordinal);
+            var isReadOnly = command.Contains("describe", StringComparison.Ordinal)
+                || command.Contains("can-stop", StringComparison.Ordinal);
             var expected = Normalize(output);
-            Assert.Equal(expected, Polling.Retry(() => Normalize(_runner.TryRun($"{command} 2>&1").Text), actual => isReadOnly && actual != expected));
+            Assert.Equal(expected,
+                Polling.Retry(() => Normalize(_runner.TryRun($"{command} 2>&1").Text), actual => isReadOnly && actual != expected));
         }
     }
 }

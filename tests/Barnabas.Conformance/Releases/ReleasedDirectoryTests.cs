@@ -20,7 +20,8 @@ public sealed class ReleasedDirectoryTests
         get
         {
             var archives = new TheoryData<string, int, bool>();
-            foreach (var release in Corpus.ClusterNames.Select(name => name[..name.IndexOf(Corpus.ClusterNameMarker, StringComparison.Ordinal)])
+            foreach (var release in Corpus.ClusterNames.Select(
+                name => name[..name.IndexOf(Corpus.ClusterNameMarker, StringComparison.Ordinal)])
                 .Append(Environment.GetEnvironmentVariable("BARNABAS_MAKE_CORPUS")).OfType<string>().Distinct())
             {
                 foreach (var (nodeCount, isKilled) in ((int, bool)[])[(1, false), (1, true), (3, false), (3, true)])
@@ -59,7 +60,8 @@ public sealed class ReleasedDirectoryTests
             });
             Assert.Equal(["orders"], (await alice.Topics.ListAsync()).Select(topic => topic.Name));
 
-            await using var producer = new Producer<string, string>(new ProducerOptions { BootstrapServers = nodes[0].Bootstrap, TransactionalId = "writer" });
+            await using var producer =
+                new Producer<string, string>(new ProducerOptions { BootstrapServers = nodes[0].Bootstrap, TransactionalId = "writer" });
             await WriteTransactionAsync(producer, "after the upgrade", commits: true);
         }
         finally
@@ -69,7 +71,8 @@ public sealed class ReleasedDirectoryTests
     }
 
     // Nothing expires, because the archives are opened with the real clock.
-    private static BrokerProcess[] Start(int nodeCount, string data, string program) => BrokerProcess.StartQuorum(nodeCount, new Dictionary<string, string>
+    private static BrokerProcess[] Start(int nodeCount, string data, string program) =>
+        BrokerProcess.StartQuorum(nodeCount, new Dictionary<string, string>
     {
         ["listeners"] = "USERS://127.0.0.1:0",
         ["listener.security.protocol.map"] = "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,USERS:SASL_PLAINTEXT",
@@ -127,22 +130,26 @@ public sealed class ReleasedDirectoryTests
             new Acl(AclResource.Group, "readers", "User:bob", AclOperation.Read) { Host = "127.0.0.1" },
         ]);
         await admin.Quotas.SetAsync(new QuotaEntity("alice"), new Dictionary<string, double?> { ["consumer_byte_rate"] = 5_000_000 });
-        await admin.Quotas.SetAsync(new QuotaEntity("bob", "batch"), new Dictionary<string, double?> { ["producer_byte_rate"] = 1_000_000 });
+        await admin.Quotas.SetAsync(
+            new QuotaEntity("bob", "batch"), new Dictionary<string, double?> { ["producer_byte_rate"] = 1_000_000 });
         await admin.Topics.DeleteAsync("deleted");
 
-        await using var producer = new Producer<string, string>(new ProducerOptions { BootstrapServers = bootstrap, TransactionalId = "writer" });
+        await using var producer =
+            new Producer<string, string>(new ProducerOptions { BootstrapServers = bootstrap, TransactionalId = "writer" });
         for (var round = 0; round < 7; round++)
         {
             await WriteTransactionAsync(producer, $"round {round}", commits: round % 3 != 1);
         }
 
-        await admin.Groups.SetOffsetsAsync("readers", new Dictionary<TopicPartition, GroupOffset> { [new("orders", 0)] = new(3, "note"), [new("orders", 2)] = new(1) });
+        await admin.Groups.SetOffsetsAsync(
+            "readers", new Dictionary<TopicPartition, GroupOffset> { [new("orders", 0)] = new(3, "note"), [new("orders", 2)] = new(1) });
     }
 
     private static async Task WriteTransactionAsync(Producer<string, string> producer, string value, bool commits)
     {
         await using var transaction = await producer.BeginTransactionAsync();
-        await Task.WhenAll(Enumerable.Range(0, 20).Select(key => producer.SendAsync(key < 17 ? "orders" : "orders-private", $"{key}", value).AsTask()));
+        await Task.WhenAll(
+            Enumerable.Range(0, 20).Select(key => producer.SendAsync(key < 17 ? "orders" : "orders-private", $"{key}", value).AsTask()));
         await (commits ? transaction.CommitAsync() : transaction.AbortAsync());
     }
 
@@ -152,7 +159,8 @@ public sealed class ReleasedDirectoryTests
         var lines = new List<string>();
         foreach (var topic in await admin.Topics.ListAsync())
         {
-            lines.Add($"topic {topic.Name} {topic.Id} {string.Join(' ', topic.Partitions.Select(partition => string.Join(',', partition.Replicas)))}");
+            lines.Add($"topic {topic.Name} {topic.Id} "
+                + $"{string.Join(' ', topic.Partitions.Select(partition => string.Join(',', partition.Replicas)))}");
             lines.AddRange((await admin.Configs.DescribeAsync(ConfigResource.Topic(topic.Name)))
                 .Where(entry => entry.Source == ConfigSource.Topic).Select(entry => $"config {topic.Name} {entry.Name}={entry.Value}"));
         }

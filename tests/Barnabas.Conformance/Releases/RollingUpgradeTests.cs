@@ -49,13 +49,16 @@ public sealed class RollingUpgradeTests
                     Polling.Until(() => nodes.All(HasFullIsrs));
 
                     // The group continues at the offsets that it committed under the previous mix of versions.
-                    string[] consume = ["consume", "kept", "--brokers", bootstrap, "--group", "readers", "--from", "start", "-n", $"{RecordsPerRestart}"];
-                    read.AddRange(Command.Run(Checkout.Program, consume).Succeeded().Text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(int.Parse));
+                    string[] consume =
+                        ["consume", "kept", "--brokers", bootstrap, "--group", "readers", "--from", "start", "-n", $"{RecordsPerRestart}"];
+                    read.AddRange(Command.Run(Checkout.Program, consume).Succeeded().Text.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+                        .Select(int.Parse));
                 }
             }
 
             Assert.Equal(Enumerable.Range(0, writer.Count), read.Order());
-            Assert.All(read.GroupBy(number => number % NumberWriter.KeyCount), numbers => Assert.Equal(numbers.Order(), numbers.AsEnumerable()));
+            Assert.All(read.GroupBy(number => number % NumberWriter.KeyCount),
+                numbers => Assert.Equal(numbers.Order(), numbers.AsEnumerable()));
             Assert.Equal(0, (await admin.Groups.GetLagAsync("readers")).Sum(partition => partition.Lag));
         }
         finally

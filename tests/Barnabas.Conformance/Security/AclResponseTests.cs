@@ -28,11 +28,14 @@ public sealed class AclResponseTests
             ["sasl.mechanism.inter.broker.protocol"] = "PLAIN",
             ["listener.name.plaintext.scram-sha-256.sasl.jaas.config"] = $"{Modules}scram.ScramLoginModule required;",
             ["listener.name.plaintext.scram-sha-512.sasl.jaas.config"] = $"{Modules}scram.ScramLoginModule required;",
-            ["listener.name.plaintext.plain.sasl.jaas.config"] = $"{Modules}plain.PlainLoginModule required username=\"{AuthorizationReplay.Admin}\" "
-                + $"password=\"{AuthorizationReplay.Password}\" user_{AuthorizationReplay.Admin}=\"{AuthorizationReplay.Password}\" user_all=\"{AuthorizationReplay.Password}\";",
+            ["listener.name.plaintext.plain.sasl.jaas.config"] = $"{Modules}plain.PlainLoginModule required "
+                + $"username=\"{AuthorizationReplay.Admin}\" "
+                + $"password=\"{AuthorizationReplay.Password}\" user_{AuthorizationReplay.Admin}=\"{AuthorizationReplay.Password}\" "
+                + $"user_all=\"{AuthorizationReplay.Password}\";",
             ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
             ["super.users"] = $"User:{AuthorizationReplay.Admin};User:ANONYMOUS",
         });
-        AuthorizationReplay.AssertMatchesRecording(AuthorizationReplay.Replay(user => new JsonKafkaConnection(broker.Port, user).Authenticate(AuthorizationReplay.CreateMechanism(user))), mayWrite: kind == BrokerKind.Kafka);
+        AuthorizationReplay.AssertMatchesRecording(AuthorizationReplay.Replay(user => new JsonKafkaConnection(
+            broker.Port, user).Authenticate(AuthorizationReplay.CreateMechanism(user))), mayWrite: kind == BrokerKind.Kafka);
     }
 }

@@ -22,17 +22,20 @@ public sealed class ClientAuthenticationTests(AuthenticationFixture cases) : ICl
     {
         await Send(testCase.Password);
         await using var consumer = new Own.Consumer<string?, string>(Own.ConsumerOptions.FromProperties(
-            new Dictionary<string, string>(BarnabasSettings(testCase, testCase.Password)) { ["group.id"] = testCase.Topic, ["auto.offset.reset"] = "earliest" }));
+            new Dictionary<string, string>(
+                BarnabasSettings(testCase, testCase.Password)) { ["group.id"] = testCase.Topic, ["auto.offset.reset"] = "earliest" }));
         consumer.Subscribe(testCase.Topic);
         Assert.Equal(testCase.Name, (await consumer.ReadAsync().FirstAsync().AsTask().WaitAsync(Polling.Limit)).Value);
         if (testCase.Password is not null)
         {
-            Assert.Equal(Base.ErrorCode.SaslAuthenticationFailed, (await Assert.ThrowsAsync<Own.BarnabasException>(() => Send("wrong"))).Error);
+            Assert.Equal(
+                Base.ErrorCode.SaslAuthenticationFailed, (await Assert.ThrowsAsync<Own.BarnabasException>(() => Send("wrong"))).Error);
         }
 
         async Task Send(string? password)
         {
-            await using var producer = new Own.Producer<string?, string>(Own.ProducerOptions.FromProperties(BarnabasSettings(testCase, password)));
+            await using var producer =
+                new Own.Producer<string?, string>(Own.ProducerOptions.FromProperties(BarnabasSettings(testCase, password)));
             await producer.SendAsync(testCase.Topic, null, testCase.Name);
         }
     }));
@@ -41,7 +44,8 @@ public sealed class ClientAuthenticationTests(AuthenticationFixture cases) : ICl
     public void Barnabas_command_line() => RunAll(cases.All("program"), testCase =>
     {
         Run(testCase.Password, ["produce", testCase.Topic], $"{testCase.Name}\n").Succeeded();
-        Assert.Equal($"{testCase.Name}\n", Run(testCase.Password, ["consume", testCase.Topic, "--from", "start", "-n", "1"]).Succeeded().Text);
+        Assert.Equal(
+            $"{testCase.Name}\n", Run(testCase.Password, ["consume", testCase.Topic, "--from", "start", "-n", "1"]).Succeeded().Text);
         if (testCase.Password is not null)
         {
             Assert.Contains("Authentication failed", Run("wrong", ["topic", "list"]).Errors);
@@ -49,8 +53,10 @@ public sealed class ClientAuthenticationTests(AuthenticationFixture cases) : ICl
 
         CommandResult Run(string? password, string[] words, string input = "")
         {
-            var file = SaslSettings.Write(cases.Folder, testCase.Topic, [.. BarnabasSettings(testCase, password).Select(setting => $"{setting.Key}={SaslSettings.Escape(setting.Value)}")]);
-            return Command.Run(Checkout.Program, [.. words, "--brokers", testCase.Bootstrap, "--command-config", file], Encoding.UTF8.GetBytes(input));
+            var file = SaslSettings.Write(cases.Folder, testCase.Topic,
+                [.. BarnabasSettings(testCase, password).Select(setting => $"{setting.Key}={SaslSettings.Escape(setting.Value)}")]);
+            return Command.Run(
+                Checkout.Program, [.. words, "--brokers", testCase.Bootstrap, "--command-config", file], Encoding.UTF8.GetBytes(input));
         }
     });
 
@@ -94,7 +100,8 @@ public sealed class ClientAuthenticationTests(AuthenticationFixture cases) : ICl
         cases.AddUser(Name);
         RunAll([.. cases.All("names").Where(testCase => testCase is { Mechanism: ['S', ..], Authority: null })], testCase =>
         {
-            using var admin = new AdminClientBuilder(new AdminClientConfig(Settings(testCase with { User = Name }, testCase.Password))).Build();
+            using var admin =
+                new AdminClientBuilder(new AdminClientConfig(Settings(testCase with { User = Name }, testCase.Password))).Build();
             Assert.Single(admin.GetMetadata(Polling.Limit).Brokers);
         });
     }
@@ -103,9 +110,11 @@ public sealed class ClientAuthenticationTests(AuthenticationFixture cases) : ICl
     [BrokerFact(Need.Kcat, Apis = [Api.CreateTopics])]
     public void Kcat_on_an_older_librdkafka() => RunAll(cases.All("kcat"), testCase =>
     {
-        string[] options = ["-q", .. Settings(testCase, testCase.Password).SelectMany(setting => (string[])["-X", $"{setting.Key}={setting.Value}"])];
+        string[] options =
+            ["-q", .. Settings(testCase, testCase.Password).SelectMany(setting => (string[])["-X", $"{setting.Key}={setting.Value}"])];
         Command.Run("kcat", ["-P", "-t", testCase.Topic, .. options], Encoding.UTF8.GetBytes(testCase.Name)).Succeeded();
-        Assert.Equal($"{testCase.Name}\n", Command.Run("kcat", ["-C", "-t", testCase.Topic, "-o", "beginning", "-e", .. options]).Succeeded().Text);
+        Assert.Equal(
+            $"{testCase.Name}\n", Command.Run("kcat", ["-C", "-t", testCase.Topic, "-o", "beginning", "-e", .. options]).Succeeded().Text);
     });
 
     [BrokerFact(Need.Node, Apis = [Api.CreateTopics])]
@@ -116,7 +125,8 @@ public sealed class ClientAuthenticationTests(AuthenticationFixture cases) : ICl
 
     private static void RunAll(IReadOnlyList<AuthenticationCase> all, Action<AuthenticationCase> run)
     {
-        var problems = all.AsParallel().WithDegreeOfParallelism(all.Count).Select(testCase => (testCase.Name, Problem: Record.Exception(() => run(testCase)))).ToList();
+        var problems = all.AsParallel().WithDegreeOfParallelism(all.Count)
+            .Select(testCase => (testCase.Name, Problem: Record.Exception(() => run(testCase)))).ToList();
         Assert.All(problems, result => Assert.True(result.Problem is null, $"{result.Name}: {result.Problem}"));
     }
 
@@ -131,7 +141,8 @@ public sealed class ClientAuthenticationTests(AuthenticationFixture cases) : ICl
         using var producer = new ProducerBuilder<Null, string>(config).SetStatisticsHandler((_, text) =>
         {
             using var statistics = JsonDocument.Parse(text);
-            foreach (var broker in statistics.RootElement.GetProperty("brokers").EnumerateObject().Where(broker => broker.Value.GetProperty("state").ValueEquals("UP")))
+            foreach (var broker in statistics.RootElement.GetProperty("brokers").EnumerateObject()
+                .Where(broker => broker.Value.GetProperty("state").ValueEquals("UP")))
             {
                 var connection = (broker.Name, broker.Value.GetProperty("connects").GetInt32());
                 var handshakes = broker.Value.GetProperty("req").GetProperty("SaslHandshake").GetInt32();
@@ -149,7 +160,8 @@ public sealed class ClientAuthenticationTests(AuthenticationFixture cases) : ICl
     }
 
     private static void Run(IReadOnlyList<AuthenticationCase> all, string script, string interpreter, params string[] options) =>
-        Command.Run(interpreter, [.. options, Checkout.At($"tests/Barnabas.Conformance/clients/{script}"), JsonSerializer.Serialize(all, AuthenticationFixture.Json)]).Succeeded();
+        Command.Run(interpreter, [.. options, Checkout.At($"tests/Barnabas.Conformance/clients/{script}"),
+            JsonSerializer.Serialize(all, AuthenticationFixture.Json)]).Succeeded();
 
     /// <summary>Returns the settings with librdkafka's keys.</summary>
     private static Dictionary<string, string> Settings(AuthenticationCase testCase, string? password)
@@ -194,7 +206,8 @@ public sealed class ClientAuthenticationTests(AuthenticationFixture cases) : ICl
 
 /// <summary>One way to authenticate to a broker. The settings that it does not use are null. Immutable.</summary>
 internal sealed record AuthenticationCase(
-    string Name, string Topic, string Bootstrap, string? Mechanism, string? User, string? Password, string? Token, string? Authority, string? Certificate,
+    string Name, string Topic, string Bootstrap, string? Mechanism, string? User, string? Password, string? Token, string? Authority,
+    string? Certificate,
     bool IsBrief = false);
 
 /// <summary>
@@ -202,7 +215,8 @@ internal sealed record AuthenticationCase(
 /// </summary>
 public sealed class AuthenticationFixture : IDisposable
 {
-    internal static readonly JsonSerializerOptions Json = new() { PropertyNamingPolicy = JsonNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };
+    internal static readonly JsonSerializerOptions Json =
+        new() { PropertyNamingPolicy = JsonNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };
 
     private const string ScramUser = "carol";
     private readonly TemporaryFolder folder = new();
@@ -216,7 +230,8 @@ public sealed class AuthenticationFixture : IDisposable
         File.WriteAllText(folder.At("broker.pem"), authority.IssueKeystore(new TestCertificateOptions { Subject = "CN=broker" }));
         File.WriteAllText(folder.At("client.pem"), authority.IssueKeystore(new TestCertificateOptions { Subject = "CN=client" }));
         var settings = SaslSettings.Cluster();
-        foreach (var (key, value) in settings.Where(setting => setting.Key.StartsWith("listener.name.plaintext.", StringComparison.Ordinal)).ToList())
+        foreach (var (key, value) in settings.Where(setting => setting.Key.StartsWith("listener.name.plaintext.", StringComparison.Ordinal))
+            .ToList())
         {
             settings[key.Replace(".plaintext.", ".sasl_ssl.", StringComparison.Ordinal)] = value;
             settings[key.Replace(".plaintext.", ".brief.", StringComparison.Ordinal)] = value;
@@ -243,29 +258,39 @@ public sealed class AuthenticationFixture : IDisposable
 
     /// <summary>Creates a SCRAM user with the common test password.</summary>
     internal void AddUser(string name) => Command.Run(Checkout.Program,
-        ["user", "add", name, "--brokers", broker.Bootstrap, "--command-config", SaslSettings.Write(folder, "admin", SaslSettings.Client("PLAIN"))],
+        ["user", "add", name, "--brokers", broker.Bootstrap, "--command-config",
+            SaslSettings.Write(folder, "admin", SaslSettings.Client("PLAIN"))],
         Encoding.UTF8.GetBytes(SaslSettings.Password + "\n")).Succeeded();
 
     /// <summary>Returns all authentication methods, with topics that are unique to one client.</summary>
     internal IReadOnlyList<AuthenticationCase> All(string client)
     {
         var (authority, certificate) = (folder.At("authority.pem"), folder.At("client.pem"));
-        var cases = new List<AuthenticationCase> { new("a certificate", $"{client}-certificate", $"127.0.0.1:{certificatePort}", null, null, null, null, authority, certificate) };
+        var cases = new List<AuthenticationCase>
+        {
+            new("a certificate", $"{client}-certificate", $"127.0.0.1:{certificatePort}", null, null, null, null, authority, certificate),
+        };
         foreach (var mechanism in (string[])["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"])
         {
             var isToken = mechanism == "OAUTHBEARER";
             var plain = new AuthenticationCase(
-                mechanism, $"{client}-{mechanism}", broker.Bootstrap, mechanism, isToken ? null : mechanism == "PLAIN" ? SaslSettings.User : ScramUser,
+                mechanism, $"{client}-{mechanism}", broker.Bootstrap, mechanism,
+                isToken ? null : mechanism == "PLAIN" ? SaslSettings.User : ScramUser,
                 isToken ? null : SaslSettings.Password, isToken ? Token() : null, null, null);
-            cases.AddRange([plain, plain with { Name = $"{mechanism} over TLS", Topic = $"{plain.Topic}-tls", Bootstrap = $"127.0.0.1:{saslPort}", Authority = authority }]);
+            cases.AddRange([plain, plain with
+            {
+                Name = $"{mechanism} over TLS", Topic = $"{plain.Topic}-tls", Bootstrap = $"127.0.0.1:{saslPort}", Authority = authority,
+            }]);
         }
 
         return cases;
     }
 
     /// <summary>Returns each SASL mechanism on the listener with short sessions.</summary>
-    internal IEnumerable<AuthenticationCase> Brief(string client) => All($"{client}-brief").Where(testCase => testCase is { Mechanism: not null, Authority: not null })
-        .Select(testCase => testCase with { Name = $"{testCase.Name} in brief sessions", Bootstrap = $"127.0.0.1:{shortSessionPort}", IsBrief = true });
+    internal IEnumerable<AuthenticationCase> Brief(string client) =>
+        All($"{client}-brief").Where(testCase => testCase is { Mechanism: not null, Authority: not null })
+        .Select(testCase =>
+            testCase with { Name = $"{testCase.Name} in brief sessions", Bootstrap = $"127.0.0.1:{shortSessionPort}", IsBrief = true });
 
     // Returns an unsigned token, which this broker accepts.
     private static string Token()

@@ -20,7 +20,8 @@ public sealed class SaslClusterTests : IDisposable
     public void Three_combined_nodes_authenticate_and_replicate()
     {
         // Sessions expire during the test, so the nodes must reauthenticate.
-        var nodes = BrokerProcess.StartQuorum(3, new Dictionary<string, string>(SaslSettings.Cluster()) { ["connections.max.reauth.ms"] = "3000" });
+        var nodes = BrokerProcess.StartQuorum(
+            3, new Dictionary<string, string>(SaslSettings.Cluster()) { ["connections.max.reauth.ms"] = "3000" });
         try
         {
             CheckReplication(nodes[0], nodes[1]);
@@ -50,12 +51,14 @@ public sealed class SaslClusterTests : IDisposable
     [BrokerFact(Need.Kafka, Apis = [Api.CreateTopics])]
     public void Users_and_tokens_in_a_directory_written_by_Kafka_can_authenticate()
     {
-        using var kafka = BrokerProcess.Start(BrokerKind.Kafka, SaslSettings.Broker(), kafkaFormatArguments: ["--add-scram", "SCRAM-SHA-512=[name=carol,password=pw]"]);
+        using var kafka = BrokerProcess.Start(
+            BrokerKind.Kafka, SaslSettings.Broker(), kafkaFormatArguments: ["--add-scram", "SCRAM-SHA-512=[name=carol,password=pw]"]);
         var file = SaslSettings.Write(folder, "carol", SaslSettings.Client("SCRAM-SHA-512", "carol", "pw"));
         using var tools = new KafkaTools();
         var created = tools.Run("delegation-tokens", "--bootstrap-server", kafka.Bootstrap, "--command-config",
             SaslSettings.Write(folder, "admin", SaslSettings.Client("PLAIN")), "--create", "--max-life-time-period", "-1");
-        var row = created.Split('\n', StringSplitOptions.RemoveEmptyEntries)[^1].Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
+        var row = created.Split('\n', StringSplitOptions.RemoveEmptyEntries)[^1].Split(
+            (char[]?)null, StringSplitOptions.RemoveEmptyEntries);
         var token = SaslSettings.Write(folder, "token", SaslSettings.Client("SCRAM-SHA-256", row[0], row[1], " tokenauth=\"true\""));
         kafka.Terminate();
         using var barnabas = BrokerProcess.Start(BrokerKind.Barnabas, SaslSettings.Broker(), kafka.DataFolder, kafka.ControllerPort);
@@ -89,10 +92,12 @@ public sealed class SaslClusterTests : IDisposable
     {
         var file = SaslSettings.Write(folder, "admin", SaslSettings.Client("PLAIN"));
         using var tools = new KafkaTools();
-        tools.Run("topics", "--bootstrap-server", second.Bootstrap, "--command-config", file, "--create", "--topic", "both", "--partitions", "4",
+        tools.Run("topics", "--bootstrap-server", second.Bootstrap, "--command-config", file, "--create", "--topic", "both", "--partitions",
+            "4",
             "--replication-factor", "2", "--config", "min.insync.replicas=2");
         Kcat.Produce(first, "both", "one\ntwo\n"u8.ToArray(), [.. KcatSaslOptions, "-X", "acks=all"]).Succeeded();
         Kcat.Produce(second, "both", "three\n"u8.ToArray(), [.. KcatSaslOptions, "-X", "acks=all"]).Succeeded();
-        Assert.Equal(["one", "three", "two"], Kcat.Consume(second, "both", KcatSaslOptions).Succeeded().Text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Order());
+        Assert.Equal(["one", "three", "two"],
+            Kcat.Consume(second, "both", KcatSaslOptions).Succeeded().Text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Order());
     }
 }

@@ -35,11 +35,13 @@ internal static class SaslSettings
         ["listener.security.protocol.map"] = "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
         ["sasl.enabled.mechanisms"] = "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER",
         ["sasl.mechanism.inter.broker.protocol"] = "PLAIN",
-        ["listener.name.plaintext.plain.sasl.jaas.config"] = Escape($"{Module("PLAIN")} required username=\"node\" password=\"n0de\" user_node=\"n0de\" "
+        ["listener.name.plaintext.plain.sasl.jaas.config"] = Escape(
+            $"{Module("PLAIN")} required username=\"node\" password=\"n0de\" user_node=\"n0de\" "
             + $"user_{User}=\"{Quote(Password)}\";"),
         ["listener.name.plaintext.scram-sha-256.sasl.jaas.config"] = $"{Module("SCRAM")} required;",
         ["listener.name.plaintext.scram-sha-512.sasl.jaas.config"] = $"{Module("SCRAM")} required;",
-        ["listener.name.plaintext.oauthbearer.sasl.jaas.config"] = $"{Module("OAUTHBEARER")} required unsecuredLoginStringClaim_sub=\"node\";",
+        ["listener.name.plaintext.oauthbearer.sasl.jaas.config"] = $"{Module("OAUTHBEARER")} required "
+            + $"unsecuredLoginStringClaim_sub=\"node\";",
         ["delegation.token.secret.key"] = "the secret of all nodes",
     };
 
@@ -48,7 +50,8 @@ internal static class SaslSettings
     {
         ["listener.security.protocol.map"] = "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
         ["listener.name.controller.sasl.enabled.mechanisms"] = "PLAIN",
-        ["listener.name.controller.plain.sasl.jaas.config"] = $"{Module("PLAIN")} required username=\"node\" password=\"n0de\" user_node=\"n0de\";",
+        ["listener.name.controller.plain.sasl.jaas.config"] = $"{Module("PLAIN")} required username=\"node\" password=\"n0de\" "
+            + $"user_node=\"n0de\";",
         ["sasl.mechanism.controller.protocol"] = "PLAIN",
     };
 
@@ -57,8 +60,10 @@ internal static class SaslSettings
         'P' => "plain.PlainLoginModule", 'S' => "scram.ScramLoginModule", _ => "oauthbearer.OAuthBearerLoginModule",
     };
 
-    private static string Quote(string text) => text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal);
+    private static string Quote(string text) =>
+        text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal);
 
     // A properties file has its own escapes, and Java reads it as Latin-1.
-    public static string Escape(string text) => string.Concat(text.Select(c => c == '\\' ? "\\\\" : char.IsAscii(c) ? $"{c}" : $"\\u{(int)c:X4}"));
+    public static string Escape(string text) =>
+        string.Concat(text.Select(c => c == '\\' ? "\\\\" : char.IsAscii(c) ? $"{c}" : $"\\u{(int)c:X4}"));
 }

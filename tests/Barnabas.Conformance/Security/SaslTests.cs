@@ -28,10 +28,12 @@ public sealed class SaslTests : IDisposable
                 admin, "configs", "--alter", "--entity-type", "users", "--entity-name", "carol", "--add-config", config));
         }
 
-        Assert.Contains("SCRAM-SHA-256=iterations=8192", Tool(admin, "configs", "--describe", "--entity-type", "users", "--entity-name", "carol"));
+        Assert.Contains(
+            "SCRAM-SHA-256=iterations=8192", Tool(admin, "configs", "--describe", "--entity-type", "users", "--entity-name", "carol"));
         foreach (var mechanism in (string[])["SCRAM-SHA-256", "SCRAM-SHA-512"])
         {
-            Assert.Equal("t\n", Tool(SaslSettings.Write(folder, mechanism, SaslSettings.Client(mechanism, "carol", "pw")), "topics", "--list"));
+            Assert.Equal(
+                "t\n", Tool(SaslSettings.Write(folder, mechanism, SaslSettings.Client(mechanism, "carol", "pw")), "topics", "--list"));
             var rejected = Run(SaslSettings.Write(folder, "wrong", SaslSettings.Client(mechanism, "carol", "PW")), "topics", "--list");
             Assert.Contains($"invalid credentials with SASL mechanism {mechanism}", rejected.Text + rejected.Errors);
         }
@@ -46,7 +48,8 @@ public sealed class SaslTests : IDisposable
     {
         var admin = SaslSettings.Write(folder, "admin", SaslSettings.Client("PLAIN"));
         var created = Tool(admin, "delegation-tokens", "--create", "--max-life-time-period", "-1", "--renewer-principal", "User:bob");
-        var row = created.Split('\n', StringSplitOptions.RemoveEmptyEntries)[^1].Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
+        var row = created.Split('\n', StringSplitOptions.RemoveEmptyEntries)[^1].Split(
+            (char[]?)null, StringSplitOptions.RemoveEmptyEntries);
         var (id, hmac) = (row[0], row[1]);
         var program = SaslSettings.Write(folder, "program", SaslSettings.Client("SCRAM-SHA-256", id, hmac, " tokenauth=\"true\""));
         Assert.Contains("ApiVersions", Tool(program, "broker-api-versions"));
@@ -72,19 +75,22 @@ public sealed class SaslTests : IDisposable
             ["sasl.oauthbearer.expected.issuer"] = Issuer, ["sasl.oauthbearer.expected.audience"] = "kafka",
         });
         var file = SaslSettings.Write(
-            folder, "dave", "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=OAUTHBEARER", $"sasl.oauthbearer.token.endpoint.url={new Uri(folder.At("token")).AbsoluteUri}");
+            folder, "dave", "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=OAUTHBEARER",
+            $"sasl.oauthbearer.token.endpoint.url={new Uri(folder.At("token")).AbsoluteUri}");
         var valid = new SigningCredentials(new RsaSecurityKey(rsa), "RS256");
         List(valid).Succeeded();
         List(new(new ECDsaSecurityKey(curve), "ES256")).Succeeded();
         Assert.All(
-            [List(new(new RsaSecurityKey(forged), "RS256")), List(valid, issuer: "https://other.example.org"), List(valid, audience: "mail")],
+            [List(new(new RsaSecurityKey(forged), "RS256")), List(valid, issuer: "https://other.example.org"),
+                List(valid, audience: "mail")],
             rejected => Assert.Contains("invalid_token", rejected.Errors));
 
         CommandResult List(SigningCredentials key, string issuer = Issuer, string audience = "kafka")
         {
             File.WriteAllText(folder.At("token"), new JsonWebTokenHandler().CreateToken(new SecurityTokenDescriptor
             {
-                Issuer = issuer, Audience = audience, Claims = new Dictionary<string, object> { ["sub"] = "dave" }, SigningCredentials = key,
+                Issuer = issuer, Audience = audience, Claims = new Dictionary<string, object> { ["sub"] = "dave" },
+                SigningCredentials = key,
             }));
             return Command.Run(Checkout.Program, ["topic", "list", "--brokers", strict.Bootstrap, "--command-config", file]);
         }
@@ -107,7 +113,8 @@ public sealed class SaslTests : IDisposable
         Assert.DoesNotContain("second", broker.Value.Process.Output);
 
         CommandResult List(string password) => Command.Run(Checkout.Program, [
-            "topic", "list", "--brokers", Bootstrap, "--command-config", SaslSettings.Write(folder, password, SaslSettings.Client("SCRAM-SHA-512", "carol", password)),
+            "topic", "list", "--brokers", Bootstrap, "--command-config",
+            SaslSettings.Write(folder, password, SaslSettings.Client("SCRAM-SHA-512", "carol", password)),
         ]);
     }
 
@@ -118,8 +125,10 @@ public sealed class SaslTests : IDisposable
         Command.Run(Checkout.Program, ["health", "--bootstrap", Bootstrap]).Succeeded();
         Command.Run(Checkout.Program, ["health", "--bootstrap", Bootstrap, "--command-config", file]).Succeeded();
         var wrong = SaslSettings.Write(folder, "wrong", SaslSettings.Client("PLAIN", password: "wrong"));
-        Assert.Contains("Invalid username or password", Command.Run(Checkout.Program, ["health", "--bootstrap", Bootstrap, "--command-config", wrong]).Errors);
-        Assert.StartsWith("no", Command.Run(Checkout.Program, ["cluster", "can-stop", "1", "--brokers", Bootstrap, "--command-config", file]).Text);
+        Assert.Contains("Invalid username or password",
+            Command.Run(Checkout.Program, ["health", "--bootstrap", Bootstrap, "--command-config", wrong]).Errors);
+        Assert.StartsWith(
+            "no", Command.Run(Checkout.Program, ["cluster", "can-stop", "1", "--brokers", Bootstrap, "--command-config", file]).Text);
     }
 
     public void Dispose()

@@ -19,7 +19,8 @@ public sealed class TlsClientTests(TlsFixture fixture) : IClassFixture<TlsFixtur
             "expired" => fixture.Authority.Issue(new TestCertificateOptions { Validity = TimeSpan.FromDays(-1) }),
             _ => new TestCertificateAuthority().Issue(),
         });
-        var result = Command.Run(ApacheKafka.Launcher, ["topics", "--bootstrap-server", fixture.Bootstrap, "--list", "--command-config", client]);
+        var result =
+            Command.Run(ApacheKafka.Launcher, ["topics", "--bootstrap-server", fixture.Bootstrap, "--list", "--command-config", client]);
         Assert.NotEqual(0, result.ExitCode);
         Assert.Contains("SslAuthenticationException", result.Text + result.Errors);
     }
@@ -29,13 +30,17 @@ public sealed class TlsClientTests(TlsFixture fixture) : IClassFixture<TlsFixtur
     public void Frequent_key_updates_lose_no_records()
     {
         using var folder = new TemporaryFolder();
-        File.WriteAllText(folder.At("java.security"), "jdk.tls.keyLimits=AES/GCM/NoPadding KeyUpdate 2^20, ChaCha20-Poly1305 KeyUpdate 2^20\n");
+        File.WriteAllText(
+            folder.At("java.security"), "jdk.tls.keyLimits=AES/GCM/NoPadding KeyUpdate 2^20, ChaCha20-Poly1305 KeyUpdate 2^20\n");
         var client = fixture.JavaClient(fixture.Authority.Issue());
         var options = $"KAFKA_JVM_OPTS=-Xmx256m -XX:TieredStopAtLevel=1 -Djava.security.properties={folder.At("java.security")}";
-        string[] arguments = ["--bootstrap-server", fixture.Bootstrap, "--command-config", client, "--topic", "keys", "--num-records", "60000"];
-        var written = Command.Run("/usr/bin/env", [options, ApacheKafka.Launcher, "producer-perf-test", .. arguments, "--record-size", "1000", "--throughput", "-1"]).Succeeded();
+        string[] arguments =
+            ["--bootstrap-server", fixture.Bootstrap, "--command-config", client, "--topic", "keys", "--num-records", "60000"];
+        var written = Command.Run("/usr/bin/env",
+            [options, ApacheKafka.Launcher, "producer-perf-test", .. arguments, "--record-size", "1000", "--throughput", "-1"]).Succeeded();
         Assert.Contains("60000 records sent", written.Text);
-        var read = Command.Run("/usr/bin/env", [options, ApacheKafka.Launcher, "consumer-perf-test", .. arguments, "--timeout", "30000"]).Succeeded();
+        var read = Command.Run("/usr/bin/env", [options, ApacheKafka.Launcher, "consumer-perf-test", .. arguments, "--timeout", "30000"])
+            .Succeeded();
         Assert.Contains(", 60000, ", read.Text);
     }
 }

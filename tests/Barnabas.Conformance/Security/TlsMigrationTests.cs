@@ -61,7 +61,11 @@ public sealed class TlsMigrationTests
         var response = connection.Call<CreateTopicsResponse>(new CreateTopicsRequest
         {
             TimeoutMs = 60_000,
-            Topics = [new() { Name = Topic, NumPartitions = -1, ReplicationFactor = -1, Assignments = [new() { PartitionIndex = 0, BrokerIds = [Nodes, 1, 2] }] }],
+            Topics = [new()
+            {
+                Name = Topic, NumPartitions = -1, ReplicationFactor = -1,
+                Assignments = [new() { PartitionIndex = 0, BrokerIds = [Nodes, 1, 2] }],
+            }],
         }, 5);
         Assert.Equal(Base.ErrorCode.None, response.Topics[0].ErrorCode);
     }
@@ -91,7 +95,10 @@ public sealed class TlsMigrationTests
 
     private static async Task<List<int>> ReadAll(TemporaryFolder folder, List<Node> nodes, int count)
     {
-        var options = new ConsumerOptions { BootstrapServers = Bootstrap(nodes, isSecure: true), GroupId = "readers", OffsetReset = OffsetReset.Earliest };
+        var options = new ConsumerOptions
+        {
+            BootstrapServers = Bootstrap(nodes, isSecure: true), GroupId = "readers", OffsetReset = OffsetReset.Earliest,
+        };
         EnableTls(options.Security, folder);
         await using var consumer = new Consumer<string?, string>(options);
         consumer.Subscribe(Topic);
@@ -123,7 +130,8 @@ public sealed class TlsMigrationTests
     private static void EnableTls(ClientSecurity security, TemporaryFolder folder) =>
         (security.UseTls, security.CaFile, security.CertificateFile) = (true, folder.At("authority.pem"), folder.At("client.pem"));
 
-    private static string Bootstrap(List<Node> nodes, bool isSecure) => string.Join(',', nodes.Select(node => $"127.0.0.1:{(isSecure ? node.Secure : node.Plain)}"));
+    private static string Bootstrap(List<Node> nodes, bool isSecure) =>
+        string.Join(',', nodes.Select(node => $"127.0.0.1:{(isSecure ? node.Secure : node.Plain)}"));
 
     private static bool Listens(int port)
     {
@@ -179,16 +187,22 @@ public sealed class TlsMigrationTests
                 $"listeners={string.Join(',', [.. plain, .. secure])}",
                 "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL,SECURE:SSL",
                 $"security.inter.broker.protocol={(round < 2 ? "PLAINTEXT" : "SSL")}",
-                $"controller.listener.names={round switch { 0 => "CONTROLLER", 1 => "CONTROLLER,SECURE", 2 => "SECURE,CONTROLLER", _ => "SECURE" }}",
-                $"controller.quorum.voters={string.Join(',', all.Select((node, index) => $"{index + 1}@127.0.0.1:{(round < 2 ? node.PlainController : node.SecureController)}"))}",
-                .. round == 0 ? (string[])[] : [$"ssl.keystore.location={_keyStore}", $"ssl.truststore.location={folder.At("authority.pem")}", "ssl.client.auth=required"],
-                "ssl.keystore.type=PEM", "ssl.truststore.type=PEM", "min.insync.replicas=2", "offsets.topic.replication.factor=3", "offsets.topic.num.partitions=3",
+                "controller.listener.names="
+                    + round switch { 0 => "CONTROLLER", 1 => "CONTROLLER,SECURE", 2 => "SECURE,CONTROLLER", _ => "SECURE" },
+                "controller.quorum.voters=" + string.Join(
+                    ',', all.Select((node, i) => $"{i + 1}@127.0.0.1:{(round < 2 ? node.PlainController : node.SecureController)}")),
+                .. round == 0 ? (string[])[] : [$"ssl.keystore.location={_keyStore}",
+                    $"ssl.truststore.location={folder.At("authority.pem")}", "ssl.client.auth=required"],
+                "ssl.keystore.type=PEM", "ssl.truststore.type=PEM", "min.insync.replicas=2", "offsets.topic.replication.factor=3",
+                "offsets.topic.num.partitions=3",
                 "broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=500",
             ]);
             _process?.Dispose();
             _process = IsKafka
-                ? ChildProcess.Start(ApacheKafka.Launcher, ["server", properties], folder.Path, new Dictionary<string, string> { ["KAFKA_JVM_OPTS"] = JvmOptions })
-                : ChildProcess.Start(Checkout.Program, ["start", properties], folder.Path, new Dictionary<string, string> { ["CLUSTER_ID"] = Cluster });
+                ? ChildProcess.Start(ApacheKafka.Launcher, ["server", properties], folder.Path,
+                    new Dictionary<string, string> { ["KAFKA_JVM_OPTS"] = JvmOptions })
+                : ChildProcess.Start(
+                    Checkout.Program, ["start", properties], folder.Path, new Dictionary<string, string> { ["CLUSTER_ID"] = Cluster });
         }
 
         public void WaitUntilReady() => Polling.Until(() =>

@@ -17,7 +17,8 @@ public class BrokerFixture : IDisposable
     internal string NewName(string stem) => $"{stem}-{Interlocked.Increment(ref names)}";
 
     /// <summary>Runs a tool against this broker.</summary>
-    internal string RunTool(string name, params string[] arguments) => Tools.Run(name, ["--bootstrap-server", Broker.Bootstrap, .. arguments]);
+    internal string RunTool(string name, params string[] arguments) =>
+        Tools.Run(name, ["--bootstrap-server", Broker.Bootstrap, .. arguments]);
 
     /// <summary>Repeats a tool until its output shows a change, because brokers apply metadata slightly after the controller.</summary>
     internal string RunToolUntil(Func<string, bool> isExpected, string name, params string[] arguments)

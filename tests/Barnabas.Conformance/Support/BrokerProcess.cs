@@ -112,11 +112,13 @@ internal sealed class BrokerProcess : IDisposable
 
     /// <summary>Starts a cluster of combined nodes, each on a separate virtual host if hosts are given.</summary>
     public static BrokerProcess[] StartQuorum(
-        int count, IReadOnlyDictionary<string, string>? changes = null, string? program = null, VirtualHosts? hosts = null, Func<int, string>? getDataFolder = null,
+        int count, IReadOnlyDictionary<string, string>? changes = null, string? program = null, VirtualHosts? hosts = null,
+        Func<int, string>? getDataFolder = null,
         string? clusterId = null)
     {
         var cluster = clusterId ?? NewClusterId();
-        BrokerProcess[] brokers = [.. Enumerable.Range(1, count).Select(id => new BrokerProcess(BrokerKind.Barnabas, getDataFolder?.Invoke(id), Ports.Take(), changes)
+        BrokerProcess[] brokers = [.. Enumerable.Range(1, count)
+            .Select(id => new BrokerProcess(BrokerKind.Barnabas, getDataFolder?.Invoke(id), Ports.Take(), changes)
         {
             _quorumClusterId = cluster, Program = program ?? Checkout.Program, _host = hosts is null ? null : (hosts, id),
         })];
@@ -176,7 +178,8 @@ internal sealed class BrokerProcess : IDisposable
 
     private void Launch()
     {
-        _settings["listeners"] = $"PLAINTEXT://{Bootstrap}{(controller is null ? $",CONTROLLER://{BootstrapController}" : "")}{_extraListeners}";
+        _settings["listeners"] =
+            $"PLAINTEXT://{Bootstrap}{(controller is null ? $",CONTROLLER://{BootstrapController}" : "")}{_extraListeners}";
         _settings.TryAdd("advertised.listeners", $"PLAINTEXT://{Bootstrap}{_extraListeners}");
         if (_quorumClusterId is null)
         {
@@ -195,7 +198,8 @@ internal sealed class BrokerProcess : IDisposable
         process = Kind != BrokerKind.Barnabas
             ? ChildProcess.Start(ApacheKafka.GetLauncher(KafkaVersion), ["server", PropertiesFile], _tempFolder!.Path, KafkaEnvironment)
             : _host is { } at
-                ? at.All.Start(at.Number, Program, ["start", PropertiesFile, "--insecure-allow-public", "--verbose"], _tempFolder!.Path, QuorumEnvironment)
+                ? at.All.Start(at.Number, Program, ["start", PropertiesFile, "--insecure-allow-public", "--verbose"], _tempFolder!.Path,
+                    QuorumEnvironment)
                 : ChildProcess.Start(Program, ["start", PropertiesFile], _tempFolder!.Path, QuorumEnvironment);
     }
 
@@ -204,7 +208,8 @@ internal sealed class BrokerProcess : IDisposable
         // The tools in the shared JVM are those of Kafka 4.3.1.
         using var tools = new KafkaTools();
         (Kind == BrokerKind.Kafka ? tools.RunWithInput("", "storage", arguments)
-            : Command.Run("/usr/bin/env", [$"KAFKA_VERSION={KafkaVersion}", ApacheKafka.GetLauncher(KafkaVersion), "storage", .. arguments])).Succeeded();
+            : Command.Run("/usr/bin/env",
+                [$"KAFKA_VERSION={KafkaVersion}", ApacheKafka.GetLauncher(KafkaVersion), "storage", .. arguments])).Succeeded();
     }
 
     /// <summary>Kills the process with SIGKILL.</summary>
@@ -293,7 +298,8 @@ internal sealed class BrokerProcess : IDisposable
             }
             catch (Exception error) when (error is SocketException or EndOfStreamException)
             {
-                Assert.True(watch.Elapsed < Polling.Limit, $"no response within {Polling.Limit.TotalSeconds} s\n{Process.Output}\n{Process.Errors}");
+                Assert.True(watch.Elapsed < Polling.Limit,
+                    $"no response within {Polling.Limit.TotalSeconds} s\n{Process.Output}\n{Process.Errors}");
                 Thread.Sleep(20);
             }
         }

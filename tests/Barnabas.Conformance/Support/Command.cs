@@ -26,7 +26,8 @@ internal static class Command
     /// Runs a command with the given standard input, and fails the test on timeout. Pass <paramref name="limit"/> only for unusually long
     /// work.
     /// </summary>
-    public static CommandResult Run(string program, IEnumerable<string> arguments, ReadOnlyMemory<byte> input = default, TimeSpan? limit = null)
+    public static CommandResult Run(
+        string program, IEnumerable<string> arguments, ReadOnlyMemory<byte> input = default, TimeSpan? limit = null)
     {
         var start = new ProcessStartInfo(program, arguments)
         {
@@ -44,7 +45,8 @@ internal static class Command
         if (!process.WaitForExit(limit ??= Polling.Limit))
         {
             process.Kill(entireProcessTree: true);
-            throw new TimeoutException($"{program} {string.Join(' ', start.ArgumentList)} did not exit within {limit.Value.TotalSeconds} s\n{errors.Result}");
+            throw new TimeoutException(
+                $"{program} {string.Join(' ', start.ArgumentList)} did not exit within {limit.Value.TotalSeconds} s\n{errors.Result}");
         }
 
         Task.WaitAll(reading, errors, writing);

@@ -12,7 +12,8 @@ namespace Barnabas.Conformance.Support;
 public sealed class KafkaTools : IDisposable
 {
     private static readonly Dictionary<string, string> Classes =
-        File.ReadLines(Checkout.At("tests/kafka/programs.properties")).Select(line => line.Split('=')).ToDictionary(line => line[0], line => line[1]);
+        File.ReadLines(Checkout.At("tests/kafka/programs.properties")).Select(line => line.Split('='))
+            .ToDictionary(line => line[0], line => line[1]);
 
     /// <summary>Under parallel tests, a tool may get only a tenth of a core.</summary>
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(5);

@@ -55,11 +55,13 @@ internal sealed class VirtualHosts : IDisposable
     public IPAddress GetAddress(int host) => IPAddress.Parse($"{network}.{host}");
 
     /// <summary>Starts a program on a host.</summary>
-    public ChildProcess Start(int host, string program, IEnumerable<string> arguments, string folder, IReadOnlyDictionary<string, string> environment) =>
+    public ChildProcess Start(
+        int host, string program, IEnumerable<string> arguments, string folder, IReadOnlyDictionary<string, string> environment) =>
         ChildProcess.Start("ip", ["netns", "exec", GetNamespace(host), program, .. arguments], folder, environment);
 
     /// <summary>Drops all packets from one host to another. The test process can still reach both.</summary>
-    public void Block(int from, int to) => Ip($"-n {GetNamespace(from)} neighbour replace {GetAddress(to)} lladdr {BlackholeMacAddress} nud permanent dev {InterfaceName}");
+    public void Block(int from, int to) =>
+        Ip($"-n {GetNamespace(from)} neighbour replace {GetAddress(to)} lladdr {BlackholeMacAddress} nud permanent dev {InterfaceName}");
 
     /// <summary>Drops all packets between a host and the others.</summary>
     public void Isolate(int host)

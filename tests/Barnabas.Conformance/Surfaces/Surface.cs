@@ -71,7 +71,8 @@ internal static class Surface
 
     private static string Line(MemberInfo member) => member switch
     {
-        PropertyInfo property => Required(property) + Static(property.GetMethod!) + Name(property.PropertyType, Nullability.Create(property))
+        PropertyInfo property =>
+            Required(property) + Static(property.GetMethod!) + Name(property.PropertyType, Nullability.Create(property))
             + $" {property.Name} {{ get;{Setter(property)} }}",
         MethodInfo method => Static(method) + Name(method.ReturnType, Nullability.Create(method.ReturnParameter))
             + $" {method.Name}{Generic(method)}({Parameters(method)})",
@@ -96,7 +97,8 @@ internal static class Surface
     private static string Name(Type type, NullabilityInfo nullability) =>
         Name(Nullable.GetUnderlyingType(type) ?? type) + (nullability.ReadState == NullabilityState.Nullable ? "?" : "");
 
-    private static string Name(Type type) => type.HasElementType ? Name(type.GetElementType()!) + (type.IsArray ? "[]" : "&") : type.IsGenericType
+    private static string Name(Type type) =>
+        type.HasElementType ? Name(type.GetElementType()!) + (type.IsArray ? "[]" : "&") : type.IsGenericType
         ? $"{type.Name.Split('`')[0]}<{string.Join(", ", type.GetGenericArguments().Select(Name))}>"
         : type.Name;
 }

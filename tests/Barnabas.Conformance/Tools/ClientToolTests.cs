@@ -52,12 +52,14 @@ public sealed class ClientToolTests(BrokerFixture fixture)
     {
         var topic = fixture.NewName("perf");
         fixture.RunTool("topics", "--create", "--topic", topic, "--partitions", "2");
-        var produced = LastLine(fixture.RunTool("producer-perf-test", "--topic", topic, "--num-records", $"{Records}", "--record-size", "200",
+        var produced =
+            LastLine(fixture.RunTool("producer-perf-test", "--topic", topic, "--num-records", $"{Records}", "--record-size", "200",
             "--throughput", "-1", "--command-property", "acks=all"));
         Assert.StartsWith($"{Records} records sent", produced);
         var consumed = LastLine(fixture.RunTool("consumer-perf-test", "--topic", topic, "--num-records", $"{Records}")).Split(", ");
         Assert.Equal($"{Records}", consumed[4]);
-        var latency = fixture.RunTool("e2e-latency", "--topic", fixture.NewName("latency"), "--num-records", "200", "--producer-acks", "all",
+        var latency =
+            fixture.RunTool("e2e-latency", "--topic", fixture.NewName("latency"), "--num-records", "200", "--producer-acks", "all",
             "--record-size", "100");
         Assert.Contains("Avg latency:", latency);
     }

@@ -13,7 +13,8 @@ public sealed class CommandsWithKafkaTests
     {
         using var broker = BrokerProcess.Start(BrokerKind.Kafka);
         CommandResult Run(params string[] words) => Command.Run(Checkout.Program, [.. words, "--brokers", broker.Bootstrap]);
-        JsonElement Row(params string[] words) => JsonDocument.Parse(Assert.Single(Run([.. words, "-o", "jsonl"]).Succeeded().Text.TrimEnd().Split('\n'))).RootElement;
+        JsonElement Row(params string[] words) =>
+            JsonDocument.Parse(Assert.Single(Run([.. words, "-o", "jsonl"]).Succeeded().Text.TrimEnd().Split('\n'))).RootElement;
 
         Run("topic", "create", "t", "--partitions", "1").Succeeded();
         Assert.Matches(@"retention\.ms +604800000 +3600000", Run("config", "set", "topic", "t", "retention.ms=3600000").Succeeded().Text);
@@ -36,7 +37,8 @@ public sealed class CommandsWithKafkaTests
 
         Assert.Contains("at a consumer", Run("bench", "--seconds", "1").Succeeded().Text);
         var doctor = Run("doctor", "-o", "json");
-        Assert.DoesNotContain(JsonDocument.Parse(doctor.Text).RootElement.EnumerateArray(), finding => Cell(finding, "about") is not ("disks" or "brokers"));
+        Assert.DoesNotContain(
+            JsonDocument.Parse(doctor.Text).RootElement.EnumerateArray(), finding => Cell(finding, "about") is not ("disks" or "brokers"));
     }
 
     private static string Cell(JsonElement row, string name) => row.GetProperty(name).ToString();

@@ -27,7 +27,8 @@ public sealed class DumpLogTests(BrokerFixture fixture)
         var files = Directory.EnumerateFiles(broker.DataFolder, "*", SearchOption.AllDirectories).Where(IsDumped).Order().ToList();
         foreach (var sameDecoder in files.GroupBy(GetDecoderOption))
         {
-            string[] arguments = ["--files", string.Join(',', sameDecoder), "--deep-iteration", .. sameDecoder.Key is null ? [] : new[] { sameDecoder.Key }];
+            string[] arguments =
+                ["--files", string.Join(',', sameDecoder), "--deep-iteration", .. sameDecoder.Key is null ? [] : new[] { sameDecoder.Key }];
             var text = fixture.Tools.Run("dump-log", arguments);
             Assert.All(Problems, problem => Assert.DoesNotContain(problem, text));
             Assert.All(sameDecoder, file => Assert.Contains($"Dumping {file}", text));

@@ -10,7 +10,8 @@ public sealed class MemoryLimitTests
     {
         using var broker = BrokerProcess.Start();
         CommandResult Produce(string file) => Command.Run(
-            "sh", ["-c", $"ulimit -v {kilobytes}; exec \"$0\" produce t {file} --brokers {broker.Bootstrap}", Checkout.Program], "a\n"u8.ToArray());
+            "sh", ["-c", $"ulimit -v {kilobytes}; exec \"$0\" produce t {file} --brokers {broker.Bootstrap}", Checkout.Program],
+            "a\n"u8.ToArray());
 
         Produce("").Succeeded();
         var rejected = Produce("/dev/zero");

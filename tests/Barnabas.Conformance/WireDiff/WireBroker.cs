@@ -18,7 +18,8 @@ internal sealed class WireBroker : IDisposable
     public WireBroker(BrokerKind kind)
     {
         // The requests have old timestamps, so each broker would delete their records at a different time.
-        Broker = BrokerProcess.Start(kind, new Dictionary<string, string> { ["group.min.session.timeout.ms"] = "1000", ["log.retention.ms"] = "-1" });
+        Broker = BrokerProcess.Start(
+            kind, new Dictionary<string, string> { ["group.min.session.timeout.ms"] = "1000", ["log.retention.ms"] = "-1" });
         SendRequests("setup.jsonl");
         Polling.Until(() => Kcat.List(Broker).Text.Contains("topic \"wire-configs\" with 1 partitions"), "the topics of wire/setup.jsonl");
         using (var connection = new MessageConnection(Broker.Port))
@@ -43,7 +44,8 @@ internal sealed class WireBroker : IDisposable
 
     /// <summary>Runs a script with the message schemas of Kafka 4.4, which has the newest versions that Barnabas serves.</summary>
     public static CommandResult Python(params string[] arguments) => Command.Run(
-        "/usr/bin/env", [$"KAFKA_LIBS={Path.GetDirectoryName(ApacheKafka.ClassPath44.Split(Path.PathSeparator)[0])}", "/usr/bin/python3", .. arguments]);
+        "/usr/bin/env",
+        [$"KAFKA_LIBS={Path.GetDirectoryName(ApacheKafka.ClassPath44.Split(Path.PathSeparator)[0])}", "/usr/bin/python3", .. arguments]);
 
     /// <summary>The folder that contains wire-diff.</summary>
     public static string WireLab => SharedTools.At("wirelab");

@@ -17,7 +17,8 @@ public static class ChangedRecords
                 if (now != record.Value)
                 {
                     yield return new Anomaly(nameof(ChangedRecords),
-                        $"{poll.Who} read {record.Value} at {record.Partition}@{record.Offset} at {poll.To}, but the final log has {now ?? "nothing"}");
+                        $"{poll.Who} read {record.Value} at {record.Partition}@{record.Offset} at {poll.To}, "
+                            + $"but the final log has {now ?? "nothing"}");
                 }
             }
         }

@@ -11,5 +11,6 @@ public static class NonMonotonicPolls
         from delivery in Deliveries.From(lines.Value)
         where delivery.Record.Offset < delivery.Position
         select new Anomaly(nameof(NonMonotonicPolls),
-            $"{lines.Key} at position {delivery.Record.Partition}@{delivery.Position} received {delivery.Record.Offset} at {delivery.Poll.To}");
+            $"{lines.Key} at position {delivery.Record.Partition}@{delivery.Position} received {delivery.Record.Offset} at "
+                + $"{delivery.Poll.To}");
 }

@@ -12,8 +12,10 @@ public static class OffsetRegressions
     public static IEnumerable<Anomaly> Find(History history)
     {
         var stale = GetStaleCommits(history);
-        var committed = CommittedOffsets(history).Where(observation => !stale.Contains((observation.Subject, observation.Offset))).ToLookup(observation => observation.Subject);
-        return committed.SelectMany(FindDecreases).Concat(LogEnds(history).ToLookup(observation => observation.Subject).SelectMany(FindDecreases))
+        var committed = CommittedOffsets(history).Where(observation => !stale.Contains((observation.Subject, observation.Offset)))
+            .ToLookup(observation => observation.Subject);
+        return committed.SelectMany(FindDecreases)
+            .Concat(LogEnds(history).ToLookup(observation => observation.Subject).SelectMany(FindDecreases))
             .Concat(FindEarlyStarts(history, committed));
     }
 
@@ -48,7 +50,8 @@ public static class OffsetRegressions
     public static bool IsAfterStall(History history, Entry commit)
     {
         var client = history.Clients[commit.Who];
-        var polled = history.ByClient[commit.Who].Where(line => line.Op == Operation.Poll && line.To <= commit.From).Select(line => line.To);
+        var polled = history.ByClient[commit.Who].Where(line => line.Op == Operation.Poll && line.To <= commit.From)
+            .Select(line => line.To);
         return client.Protocol == "consumer" && commit.From - polled.DefaultIfEmpty(client.To).Max() > client.PauseUs;
     }
 
@@ -72,7 +75,8 @@ public static class OffsetRegressions
         var assigned = lines.LastOrDefault(
             line => line.Op == Operation.Assigned && line.From < commit.From && line.Partitions.Contains(partition));
         var polled = assigned is null ? 0
-            : lines.Where(line => line.Op == Operation.Poll && line.To <= assigned.From).Select(line => line.To).DefaultIfEmpty(client.To).Max();
+            : lines.Where(line => line.Op == Operation.Poll && line.To <= assigned.From).Select(line => line.To).DefaultIfEmpty(client.To)
+                .Max();
         return assigned is not null && client.Protocol == "consumer" && assigned.From - polled > client.PauseUs;
     }
 

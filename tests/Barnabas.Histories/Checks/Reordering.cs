@@ -21,7 +21,8 @@ public static class Reordering
                 if (last.TryGetValue(send.Who, out var before) && before.From > send.From)
                 {
                     yield return new Anomaly(nameof(Reordering),
-                        $"{send.Value}, sent at {send.From}, is at {record.Partition}@{record.Offset}, after {before.Value}, sent at {before.From}");
+                        $"{send.Value}, sent at {send.From}, is at {record.Partition}@{record.Offset}, after {before.Value}, "
+                            + $"sent at {before.From}");
                 }
 
                 last[send.Who] = send;

@@ -14,7 +14,8 @@ public static class TornTransactions
         foreach (var transaction in history.Transactions.Values)
         {
             // Records after a hanging transaction are not readable yet. That is reported as a separate anomaly.
-            var reached = transaction.Sends.Where(send => send.Offset < History.GetLog(history.ReadCommitted, send.Partition).Position).ToList();
+            var reached = transaction.Sends.Where(send => send.Offset < History.GetLog(history.ReadCommitted, send.Partition).Position)
+                .ToList();
             var missing = reached.Where(send => !visible.Contains(send.Value)).ToList();
             if (missing.Count > 0 && missing.Count < reached.Count)
             {
@@ -28,7 +29,8 @@ public static class TornTransactions
         {
             foreach (var position in copies.GetUncommittedSources())
             {
-                yield return new Anomaly(nameof(TornTransactions), $"{position} was copied, but {copies.Group} has not committed its offset");
+                yield return new Anomaly(
+                    nameof(TornTransactions), $"{position} was copied, but {copies.Group} has not committed its offset");
             }
         }
     }

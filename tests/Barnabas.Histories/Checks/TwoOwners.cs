@@ -22,7 +22,8 @@ public static class TwoOwners
                     if (DescribeConflict(history, inOrder[i], later) is { } conflict)
                     {
                         yield return new Anomaly(nameof(TwoOwners),
-                            $"{later.Partition} of {later.Group}: {later.Member} owned it from {later.From}, but {inOrder[i].Member} {conflict}");
+                            $"{later.Partition} of {later.Group}: {later.Member} owned it from {later.From}, "
+                                + $"but {inOrder[i].Member} {conflict}");
                     }
                 }
             }
@@ -71,7 +72,8 @@ public static class TwoOwners
     /// assignment changes just then, the coordinator reassigns the partition immediately and revokes it slightly later, as Kafka's does.
     /// </summary>
     private static bool WasJustAssigned(Entry client, Ownership earlier, Ownership later) =>
-        client.Protocol == "consumer" && earlier.EndedBy == Operation.Revoked && earlier.To > later.From && later.From - earlier.From < client.PauseUs;
+        client.Protocol == "consumer" && earlier.EndedBy == Operation.Revoked && earlier.To > later.From
+            && later.From - earlier.From < client.PauseUs;
 
     /// <summary>
     /// Whether the member polled often enough, from well before <paramref name="later"/> began until the revocation, that the coordinator

@@ -19,7 +19,8 @@ public sealed class Coverage(History history)
     public int Open { get; } = CountTransactions(history, Fate.Open);
 
     /// <summary>The number of readable copies.</summary>
-    public int Copies { get; } = history.Sends.Values.Count(send => send.CopyOf.Length > 0 && History.IsInFinalLog(history.ReadCommitted, send));
+    public int Copies { get; } =
+        history.Sends.Values.Count(send => send.CopyOf.Length > 0 && History.IsInFinalLog(history.ReadCommitted, send));
 
     /// <summary>The number of records that read_committed consumers received.</summary>
     public int Read { get; } =
@@ -48,5 +49,6 @@ public sealed class Coverage(History history)
         + $"{Open} open; {Copies} copies; read {Read} committed, {ReadAny} uncommitted; {OffsetCommits} offset commits; "
         + $"{Ownerships} ownerships, {Rebalances} callbacks";
 
-    private static int CountTransactions(History history, Fate fate) => history.Transactions.Values.Count(transaction => transaction.Fate == fate);
+    private static int CountTransactions(History history, Fate fate) =>
+        history.Transactions.Values.Count(transaction => transaction.Fate == fate);
 }

@@ -56,7 +56,8 @@ public sealed class History
     /// <summary>Returns the final contents of a partition.</summary>
     /// <exception cref="FormatException">The history has no final read of it.</exception>
     public static FinalLog GetLog(IReadOnlyDictionary<string, FinalLog> logs, string partition) =>
-        logs.GetValueOrDefault(partition) ?? throw new FormatException($"the history lacks a final read of {partition} at both isolation levels");
+        logs.GetValueOrDefault(partition)
+            ?? throw new FormatException($"the history lacks a final read of {partition} at both isolation levels");
 
     /// <summary>Whether the final log has a record at its acknowledged offset.</summary>
     public static bool IsInFinalLog(IReadOnlyDictionary<string, FinalLog> logs, Entry send) =>
@@ -76,7 +77,8 @@ public sealed class History
         return found;
     }
 
-    private Dictionary<string, FinalLog> Logs(bool isCommitted) => GetEntries(Operation.Final).Where(entry => entry.Committed == isCommitted)
+    private Dictionary<string, FinalLog> Logs(bool isCommitted) =>
+        GetEntries(Operation.Final).Where(entry => entry.Committed == isCommitted)
         .ToDictionary(entry => entry.Partition, entry => new FinalLog(entry));
 
     private Dictionary<string, Transaction> FindTransactions()

@@ -87,7 +87,8 @@ internal sealed class CompactionModel(string name, long deleteRetentionMs)
                 continue;
             }
 
-            Invariant.CompactionKeepsLatest.Require(latest.IsTombstone, $"{name}: the latest record of {key}, at offset {latest.Offset}, was removed");
+            Invariant.CompactionKeepsLatest.Require(
+                latest.IsTombstone, $"{name}: the latest record of {key}, at offset {latest.Offset}, was removed");
             Invariant.CompactionKeepsLatest.Require(
                 !offsets.Exists(offset => offset >= start && offset < latest.Offset),
                 $"{name}: {key} was deleted at offset {latest.Offset} but reappeared at {string.Join(' ', offsets)}");

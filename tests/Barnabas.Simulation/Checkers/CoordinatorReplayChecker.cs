@@ -40,6 +40,7 @@ internal static class CoordinatorReplayChecker
         }
 
         var (actual, replayed) = (CoordinatorText.Format(live.Host.StateMachine), CoordinatorText.Format(copy));
-        Invariant.CoordinatorMatchesLog.Require(actual == replayed, $"{replica.Partition}: the coordinator's state is\n{actual}\nbut replaying its log gives\n{replayed}");
+        Invariant.CoordinatorMatchesLog.Require(
+            actual == replayed, $"{replica.Partition}: the coordinator's state is\n{actual}\nbut replaying its log gives\n{replayed}");
     }
 }

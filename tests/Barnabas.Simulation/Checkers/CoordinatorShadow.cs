@@ -59,7 +59,8 @@ internal sealed class CoordinatorShadow<TStateMachine, TRecord>(
             _epoch = replica.State.LeaderEpoch;
         }
 
-        if (ReplayNewRecords() && replica.StateMachine is PartitionStateMachine<TStateMachine, TRecord> { Host.State: StateMachineStatus.Active } live)
+        if (ReplayNewRecords()
+            && replica.StateMachine is PartitionStateMachine<TStateMachine, TRecord> { Host.State: StateMachineStatus.Active } live)
         {
             Compare(live.Host.StateMachine);
         }
@@ -107,6 +108,7 @@ internal sealed class CoordinatorShadow<TStateMachine, TRecord>(
     private void Compare(TStateMachine live)
     {
         var (actual, replayed) = (format(live), format(Replayed));
-        Invariant.CoordinatorMatchesLog.Require(actual == replayed, $"{replica.Partition}: the coordinator's state is\n{actual}\nbut replaying its log gives\n{replayed}");
+        Invariant.CoordinatorMatchesLog.Require(
+            actual == replayed, $"{replica.Partition}: the coordinator's state is\n{actual}\nbut replaying its log gives\n{replayed}");
     }
 }

@@ -58,9 +58,11 @@ internal sealed class GroupModel(string name, Func<int> losses)
     {
         ResetAfterLoss();
         Invariant.FetchedOffsetValid.Require(
-            offset <= _attempted[partition], $"{name}: fetched offset {offset} of partition {partition}, but the highest commit sent was {_attempted[partition]}");
+            offset <= _attempted[partition],
+            $"{name}: fetched offset {offset} of partition {partition}, but the highest commit sent was {_attempted[partition]}");
         Invariant.FetchedOffsetValid.Require(
-            offset >= atLeast || losses() > lossesWhenSent, $"{name}: fetched offset {offset} of partition {partition}, but {atLeast} was committed earlier");
+            offset >= atLeast || losses() > lossesWhenSent,
+            $"{name}: fetched offset {offset} of partition {partition}, but {atLeast} was committed earlier");
         if (losses() == lossesWhenSent)
         {
             _seen[partition] = Math.Max(_seen[partition], offset);

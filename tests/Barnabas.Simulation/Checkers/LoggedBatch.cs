@@ -36,7 +36,8 @@ internal sealed record LoggedBatch(long BaseOffset, long LastOffset, int LeaderE
         while (bytes.Length > 0)
         {
             var isHeader = RecordBatchHeader.TryRead(bytes, out var header) && header.SizeBytes <= bytes.Length;
-            Invariant.WholeBatches.Require(isHeader, $"{source}: the {bytes.Length} bytes after {batches.Count} batches are not a whole batch");
+            Invariant.WholeBatches.Require(
+                isHeader, $"{source}: the {bytes.Length} bytes after {batches.Count} batches are not a whole batch");
             batches.Add(Read(bytes[..(int)header.SizeBytes], header));
             bytes = bytes[(int)header.SizeBytes..];
         }

@@ -22,13 +22,17 @@ internal sealed class MetadataChecker
         }
 
         Invariant.MetadataDurable.Require(
-            image.EndOffset > before.EndOffset, $"metadata was published up to offset {before.EndOffset}, but recovered only up to {image.EndOffset}");
+            image.EndOffset > before.EndOffset,
+            $"metadata was published up to offset {before.EndOffset}, but recovered only up to {image.EndOffset}");
         foreach (var topic in before.Topics.All)
         {
             var recovered = image.Topics.Find(topic.Id);
             Invariant.MetadataDurable.Require(
-                recovered is null ? topics.Any(t => t.Id == topic.Id && t.IsDeleteRequested) : Describe(recovered, image) == Describe(topic, before),
-                $"topic {topic.Name} was published as {Describe(topic, before)} but is now {(recovered is null ? "missing" : Describe(recovered, image))}");
+                recovered is null
+                    ? topics.Any(t => t.Id == topic.Id && t.IsDeleteRequested)
+                    : Describe(recovered, image) == Describe(topic, before),
+                $"topic {topic.Name} was published as {Describe(topic, before)} but is now "
+                    + $"{(recovered is null ? "missing" : Describe(recovered, image))}");
         }
     }
 
@@ -36,7 +40,8 @@ internal sealed class MetadataChecker
     public bool IsAssigned(long producerId) => _producerIds.Contains(producerId);
 
     /// <summary>Records an assigned producer ID and verifies that it is unique.</summary>
-    public void OnProducerIdAssigned(long id) => Invariant.UniqueProducerEpochs.Require(_producerIds.Add(id), $"producer ID {id} was assigned twice");
+    public void OnProducerIdAssigned(long id) =>
+        Invariant.UniqueProducerEpochs.Require(_producerIds.Add(id), $"producer ID {id} was assigned twice");
 
     private static string Describe(TopicImage topic, MetadataImage image)
     {

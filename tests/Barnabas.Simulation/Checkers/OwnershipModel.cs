@@ -36,13 +36,15 @@ internal sealed class OwnershipModel(SimWorld world, string name)
         {
             var other = _members.Find(each => each != member && each.Owned.Contains(partition) && IsCurrentMember(group, each));
             Invariant.SingleOwner.Require(
-                other is null, $"{name}: {partition} is owned by {member.Name} in epoch {member.Epoch} and by {other?.Name} in epoch {other?.Epoch}");
+                other is null,
+                $"{name}: {partition} is owned by {member.Name} in epoch {member.Epoch} and by {other?.Name} in epoch {other?.Epoch}");
             _latestOwners[partition] = (member.MemberId, member.Epoch);
         }
     }
 
     /// <summary>Returns the member that was last assigned the partition, or an empty member ID.</summary>
-    public (string Member, int Epoch) GetLatestOwner((Uuid Topic, int Partition) partition) => _latestOwners.GetValueOrDefault(partition, ("", -1));
+    public (string Member, int Epoch) GetLatestOwner((Uuid Topic, int Partition) partition) =>
+        _latestOwners.GetValueOrDefault(partition, ("", -1));
 
     /// <summary>Returns the next offset to commit for a partition.</summary>
     public long NextOffset((Uuid Topic, int Partition) partition) =>
@@ -52,7 +54,8 @@ internal sealed class OwnershipModel(SimWorld world, string name)
     public long GetLowerBound((Uuid Topic, int Partition) partition) => _seen.GetValueOrDefault(partition, -1);
 
     /// <summary>Verifies an acknowledged commit against the partition's latest owner at the time it was sent.</summary>
-    public void OnCommitted((Uuid Topic, int Partition) partition, long offset, string member, int epoch, (string Member, int Epoch) ownerWhenSent)
+    public void OnCommitted(
+        (Uuid Topic, int Partition) partition, long offset, string member, int epoch, (string Member, int Epoch) ownerWhenSent)
     {
         Invariant.StaleCommitRejected.Require(
             ownerWhenSent.Member == member || ownerWhenSent.Epoch <= epoch,

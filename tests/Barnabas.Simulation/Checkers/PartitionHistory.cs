@@ -167,7 +167,8 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
     {
         Losses++;
         var kept = _batches.FindIndex(batch => batch.LastOffset >= end);
-        Invariant.WholeBatches.Require(kept < 0 || _batches[kept].BaseOffset == end, $"{name}: truncated at offset {end}, in the middle of a batch");
+        Invariant.WholeBatches.Require(
+            kept < 0 || _batches[kept].BaseOffset == end, $"{name}: truncated at offset {end}, in the middle of a batch");
         if (kept >= 0)
         {
             _batches.RemoveRange(kept, _batches.Count - kept);
@@ -207,7 +208,8 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
             var known = described.FirstOrDefault(producer => producer.ProducerId == batch.ProducerId);
             Invariant.ProducerState.Require(
                 mayExpire || (known.ProducerId == batch.ProducerId && known.LastSequence == _lastSequence[batch.ProducerId].Last),
-                $"{name}: last sequence of {known.ProducerId} is {known.LastSequence}, not {_lastSequence[batch.ProducerId].Last} ({batch})");
+                $"{name}: last sequence of {known.ProducerId} is {known.LastSequence}, "
+                    + $"not {_lastSequence[batch.ProducerId].Last} ({batch})");
         }
     }
 
@@ -240,12 +242,14 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
                 {
                     // An earlier match is acceptable only if retention deleted it before the lookup.
                     Invariant.OffsetLookup.Require(
-                        offset < 0 ? at >= end || at < Start : at < Start, $"{name}: the lookup of {requested} returned offset {offset}, expected {at}");
+                        offset < 0 ? at >= end || at < Start : at < Start,
+                        $"{name}: the lookup of {requested} returned offset {offset}, expected {at}");
                 }
             }
         }
 
-        Invariant.OffsetLookup.Require(offset < 0 || isFound, $"{name}: the lookup of {requested} returned offset {offset}, which does not exist");
+        Invariant.OffsetLookup.Require(
+            offset < 0 || isFound, $"{name}: the lookup of {requested} returned offset {offset}, which does not exist");
     }
 
     private LoggedBatch? Find(long baseOffset)
@@ -309,7 +313,8 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
             var copies = _copies.GetValueOrDefault(value) + 1;
             _copies[value] = copies;
             Invariant.NoDuplicates.Require(
-                !isNew || copies <= sent.GetMaxCopies(value), $"{name}: {value} is stored {copies} times, but at most {sent.GetMaxCopies(value)} are allowed");
+                !isNew || copies <= sent.GetMaxCopies(value),
+                $"{name}: {value} is stored {copies} times, but at most {sent.GetMaxCopies(value)} are allowed");
         }
     }
 }

@@ -28,8 +28,10 @@ internal sealed class ProducerEpochs(string id)
     public void OnAssigned(long producerId, short epoch, (long ProducerId, short Epoch) latestWhenSent)
     {
         Invariant.EpochsMonotonic.Require(
-            IsNewer(producerId, epoch, latestWhenSent), $"{id}: epoch {epoch} of producer {producerId} was assigned after {latestWhenSent}");
-        Invariant.UniqueProducerEpochs.Require(_assigned.Add((producerId, epoch)), $"{id}: epoch {epoch} of producer {producerId} was assigned twice");
+            IsNewer(producerId, epoch, latestWhenSent),
+            $"{id}: epoch {epoch} of producer {producerId} was assigned after {latestWhenSent}");
+        Invariant.UniqueProducerEpochs.Require(
+            _assigned.Add((producerId, epoch)), $"{id}: epoch {epoch} of producer {producerId} was assigned twice");
         Observe(producerId, epoch);
     }
 
@@ -71,7 +73,8 @@ internal sealed class ProducerIdentity(SimWorld world, string id, ProducerEpochs
 
         (ProducerId, Epoch) = (producerId, epoch);
         Invariant.DecisionCommitted.Require(
-            world.Shadows.HasAssigned(producerId, epoch), $"{id}: epoch {epoch} of producer {producerId} was assigned before its record was committed");
+            world.Shadows.HasAssigned(producerId, epoch),
+            $"{id}: epoch {epoch} of producer {producerId} was assigned before its record was committed");
     }
 
     /// <summary>Discards the identity, as a producer restart does.</summary>

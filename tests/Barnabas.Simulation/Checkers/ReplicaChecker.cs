@@ -69,15 +69,18 @@ internal sealed class ReplicaChecker
         var isTruncated = end < History.End;
         if (isTruncated)
         {
-            Invariant.LogDurable.Require(epoch > _lastEpoch, $"{History.Name}: the log was truncated from {History.End} to {end} within epoch {epoch}");
+            Invariant.LogDurable.Require(
+                epoch > _lastEpoch, $"{History.Name}: the log was truncated from {History.End} to {end} within epoch {epoch}");
             History.Truncate(end);
         }
 
         _lastEpoch = epoch;
         ReadAll(view, History.End, view.LogEndOffset).ForEach(History.Append);
         Invariant.ViewReadable.Require(
-            History.End == view.LogEndOffset, $"{History.Name}: the view ends at {view.LogEndOffset} but has no batches from {History.End} on");
-        if (History.Compaction is not null && (isTruncated || Array.Exists(view.Segments, segment => IsSwappedIn(segment, before.Segments))))
+            History.End == view.LogEndOffset,
+            $"{History.Name}: the view ends at {view.LogEndOffset} but has no batches from {History.End} on");
+        if (History.Compaction is not null
+            && (isTruncated || Array.Exists(view.Segments, segment => IsSwappedIn(segment, before.Segments))))
         {
             History.OnSegmentsSwapped(ReadAll(view, view.LogStartOffset, view.LogEndOffset), view.LogStartOffset);
             CheckLookups(view);
@@ -115,7 +118,8 @@ internal sealed class ReplicaChecker
             slice.Bytes.Data.Read(header, slice.Bytes.Position);
             slice.Bytes.Release();
             var found = BinaryPrimitives.ReadInt64BigEndian(header);
-            Invariant.OffsetLookup.Require(found == first, $"{History.Name}: the lookup of offset {last} found the batch at {found}, expected {first}");
+            Invariant.OffsetLookup.Require(
+                found == first, $"{History.Name}: the lookup of offset {last} found the batch at {found}, expected {first}");
         }
     }
 
@@ -149,7 +153,8 @@ internal sealed class ReplicaChecker
 
             Invariant.ViewReadable.Require(
                 slice.ErrorCode == ErrorCode.None && !slice.Bytes.IsEmpty,
-                $"{History.Name}: the view ends at {to}, but reading offset {offset} gave {slice.ErrorCode} and {slice.Bytes.Length} bytes");
+                $"{History.Name}: the view ends at {to}, "
+                    + $"but reading offset {offset} gave {slice.ErrorCode} and {slice.Bytes.Length} bytes");
             var bytes = new byte[slice.Bytes.Length];
             var read = slice.Bytes.Data.Read(bytes, slice.Bytes.Position);
             slice.Bytes.Release();

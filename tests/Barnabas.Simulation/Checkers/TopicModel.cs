@@ -45,7 +45,8 @@ internal sealed class TopicModel(string name, Uuid id, int partitions, bool flus
         {
             var actual = image.Configs.GetValues(new ConfigResource(ConfigKind.Topic, name)).Entries
                 .FirstOrDefault(entry => entry.Key == "retention.bytes").Value;
-            Invariant.MetadataDurable.Require(actual == RetentionBytes, $"topic {name}: retention.bytes was set to {RetentionBytes} but is {actual}");
+            Invariant.MetadataDurable.Require(
+                actual == RetentionBytes, $"topic {name}: retention.bytes was set to {RetentionBytes} but is {actual}");
         }
     }
 }

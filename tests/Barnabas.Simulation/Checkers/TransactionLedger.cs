@@ -24,7 +24,8 @@ internal sealed class TransactionLedger(SimWorld world)
 
     /// <summary>The numbers of transactions begun, committed and aborted.</summary>
     public (int Begun, int Committed, int Aborted) Count => (
-        _transactions.Count, _transactions.Values.Count(transaction => transaction.IsCommitted), _transactions.Values.Count(transaction => transaction.Decision is { IsCommit: false }));
+        _transactions.Count, _transactions.Values.Count(transaction => transaction.IsCommitted),
+        _transactions.Values.Count(transaction => transaction.Decision is { IsCommit: false }));
 
     /// <summary>Records that a client begins a transaction.</summary>
     public TrackedTransaction Begin(ProducerIdentity identity)
@@ -52,7 +53,8 @@ internal sealed class TransactionLedger(SimWorld world)
         transaction.ReportedOutcome = isCommit;
         Invariant.DecisionCommitted.Require(
             transaction.Decision is { } decision && decision.IsCommit == isCommit && decision.Offset < decision.Log.CommittedEnd,
-            $"{transaction} was reported as {FormatOutcome(isCommit)}, but the decision is {transaction.Decision} (committed to {transaction.Decision?.Log.CommittedEnd})");
+            $"{transaction} was reported as {FormatOutcome(isCommit)}, "
+                + $"but the decision is {transaction.Decision} (committed to {transaction.Decision?.Log.CommittedEnd})");
     }
 
     /// <summary>Returns the lowest offset that a fetch sent now may return.</summary>
@@ -61,11 +63,13 @@ internal sealed class TransactionLedger(SimWorld world)
     /// <summary>Verifies a fetched offset against the lower bound at the time of the request.</summary>
     public void OnOffsetFetched(string group, int partitionIndex, long offset, long atLeast)
     {
-        Invariant.FetchedOffsetValid.Require(offset >= atLeast, $"{group}: fetched offset {offset} of partition {partitionIndex} after {atLeast}");
+        Invariant.FetchedOffsetValid.Require(
+            offset >= atLeast, $"{group}: fetched offset {offset} of partition {partitionIndex} after {atLeast}");
         if (offset >= 0)
         {
             var transaction = _offsets[(group, partitionIndex, offset)];
-            Invariant.FetchedOffsetValid.Require(transaction.IsCommitted, $"{group}: fetched offset {offset} of partition {partitionIndex}, but {transaction} is not committed");
+            Invariant.FetchedOffsetValid.Require(transaction.IsCommitted,
+                $"{group}: fetched offset {offset} of partition {partitionIndex}, but {transaction} is not committed");
             _seen[(group, partitionIndex)] = Math.Max(offset, GetLowerBound(group, partitionIndex));
         }
     }
@@ -80,7 +84,8 @@ internal sealed class TransactionLedger(SimWorld world)
         {
             Invariant.TransactionAtomic.Require(
                 (transaction.ReportedOutcome ?? isCommit) == isCommit && (transaction.Decision?.IsCommit ?? isCommit) == isCommit,
-                $"{transaction} was reported as {transaction.ReportedOutcome} and decided as {transaction.Decision}, but is now {FormatOutcome(isCommit)}");
+                $"{transaction} was reported as {transaction.ReportedOutcome} and decided as {transaction.Decision}, "
+                    + $"but is now {FormatOutcome(isCommit)}");
             transaction.Decision = (log, offset, isCommit);
             _ending[id] = transaction;
         }
@@ -108,7 +113,8 @@ internal sealed class TransactionLedger(SimWorld world)
     /// <summary>Discards the decisions that a coordinator's log has lost with its tail.</summary>
     public void OnLogTruncated(TransactionLogModel log, long end)
     {
-        foreach (var transaction in _transactions.Values.Where(transaction => transaction.Decision is { } decision && decision.Log == log && decision.Offset >= end))
+        foreach (var transaction in _transactions.Values.Where(
+            transaction => transaction.Decision is { } decision && decision.Log == log && decision.Offset >= end))
         {
             transaction.Decision = null;
         }
@@ -153,7 +159,8 @@ internal sealed class TransactionLedger(SimWorld world)
         foreach (var transaction in _transactions.Values)
         {
             var isCommit = transaction.Decision?.IsCommit;
-            Invariant.TransactionAtomic.Require(transaction.ReportedOutcome is null || transaction.ReportedOutcome == isCommit, $"{transaction}: the client saw commit={transaction.ReportedOutcome}, but the decision is commit={isCommit}");
+            Invariant.TransactionAtomic.Require(transaction.ReportedOutcome is null || transaction.ReportedOutcome == isCommit,
+                $"{transaction}: the client saw commit={transaction.ReportedOutcome}, but the decision is commit={isCommit}");
             foreach (var (topic, history) in transaction.Written.Where(written => !written.Topic.IsDeleteRequested))
             {
                 Invariant.MarkersComplete.Require(
@@ -166,7 +173,8 @@ internal sealed class TransactionLedger(SimWorld world)
                 var committed = world.Shadows.GetCommittedOffset(GetGroupId(transaction.Id), GroupPartition.Topic, partitionIndex);
                 Invariant.TransactionAtomic.Require(
                     isCommit == true ? committed >= offset : committed != offset,
-                    $"{GetGroupId(transaction.Id)}: {transaction} (commit={isCommit}) sent offset {offset} of partition {partitionIndex}, but {committed} is committed");
+                    $"{GetGroupId(transaction.Id)}: {transaction} (commit={isCommit}) sent offset {offset} of partition {partitionIndex}, "
+                        + $"but {committed} is committed");
             }
         }
     }
@@ -192,7 +200,8 @@ internal sealed class TransactionLedger(SimWorld world)
         else if (FindTransaction(history, batch, isNew) is { } transaction)
         {
             Invariant.TransactionAtomic.Require(
-                !isNew || !transaction.Outcomes.ContainsKey(history), $"{history.Name}: {batch} of {transaction} was appended after its marker");
+                !isNew || !transaction.Outcomes.ContainsKey(history),
+                $"{history.Name}: {batch} of {transaction} was appended after its marker");
             if (!open.TryGetValue(batch.ProducerId, out var transactions))
             {
                 open[batch.ProducerId] = transactions = [];
@@ -214,13 +223,15 @@ internal sealed class TransactionLedger(SimWorld world)
         Invariant.DecisionCommitted.Require(
             !isNew || (decided.Log is not null && decided.IsCommit == isCommit && decided.Epoch == marker.ProducerEpoch
                 && decided.Offset < decided.Log.CommittedEnd),
-            $"{history.Name}: {marker.ProducerId} is marked {FormatOutcome(isCommit)} in epoch {marker.ProducerEpoch}, but its decision is {decided}");
+            $"{history.Name}: {marker.ProducerId} is marked {FormatOutcome(isCommit)} in epoch {marker.ProducerEpoch}, "
+                + $"but its decision is {decided}");
         foreach (var transaction in ended)
         {
             transaction.Outcomes[history] = isCommit;
             Invariant.TransactionAtomic.Require(
                 (transaction.ReportedOutcome ?? isCommit) == isCommit && transaction.Outcomes.Values.All(outcome => outcome == isCommit),
-                $"{history.Name}: {transaction} is {FormatOutcome(isCommit)}; client: {transaction.ReportedOutcome}, markers: {string.Join(' ', transaction.Outcomes.Values)}");
+                $"{history.Name}: {transaction} is {FormatOutcome(isCommit)}; client: {transaction.ReportedOutcome}, markers: "
+                    + $"{string.Join(' ', transaction.Outcomes.Values)}");
         }
     }
 

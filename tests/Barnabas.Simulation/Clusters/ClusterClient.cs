@@ -26,7 +26,8 @@ internal abstract class ClusterClient
     protected ClusterClient(WholeClusterWorld world, PeerConnectionPool shared, Randomness random)
     {
         (World, _shared, Random) = (world, shared, random);
-        _connections = [.. Enumerable.Range(1, world.Size).Select(id => new PeerConnection(shared, new HostAndPort(ClusterHost.GetHostName(id), shared.Authentication is null ? 9092 : ClusterHost.SaslPort)))];
+        _connections = [.. Enumerable.Range(1, world.Size).Select(id => new PeerConnection(
+            shared, new HostAndPort(ClusterHost.GetHostName(id), shared.Authentication is null ? 9092 : ClusterHost.SaslPort)))];
         _nextRequestTimer = new LoopTimer(shared.Loop, SendNext);
     }
 
@@ -73,7 +74,10 @@ internal abstract class ClusterClient
             TimeoutMs = 1_000,
             TopicData =
             [
-                new() { Name = WholeClusterWorld.Topic, TopicId = World.TopicId, PartitionData = [new() { Index = partition, Records = batch }] },
+                new()
+                {
+                    Name = WholeClusterWorld.Topic, TopicId = World.TopicId, PartitionData = [new() { Index = partition, Records = batch }],
+                },
             ],
         };
         Send<ProduceResponse>(leader, request, reply =>
@@ -90,7 +94,8 @@ internal abstract class ClusterClient
                     _leaders[partition].Node = 0;
                     break;
                 default:
-                    throw new ViolationException(Invariant.ExpectedErrors, $"{this} to partition {partition} on node {leader}: {response.ErrorCode}");
+                    throw new ViolationException(
+                        Invariant.ExpectedErrors, $"{this} to partition {partition} on node {leader}: {response.ErrorCode}");
             }
 
             Backoff();

@@ -18,7 +18,8 @@ internal abstract class ClusterCommitter(WholeClusterWorld world, CommittedOffse
     /// <summary>The ID of the group coordinator, or 0.</summary>
     protected int GroupCoordinator { get; private set; }
 
-    protected void FindGroupCoordinator() => FindCoordinator(0, offsets.Group, node => (GroupCoordinator, MustVerifyOffsets) = (node, true));
+    protected void FindGroupCoordinator() =>
+        FindCoordinator(0, offsets.Group, node => (GroupCoordinator, MustVerifyOffsets) = (node, true));
 
     /// <summary>Fetches the committed offsets and verifies them.</summary>
     protected void VerifyOffsets()
@@ -42,7 +43,8 @@ internal abstract class ClusterCommitter(WholeClusterWorld world, CommittedOffse
         Send<OffsetFetchResponse>(GroupCoordinator, request, reply =>
         {
             if (HandleError(reply?.Groups[0].ErrorCode, "fetches offsets") && reply!.Groups[0].Topics[0].Partitions is var fetched
-                && fetched.TrueForAll(each => HandleError(each.ErrorCode, $"receives offset {each.CommittedOffset}", ErrorCode.UnstableOffsetCommit)))
+                && fetched.TrueForAll(
+                    each => HandleError(each.ErrorCode, $"receives offset {each.CommittedOffset}", ErrorCode.UnstableOffsetCommit)))
             {
                 if (isCurrentCoordinator)
                 {
@@ -71,7 +73,8 @@ internal abstract class ClusterCommitter(WholeClusterWorld world, CommittedOffse
             return false;
         }
 
-        Invariant.ExpectedErrors.Require(error == ErrorCode.None || expected.Contains(error.Value), $"{this} {description} (coordinator {GroupCoordinator}): {error}");
+        Invariant.ExpectedErrors.Require(
+            error == ErrorCode.None || expected.Contains(error.Value), $"{this} {description} (coordinator {GroupCoordinator}): {error}");
         return error == ErrorCode.None;
     }
 }

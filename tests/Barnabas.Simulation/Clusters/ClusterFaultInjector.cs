@@ -15,7 +15,8 @@ namespace Barnabas.Simulation.Clusters;
 /// <param name="crashKind">The kind of crash that may hit several nodes concurrently.</param>
 internal sealed class ClusterFaultInjector(WholeClusterWorld world, ClusterHost[] hosts, IPAddress clients, StopKind crashKind)
 {
-    public const string HandshakeInterrupted = "handshake interrupted", VoterRemoved = "voter removed", AlterPartitionDelayed = "AlterPartition delayed",
+    public const string HandshakeInterrupted = "handshake interrupted", VoterRemoved = "voter removed",
+        AlterPartitionDelayed = "AlterPartition delayed",
         LastIsrMemberLost = "last ISR member lost";
 
     // Recurring faults end with their round, because the next round's fault may be tolerable only in a healthy cluster.
@@ -255,7 +256,8 @@ internal sealed class ClusterFaultInjector(WholeClusterWorld world, ClusterHost[
         }
 
         var key = hosts[Random.Next(hosts.Length)].Node!.Key;
-        var request = new RemoveRaftVoterRequest { ClusterId = leader.Node!.ClusterId, VoterId = key.Id, VoterDirectoryId = key.DirectoryId };
+        var request =
+            new RemoveRaftVoterRequest { ClusterId = leader.Node!.ClusterId, VoterId = key.Id, VoterDirectoryId = key.DirectoryId };
         world.Send<RemoveRaftVoterResponse>(request, leader.Id, 9093, reply =>
         {
             world.Log($"removing voter {key.Id}: {reply?.ErrorCode}");

@@ -154,7 +154,8 @@ internal sealed class ClusterHost
         if (Node is { } node)
         {
             node.TrackReplicas();
-            Invariant.NodeHealthy.Require(node.HandlerErrors.Count == 0, $"node {Id}: a handler failed: {node.HandlerErrors.FirstOrDefault()}");
+            Invariant.NodeHealthy.Require(
+                node.HandlerErrors.Count == 0, $"node {Id}: a handler failed: {node.HandlerErrors.FirstOrDefault()}");
             Invariant.NodeHealthy.Require(node.Failure is null, $"node {Id} failed: {node.Failure}");
         }
     }
@@ -162,7 +163,9 @@ internal sealed class ClusterHost
     private static string FormatListeners(int id, WholeClusterWorld world, Func<int, string> getHostName)
     {
         var (clients, controller) = ($"PLAINTEXT://{getHostName(id)}:9092", $"CONTROLLER://{getHostName(id)}:9093");
-        return world.Kind == ClusterKind.Authenticated ? $"{clients},{controller},LOGIN://{getHostName(id)}:{SaslPort}" : world.Kind != ClusterKind.DedicatedControllers ? $"{clients},{controller}" : id > world.Size ? controller : clients;
+        return world.Kind == ClusterKind.Authenticated
+            ? $"{clients},{controller},LOGIN://{getHostName(id)}:{SaslPort}"
+            : world.Kind != ClusterKind.DedicatedControllers ? $"{clients},{controller}" : id > world.Size ? controller : clients;
     }
 
     private static BrokerConfig CreateConfig(int id, WholeClusterWorld world)
@@ -180,8 +183,10 @@ internal sealed class ClusterHost
                 KeyValuePair.Create("listeners", FormatListeners(id, world, _ => "127.0.0.1")),
                 KeyValuePair.Create("advertised.listeners", FormatListeners(id, world, GetHostName)),
                 kind == ClusterKind.DynamicQuorum
-                    ? KeyValuePair.Create("controller.quorum.bootstrap.servers", string.Join(',', controllers.Select(id => $"{GetHostName(id)}:9093")))
-                    : KeyValuePair.Create("controller.quorum.voters", string.Join(',', controllers.Select(id => $"{id}@{GetHostName(id)}:9093"))),
+                    ? KeyValuePair.Create(
+                        "controller.quorum.bootstrap.servers", string.Join(',', controllers.Select(id => $"{GetHostName(id)}:9093")))
+                    : KeyValuePair.Create(
+                        "controller.quorum.voters", string.Join(',', controllers.Select(id => $"{id}@{GetHostName(id)}:9093"))),
                 KeyValuePair.Create("controller.quorum.auto.join.enable", kind == ClusterKind.DynamicQuorum ? "true" : "false"),
                 KeyValuePair.Create("broker.session.timeout.ms", SessionMs.ToString(CultureInfo.InvariantCulture)),
                 KeyValuePair.Create("broker.heartbeat.interval.ms", "200"),
@@ -218,9 +223,11 @@ internal sealed class ClusterHost
         foreach (var listener in (string[])["login", "controller"])
         {
             yield return KeyValuePair.Create(
-                $"listener.name.{listener}.plain.sasl.jaas.config", "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"node\" password=\"pw\" "
+                $"listener.name.{listener}.plain.sasl.jaas.config",
+                "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"node\" password=\"pw\" "
                 + $"user_node=\"pw\" user_{CountingSaslMechanism.User}=\"{CountingSaslMechanism.Password}\";");
-            yield return KeyValuePair.Create($"listener.name.{listener}.plain.connections.max.reauth.ms", SaslSessionMs.ToString(CultureInfo.InvariantCulture));
+            yield return KeyValuePair.Create(
+                $"listener.name.{listener}.plain.connections.max.reauth.ms", SaslSessionMs.ToString(CultureInfo.InvariantCulture));
         }
     }
 }

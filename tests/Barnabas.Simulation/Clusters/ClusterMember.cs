@@ -63,7 +63,8 @@ internal sealed class ClusterMember(WholeClusterWorld world, CommittedOffsets of
         Send<ConsumerGroupHeartbeatResponse>(GroupCoordinator, request, reply =>
         {
             var isAccepted = HandleError(
-                reply?.ErrorCode, epoch == LeaveEpoch ? "leaves" : "beats", ErrorCode.FencedMemberEpoch, ErrorCode.UnknownMemberId, ErrorCode.GroupIdNotFound);
+                reply?.ErrorCode, epoch == LeaveEpoch ? "leaves" : "beats", ErrorCode.FencedMemberEpoch, ErrorCode.UnknownMemberId,
+                ErrorCode.GroupIdNotFound);
             if (epoch == LeaveEpoch || (!isAccepted && GroupCoordinator != 0))
             {
                 (_epoch, _owned) = (JoinEpoch, []);
@@ -71,7 +72,9 @@ internal sealed class ClusterMember(WholeClusterWorld world, CommittedOffsets of
             else if (isAccepted)
             {
                 Invariant.EpochsMonotonic.Require(reply!.MemberEpoch >= _epoch, $"{this} received the lower epoch {reply.MemberEpoch}");
-                var owned = reply.Assignment is { } assignment ? [.. assignment.TopicPartitions.SelectMany(topic => topic.Partitions).Order()] : _owned;
+                var owned = reply.Assignment is { } assignment
+                    ? [.. assignment.TopicPartitions.SelectMany(topic => topic.Partitions).Order()]
+                    : _owned;
                 MustVerifyOffsets |= owned.Except(_owned).Any();
                 (_epoch, _mustHeartbeat, _owned) = (reply.MemberEpoch, _owned.Except(owned).Any(), owned);
             }
@@ -92,7 +95,8 @@ internal sealed class ClusterMember(WholeClusterWorld world, CommittedOffsets of
             [
                 new()
                 {
-                    Name = WholeClusterWorld.Topic, TopicId = World.TopicId, Partitions = [new() { PartitionIndex = partition, CommittedOffset = offset }],
+                    Name = WholeClusterWorld.Topic, TopicId = World.TopicId,
+                    Partitions = [new() { PartitionIndex = partition, CommittedOffset = offset }],
                 },
             ],
         };

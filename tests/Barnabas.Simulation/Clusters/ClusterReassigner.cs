@@ -8,7 +8,8 @@ namespace Barnabas.Simulation.Clusters;
 /// An operator that repeatedly reassigns partitions to two or three replicas and cancels some reassignments. Finally restores the full
 /// replica set. Owned by its loop.
 /// </summary>
-internal sealed class ClusterReassigner(WholeClusterWorld world, PeerConnectionPool shared, Randomness random) : ClusterClient(world, shared, random)
+internal sealed class ClusterReassigner(WholeClusterWorld world, PeerConnectionPool shared, Randomness random)
+    : ClusterClient(world, shared, random)
 {
     /// <inheritdoc/>
     public override bool IsDone => true;

@@ -81,7 +81,8 @@ internal sealed class ClusterTransactionalProducer(WholeClusterWorld world, stri
 
     private void InitProducerId()
     {
-        var request = new InitProducerIdRequest { TransactionalId = Id, ProducerId = -1, ProducerEpoch = -1, TransactionTimeoutMs = TimeoutMs };
+        var request =
+            new InitProducerIdRequest { TransactionalId = Id, ProducerId = -1, ProducerEpoch = -1, TransactionTimeoutMs = TimeoutMs };
         Send<InitProducerIdResponse>(_coordinator, request, reply =>
         {
             if (HandleTransactionError(reply?.ErrorCode, "begins"))
@@ -115,11 +116,15 @@ internal sealed class ClusterTransactionalProducer(WholeClusterWorld world, stri
             ProducerEpoch = _epoch,
             GenerationIdOrMemberEpoch = -1,
             MemberId = "",
-            Topics = [new() { Name = WholeClusterWorld.Topic, TopicId = World.TopicId, Partitions = [new() { CommittedOffset = _offset.Value }] }],
+            Topics = [new()
+            {
+                Name = WholeClusterWorld.Topic, TopicId = World.TopicId, Partitions = [new() { CommittedOffset = _offset.Value }],
+            }],
         };
         Send<TxnOffsetCommitResponse>(GroupCoordinator, request, reply =>
         {
-            _mustSendOffset = !HandleError(reply?.Topics[0].Partitions[0].ErrorCode, $"sends offset {_offset}", ErrorCode.ConcurrentTransactions);
+            _mustSendOffset =
+                !HandleError(reply?.Topics[0].Partitions[0].ErrorCode, $"sends offset {_offset}", ErrorCode.ConcurrentTransactions);
             Backoff();
         });
     }
@@ -150,7 +155,8 @@ internal sealed class ClusterTransactionalProducer(WholeClusterWorld world, stri
     {
         World.Log($"{this} {description} (coordinator {_coordinator}): {error}");
         Invariant.ExpectedErrors.Require(
-            error is null or ErrorCode.None or ErrorCode.NotCoordinator or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress
+            error is null or ErrorCode.None or ErrorCode.NotCoordinator or ErrorCode.CoordinatorNotAvailable
+                or ErrorCode.CoordinatorLoadInProgress
                 or ErrorCode.ConcurrentTransactions,
             $"{this} {description} (coordinator {_coordinator}): {error}");
         _coordinator = error is ErrorCode.None or ErrorCode.ConcurrentTransactions ? _coordinator : 0;

@@ -48,7 +48,9 @@ internal sealed class CommittedOffsets(string group)
     public void Verify(int partition, long fetched, int latest)
     {
         var (sentTo, sentByThen) = fetched < 0 ? (partition, 0) : fetched < _commits.Count ? _commits[(int)fetched] : (-1, Rejected);
-        Invariant.FetchedOffsetValid.Require(sentTo == partition && sentByThen != Rejected, $"{group}: fetched offset {fetched} of partition {partition}, which was never committed");
-        Invariant.FetchedOffsetValid.Require(fetched >= latest || sentByThen > latest, $"{group}: fetched offset {fetched} of partition {partition} after {latest} was committed");
+        Invariant.FetchedOffsetValid.Require(sentTo == partition && sentByThen != Rejected,
+            $"{group}: fetched offset {fetched} of partition {partition}, which was never committed");
+        Invariant.FetchedOffsetValid.Require(fetched >= latest || sentByThen > latest,
+            $"{group}: fetched offset {fetched} of partition {partition} after {latest} was committed");
     }
 }

@@ -59,7 +59,8 @@ internal static class WholeClusterBugs
     };
 
     /// <summary>Wraps a handler of the controller listener if the bug affects it.</summary>
-    public static IRequestHandler WrapControllerHandler(WholeClusterBug bug, SimNode node, IRequestHandler handler) => (bug, handler.Key) switch
+    public static IRequestHandler WrapControllerHandler(WholeClusterBug bug, SimNode node, IRequestHandler handler) =>
+        (bug, handler.Key) switch
     {
         (WholeClusterBug.StaleBrokerEpochJoinsIsr, ApiKey.AlterPartition) => new RewritingHandler<AlterPartitionRequest>(handler, message =>
         {

@@ -68,28 +68,37 @@ internal sealed class WholeClusterWorld
     /// <param name="maxLagMs">The value of <c>replica.lag.time.max.ms</c>. Leaders check their followers twice in this time.</param>
     /// <param name="bug">The bug to plant.</param>
     public WholeClusterWorld(
-        ulong seed, bool cutsPowerOfAll, ClusterKind kind = ClusterKind.Combined, long maxLagMs = 2000, WholeClusterBug bug = WholeClusterBug.None)
+        ulong seed, bool cutsPowerOfAll, ClusterKind kind = ClusterKind.Combined, long maxLagMs = 2000,
+        WholeClusterBug bug = WholeClusterBug.None)
     {
         (Kind, MaxLagMs, Bug, Size) = (kind, maxLagMs, bug, kind == ClusterKind.FiveNodes ? 5 : 3);
         Random = new Randomness(seed ^ 0x5EED_A110_0000_0001UL);
         Events = new SimEvents(Clock);
         IsElrEnabled = Random.Chance(0.5);
-        _hosts = [.. Enumerable.Range(1, kind == ClusterKind.DedicatedControllers ? 2 * Size : Size).Select(id => new ClusterHost(this, id))];
+        _hosts =
+            [.. Enumerable.Range(1, kind == ClusterKind.DedicatedControllers ? 2 * Size : Size).Select(id => new ClusterHost(this, id))];
         _clientWire = new SimTransport(Clock, Events, Random.Split()) { Peers = Network };
         Network.Join("client", _clientWire);
         _clientLoops = new SimLoops(Clock, Random.Split(), Trace);
-        _connections = new PeerConnectionPool(_clientWire, new Loop("clients", _clientLoops.CreateHost(0), Clock), Random.Split(), "client");
+        _connections =
+            new PeerConnectionPool(_clientWire, new Loop("clients", _clientLoops.CreateHost(0), Clock), Random.Split(), "client");
         var authenticated = kind != ClusterKind.Authenticated ? _connections : new PeerConnectionPool(
-            new TlsTransport(_clientWire, () => ClusterCertificate.Context, new CaUsageTracker(), (host, _, cause, _) => throw new ViolationException(Invariant.ExpectedErrors, $"the TLS handshake with {host} failed: {cause}")),
+            new TlsTransport(_clientWire, () => ClusterCertificate.Context, new CaUsageTracker(), (host, _, cause, _) =>
+                throw new ViolationException(Invariant.ExpectedErrors, $"the TLS handshake with {host} failed: {cause}")),
             _connections.Loop, Random.Split(), "client")
         {
-            Authentication = new PeerAuthentication(CountingSaslMechanism.User, Sasl, new Loop("logins", _clientLoops.CreateHost(0), Clock), problem => throw new ViolationException(Invariant.ExpectedErrors, problem)),
+            Authentication = new PeerAuthentication(CountingSaslMechanism.User, Sasl, new Loop("logins", _clientLoops.CreateHost(0), Clock),
+                problem => throw new ViolationException(Invariant.ExpectedErrors, problem)),
         };
-        _writers = [.. Enumerable.Range(0, Partitions).Select(partition => new ClusterWriter(this, partition, partition == 0 ? authenticated : _connections, Random.Split()))];
-        _transactionalProducers = [.. Enumerable.Range(0, 2).Select(i => new ClusterTransactionalProducer(this, $"id{i}", i == 0 ? authenticated : _connections, Random.Split()))];
+        _writers = [.. Enumerable.Range(0, Partitions)
+            .Select(partition => new ClusterWriter(this, partition, partition == 0 ? authenticated : _connections, Random.Split()))];
+        _transactionalProducers = [.. Enumerable.Range(0, 2)
+            .Select(i => new ClusterTransactionalProducer(this, $"id{i}", i == 0 ? authenticated : _connections, Random.Split()))];
         _reassigner = new ClusterReassigner(this, _connections, Random.Split());
-        _members = [.. Enumerable.Range(0, 2).Select(i => new ClusterMember(this, _offsets, i == 0 ? authenticated : _connections, Random.Split()))];
-        _faultInjector = new ClusterFaultInjector(this, _hosts, _clientWire.Address, cutsPowerOfAll ? StopKind.PowerLoss : StopKind.ProcessCrash);
+        _members = [.. Enumerable.Range(0, 2)
+            .Select(i => new ClusterMember(this, _offsets, i == 0 ? authenticated : _connections, Random.Split()))];
+        _faultInjector =
+            new ClusterFaultInjector(this, _hosts, _clientWire.Address, cutsPowerOfAll ? StopKind.PowerLoss : StopKind.ProcessCrash);
 
         // Each partition has one writer, which has a batch in flight unless it is done.
         Checker = new WholeClusterChecker(this, partition => !_writers[partition].IsDone);
@@ -245,8 +254,10 @@ internal sealed class WholeClusterWorld
             Array.ConvertAll(_writers, writer => writer.Acknowledged.Count),
             Array.ConvertAll(_transactionalProducers, producer => producer.Outcomes.Count),
             CommitCount);
-        RunUntil(() => _writers.Zip(batches).All(pair => pair.First.Acknowledged.Count > pair.Second), "the healed cluster accepts records");
-        RunUntil(() => _transactionalProducers.Zip(ended).All(pair => pair.First.Outcomes.Count > pair.Second), "the healed cluster completes transactions");
+        RunUntil(() => _writers.Zip(batches).All(pair => pair.First.Acknowledged.Count > pair.Second),
+            "the healed cluster accepts records");
+        RunUntil(() => _transactionalProducers.Zip(ended).All(pair => pair.First.Outcomes.Count > pair.Second),
+            "the healed cluster completes transactions");
         RunUntil(() => CommitCount > commits, "the healed cluster commits offsets");
     }
 
@@ -275,7 +286,8 @@ internal sealed class WholeClusterWorld
         var deadlineUs = Clock.MonotonicUs + (30 * SecondUs);
         while (!condition())
         {
-            Invariant.Progress.Require(Clock.MonotonicUs < deadlineUs, $"timed out after 30 s waiting until {description}; {string.Join("; ", _hosts.Select(Describe))}");
+            Invariant.Progress.Require(Clock.MonotonicUs < deadlineUs,
+                $"timed out after 30 s waiting until {description}; {string.Join("; ", _hosts.Select(Describe))}");
             Step();
         }
     }
@@ -317,14 +329,17 @@ internal sealed class WholeClusterWorld
         log.ForEach(model.Add);
         var found = log.Where(batch => batch is { IsTransactional: true, IsControl: false })
             .ToDictionary(batch => batch.Values.Single(), batch => !model.IsAborted(batch), StringComparer.Ordinal);
-        var reported = _transactionalProducers.SelectMany(each => each.Outcomes.Select((isCommit, number) => (Value: each.GetValue(number), isCommit))).ToList();
+        var reported = _transactionalProducers.SelectMany(
+            each => each.Outcomes.Select((isCommit, number) => (Value: each.GetValue(number), isCommit))).ToList();
         foreach (var (value, isCommit) in reported)
         {
             Invariant.TransactionAtomic.Require(
-                found.TryGetValue(value, out var isCommitted) && isCommitted == isCommit, $"{value} was reported as {(isCommit ? "committed" : "aborted")}, but the log disagrees");
+                found.TryGetValue(value, out var isCommitted) && isCommitted == isCommit,
+                $"{value} was reported as {(isCommit ? "committed" : "aborted")}, but the log disagrees");
         }
 
-        Invariant.TransactionAtomic.Require(found.Count == reported.Count, $"the log has {found.Count} transactions, expected {reported.Count}");
+        Invariant.TransactionAtomic.Require(
+            found.Count == reported.Count, $"the log has {found.Count} transactions, expected {reported.Count}");
     }
 
     private void DisableElr() => SendAndWait<UpdateFeaturesResponse>(
@@ -370,7 +385,10 @@ internal sealed class WholeClusterWorld
         var crashed = isBetweenFetches ? Array.Find(_hosts, host => host.Node!.QuorumLeaderEpoch is null)! : _hosts[Random.Next(Size)];
         if (isBetweenFetches)
         {
-            var request = new CreateTopicsRequest { TimeoutMs = 10_000, Topics = [new() { Name = "news", NumPartitions = 1, ReplicationFactor = 1 }] };
+            var request = new CreateTopicsRequest
+            {
+                TimeoutMs = 10_000, Topics = [new() { Name = "news", NumPartitions = 1, ReplicationFactor = 1 }],
+            };
             Send<CreateTopicsResponse>(request, crashed.Id, 9092, _ => { });
             RunUntil(() => crashed.Node!.Image.Topics.Find("news") is not null, "the node learns of a new topic");
         }
@@ -380,7 +398,9 @@ internal sealed class WholeClusterWorld
         RunFor(2);
         SendAndWait<MetadataResponse>(
             new MetadataRequest { Topics = [new() { Name = Topic }] },
-            reply => reply.Topics[0].Partitions.Exists(partition => partition.LeaderId == crashed.Id) ? ErrorCode.LeaderNotAvailable : ErrorCode.None,
+            reply => reply.Topics[0].Partitions.Exists(partition => partition.LeaderId == crashed.Id)
+                ? ErrorCode.LeaderNotAvailable
+                : ErrorCode.None,
             1 + (crashed.Id % Size));
         RunUntil(
             () => Array.TrueForAll(_hosts, host => host.Node is not { } node
@@ -481,7 +501,8 @@ internal sealed class WholeClusterWorld
 
     private bool AreEqual() => Enumerable.Range(0, Partitions).All(partition =>
         GetReplicas(partition).ToList() is var replicas && replicas.Count == Size
-        && replicas.TrueForAll(r => r.View.LogEndOffset == replicas[0].View.LogEndOffset && r.View.LastStableOffset == r.View.LogEndOffset));
+        && replicas.TrueForAll(
+            r => r.View.LogEndOffset == replicas[0].View.LogEndOffset && r.View.LastStableOffset == r.View.LogEndOffset));
 
     private static string Describe(ClusterHost host)
     {
@@ -490,9 +511,11 @@ internal sealed class WholeClusterWorld
             return $"node {host.Id} is down";
         }
 
-        var partitions = node.Image.Topics.Find(Topic)?.Partitions.Select(p => $"leader {p.Leader}, ISR {string.Join(' ', p.Isr)}, epoch {p.LeaderEpoch}") ?? [];
+        var partitions = node.Image.Topics.Find(Topic)?.Partitions.Select(
+            p => $"leader {p.Leader}, ISR {string.Join(' ', p.Isr)}, epoch {p.LeaderEpoch}") ?? [];
         var replicas = node.Replicas.Where(replica => replica.Partition.Topic == Topic).Select(replica =>
-            $"{replica.Partition.Partition}: {replica.View.HighWatermark} of {replica.View.LogEndOffset} in epoch {replica.State.LeaderEpoch}");
+            $"{replica.Partition.Partition}: "
+                + $"{replica.View.HighWatermark} of {replica.View.LogEndOffset} in epoch {replica.State.LeaderEpoch}");
         return $"node {host.Id}{(node.IsOpen ? "" : " (not ready)")} is {node.Role}, metadata offset {node.Image.EndOffset}: "
             + $"{string.Join(", ", partitions.Concat(replicas))}";
     }

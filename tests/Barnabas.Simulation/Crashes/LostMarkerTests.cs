@@ -125,7 +125,8 @@ public sealed class LostMarkerTests
             var bytes = new byte[slice.Bytes.Length];
             slice.Bytes.Data.Read(bytes, slice.Bytes.Position);
             slice.Bytes.Release();
-            for (ReadOnlySpan<byte> remaining = bytes; remaining.Length > 0; remaining = remaining[(int)GetBatchSize(remaining, out offset)..])
+            for (ReadOnlySpan<byte> remaining = bytes; remaining.Length > 0; remaining =
+                remaining[(int)GetBatchSize(remaining, out offset)..])
             {
                 var records = new RecordReader(remaining, RecordBatchHeader.TryRead(remaining, out var header) ? header : default);
                 while (!header.IsControl && records.TryRead(out var record))

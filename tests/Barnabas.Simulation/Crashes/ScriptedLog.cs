@@ -94,7 +94,8 @@ internal sealed class ScriptedLog(string topic, Uuid id)
     public void Verify(PartitionLog log, bool isPowerLoss)
     {
         var view = log.Publish(log.LogEndOffset);
-        var state = $"{Partition}: recovered {view.LogStartOffset} to {view.LogEndOffset}, published {_maxStartOffset} to {End}, durable to {_durableEnd}";
+        var state = $"{Partition}: recovered {view.LogStartOffset} to {view.LogEndOffset}, published {_maxStartOffset} to {End}, "
+            + $"durable to {_durableEnd}";
         var mayBeUntruncated = _before is not null && (isPowerLoss || _isTruncating);
         Assert.True(view.LogStartOffset <= _maxStartOffset, $"the log start offset is too high: {state}");
         Assert.True(view.LogEndOffset >= (isPowerLoss ? _durableEnd : End) || mayBeUntruncated, $"the tail is lost: {state}");

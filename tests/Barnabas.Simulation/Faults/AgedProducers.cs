@@ -26,7 +26,8 @@ internal sealed class AgedProducers(Scenario scenario, Randomness random)
             {
                 for (var i = 0; i < scenario.ExactlyOnce; i++)
                 {
-                    if (CoordinatorPartition.GetPartition(ScenarioBuilder.GetTransactionalId(i), ScenarioBuilder.TransactionPartitions) == replica.Partition.Partition)
+                    if (CoordinatorPartition.GetPartition(
+                        ScenarioBuilder.GetTransactionalId(i), ScenarioBuilder.TransactionPartitions) == replica.Partition.Partition)
                     {
                         Seed(node, stateMachine, ScenarioBuilder.GetTransactionalId(i));
                     }
@@ -49,7 +50,8 @@ internal sealed class AgedProducers(Scenario scenario, Randomness random)
     }
 
     /// <summary>Writes the record of an idle producer, unless the transactional ID already has one.</summary>
-    private sealed class SeedProducerOperation(string id, long producerId, short epoch) : Operation<TransactionCoordinator, TransactionRecord>
+    private sealed class SeedProducerOperation(string id, long producerId, short epoch)
+        : Operation<TransactionCoordinator, TransactionRecord>
     {
         /// <inheritdoc/>
         public override bool IsInternal => true;

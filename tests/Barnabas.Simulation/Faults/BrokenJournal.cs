@@ -25,7 +25,8 @@ internal sealed class BrokenJournal<TRecord>(IJournal<TRecord> journal) : IJourn
     public long HighWatermark => CommitsImmediately ? journal.EndOffset : journal.HighWatermark;
 
     /// <summary>Replaces the journal of a state machine host.</summary>
-    public static void Plant<TStateMachine>(StateMachineHost<TStateMachine, TRecord> host, Func<IJournal<TRecord>, BrokenJournal<TRecord>> wrap)
+    public static void Plant<TStateMachine>(
+        StateMachineHost<TStateMachine, TRecord> host, Func<IJournal<TRecord>, BrokenJournal<TRecord>> wrap)
         where TStateMachine : class, IStateMachine<TRecord>
     {
         var original = PrivateField<StateMachineHost<TStateMachine, TRecord>, IJournal<TRecord>>.Get(host);

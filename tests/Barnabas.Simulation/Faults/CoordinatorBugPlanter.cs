@@ -72,7 +72,8 @@ internal sealed class CoordinatorBugPlanter(CoordinatorBug bug)
                 break;
             case CoordinatorBug.PreparedForgotten:
                 var decided = new HashSet<(long, short)>();
-                BrokenJournal<TransactionRecord>.Plant(host, journal => new(journal) { RewriteLogged = record => TrackPrepared(record, decided) });
+                BrokenJournal<TransactionRecord>.Plant(
+                    host, journal => new(journal) { RewriteLogged = record => TrackPrepared(record, decided) });
                 world = world with
                 {
                     WriteMarkers = (order, done) =>
@@ -90,7 +91,8 @@ internal sealed class CoordinatorBugPlanter(CoordinatorBug bug)
             case CoordinatorBug.ProducerIdKept:
                 BrokenJournal<TransactionRecord>.Plant(host, journal => new(journal)
                 {
-                    RewriteDecided = record => record with { Value = record.Value is null ? null : record.Value with { NextProducerId = -1 } },
+                    RewriteDecided = record =>
+                        record with { Value = record.Value is null ? null : record.Value with { NextProducerId = -1 } },
                 });
                 break;
             case CoordinatorBug.StartTimeNotLogged:
@@ -114,7 +116,9 @@ internal sealed class CoordinatorBugPlanter(CoordinatorBug bug)
             case CoordinatorBug.PendingOffsetVisible:
                 BrokenJournal<GroupRecord>.Plant(host, journal => new(journal)
                 {
-                    RewriteDecided = record => record is OffsetRecord { ProducerId: >= 0 } offset ? offset with { ProducerId = -1 } : record,
+                    RewriteDecided = record => record is OffsetRecord { ProducerId: >= 0 } offset
+                        ? offset with { ProducerId = -1 }
+                        : record,
                 });
                 break;
             case CoordinatorBug.AssignmentLostInUpgrade:
@@ -154,7 +158,8 @@ internal sealed class CoordinatorBugPlanter(CoordinatorBug bug)
                     break;
                 case CoordinatorBug.ClassicMemberNotAwaited:
                     var classic = group.Members.Where(member => member.Classic is not null);
-                    GetOwnedPartitions(group).ExceptWith(classic.SelectMany(member => member.Assigned.Concat(member.Revoking)).Select(held => held.Partition));
+                    GetOwnedPartitions(group)
+                        .ExceptWith(classic.SelectMany(member => member.Assigned.Concat(member.Revoking)).Select(held => held.Partition));
                     break;
             }
         }
@@ -188,5 +193,6 @@ internal sealed class CoordinatorBugPlanter(CoordinatorBug bug)
             ? record with { Value = value with { Epoch = (short)(value.Epoch - 1) } }
             : record;
 
-    private static HashSet<TopicIdPartition> GetOwnedPartitions(ConsumerGroup group) => PrivateField<ConsumerGroup, HashSet<TopicIdPartition>>.Get(group);
+    private static HashSet<TopicIdPartition> GetOwnedPartitions(ConsumerGroup group) =>
+        PrivateField<ConsumerGroup, HashSet<TopicIdPartition>>.Get(group);
 }

@@ -43,7 +43,8 @@ internal sealed class UncheckedOffsetCommitHandler(SimNode node) : MessageHandle
     /// <inheritdoc/>
     protected override void Handle(Request request, OffsetCommitRequest message)
     {
-        var group = node.Replicas.Select(replica => (replica.StateMachine as PartitionStateMachine<GroupCoordinator, GroupRecord>)?.Host.StateMachine)
+        var group = node.Replicas.Select(
+            replica => (replica.StateMachine as PartitionStateMachine<GroupCoordinator, GroupRecord>)?.Host.StateMachine)
             .Select(coordinator => coordinator?.Find(message.GroupId)).FirstOrDefault(found => found is not null);
         if (group is ClassicGroup { IsEmpty: false } classic)
         {

@@ -224,7 +224,8 @@ internal sealed class OperatorHistory(OperatorWorld world, Mistake mistake)
 
         foreach (var topic in world.Topics)
         {
-            world.Retry(() => world.TryWrite(topic) || (world.TryElectUnclean() && world.TryWrite(topic)), $"{topic} accepts records after the repair");
+            world.Retry(() => world.TryWrite(topic) || (world.TryElectUnclean() && world.TryWrite(topic)),
+                $"{topic} accepts records after the repair");
         }
 
         world.StartAll();
@@ -232,7 +233,8 @@ internal sealed class OperatorHistory(OperatorWorld world, Mistake mistake)
         foreach (var record in world.Acknowledged.Where(record => record.Replicas > 1))
         {
             var copies = world.Brokers.Count(host => host.Holds(record.Value));
-            Invariant.AcknowledgedRecordsPresent.Require(copies == record.Replicas, $"{record.Value} is on {copies} of {record.Replicas} replicas after the repair");
+            Invariant.AcknowledgedRecordsPresent.Require(
+                copies == record.Replicas, $"{record.Value} is on {copies} of {record.Replicas} replicas after the repair");
         }
     }
 

@@ -6,7 +6,9 @@ using Xunit.Abstractions;
 
 namespace Barnabas.Simulation.Operators;
 
-/// <summary>After any <see cref="Mistake"/> and repeated restarts, no node has deleted or hidden acknowledged records or committed topics.</summary>
+/// <summary>
+/// After any <see cref="Mistake"/> and repeated restarts, no node has deleted or hidden acknowledged records or committed topics.
+/// </summary>
 public sealed class OperatorMistakeTests(ITestOutputHelper output)
 {
     private static readonly SeedRange Range = new(nameof(OperatorMistakeTests), percent: 20, quickSeeds: 80);

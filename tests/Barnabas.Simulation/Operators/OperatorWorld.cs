@@ -58,7 +58,8 @@ internal sealed class OperatorWorld
     /// <param name="hasClusterId">Whether to set CLUSTER_ID on every node.</param>
     /// <param name="hasTwoDirectories">Whether to keep metadata and partitions in separate directories.</param>
     /// <param name="takesSnapshots">Whether to take a snapshot, and delete the log before it, every few records.</param>
-    public OperatorWorld(ulong seed, ClusterLayout layout, bool hasClusterId = true, bool hasTwoDirectories = false, bool takesSnapshots = false)
+    public OperatorWorld(
+        ulong seed, ClusterLayout layout, bool hasClusterId = true, bool hasTwoDirectories = false, bool takesSnapshots = false)
     {
         (Layout, TakesSnapshots) = (layout, takesSnapshots);
         Random = new Randomness(seed ^ 0x0BE7_A707_0000_0001UL);
@@ -66,7 +67,8 @@ internal sealed class OperatorWorld
         string[] directories = hasTwoDirectories ? ["/sim/metadata", "/sim/data"] : ["/sim/data"];
         Hosts = [.. Enumerable.Range(1, layout == ClusterLayout.ThreeControllers ? 5 : 3).Select(id =>
             new OperatedHost(this, id, CreateSettings(id, directories), directories) { ClusterId = hasClusterId ? ClusterId : null })];
-        var (wire, loops) = (new SimTransport(Clock, Events, Random.Split()) { Peers = Network }, new SimLoops(Clock, Random.Split(), Trace));
+        var (wire, loops) =
+            (new SimTransport(Clock, Events, Random.Split()) { Peers = Network }, new SimLoops(Clock, Random.Split(), Trace));
         Network.Join("client", wire);
         _client = new PeerConnectionPool(wire, new Loop("client", loops.CreateHost(0), Clock), Random.Split(), "client");
         _processes = [.. Hosts.Select(host => host.Loops), loops];
@@ -172,7 +174,8 @@ internal sealed class OperatorWorld
     }
 
     /// <summary>Writes a record to each partition. Returns whether all were acknowledged.</summary>
-    public bool TryWrite(CreatedTopic topic) => Enumerable.Range(0, Partitions).Count(partition => TryWrite(topic, partition)) == Partitions;
+    public bool TryWrite(CreatedTopic topic) =>
+        Enumerable.Range(0, Partitions).Count(partition => TryWrite(topic, partition)) == Partitions;
 
     /// <summary>Repeats an action of the client until it succeeds.</summary>
     public void Retry(Func<bool> action, string description)
@@ -188,7 +191,8 @@ internal sealed class OperatorWorld
     public TResponse? Call<TResponse>(OperatedHost broker, IMessage request)
         where TResponse : class, IMessage<TResponse>
     {
-        var (connection, response, isDone) = (new PeerConnection(_client, new HostAndPort(broker.Host, ClientPort)), (TResponse?)null, false);
+        var (connection, response, isDone) =
+            (new PeerConnection(_client, new HostAndPort(broker.Host, ClientPort)), (TResponse?)null, false);
         _client.Loop.Post(new ActionTask(() => connection.Send(
             new PeerCall<TResponse>(request, (reply, _) =>
             {
@@ -249,7 +253,10 @@ internal sealed class OperatorWorld
         {
             Acks = -1,
             TimeoutMs = 900,
-            TopicData = [new() { Name = topic.Name, TopicId = topic.Id, PartitionData = [new() { Index = partition, Records = writer.Written.ToArray() }] }],
+            TopicData = [new()
+            {
+                Name = topic.Name, TopicId = topic.Id, PartitionData = [new() { Index = partition, Records = writer.Written.ToArray() }],
+            }],
         };
         if (Call<ProduceResponse>(leader, request)?.Responses[0].PartitionResponses[0].ErrorCode != ErrorCode.None)
         {
@@ -264,7 +271,8 @@ internal sealed class OperatorWorld
     private string Describe() => string.Join("; ", Hosts.Select(host => host.Node is not { } node
         ? $"{host.Id} is down ({host.Exits.LastOrDefault()})"
         : $"{host.Id} is {(node.IsOpen ? "open" : "starting")}, {node.Role}, " + string.Join(' ', node.Image.Topics.All.SelectMany(topic =>
-            topic.Partitions.Select(partition => $"{topic.Name}:{partition.Leader}/{string.Concat(partition.Isr)}"))) + $" ({node.Warnings.LastOrDefault()})"));
+            topic.Partitions.Select(partition => $"{topic.Name}:{partition.Leader}/{string.Concat(partition.Isr)}")))
+            + $" ({node.Warnings.LastOrDefault()})"));
 
     private Dictionary<string, string> CreateSettings(int id, string[] directories)
     {
@@ -272,7 +280,9 @@ internal sealed class OperatorWorld
         var (isBroker, isController) = (isCombined || id < 3, isCombined || id >= 3);
         int[] controllers = isCombined ? [1, 2, 3] : Layout == ClusterLayout.OneController ? [3] : [3, 4, 5];
         string Listeners(string host) => string.Join(',', (string[])
-            [.. isBroker ? [$"PLAINTEXT://{host}:{ClientPort}"] : (string[])[], .. isController ? [$"CONTROLLER://{host}:9093"] : (string[])[]]);
+            [.. isBroker
+                ? [$"PLAINTEXT://{host}:{ClientPort}"]
+                : (string[])[], .. isController ? [$"CONTROLLER://{host}:9093"] : (string[])[]]);
         var isDynamic = Layout == ClusterLayout.DynamicQuorum;
         return new()
         {

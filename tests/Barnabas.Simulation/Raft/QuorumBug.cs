@@ -34,7 +34,8 @@ internal static class QuorumBugs
         (QuorumBug.ShorterLogElected, ApiKey.Vote) => new RewritingHandler<VoteRequest>(handler, message =>
         {
             var partition = message.Topics[0].Partitions[0];
-            (partition.LastOffsetEpoch, partition.LastOffset) = (partition.PreVote ? partition.ReplicaEpoch : partition.ReplicaEpoch - 1, long.MaxValue);
+            (partition.LastOffsetEpoch, partition.LastOffset) =
+                (partition.PreVote ? partition.ReplicaEpoch : partition.ReplicaEpoch - 1, long.MaxValue);
         }),
         (QuorumBug.DivergedLogAccepted, ApiKey.Fetch) => new RewritingHandler<FetchRequest>(handler, message =>
         {

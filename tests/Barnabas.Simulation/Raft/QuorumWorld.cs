@@ -91,7 +91,8 @@ internal sealed class QuorumWorld : IMetadataSubscriber
     public void RunWithLaggingVoter()
     {
         Array.ForEach(_controllers, controller => controller.Start());
-        RunUntil(() => AcknowledgedCount > 0 && _controllers.Count(controller => controller.IsLeader) == 1, "a new quorum commits a change");
+        RunUntil(() => AcknowledgedCount > 0 && _controllers.Count(controller => controller.IsLeader) == 1,
+            "a new quorum commits a change");
         var leader = _controllers.Single(controller => controller.IsLeader);
         var lagging = _controllers.First(controller => controller != leader);
         lagging.Kill(isPowerLoss: false);
@@ -149,14 +150,16 @@ internal sealed class QuorumWorld : IMetadataSubscriber
         if (Random.Chance(0.5))
         {
             // Crash when a follower has an uncommitted record, which the next leader may or may not have.
-            RunUntil(() => !leader.IsLeader || _controllers.Any(c => c != leader && c.EndOffset > leader.HighWatermark), "changes reach the followers");
+            RunUntil(() => !leader.IsLeader || _controllers.Any(c => c != leader && c.EndOffset > leader.HighWatermark),
+                "changes reach the followers");
         }
 
         var (epoch, sinceUs) = (leader.Epoch, Clock.MonotonicUs);
         leader.Kill(isPowerLoss: Random.Chance(0.5));
         RunUntil(() => _controllers.Any(controller => controller.IsLeader && controller.Epoch > epoch), "another controller leads");
         LeaderlessMs.Add((Clock.MonotonicUs - sinceUs) / 1000);
-        RunUntil(() => _controllers.Any(controller => controller.IsLeader && HasAll(controller)), "the new leader has all acknowledged changes");
+        RunUntil(() => _controllers.Any(controller => controller.IsLeader && HasAll(controller)),
+            "the new leader has all acknowledged changes");
         leader.Start();
     }
 
@@ -203,7 +206,8 @@ internal sealed class QuorumWorld : IMetadataSubscriber
         RunUntil(AreAllVoters, "the wiped controller replaces its old voter entry");
     }
 
-    private bool AreAllVoters() => _controllers.All(first => _controllers.All(other => first.Voters.Contains(other.Key)) && first.Voters.Count() == Size);
+    private bool AreAllVoters() =>
+        _controllers.All(first => _controllers.All(other => first.Voters.Contains(other.Key)) && first.Voters.Count() == Size);
 
     private void RestartStopped()
     {
@@ -240,7 +244,8 @@ internal sealed class QuorumWorld : IMetadataSubscriber
         var ready = Array.FindAll(_controllers, controller => controller.Loops.CountReady() > 0);
         if (ready.Length == 0 && !Events.IsDue)
         {
-            Clock.MoveTo(Math.Min(_controllers.Min(controller => controller.Loops.NextUs), Math.Min(Events.NextUs, Clock.MonotonicUs + 20_000)));
+            Clock.MoveTo(
+                Math.Min(_controllers.Min(controller => controller.Loops.NextUs), Math.Min(Events.NextUs, Clock.MonotonicUs + 20_000)));
             return;
         }
 
@@ -258,7 +263,8 @@ internal sealed class QuorumWorld : IMetadataSubscriber
         foreach (var controller in _controllers.Where(controller => controller.IsLeader))
         {
             Invariant.SingleLeader.Require(
-                _leaders.TryAdd(controller.Epoch, controller) || _leaders[controller.Epoch] == controller, $"two controllers lead epoch {controller.Epoch}");
+                _leaders.TryAdd(controller.Epoch, controller) || _leaders[controller.Epoch] == controller,
+                $"two controllers lead epoch {controller.Epoch}");
         }
     }
 

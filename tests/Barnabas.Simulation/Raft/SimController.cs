@@ -117,7 +117,8 @@ internal sealed class SimController
             _id, ClusterId, _driver, ControllerChannel.Local(_driver), () => live.Broker, (_, applied) => applied()));
         var driver = _driver;
         apis.Wrap(handler => QuorumBugs.Wrap(_world.Bug, handler, () => driver.Node.Replica.Log.View));
-        var log = new NetworkLog((description, fault) => throw new ViolationException(Invariant.NodeHealthy, $"controller {_id} failed in {description}: {fault}"));
+        var log = new NetworkLog((description, fault) =>
+            throw new ViolationException(Invariant.NodeHealthy, $"controller {_id} failed in {description}: {fault}"));
         new NetworkServer(_wire, [new Loop("network", threads.Control, _world.Clock)], new NetworkLimits(), log)
             .Listen("CONTROLLER", new IPEndPoint(_wire.Address, Port), apis);
         _driver.Start(() => { });
@@ -181,7 +182,8 @@ internal sealed class SimController
             [
                 new()
                 {
-                    ResourceType = (sbyte)ConfigKind.Group, ResourceName = group, Configs = [new() { Name = "consumer.session.timeout.ms", Value = "50000" }],
+                    ResourceType = (sbyte)ConfigKind.Group, ResourceName = group,
+                    Configs = [new() { Name = "consumer.session.timeout.ms", Value = "50000" }],
                 },
             ],
         };

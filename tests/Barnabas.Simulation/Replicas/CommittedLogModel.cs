@@ -102,7 +102,8 @@ internal sealed class CommittedLogModel
 
             if (!known.AsSpan().SequenceEqual(batch))
             {
-                throw new ViolationException(Invariant.ReplicasAgree, $"{source} has {Describe(batch)}, but {Describe(known)} is committed");
+                throw new ViolationException(
+                    Invariant.ReplicasAgree, $"{source} has {Describe(batch)}, but {Describe(known)} is committed");
             }
         }
     }
@@ -118,7 +119,8 @@ internal sealed class CommittedLogModel
 
         if (known.Length == 0 || !LoggedBatch.Read(known, "history")[0].Values.AsSpan().SequenceEqual(values))
         {
-            throw new ViolationException(Invariant.AcknowledgedRecordsPresent, $"{values[0]} was acknowledged at offset {baseOffset}, but {Describe(known)} is committed there (end {End})");
+            throw new ViolationException(Invariant.AcknowledgedRecordsPresent,
+                $"{values[0]} was acknowledged at offset {baseOffset}, but {Describe(known)} is committed there (end {End})");
         }
     }
 

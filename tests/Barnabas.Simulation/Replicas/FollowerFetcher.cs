@@ -83,7 +83,8 @@ internal sealed class FollowerFetcher(ReplicationWorld world, ReplicaNode node, 
 
         replica.PublishStaged();
         var view = replica.View;
-        if (replica.State.Config.FlushOnAck && replica.Log.RecoveryPoint < view.LogEndOffset && world.Bug != ReplicationBug.FollowerNotFlushed)
+        if (replica.State.Config.FlushOnAck && replica.Log.RecoveryPoint < view.LogEndOffset
+            && world.Bug != ReplicationBug.FollowerNotFlushed)
         {
             // A fetch acknowledges everything below its offset, so the log must be flushed first.
             FetchSoon();
@@ -126,7 +127,8 @@ internal sealed class FollowerFetcher(ReplicationWorld world, ReplicaNode node, 
         node.Post(() =>
         {
             var last = world.Bug == ReplicationBug.DivergenceNotChecked ? -1 : request.LastEpoch;
-            var result = replica.Followers.OnFetch(request.FollowerId, request.LeaderEpoch, request.FetchOffset, last, request.LogStartOffset);
+            var result =
+                replica.Followers.OnFetch(request.FollowerId, request.LeaderEpoch, request.FetchOffset, last, request.LogStartOffset);
             if (world.Bug == ReplicationBug.EpochEndOffByOne && result.Diverging is { } end)
             {
                 result = result with { Diverging = end with { StartOffset = end.StartOffset + 1 } };

@@ -34,7 +34,8 @@ internal sealed class ReplicationConsumer
     /// <summary>Verifies that a fetch does not stay parked for long while data is available.</summary>
     public void CheckWakeUp()
     {
-        if (_parked is not { } parked || !parked.Node.IsUp || parked.Node.IsPaused || parked.Node.Incarnation != parked.Life || parked.Replica.Failure is not null
+        if (_parked is not { } parked || !parked.Node.IsUp || parked.Node.IsPaused || parked.Node.Incarnation != parked.Life
+            || parked.Replica.Failure is not null
             || parked.Replica.View.HighWatermark <= _position)
         {
             _readableSinceUs = _world.Clock.MonotonicUs;
@@ -56,7 +57,9 @@ internal sealed class ReplicationConsumer
         _parked = null;
         var epoch = _world.Controller.LeaderEpoch;
         // Stale metadata sometimes sends the request to another node, which must reject the epoch.
-        if ((!_world.IsHealing && _random.Chance(_world.Scenario.WrongNodeChance) ? _world.GetNode(1 + _random.Next(3)) : _world.FindLeader()) is { } leader)
+        if ((!_world.IsHealing && _random.Chance(_world.Scenario.WrongNodeChance)
+            ? _world.GetNode(1 + _random.Next(3))
+            : _world.FindLeader()) is { } leader)
         {
             var incarnation = leader.Incarnation;
             var requestsLatest = _random.Chance(_world.Scenario.ListOffsetsChance);
@@ -133,7 +136,8 @@ internal sealed class ReplicationConsumer
         }
 
         var slice = view.Slice(_position, 1_000, ReadLimit.HighWatermark, minOneBatch: true);
-        Invariant.ViewReadable.Require(slice.ErrorCode == ErrorCode.None, $"node {node.Id}: reading offset {_position} gave {slice.ErrorCode}");
+        Invariant.ViewReadable.Require(
+            slice.ErrorCode == ErrorCode.None, $"node {node.Id}: reading offset {_position} gave {slice.ErrorCode}");
         var batches = CommittedLogModel.SplitBatches(CommittedLogModel.Copy(slice));
         Invariant.ViewReadable.Require(
             batches.Count > 0 || view.HighWatermark <= _position,

@@ -99,7 +99,8 @@ internal sealed class ReplicationProducer
         part.ReplaceBatch(_batch);
         var incarnation = leader.Incarnation;
         var waitsForIsr = _usesAcksAll && _world.Bug != ReplicationBug.AcknowledgedByLeaderAlone;
-        var group = new Group(() => _world.Events.After(_world.DelayUs(), () => leader.Receive(incarnation, () => OnResponse(attempt, part))));
+        var group = new Group(
+            () => _world.Events.After(_world.DelayUs(), () => leader.Receive(incarnation, () => OnResponse(attempt, part))));
         var task = new AppendTask();
         task.Begin(replica.Shard, group, waitsForIsr, timeoutMs: 100 + _random.Next(600));
         task.Add(part);

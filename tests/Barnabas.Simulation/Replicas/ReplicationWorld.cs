@@ -99,7 +99,8 @@ internal sealed class ReplicationWorld
         var deadlineUs = Clock.MonotonicUs + MaxHealUs;
         while (!IsHealed())
         {
-            Invariant.Progress.Require(Clock.MonotonicUs < deadlineUs, $"not recovered {MaxHealUs / 1_000_000} s after the last fault: {Describe()}");
+            Invariant.Progress.Require(
+                Clock.MonotonicUs < deadlineUs, $"not recovered {MaxHealUs / 1_000_000} s after the last fault: {Describe()}");
             Step();
         }
 
@@ -147,7 +148,8 @@ internal sealed class ReplicationWorld
                 || _checkers.Exists(watch => watch.Node == node && watch.End >= end));
             var unavailable = Nodes.Count(node => !node.IsUp || node.Replica is null || node.Replica.Failure is not null);
             Invariant.AcknowledgedRecordsReplicated.Require(
-                copies + unavailable >= MinIsr, $"{values[0]} was acknowledged at offset {baseOffset} with {copies} of {MinIsr} required replicas: {Describe()}");
+                copies + unavailable >= MinIsr,
+                $"{values[0]} was acknowledged at offset {baseOffset} with {copies} of {MinIsr} required replicas: {Describe()}");
         });
     }
 

@@ -35,13 +35,16 @@ internal static class Campaign
             world = new SimWorld(seed, scenario, bug, coordinatorBug);
             world.Run();
             var lacksActivity = bug == PlantedBug.None && coordinatorBug == CoordinatorBug.None && !world.HasEnoughActivity;
-            return CreateResult(seed, world, scenario, lacksActivity ? $"the run had too few faults or requests\n  {string.Join("\n  ", world.Trace.Lines)}" : null);
+            return CreateResult(seed, world, scenario, lacksActivity
+                ? $"the run had too few faults or requests\n  {string.Join("\n  ", world.Trace.Lines)}"
+                : null);
         }
         catch (Exception e)
         {
             var trace = world is null ? [] : world.Trace.Lines;
             var message = e is ViolationException ? e.Message : $"{e.GetType().Name}: {e}";
-            return CreateResult(seed, world, scenario, $"{message}\n  {string.Join("\n  ", trace)}") with { Violated = ViolationException.Classify(e) };
+            return CreateResult(
+                seed, world, scenario, $"{message}\n  {string.Join("\n  ", trace)}") with { Violated = ViolationException.Classify(e) };
         }
     }
 

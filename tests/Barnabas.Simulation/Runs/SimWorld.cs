@@ -55,7 +55,8 @@ internal sealed class SimWorld
             LeadsLate = scenario.LeadsLate > 0,
             MarksCleanTooEarly = bug == PlantedBug.CleanFlagEarly,
         };
-        _environment = environment with { Shape = environment.Shape with { Log = PlantedBugs.AdjustLogConfig(bug, scenario.SegmentBytes) } };
+        _environment =
+            environment with { Shape = environment.Shape with { Log = PlantedBugs.AdjustLogConfig(bug, scenario.SegmentBytes) } };
         _faults = new FaultInjector(this, random.Split());
         PlantedBugs.Prepare(bug, Disk);
         ScenarioBuilder.AddClients(this, random.Split());
@@ -406,7 +407,8 @@ internal sealed class SimWorld
                 Clock.MonotonicUs < deadlineUs, $"still unfinished after the faults stopped: {DescribeUnfinished()}");
 
             // A node that fails at every start would otherwise restart thousands of times before the deadline.
-            Invariant.Restartable.Require(Incarnation - startsBefore < 20, $"the node keeps exiting after the faults stopped: {Node?.Failure}");
+            Invariant.Restartable.Require(
+                Incarnation - startsBefore < 20, $"the node keeps exiting after the faults stopped: {Node?.Failure}");
             Step();
         }
     }
@@ -418,7 +420,8 @@ internal sealed class SimWorld
         var untilUs = Clock.MonotonicUs + SettleUs;
         while (Clock.MonotonicUs < untilUs || !Shadows.IsSettled)
         {
-            Invariant.Progress.Require(Clock.MonotonicUs < untilUs + MaxHealUs, $"still active after all timeouts: {Shadows.DescribeActive()}");
+            Invariant.Progress.Require(
+                Clock.MonotonicUs < untilUs + MaxHealUs, $"still active after all timeouts: {Shadows.DescribeActive()}");
             Step();
         }
 
@@ -427,7 +430,8 @@ internal sealed class SimWorld
 
     private string DescribeUnfinished() => string.Join(
         ", ", Clients.Where(client => !client.IsDone).Select(client => $"{client}")
-            .Concat((Node?.Replicas ?? []).Where(replica => !IsFullyCommitted(replica)).Select(replica => $"{replica.Partition} has uncommitted records")));
+            .Concat((Node?.Replicas ?? []).Where(replica => !IsFullyCommitted(replica))
+                .Select(replica => $"{replica.Partition} has uncommitted records")));
 
     // The node is the only ISR member, so its high watermark must reach the log end offset.
     private static bool IsFullyCommitted(Replica replica) => replica.View.HighWatermark == replica.View.LogEndOffset;

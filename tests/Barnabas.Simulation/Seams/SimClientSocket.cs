@@ -86,7 +86,8 @@ internal sealed class SimClientSocket : ITransportSocket, ISimPeer
         return taken;
     }
 
-    public int SendFile(IByteSource file, long position, int length) => throw new NotSupportedException("outbound connections never send files");
+    public int SendFile(IByteSource file, long position, int length) =>
+        throw new NotSupportedException("outbound connections never send files");
 
     public void Close()
     {

@@ -31,7 +31,8 @@ internal sealed class SimClock : IClock
     public long MonotonicUs => _reference is null ? _nowUs : _reference._nowUs * _usPerSecond / Million;
 
     /// <summary>Converts a time of this clock to reference time. Returns <see cref="long.MaxValue"/> for an unreachable time.</summary>
-    public long ToReferenceUs(long us) => us > long.MaxValue / Million / 2 ? long.MaxValue : ((us * Million) + _usPerSecond - 1) / _usPerSecond;
+    public long ToReferenceUs(long us) =>
+        us > long.MaxValue / Million / 2 ? long.MaxValue : ((us * Million) + _usPerSecond - 1) / _usPerSecond;
 
     /// <summary>Advances the clock. Does nothing if the time has passed.</summary>
     public void MoveTo(long us) => _nowUs = Math.Max(_nowUs, us);

@@ -56,7 +56,9 @@ internal sealed class SimInode : SimEntry
     /// <summary>Adds the sequence numbers of the unsynced changes to the list.</summary>
     public void AddUnsynced(List<long> numbers) => numbers.AddRange(_unsynced.Select(change => change.Number));
 
-    /// <summary>Applies a power loss. Keeps the changes before number <paramref name="firstLost"/>, and possibly a part of that change.</summary>
+    /// <summary>
+    /// Applies a power loss. Keeps the changes before number <paramref name="firstLost"/>, and possibly a part of that change.
+    /// </summary>
     public void LosePower(long firstLost, Randomness random)
     {
         var bytes = _durable.AsSpan().ToArray();

@@ -6,8 +6,8 @@ using Barnabas.Broker.Security.Tls;
 namespace Barnabas.Simulation.Seams;
 
 /// <summary>
-/// Both ends of one connection. The server uses it as an <see cref="ITransportSocket"/> on its loop, and the world drives the client end. Owned
-/// by the transport.
+/// Both ends of one connection. The server uses it as an <see cref="ITransportSocket"/> on its loop, and the world drives the client end.
+/// Owned by the transport.
 /// </summary>
 internal sealed class SimSocket : ITransportSocket
 {

@@ -45,7 +45,8 @@ internal sealed class SimTransport(SimClock clock, SimEvents events, Randomness 
     internal Randomness Network => network;
 
     /// <inheritdoc/>
-    public ITransportListener Listen(IPEndPoint endPoint, int maxBacklog, IReadOnlyList<Loop> loops, ITransportAcceptor acceptor, bool paused) =>
+    public ITransportListener Listen(
+        IPEndPoint endPoint, int maxBacklog, IReadOnlyList<Loop> loops, ITransportAcceptor acceptor, bool paused) =>
         _listeners[endPoint.Port] = new SimListener(endPoint, loops, acceptor) { Paused = paused };
 
     /// <inheritdoc/>

@@ -48,7 +48,8 @@ internal static class ClassicAssignor
             for (var partition = 0; partition < topic.Partitions && subscribers.Count > 0; partition++)
             {
                 var target = subscribers[next++ % subscribers.Count].MemberId;
-                var owner = subscriptions.FirstOrDefault(each => each.Value.GenerationId == latestGeneration && Owns(each.Value, topic.Name, partition)).Key;
+                var owner = subscriptions.FirstOrDefault(
+                    each => each.Value.GenerationId == latestGeneration && Owns(each.Value, topic.Name, partition)).Key;
                 if (!isCooperative || owner is null || owner == target)
                 {
                     assignments[target].AssignedPartitions.Add(new() { Topic = topic.Name, Partitions = [partition] });

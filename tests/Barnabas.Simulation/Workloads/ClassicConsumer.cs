@@ -153,7 +153,8 @@ internal sealed class ClassicConsumer : OwnerClient
             ProtocolType = "consumer",
             SessionTimeoutMs = 800 + Random.Next(1_000),
             RebalanceTimeoutMs = 600 + Random.Next(1_500),
-            Protocols = [.. _protocols.Select(name => new JoinGroupRequest.JoinGroupRequestProtocol { Name = name, Metadata = subscription })],
+            Protocols = [.. _protocols.Select(
+                name => new JoinGroupRequest.JoinGroupRequestProtocol { Name = name, Metadata = subscription })],
         };
         var sentUs = World.Clock.MonotonicUs;
         SendRequest<JoinGroupResponse>(request, 9, reply =>

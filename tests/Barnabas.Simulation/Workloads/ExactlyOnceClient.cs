@@ -121,7 +121,8 @@ internal sealed class ExactlyOnceClient : SimClient
             }
 
             var offsetPartition = Random.Next(GroupModel.PartitionCount);
-            _plan.Enqueue(new TransactionStep.Commit(offsetPartition, World.Ledger.NextOffset(TransactionLedger.GetGroupId(_identity.Id), offsetPartition, transaction)));
+            _plan.Enqueue(new TransactionStep.Commit(
+                offsetPartition, World.Ledger.NextOffset(TransactionLedger.GetGroupId(_identity.Id), offsetPartition, transaction)));
         }
 
         _plan.Enqueue(new TransactionStep.End(Random.Chance(0.65)));
@@ -151,7 +152,8 @@ internal sealed class ExactlyOnceClient : SimClient
         new FindCoordinatorRequest { KeyType = 1, CoordinatorKeys = [_identity.Id] }, 4, "finding the coordinator", reply =>
         {
             SendRequest<FindCoordinatorResponse>(
-                new FindCoordinatorRequest { KeyType = 0, CoordinatorKeys = [TransactionLedger.GetGroupId(_identity.Id)] }, 4, "finding the group coordinator",
+                new FindCoordinatorRequest { KeyType = 0, CoordinatorKeys = [TransactionLedger.GetGroupId(_identity.Id)] }, 4,
+                "finding the group coordinator",
                 group => _hasCoordinators = HandleError(reply.Coordinators[0].ErrorCode, "finding") is Outcome.Done
                     && HandleError(group.Coordinators[0].ErrorCode, "finding the group coordinator") is Outcome.Done);
         });
@@ -162,7 +164,8 @@ internal sealed class ExactlyOnceClient : SimClient
         _initNumber = _identity.Epochs.OnInitSent(World.Clock.MonotonicUs);
         _timeoutMs = 300 + Random.Next(1_200);
         _sequences.Clear();
-        SendRequest<InitProducerIdResponse>(ExactlyOnceRequests.InitProducerId(_identity.Id, _timeoutMs), _usesV1 ? (short)4 : (short)5, "beginning", reply =>
+        SendRequest<InitProducerIdResponse>(
+            ExactlyOnceRequests.InitProducerId(_identity.Id, _timeoutMs), _usesV1 ? (short)4 : (short)5, "beginning", reply =>
         {
             if (HandleError(reply.ErrorCode, "beginning") == Outcome.Done)
             {
@@ -177,7 +180,8 @@ internal sealed class ExactlyOnceClient : SimClient
         var offsetPartition = Random.Next(GroupModel.PartitionCount);
         var group = TransactionLedger.GetGroupId(_identity.Id);
         var lowerBound = World.Ledger.GetLowerBound(group, offsetPartition);
-        SendRequest<OffsetFetchResponse>(ExactlyOnceRequests.Fetch(_identity.Id, offsetPartition, Random.Chance(0.5)), 8, "fetching offsets", reply =>
+        SendRequest<OffsetFetchResponse>(
+            ExactlyOnceRequests.Fetch(_identity.Id, offsetPartition, Random.Chance(0.5)), 8, "fetching offsets", reply =>
         {
             if (HandleError(reply.Groups[0].ErrorCode, "fetching offsets") == Outcome.Done)
             {
@@ -196,19 +200,23 @@ internal sealed class ExactlyOnceClient : SimClient
         {
             case TransactionStep.AddPartition join:
                 SendRequest<AddPartitionsToTxnResponse>(
-                    ExactlyOnceRequests.AddPartition(_identity, join.Topic.Name, join.Partition), 3, $"adding {join.Topic.Name}-{join.Partition}",
-                    reply => OnStepResponse(transaction, step, reply.ResultsByTopicV3AndBelow[0].ResultsByPartition[0].PartitionErrorCode), isRepeatable: true);
+                    ExactlyOnceRequests.AddPartition(_identity, join.Topic.Name, join.Partition), 3,
+                    $"adding {join.Topic.Name}-{join.Partition}",
+                    reply => OnStepResponse(transaction, step, reply.ResultsByTopicV3AndBelow[0].ResultsByPartition[0].PartitionErrorCode),
+                    isRepeatable: true);
                 break;
             case TransactionStep.AddOffsets:
                 SendRequest<AddOffsetsToTxnResponse>(
-                    ExactlyOnceRequests.AddOffsets(_identity), 4, "adding offsets", reply => OnStepResponse(transaction, step, reply.ErrorCode), isRepeatable: true);
+                    ExactlyOnceRequests.AddOffsets(_identity), 4, "adding offsets",
+                    reply => OnStepResponse(transaction, step, reply.ErrorCode), isRepeatable: true);
                 break;
             case TransactionStep.Write write:
                 Write(transaction, write);
                 break;
             case TransactionStep.Commit commit:
                 SendRequest<TxnOffsetCommitResponse>(
-                    ExactlyOnceRequests.Commit(_identity, commit.Partition, commit.Offset), _usesV1 ? (short)4 : (short)5, "committing offsets",
+                    ExactlyOnceRequests.Commit(_identity, commit.Partition, commit.Offset), _usesV1 ? (short)4 : (short)5,
+                    "committing offsets",
                     reply => OnStepResponse(transaction, step, reply.Topics[0].Partitions[0].ErrorCode), isRepeatable: !_usesV1);
                 break;
             case TransactionStep.End end:
@@ -289,7 +297,8 @@ internal sealed class ExactlyOnceClient : SimClient
     private void RetryEndTxn(long producerId, short epoch, bool isCommit, EndTxnResponse first)
     {
         SendRequest<EndTxnResponse>(
-            ExactlyOnceRequests.EndTxn(_identity.Id, producerId, epoch, isCommit), _usesV1 ? (short)4 : (short)5, "retrying EndTxn", reply =>
+            ExactlyOnceRequests.EndTxn(_identity.Id, producerId, epoch, isCommit), _usesV1 ? (short)4 : (short)5, "retrying EndTxn",
+            reply =>
             {
                 var isSame = reply.ProducerId == first.ProducerId && reply.ProducerEpoch == first.ProducerEpoch;
                 var isRetriable = reply.ErrorCode is ErrorCode.ConcurrentTransactions or ErrorCode.NotCoordinator
@@ -347,7 +356,8 @@ internal sealed class ExactlyOnceClient : SimClient
     }
 
     // Sends one request at a time, and records whether the producer was already fenced.
-    private void SendRequest<TResponse>(IMessage request, short version, string description, Action<TResponse> done, bool isRepeatable = false)
+    private void SendRequest<TResponse>(
+        IMessage request, short version, string description, Action<TResponse> done, bool isRepeatable = false)
         where TResponse : IMessage<TResponse>
     {
         _isWaiting = true;

@@ -25,7 +25,8 @@ internal static class ExactlyOnceRequests
 
     public static AddOffsetsToTxnRequest AddOffsets(ProducerIdentity identity) => new()
     {
-        TransactionalId = identity.Id, ProducerId = identity.ProducerId, ProducerEpoch = identity.Epoch, GroupId = TransactionLedger.GetGroupId(identity.Id),
+        TransactionalId = identity.Id, ProducerId = identity.ProducerId, ProducerEpoch = identity.Epoch,
+        GroupId = TransactionLedger.GetGroupId(identity.Id),
     };
 
     public static EndTxnRequest EndTxn(string id, long producerId, short epoch, bool isCommit) => new()

@@ -210,7 +210,8 @@ internal sealed class FetchClient : SimClient
                 batch.LastOffset >= cursor.Offset && (batch.BaseOffset <= cursor.Offset || IsGap(history, cursor.Offset, batch.BaseOffset)),
                 $"{history.Name}: a fetch at offset {cursor.Offset} returned {batch}");
             Invariant.FetchResult.Require(
-                batch.LastOffset < limit, $"{history.Name}: a fetch returned {batch} beyond its limit {limit} (high watermark {reply.HighWatermark})");
+                batch.LastOffset < limit,
+                $"{history.Name}: a fetch returned {batch} beyond its limit {limit} (high watermark {reply.HighWatermark})");
             cursor.Offset = batch.LastOffset + 1;
         }
     }

@@ -129,7 +129,8 @@ internal sealed class GroupMember : MemberClient
         {
             for (var i = 0; i < joined.Members.Count; i++)
             {
-                var share = Enumerable.Range(0, GroupModel.PartitionCount).Where(partitionIndex => partitionIndex % joined.Members.Count == i);
+                var share = Enumerable.Range(0, GroupModel.PartitionCount)
+                    .Where(partitionIndex => partitionIndex % joined.Members.Count == i);
                 var assignment = share.Select(partitionIndex => (byte)partitionIndex).ToArray();
                 request.Assignments.Add(new() { MemberId = joined.Members[i].MemberId, Assignment = assignment });
             }
@@ -207,7 +208,10 @@ internal sealed class GroupMember : MemberClient
                 new()
                 {
                     GroupId = _group.Name,
-                    Topics = [new() { Name = GroupPartition.Topic, PartitionIndexes = [.. Enumerable.Range(0, GroupModel.PartitionCount)] }],
+                    Topics = [new()
+                    {
+                        Name = GroupPartition.Topic, PartitionIndexes = [.. Enumerable.Range(0, GroupModel.PartitionCount)],
+                    }],
                 },
             ],
         };
@@ -221,7 +225,8 @@ internal sealed class GroupMember : MemberClient
 
             foreach (var partition in result.Topics[0].Partitions)
             {
-                Invariant.ExpectedErrors.Require(partition.ErrorCode == ErrorCode.None, $"{Name}: {partition.ErrorCode} for a committed offset");
+                Invariant.ExpectedErrors.Require(
+                    partition.ErrorCode == ErrorCode.None, $"{Name}: {partition.ErrorCode} for a committed offset");
                 _group.OnFetched(partition.PartitionIndex, partition.CommittedOffset, lowerBounds[partition.PartitionIndex], losses);
             }
         });

@@ -204,7 +204,8 @@ internal sealed class ProducerClient : SimClient
                 OnAcknowledged(batch, reply.BaseOffset);
                 break;
             case ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId:
-                Invariant.ExpectedErrors.Require(World.MayBeMissing(_topic!), $"{Name}: {reply.ErrorCode} for {_topic!.Name}, which exists");
+                Invariant.ExpectedErrors.Require(
+                    World.MayBeMissing(_topic!), $"{Name}: {reply.ErrorCode} for {_topic!.Name}, which exists");
                 ChooseTopic();
                 break;
             case ErrorCode.OutOfOrderSequenceNumber:
@@ -212,7 +213,8 @@ internal sealed class ProducerClient : SimClient
                 Invariant.ProducerState.Require(
                     _history.Losses > _lossesAtStart || World.Scenario.MayRejectBatches
                     || (batch.Incarnation != World.Incarnation && _history.Has(batch.Values)),
-                    $"{Name}: {reply.ErrorCode} for {batch} of {_producerId} although nothing was lost; {_history.DescribeProducer(_producerId)}");
+                    $"{Name}: {reply.ErrorCode} for {batch} of {_producerId} although nothing was lost; "
+                        + $"{_history.DescribeProducer(_producerId)}");
                 ChooseTopic();
                 break;
             case ErrorCode.InvalidTimestamp:

@@ -229,7 +229,8 @@ internal sealed class TransactionClient(SimWorld world, string name, Randomness 
             {
                 case ErrorCode.None:
                     Invariant.MarkersComplete.Require(
-                        !_history.Transactions.IsOpen(_producerId), $"{Name}: the marker of {_producerId} was acknowledged, but the transaction is still open");
+                        !_history.Transactions.IsOpen(_producerId),
+                        $"{Name}: the marker of {_producerId} was acknowledged, but the transaction is still open");
                     Reset();
                     break;
                 case ErrorCode.UnknownTopicOrPartition:

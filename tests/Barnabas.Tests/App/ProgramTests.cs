@@ -103,7 +103,8 @@ public sealed class ProgramTests : IDisposable
     public async Task Network_threads_wait_in_epoll_only_with_the_epoll_transport(string transport, bool waitsInEpoll)
     {
         using var process = Start(
-            "start", "--listen", "127.0.0.1:0", "--data", Path.Combine(_folder, "d"), "--config", $"barnabas.network.transport={transport}");
+            "start", "--listen", "127.0.0.1:0", "--data", Path.Combine(_folder, "d"), "--config",
+            $"barnabas.network.transport={transport}");
         var address = await WaitUntilReady(process);
         using var client = new TcpClient();
         await client.ConnectAsync(address).WaitAsync(Timeout);

@@ -83,7 +83,10 @@ public sealed class ResourceLimitTests : IDisposable
         using var client = new TestClient(await WaitUntilReady(process));
         var errors = process.StandardError.ReadToEndAsync();
         client.SendMessage(
-            new MetadataRequest { Topics = [.. Enumerable.Range(0, 1_000_000).Select(i => new MetadataRequest.MetadataRequestTopic { Name = "t" })] },
+            new MetadataRequest
+            {
+                Topics = [.. Enumerable.Range(0, 1_000_000).Select(i => new MetadataRequest.MetadataRequestTopic { Name = "t" })],
+            },
             9);
         await process.WaitForExitAsync().WaitAsync(Timeout);
         Assert.Equal(1, process.ExitCode);
@@ -142,7 +145,8 @@ public sealed class ResourceLimitTests : IDisposable
         var process = Programs.Start(new ProcessStartInfo(
             "/bin/sh",
             [
-                "-c", $"{limit}; exec \"$0\" \"$@\"", ProgramTests.Program, "start", "--listen", "127.0.0.1:0", "--data", Path.Combine(_folder, "d"),
+                "-c", $"{limit}; exec \"$0\" \"$@\"", ProgramTests.Program, "start", "--listen", "127.0.0.1:0", "--data",
+                Path.Combine(_folder, "d"),
             ])
         {
             RedirectStandardOutput = true, RedirectStandardError = true,

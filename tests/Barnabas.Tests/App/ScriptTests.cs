@@ -74,7 +74,8 @@ public sealed class ScriptTests : IDisposable
         Assert.Equal("exit code 130\n", Run("bin/interrupt"));
         Assert.Equal(
             ["[1/3] restoring packages", "[2/3] compiling C#", "[3/3] generating native code"],
-            File.ReadLines(GetPath("calls.stderr")).Skip(1).Select(line => Regex.Match(line, @"^barnabas: (.*), \d+ s elapsed$").Groups[1].Value)
+            File.ReadLines(GetPath("calls.stderr")).Skip(1)
+                .Select(line => Regex.Match(line, @"^barnabas: (.*), \d+ s elapsed$").Groups[1].Value)
                 .Distinct());
     }
 
@@ -173,7 +174,8 @@ public sealed class ScriptTests : IDisposable
             """);
         var output = Run("checkout/test", "--quick", "--only", "tests");
         Assert.Matches(" 2 needs x\n +1 needs y\n1 passed, 0 failed, 3 skipped\n$", output);
-        Assert.Equal(["needs x\tT.A", "needs x\tT.C", "needs y\tT.B"], File.ReadAllLines(GetPath("checkout/artifacts/test-results/skipped.txt")));
+        Assert.Equal(
+            ["needs x\tT.A", "needs x\tT.C", "needs y\tT.B"], File.ReadAllLines(GetPath("checkout/artifacts/test-results/skipped.txt")));
     }
 
     [PeerFact(Need.Linux)]
@@ -184,7 +186,8 @@ public sealed class ScriptTests : IDisposable
         WriteScript("checkout/packaging/nuget.sh", "echo nuget >>\"$CALLS\"");
         WriteScript("bin/uname", "echo Linux aarch64");
         WriteScript("bin/gcc", "");
-        Assert.Equal("package: cannot build linux-x64: it cannot be built on Linux aarch64\n", Run("checkout/package", "nuget", "linux-x64"));
+        Assert.Equal(
+            "package: cannot build linux-x64: it cannot be built on Linux aarch64\n", Run("checkout/package", "nuget", "linux-x64"));
         Assert.False(File.Exists(GetPath("calls")));
 
         var output = Run("checkout/package");

@@ -17,11 +17,14 @@ public sealed class JaasParserTests
     public void User_names_and_passwords_are_parsed_as_in_Kafka()
     {
         var differences = new List<string>();
-        var rows = File.ReadLines(Checkout.At("tests/Barnabas.Tests/Base/kafka-jaas.jsonl")).Select(row => JsonDocument.Parse(row).RootElement).ToList();
+        var rows = File.ReadLines(Checkout.At("tests/Barnabas.Tests/Base/kafka-jaas.jsonl"))
+            .Select(row => JsonDocument.Parse(row).RootElement).ToList();
         foreach (var row in rows)
         {
             var line = row.GetProperty("line").GetString()!;
-            var expected = row.TryGetProperty("refused", out _) ? "refused" : $"{row.GetProperty("user").GetString()}\n{row.GetProperty("password").GetString()}";
+            var expected = row.TryGetProperty("refused", out _)
+                ? "refused"
+                : $"{row.GetProperty("user").GetString()}\n{row.GetProperty("password").GetString()}";
             var actual = Read(line);
             if (actual != expected)
             {
@@ -53,13 +56,15 @@ public sealed class JaasParserTests
     }
 
     [Theory]
-    [InlineData(""), InlineData("s3cret"), InlineData(Plain + " required password=s3cret"), InlineData(Plain + " required password=;s3cret")]
+    [InlineData(""), InlineData("s3cret"), InlineData(Plain + " required password=s3cret"), InlineData(
+        Plain + " required password=;s3cret")]
     [InlineData(Plain + " s3cret x=y;"), InlineData(Plain + " required password=\"s3cret")]
     public void Error_for_an_invalid_line_does_not_reveal_its_text(string line) =>
         Assert.DoesNotContain("s3cret", Assert.Throws<FormatException>(() => JaasParser.ReadLine(line)).Message);
 
     [Theory]
-    [InlineData("s3cret"), InlineData("s3cret { x"), InlineData("s3cret { " + Plain + " required; }"), InlineData("KafkaServer { " + Plain + " s3cret; };")]
+    [InlineData("s3cret"), InlineData("s3cret { x"), InlineData("s3cret { " + Plain + " required; }"), InlineData(
+        "KafkaServer { " + Plain + " s3cret; };")]
     public void Error_for_an_invalid_file_does_not_reveal_its_text(string file) =>
         Assert.DoesNotContain("s3cret", Assert.Throws<FormatException>(() => JaasParser.ReadFile(file)).Message);
 
@@ -67,7 +72,8 @@ public sealed class JaasParserTests
     public void Mutated_lines_and_files_are_parsed_or_rejected()
     {
         var fuzzer = new InputFuzzer();
-        var lines = File.ReadLines(Checkout.At("tests/Barnabas.Tests/Base/kafka-jaas.jsonl")).Select(row => JsonDocument.Parse(row).RootElement.GetProperty("line").GetString()!).ToList();
+        var lines = File.ReadLines(Checkout.At("tests/Barnabas.Tests/Base/kafka-jaas.jsonl"))
+            .Select(row => JsonDocument.Parse(row).RootElement.GetProperty("line").GetString()!).ToList();
         var read = 0;
         for (var round = 0; round < InputFuzzer.Rounds(50_000); round++)
         {
@@ -87,7 +93,8 @@ public sealed class JaasParserTests
     }
 
     [Fact]
-    public void Entry_ToString_does_not_reveal_its_options() => Assert.Equal(Plain, $"{JaasParser.ReadLine(Plain + " required password=s3cret;")}");
+    public void Entry_ToString_does_not_reveal_its_options() =>
+        Assert.Equal(Plain, $"{JaasParser.ReadLine(Plain + " required password=s3cret;")}");
 
     private static string Read(string line)
     {

@@ -64,7 +64,7 @@ public sealed class BannedTests
             let name = GetBannedName(node)
             where name is not null && !IsHashCodeInOverride(node, name)
             select $"{file.GetLocation(node)}: {name}";
-        Sources.AssertNone("Use IClock, IDisk, IWire and loops for time, randomness, files, sockets and threads:", findings);
+        Sources.AssertNone("Use IClock, IDisk, ITransport and loops for time, randomness, files, sockets and threads:", findings);
     }
 
     [Fact]
@@ -80,7 +80,7 @@ public sealed class BannedTests
             use.Name == exception.Name && use.Location.StartsWith($"{Broker}/{exception.Folder}", StringComparison.Ordinal);
 
         Sources.AssertNone(
-            "Use IClock, IDisk, IWire and loops for time, randomness, files, sockets and threads:",
+            "Use IClock, IDisk, ITransport and loops for time, randomness, files, sockets and threads:",
             uses.Where(use => !Exceptions.Any(exception => Covers(exception, use))).Select(use => $"{use.Location}: {use.Name}"));
         Sources.AssertNone(
             "Remove the exceptions that are no longer needed:",
@@ -130,12 +130,16 @@ public sealed class BannedTests
     {
         string[] secrets = ["password", "secret", "storedkey", "proof", "hmac", "signature"];
         var findings =
-            from file in Sources.CSharp("src/Barnabas.Broker/Security", "src/Barnabas.Cluster/Security", "src/Barnabas.Cluster/Controller", "src/Barnabas.Protocol/Sasl")
+            from file in Sources.CSharp("src/Barnabas.Broker/Security", "src/Barnabas.Cluster/Security", "src/Barnabas.Cluster/Controller",
+                "src/Barnabas.Protocol/Sasl")
             from node in file.Tree.DescendantNodes()
-            let compared = node is InvocationExpressionSyntax call && GetMethodName(call) is "SequenceEqual" or "Equals" or "SequenceCompareTo" ? node.ToString()
-                : node is BinaryExpressionSyntax { RawKind: (int)SyntaxKind.EqualsExpression or (int)SyntaxKind.NotEqualsExpression, Right: not LiteralExpressionSyntax } ? node.ToString()
+            let compared = node is InvocationExpressionSyntax call
+                && GetMethodName(call) is "SequenceEqual" or "Equals" or "SequenceCompareTo" ? node.ToString()
+                : node is BinaryExpressionSyntax { RawKind: (int)SyntaxKind.EqualsExpression or (int)SyntaxKind.NotEqualsExpression,
+                    Right: not LiteralExpressionSyntax } ? node.ToString()
                 : ""
-            where Array.Exists(secrets, secret => compared.Contains(secret, StringComparison.OrdinalIgnoreCase)) && !compared.Contains("Length", StringComparison.Ordinal)
+            where Array.Exists(secrets, secret => compared.Contains(secret, StringComparison.OrdinalIgnoreCase))
+                && !compared.Contains("Length", StringComparison.Ordinal)
             select $"{file.GetLocation(node)}: {compared}";
         Sources.AssertNone("Compare secrets with CryptographicOperations.FixedTimeEquals:", findings);
     }
@@ -147,7 +151,8 @@ public sealed class BannedTests
         var findings =
             from file in Sources.CSharp("src")
             from node in file.Tree.DescendantNodes().OfType<MemberAccessExpressionSyntax>()
-            where $"{LastName(node.Expression)}.{node.Name.Identifier.Text}" is "Type.GetType" or "Activator.CreateInstance" or "Assembly.Load" or "Assembly.LoadFrom"
+            where $"{LastName(node.Expression)}.{node.Name.Identifier.Text}" is "Type.GetType" or "Activator.CreateInstance"
+                or "Assembly.Load" or "Assembly.LoadFrom"
                 or "Assembly.LoadFile" or "AssemblyLoadContext.Default"
             select $"{file.GetLocation(node)}: {node}";
         Sources.AssertNone("Settings and requests must not be able to load code:", findings);

@@ -110,7 +110,8 @@ public sealed class LayeringTests
             from name in file.Tree.DescendantNodes().OfType<NameSyntax>()
             where name is QualifiedNameSyntax && rule.Value.Any(forbidden => IsWithin(name.ToString(), forbidden))
             select $"{file.GetLocation(name)} references {name}";
-        Sources.AssertNone("Raft, Groups and Transactions must be independent, and the simulator must not use the platform layer:", findings);
+        Sources.AssertNone(
+            "Raft, Groups and Transactions must be independent, and the simulator must not use the platform layer:", findings);
     }
 
     [Fact]

@@ -6,7 +6,8 @@ namespace Barnabas.Tests.Conventions;
 
 public sealed class NeedsTests
 {
-    private static readonly Regex DirectUse = new(@"\bProcess\.Start\(|new Process\b|SharedTools\.Folder|""\.\./shared|""shared""|tests/kafka/run");
+    private static readonly Regex DirectUse =
+        new(@"\bProcess\.Start\(|new Process\b|SharedTools\.Folder|""\.\./shared|""shared""|tests/kafka/run");
 
     [Fact]
     public void A_need_that_is_met_gives_no_reason_to_skip() =>
@@ -19,7 +20,8 @@ public sealed class NeedsTests
     public void Tests_start_external_programs_only_through_fixtures_that_skip() => Sources.AssertNone(
         "Use Programs.Start, ApacheKafka or SharedTools, which skip the test where the program is absent:",
         from file in Sources.CSharp("tests")
-        where !file.Path.StartsWith("tests/Shared/", StringComparison.Ordinal) && !file.Path.EndsWith("/NeedsTests.cs", StringComparison.Ordinal)
+        where !file.Path.StartsWith("tests/Shared/", StringComparison.Ordinal)
+            && !file.Path.EndsWith("/NeedsTests.cs", StringComparison.Ordinal)
         from match in DirectUse.Matches(file.Text)
         select $"{file.Path}: {match.Value}");
 

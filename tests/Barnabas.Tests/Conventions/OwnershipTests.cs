@@ -20,7 +20,8 @@ public sealed class OwnershipTests
             from type in file.Tree.DescendantNodes().OfType<ClassDeclarationSyntax>()
             where IsStateful(type) && type.Parent is not ClassDeclarationSyntax && !NamesAnOwner(type)
             select $"{file.GetLocation(type)}: {type.Identifier.Text}";
-        Sources.AssertNone("Add \"Owned by ...\", \"Immutable\", \"Stateless\", \"Thread-safe\" or \"Any thread\" to the summary of:", findings);
+        Sources.AssertNone(
+            "Add \"Owned by ...\", \"Immutable\", \"Stateless\", \"Thread-safe\" or \"Any thread\" to the summary of:", findings);
     }
 
     private static bool IsStateful(ClassDeclarationSyntax type) => type.Members.OfType<FieldDeclarationSyntax>()

@@ -13,7 +13,8 @@ public sealed class ShellScriptTests
     public void Shell_scripts_pass_shellcheck()
     {
         var scripts = Sources.All.Where(file => Regex.IsMatch(file.Text, @"\A#!.*\b(ba)?sh\n")).Select(file => file.Path).Except(Unchecked);
-        using var check = Programs.Start(new ProcessStartInfo("shellcheck", scripts) { RedirectStandardOutput = true, WorkingDirectory = Checkout.Root });
+        using var check =
+            Programs.Start(new ProcessStartInfo("shellcheck", scripts) { RedirectStandardOutput = true, WorkingDirectory = Checkout.Root });
         var findings = check.StandardOutput.ReadToEnd();
         check.WaitForExit();
         Assert.True(check.ExitCode == 0, findings);

@@ -1,4 +1,6 @@
 using System.Text.RegularExpressions;
+using Microsoft.CodeAnalysis;
+using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace Barnabas.Tests.Conventions;
 
@@ -28,10 +30,28 @@ public sealed class TextTests
             let lines = file.Text.Split('\n')
             from finding in lines
                 .Select((line, index) => line.TrimEnd(' ', '\t', '\r') != line || line.StartsWith('\t') ? $"{file.Path}:{index + 1}" : null)
-                .Append(file.Text.EndsWith('\n') && !file.Text.EndsWith("\n\n", StringComparison.Ordinal) ? null : $"{file.Path}: end of file")
+                .Append(file.Text.EndsWith('\n') && !file.Text.EndsWith("\n\n", StringComparison.Ordinal)
+                    ? null
+                    : $"{file.Path}: end of file")
             where finding is not null
             select finding;
         Sources.AssertNone("Indent with spaces, remove trailing whitespace, and end each file with one newline:", findings);
+    }
+
+    /// <summary>Raw string literals are exempt, because a line break would change their value.</summary>
+    [Fact]
+    public void Code_lines_have_at_most_140_columns()
+    {
+        var findings =
+            from file in Sources.CSharp()
+            from line in file.Tree.SyntaxTree.GetText().Lines
+            where line.Span.Length > 140 && !file.Tree.FindToken(line.Start + 140).Parent!.AncestorsAndSelf().Any(IsRawString)
+            select $"{file.Path}:{line.LineNumber + 1}";
+        Sources.AssertNone("Wrap these lines:", findings);
+
+        static bool IsRawString(SyntaxNode node) =>
+            node is LiteralExpressionSyntax or InterpolatedStringExpressionSyntax
+            && node.GetFirstToken().Text.TrimStart('$').StartsWith("\"\"\"", StringComparison.Ordinal);
     }
 
     private static IEnumerable<string> Lines(Regex pattern, Func<SourceFile, bool> isIncluded) =>

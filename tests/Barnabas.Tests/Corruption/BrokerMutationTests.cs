@@ -115,7 +115,8 @@ public sealed class BrokerMutationTests
         {
             foreach (var line in served.Where(IsRecord).Where(line => !line.EndsWith(" CorruptMessage", StringComparison.Ordinal)))
             {
-                Assert.True(intact.Records.Contains(line) || HasReplacedSegment(line.Split(' ')[1]), $"served a record that was never written: {line}");
+                Assert.True(intact.Records.Contains(line) || HasReplacedSegment(line.Split(' ')[1]),
+                    $"served a record that was never written: {line}");
             }
 
             if (!Mutation!.Touched.Paths.Any(IsDirectoryWide))

@@ -13,7 +13,8 @@ public sealed class DataCheckTests : IDisposable
     public void Dispose() => _opened?.Dispose();
 
     [Theory]
-    [InlineData(Clean), InlineData(Killed), InlineData("kafka-4.3.1-clean"), InlineData("kafka-4.3.1-killed"), InlineData("kafka-4.4.0-clean")]
+    [InlineData(Clean), InlineData(Killed), InlineData("kafka-4.3.1-clean"), InlineData("kafka-4.3.1-killed"), InlineData(
+        "kafka-4.4.0-clean")]
     [InlineData("kafka-4.4.0-killed")]
     public void Intact_directory_has_no_findings(string corpus)
     {
@@ -82,7 +83,8 @@ public sealed class DataCheckTests : IDisposable
     public void Wrong_entry_in_the_middle_of_an_index_is_found()
     {
         _opened = new OpenedDirectory(Clean);
-        var file = Directory.GetFiles(_opened.At(""), "*.index", SearchOption.AllDirectories).Order().First(file => new FileInfo(file).Length >= 16);
+        var file = Directory.GetFiles(_opened.At(""), "*.index", SearchOption.AllDirectories).Order()
+            .First(file => new FileInfo(file).Length >= 16);
         _opened.Flip(Path.GetRelativePath(_opened.At(""), file), 7);
         var problem = Assert.Single(Check(""));
         Assert.Equal((file, "may trust it: delete the file, and the broker rebuilds it"), (problem.Path, problem.Start));

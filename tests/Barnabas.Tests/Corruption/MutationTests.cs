@@ -53,7 +53,8 @@ public sealed class MutationTests
 
         // Nearly all partitions and most directories must remain usable.
         var isMostUsable = opened > 10 * rejected && rejectedDirectories < seeds.Length / 4;
-        Assert.True(Only is not null || isMostUsable, $"{opened} partitions opened, {rejected} partitions and {rejectedDirectories} directories rejected");
+        Assert.True(Only is not null || isMostUsable,
+            $"{opened} partitions opened, {rejected} partitions and {rejectedDirectories} directories rejected");
     }
 
     private static List<WrittenDirectory> Directories()
@@ -70,7 +71,8 @@ public sealed class MutationTests
             {
                 var log = directory.OpenLog(found, LogConfig.Default, 1).Log;
                 var view = log.Publish(log.LogEndOffset);
-                written.IntactState[found.Path] = (view.LogStartOffset, view.GetAbortedTransactions(view.LogStartOffset, view.LogEndOffset));
+                written.IntactState[found.Path] =
+                    (view.LogStartOffset, view.GetAbortedTransactions(view.LogStartOffset, view.LogEndOffset));
                 log.Abandon();
             }
 

@@ -62,7 +62,8 @@ internal sealed class OpenedDirectory : IDisposable
         {
             await using var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
             {
-                DataDirectory = _entry.DataDirectory, TimeProvider = CreateArchiveClock(), LogOutput = log, Config = HistorySettings.BrokerSettings,
+                DataDirectory = _entry.DataDirectory, TimeProvider = CreateArchiveClock(), LogOutput = log,
+                Config = HistorySettings.BrokerSettings,
             });
             return BrokerDump.Capture(broker.Port);
         }

@@ -90,7 +90,8 @@ public sealed class BrokerKeyTests : IAsyncLifetime
     [ConfigKey("max.message.bytes")]
     [ConfigKey("log.cleanup.policy")]
     [ConfigKey("cleanup.policy")]
-    public async Task Produce_is_validated_against_broker_and_topic_settings(string? brokerSetting, string? topicSetting, ErrorCode expected)
+    public async Task Produce_is_validated_against_broker_and_topic_settings(
+        string? brokerSetting, string? topicSetting, ErrorCode expected)
     {
         var client = await Start(brokerSetting is null ? [] : [brokerSetting]);
         var topic = Create(client, "t", topicSetting is null ? [] : [topicSetting]);

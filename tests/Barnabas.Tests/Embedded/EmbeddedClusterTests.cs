@@ -95,12 +95,14 @@ public sealed class EmbeddedClusterTests
         await using (var cluster = await EmbeddedCluster.StartAsync(3, options))
         {
             id = cluster.ClusterId;
-            Assert.Equal($"127.0.0.1:{cluster.GetPort(1)},127.0.0.1:{cluster.GetPort(2)},127.0.0.1:{cluster.GetPort(3)}", cluster.BootstrapServers);
+            Assert.Equal(
+                $"127.0.0.1:{cluster.GetPort(1)},127.0.0.1:{cluster.GetPort(2)},127.0.0.1:{cluster.GetPort(3)}", cluster.BootstrapServers);
             Create(cluster, "kept");
             await cluster.StopAsync(2);
             await cluster.StopAsync(2);
             Assert.Throws<SocketException>(() => GetMetadata(cluster, 2));
-            Polling.Until(() => GetMetadata(cluster, 1).Brokers.Select(broker => broker.NodeId).Order().SequenceEqual([1, 3]), "the other nodes have removed node 2");
+            Polling.Until(() => GetMetadata(cluster, 1).Brokers.Select(broker => broker.NodeId).Order().SequenceEqual([1, 3]),
+                "the other nodes have removed node 2");
             await cluster.RestartAsync(2);
             Assert.Equal(3, GetMetadata(cluster, 2).Topics[0].Partitions[0].ReplicaNodes.Count);
         }
@@ -157,14 +159,16 @@ public sealed class EmbeddedClusterTests
     {
         await Assert.ThrowsAsync<ArgumentOutOfRangeException>(() => EmbeddedCluster.StartAsync(2));
         var options = new EmbeddedClusterOptions { Config = new Dictionary<string, string> { ["node.id"] = "7" } };
-        Assert.Contains("node.id cannot be set for 3 nodes", (await Assert.ThrowsAsync<StartupException>(() => EmbeddedCluster.StartAsync(3, options))).Message);
+        Assert.Contains("node.id cannot be set for 3 nodes",
+            (await Assert.ThrowsAsync<StartupException>(() => EmbeddedCluster.StartAsync(3, options))).Message);
         await using var singleNode = await EmbeddedCluster.StartAsync(1);
         Assert.Throws<ArgumentOutOfRangeException>(() => singleNode.GetPort(2));
         Assert.Throws<ArgumentOutOfRangeException>(() => singleNode.Isolate(0));
 
         // The data directory is in use, which each node detects when it tries to lock it.
         var again = new EmbeddedClusterOptions { DataDirectory = singleNode.DataDirectory };
-        Assert.Contains("in use by another broker", (await Assert.ThrowsAsync<StartupException>(() => EmbeddedCluster.StartAsync(1, again))).Message);
+        Assert.Contains(
+            "in use by another broker", (await Assert.ThrowsAsync<StartupException>(() => EmbeddedCluster.StartAsync(1, again))).Message);
         await singleNode.DisposeAsync();
         Assert.False(Directory.Exists(singleNode.DataDirectory));
     }

@@ -21,7 +21,10 @@ public sealed class EmbeddedStopTests
     {
         var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
         {
-            Config = new Dictionary<string, string> { ["barnabas.network.transport"] = transport, ["group.initial.rebalance.delay.ms"] = "0" },
+            Config = new Dictionary<string, string>
+            {
+                ["barnabas.network.transport"] = transport, ["group.initial.rebalance.delay.ms"] = "0",
+            },
         });
         TestClient Connect() => new(new IPEndPoint(IPAddress.Loopback, broker.Port));
         using var polling = Connect();

@@ -30,7 +30,8 @@ public sealed class HttpKeyTests
         {
             Config = new Dictionary<string, string> { ["barnabas.http.listen"] = $"{broker.Broker.HttpAddress!.Port}" },
         };
-        Assert.Contains("barnabas.http.listen", (await Assert.ThrowsAsync<StartupException>(() => EmbeddedBroker.StartAsync(taken))).Message);
+        Assert.Contains(
+            "barnabas.http.listen", (await Assert.ThrowsAsync<StartupException>(() => EmbeddedBroker.StartAsync(taken))).Message);
         await using var withoutHttp = await EmbeddedBroker.StartAsync();
         Assert.Null(withoutHttp.HttpAddress);
     }
@@ -43,8 +44,10 @@ public sealed class HttpKeyTests
         {
             Config = new Dictionary<string, string>
             {
-                ["listeners"] = "SASL_PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0", ["advertised.listeners"] = "SASL_PLAINTEXT://127.0.0.1:0",
-                ["inter.broker.listener.name"] = "SASL_PLAINTEXT", ["sasl.enabled.mechanisms"] = "SCRAM-SHA-512", ["barnabas.http.listen"] = "0",
+                ["listeners"] = "SASL_PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0",
+                ["advertised.listeners"] = "SASL_PLAINTEXT://127.0.0.1:0",
+                ["inter.broker.listener.name"] = "SASL_PLAINTEXT", ["sasl.enabled.mechanisms"] = "SCRAM-SHA-512",
+                ["barnabas.http.listen"] = "0",
             },
         });
         Assert.Equal("ready\n", await Http.GetStringAsync(new Uri(broker.HttpAddress!, "/health/ready")));
@@ -93,11 +96,13 @@ public sealed class HttpKeyTests
         second.Call<ApiVersionsResponse>(new ApiVersionsRequest(), 0);
         var metrics = await Scrape(broker);
         const string Third = "{topic=\"t\",partition=\"2\"}";
-        Assert.Equal((0, 3, 3), (before["kafka_server_replicamanager_partitioncount"], metrics["kafka_server_replicamanager_partitioncount"],
+        Assert.Equal(
+            (0, 3, 3), (before["kafka_server_replicamanager_partitioncount"], metrics["kafka_server_replicamanager_partitioncount"],
             metrics["kafka_server_replicamanager_leadercount"]));
         Assert.Equal((3, 1, 0), (metrics["kafka_topic_partitions{topic=\"t\"}"], metrics["kafka_topic_partition_current_offset" + Third],
             metrics["kafka_topic_partition_oldest_offset" + Third]));
-        Assert.Equal((1, 0, 0), (metrics["kafka_cluster_partition_atminisr" + Third], metrics["kafka_cluster_partition_underminisr" + Third],
+        Assert.Equal(
+            (1, 0, 0), (metrics["kafka_cluster_partition_atminisr" + Third], metrics["kafka_cluster_partition_underminisr" + Third],
             metrics["kafka_cluster_partition_underreplicated" + Third]));
         Assert.True(metrics["kafka_log_log_size" + Third] > 0);
         Assert.Equal((1, 2), (before["kafka_server_socket_server_metrics_connection_count{listener=\"PLAINTEXT\"}"],
@@ -123,13 +128,15 @@ public sealed class HttpKeyTests
         await Commit(broker, 1, 2);
 
         // Partition 0 has records from seconds 0, 20 and 40, of which the last two are unconsumed. Partition 1 has no lag.
-        const string First = "{consumergroup=\"g\",topic=\"t\",partition=\"0\"}", Second = "{consumergroup=\"g\",topic=\"t\",partition=\"1\"}";
+        const string First = "{consumergroup=\"g\",topic=\"t\",partition=\"0\"}",
+            Second = "{consumergroup=\"g\",topic=\"t\",partition=\"1\"}";
         var cluster = $"{{cluster_name=\"{broker.Broker.ClusterId}\",group=\"g\"";
         var metrics = await Scrape(broker);
         Assert.Equal((1, 2, 2, 0), (metrics["kafka_consumergroup_current_offset" + First], metrics["kafka_consumergroup_lag" + First],
             metrics["kafka_consumergroup_current_offset" + Second], metrics["kafka_consumergroup_lag" + Second]));
         Assert.Equal((3, 2, 0), (metrics["kafka_consumergroup_current_offset_sum{consumergroup=\"g\",topic=\"t\"}"],
-            metrics["kafka_consumergroup_lag_sum{consumergroup=\"g\",topic=\"t\"}"], metrics["kafka_consumergroup_members{consumergroup=\"g\"}"]));
+            metrics["kafka_consumergroup_lag_sum{consumergroup=\"g\",topic=\"t\"}"],
+            metrics["kafka_consumergroup_members{consumergroup=\"g\"}"]));
         Assert.Equal((30, 0, 30, 2), (metrics[$"kafka_consumergroup_group_lag_seconds{cluster},topic=\"t\",partition=\"0\"}}"],
             metrics[$"kafka_consumergroup_group_lag_seconds{cluster},topic=\"t\",partition=\"1\"}}"],
             metrics[$"kafka_consumergroup_group_max_lag_seconds{cluster}}}"], metrics[$"kafka_consumergroup_group_sum_lag{cluster}}}"]));
@@ -138,13 +145,15 @@ public sealed class HttpKeyTests
         Assert.Equal(35, (await Scrape(broker))[$"kafka_consumergroup_group_max_lag_seconds{cluster}}}"]);
         await Commit(broker, 0, 3);
         metrics = await Scrape(broker);
-        Assert.Equal((0, 0), (metrics["kafka_consumergroup_lag" + First], metrics[$"kafka_consumergroup_group_max_lag_seconds{cluster}}}"]));
+        Assert.Equal(
+            (0, 0), (metrics["kafka_consumergroup_lag" + First], metrics[$"kafka_consumergroup_group_max_lag_seconds{cluster}}}"]));
     }
 
     private static async Task Commit(ConfiguredBroker broker, int partition, long offset)
     {
         var request = new OffsetCommitRequest { GroupId = "g" };
-        request.Topics.Add(new() { Name = "t", Partitions = [new() { PartitionIndex = partition, CommittedOffset = offset, CommittedMetadata = "" }] });
+        request.Topics.Add(
+            new() { Name = "t", Partitions = [new() { PartitionIndex = partition, CommittedOffset = offset, CommittedMetadata = "" }] });
         var find = new FindCoordinatorRequest { CoordinatorKeys = ["g"] };
         await TestServer.Until(() => broker.Client.Call<FindCoordinatorResponse>(find, 6).Coordinators[0].ErrorCode == ErrorCode.None
             && broker.Client.Call<OffsetCommitResponse>(request, 9).Topics[0].Partitions[0].ErrorCode == ErrorCode.None);
@@ -156,7 +165,10 @@ public sealed class HttpKeyTests
             ReplicaId = -1,
             MaxBytes = 1 << 20,
             SessionEpoch = -1,
-            Topics = [new() { Topic = topic, Partitions = [new() { FetchOffset = offset, PartitionMaxBytes = 1 << 20, CurrentLeaderEpoch = -1 }] }],
+            Topics = [new()
+            {
+                Topic = topic, Partitions = [new() { FetchOffset = offset, PartitionMaxBytes = 1 << 20, CurrentLeaderEpoch = -1 }],
+            }],
         },
         12);
 
@@ -169,7 +181,11 @@ public sealed class HttpKeyTests
         Assert.DoesNotContain(await Scrape(broker), sample => sample.Key.StartsWith("kafka_server_produce_", StringComparison.Ordinal));
         var quota = new AlterClientQuotasRequest
         {
-            Entries = [new() { Entity = [new() { EntityType = "client-id", EntityName = null }], Ops = [new() { Key = "producer_byte_rate", Value = 1_000 }] }],
+            Entries = [new()
+            {
+                Entity = [new() { EntityType = "client-id", EntityName = null }],
+                Ops = [new() { Key = "producer_byte_rate", Value = 1_000 }],
+            }],
         };
         Assert.Equal(ErrorCode.None, broker.Client.Call<AlterClientQuotasResponse>(quota, 1).Entries[0].ErrorCode);
         broker.Produce("t", valueBytes: 5_000);
@@ -185,7 +201,9 @@ public sealed class HttpKeyTests
     private static async Task<Dictionary<string, double>> Scrape(ConfiguredBroker broker)
     {
         var text = await Http.GetStringAsync(new Uri(broker.Broker.HttpAddress!, "/metrics"));
-        return text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Where(line => line[0] != '#').Select(line => line.LastIndexOf(' ') is var at
-            ? (Name: line[..at], Value: double.Parse(line[at..], CultureInfo.InvariantCulture)) : default).ToDictionary(s => s.Name, s => s.Value);
+        return text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Where(line => line[0] != '#')
+            .Select(line => line.LastIndexOf(' ') is var at
+            ? (Name: line[..at], Value: double.Parse(line[at..], CultureInfo.InvariantCulture))
+            : default).ToDictionary(s => s.Name, s => s.Value);
     }
 }

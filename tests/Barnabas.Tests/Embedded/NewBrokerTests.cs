@@ -34,14 +34,16 @@ public sealed class NewBrokerTests
 
         var requestWithoutCreation = CreateMetadataRequest("never");
         requestWithoutCreation.AllowAutoTopicCreation = false;
-        Assert.Equal(ErrorCode.UnknownTopicOrPartition, broker.Client.Call<MetadataResponse>(requestWithoutCreation, 12).Topics[0].ErrorCode);
+        Assert.Equal(
+            ErrorCode.UnknownTopicOrPartition, broker.Client.Call<MetadataResponse>(requestWithoutCreation, 12).Topics[0].ErrorCode);
     }
 
     [Fact]
     public async Task Metadata_responds_even_if_auto_creation_fails()
     {
         await using var broker = await ConfiguredBroker.Start("default.replication.factor=3");
-        Assert.Equal(ErrorCode.UnknownTopicOrPartition, broker.Client.Call<MetadataResponse>(CreateMetadataRequest("t"), 12).Topics[0].ErrorCode);
+        Assert.Equal(
+            ErrorCode.UnknownTopicOrPartition, broker.Client.Call<MetadataResponse>(CreateMetadataRequest("t"), 12).Topics[0].ErrorCode);
     }
 
     [Fact]

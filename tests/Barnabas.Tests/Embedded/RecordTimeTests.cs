@@ -23,7 +23,8 @@ public sealed class RecordTimeTests
         long[] headerTimestamps = [-1, 0, newest - 1_000, newest - 1, newest + 1, newest + 50_000];
         for (var i = 0; i < headerTimestamps.Length; i++)
         {
-            Assert.Equal(ErrorCode.None, broker.Client.Produce("t", 0, Batch(codec, headerTimestamps[i], newest - 1_000, newest)).ErrorCode);
+            Assert.Equal(
+                ErrorCode.None, broker.Client.Produce("t", 0, Batch(codec, headerTimestamps[i], newest - 1_000, newest)).ErrorCode);
         }
 
         var fetched = broker.Client.Call<FetchResponse>(PartitionServer.Fetch(0, (0, 0)), 12).Responses[0].Partitions[0].Records;

@@ -65,7 +65,9 @@ public sealed class RecreatedTopicTests
     {
         var next = epoch;
         var error = Barnabas.Shared.Polling.Retry(
-            () => Fetch(client, version, topic, next++, sessionId).Responses is [var topicResponse] ? topicResponse.Partitions[0].ErrorCode : ErrorCode.None,
+            () => Fetch(client, version, topic, next++, sessionId).Responses is [var topicResponse]
+                ? topicResponse.Partitions[0].ErrorCode
+                : ErrorCode.None,
             error => error == ErrorCode.None);
         epoch = next;
         return error;
@@ -95,6 +97,7 @@ public sealed class RecreatedTopicTests
 
         // The response is sent at the commit, before the partition's owner has applied the deletion.
         Barnabas.Shared.Polling.Retry(
-            () => Error(client.Call<FetchResponse>(PartitionServer.Fetch(0, (0, 0)), 12)), error => error != ErrorCode.UnknownTopicOrPartition);
+            () => Error(client.Call<FetchResponse>(PartitionServer.Fetch(0, (0, 0)), 12)),
+            error => error != ErrorCode.UnknownTopicOrPartition);
     }
 }

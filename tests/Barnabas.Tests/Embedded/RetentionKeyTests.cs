@@ -22,7 +22,8 @@ public sealed class RetentionKeyTests
     [ConfigKey("retention.ms")]
     public async Task Retention_time_comes_from_the_most_specific_key(string brokerSetting, string topicSetting, int keptSeconds)
     {
-        await using var broker = await ConfiguredBroker.Start(brokerSetting + " log.initial.task.delay.ms=1000 log.retention.check.interval.ms=1000");
+        await using var broker =
+            await ConfiguredBroker.Start(brokerSetting + " log.initial.task.delay.ms=1000 log.retention.check.interval.ms=1000");
         broker.Create("kept", topicSetting);
         broker.Create("short", "retention.ms=1");
         broker.Produce("kept");
@@ -111,7 +112,8 @@ public sealed class RetentionKeyTests
     [ConfigKey("producer.id.expiration.check.interval.ms")]
     public async Task Inactive_producers_expire()
     {
-        await using var broker = await ConfiguredBroker.Start("producer.id.expiration.ms=7200000 producer.id.expiration.check.interval.ms=1000");
+        await using var broker =
+            await ConfiguredBroker.Start("producer.id.expiration.ms=7200000 producer.id.expiration.check.interval.ms=1000");
         broker.Create("t");
         broker.Produce("t", options: new() { ProducerId = 7, ProducerEpoch = 0, BaseSequence = 0 });
         Assert.Equal(1, Producers());

@@ -226,7 +226,8 @@ public sealed class SegmentKeyTests
         Assert.Equal(ErrorCode.None, response.Topics[0].Partitions[0].ErrorCode);
     }
 
-    private static long RecoveryPoint(ConfiguredBroker broker, string topic) => broker.Checkpoint("recovery-point-offset-checkpoint", topic);
+    private static long RecoveryPoint(ConfiguredBroker broker, string topic) =>
+        broker.Checkpoint("recovery-point-offset-checkpoint", topic);
 
     private static int RolledAfter90Minutes(ConfiguredBroker broker, string topic, string settings)
     {

@@ -85,8 +85,10 @@ public sealed class TlsKeyTests : IAsyncLifetime
         Write("node.pem", new TestCertificateOptions());
         await Start();
         using var client = Connect();
-        var twice = client.Call<IncrementalAlterConfigsResponse>(new IncrementalAlterConfigsRequest { Resources = [CreateResource("none.pem"), CreateResource("none.pem")] }, 1).Responses;
-        Assert.All(twice, result => Assert.Equal((ErrorCode.InvalidRequest, "Each resource must appear at most once."), (result.ErrorCode, result.ErrorMessage)));
+        var twice = client.Call<IncrementalAlterConfigsResponse>(
+            new IncrementalAlterConfigsRequest { Resources = [CreateResource("none.pem"), CreateResource("none.pem")] }, 1).Responses;
+        Assert.All(twice, result =>
+            Assert.Equal((ErrorCode.InvalidRequest, "Each resource must appear at most once."), (result.ErrorCode, result.ErrorMessage)));
     }
 
     /// <summary>An operator needs this metric before removing a CA.</summary>
@@ -96,12 +98,16 @@ public sealed class TlsKeyTests : IAsyncLifetime
         Write("node.pem", new TestCertificateOptions());
         File.WriteAllText(_folder.At("trusted.pem"), _authority.Pem);
         await Start(("ssl.client.auth", "required"), ("ssl.truststore.location", _folder.At("trusted.pem")), ("barnabas.http.listen", "0"));
-        using var alice = new TlsClient(new IPEndPoint(IPAddress.Loopback, _broker!.Port), _authority.Issue(new TestCertificateOptions { Subject = "CN=alice" }));
+        using var alice = new TlsClient(
+            new IPEndPoint(IPAddress.Loopback, _broker!.Port), _authority.Issue(new TestCertificateOptions { Subject = "CN=alice" }));
         alice.Call<MetadataResponse>(new MetadataRequest { Topics = [] }, 12);
         using var http = new HttpClient();
-        var line = (await http.GetStringAsync(new Uri(_broker.HttpAddress!, "/metrics"))).Split('\n').Single(line => line.Contains("subject=\"CN=alice\"", StringComparison.Ordinal));
+        var line = (await http.GetStringAsync(new Uri(_broker.HttpAddress!, "/metrics"))).Split('\n')
+            .Single(line => line.Contains("subject=\"CN=alice\"", StringComparison.Ordinal));
         var until = DateTime.UtcNow.AddDays(300).ToString("yyyy-MM-dd", System.Globalization.CultureInfo.InvariantCulture);
-        Assert.Equal($"barnabas_tls_authority_last_used_timestamp_seconds{{authority=\"CN=authority\",until=\"{until}\",subject=\"CN=alice\"}} {_time.GetUtcNow().ToUnixTimeSeconds()}", line);
+        Assert.Equal(
+            $"barnabas_tls_authority_last_used_timestamp_seconds{{authority=\"CN=authority\",until=\"{until}\",subject=\"CN=alice\"}} "
+                + $"{_time.GetUtcNow().ToUnixTimeSeconds()}", line);
     }
 
     public Task InitializeAsync() => Task.CompletedTask;
@@ -116,13 +122,15 @@ public sealed class TlsKeyTests : IAsyncLifetime
         _folder.Dispose();
     }
 
-    private void Write(string file, TestCertificateOptions certificate) => File.WriteAllText(_folder.At(file), _authority.IssueKeystore(certificate));
+    private void Write(string file, TestCertificateOptions certificate) =>
+        File.WriteAllText(_folder.At(file), _authority.IssueKeystore(certificate));
 
     private async Task Start(params (string Key, string Value)[] settings)
     {
         var config = new Dictionary<string, string>
         {
-            ["listeners"] = "SSL://127.0.0.1:0,CONTROLLER://127.0.0.1:0", ["advertised.listeners"] = "SSL://localhost:0", ["security.inter.broker.protocol"] = "SSL",
+            ["listeners"] = "SSL://127.0.0.1:0,CONTROLLER://127.0.0.1:0", ["advertised.listeners"] = "SSL://localhost:0",
+            ["security.inter.broker.protocol"] = "SSL",
             ["ssl.keystore.location"] = _folder.At("node.pem"), ["connections.max.idle.ms"] = "-1",
         };
         foreach (var (key, value) in settings)
@@ -150,11 +158,13 @@ public sealed class TlsKeyTests : IAsyncLifetime
     private void SetKeystore(TlsClient client, string file) => Assert.Equal(ErrorCode.None, Alter(client, file).ErrorCode);
 
     private IncrementalAlterConfigsResponse.AlterConfigsResourceResponse Alter(TlsClient client, string file) =>
-        client.Call<IncrementalAlterConfigsResponse>(new IncrementalAlterConfigsRequest { Resources = [CreateResource(file)] }, 1).Responses[0];
+        client.Call<IncrementalAlterConfigsResponse>(
+            new IncrementalAlterConfigsRequest { Resources = [CreateResource(file)] }, 1).Responses[0];
 
     private IncrementalAlterConfigsRequest.AlterConfigsResource CreateResource(string file) =>
         new() { ResourceType = 4, ResourceName = "1", Configs = [new() { Name = KeyStore, Value = _folder.At(file) }] };
 
     private AlterConfigsResponse.AlterConfigsResourceResponse Replace(TlsClient client, string file) => client.Call<AlterConfigsResponse>(
-        new AlterConfigsRequest { Resources = [new() { ResourceType = 4, ResourceName = "1", Configs = [new() { Name = KeyStore, Value = _folder.At(file) }] }] }, 2).Responses[0];
+        new AlterConfigsRequest { Resources = [new() { ResourceType = 4, ResourceName = "1",
+            Configs = [new() { Name = KeyStore, Value = _folder.At(file) }] }] }, 2).Responses[0];
 }

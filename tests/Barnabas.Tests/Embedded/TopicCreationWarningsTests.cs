@@ -11,7 +11,8 @@ public sealed class TopicCreationWarningsTests
 {
     [Theory]
     [InlineData(0, "offsets.topic.replication.factor", "cannot create topic __consumer_offsets, and consumer groups are waiting for it")]
-    [InlineData(1, "transaction.state.log.replication.factor", "cannot create topic __transaction_state, and transactions are waiting for it")]
+    [InlineData(
+        1, "transaction.state.log.replication.factor", "cannot create topic __transaction_state, and transactions are waiting for it")]
     public async Task Reason_is_logged_once(sbyte kind, string key, string expected)
     {
         using var log = new MemoryStream();

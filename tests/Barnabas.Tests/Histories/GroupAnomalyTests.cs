@@ -24,7 +24,8 @@ public sealed class GroupAnomalyTests
     [InlineData("consumer", 90_000, "")]
     public void Commit_from_an_earlier_membership_is_not_progress(string protocol, long pause, string anomalies) =>
         Assert.Equal(anomalies, Members(protocol).Poll("m", P, "", 1).Wait(pause).Callback(Operation.Assigned, "m", P)
-            .CommitOffset("m", "g", P, 5).Callback(Operation.Revoked, "m", P).CommitOffset("n", "g", P, 3).Committed("n", "g", P, 3).Anomalies()
+            .CommitOffset("m", "g", P, 5).Callback(Operation.Revoked, "m", P).CommitOffset("n", "g", P, 3).Committed("n", "g", P, 3)
+            .Anomalies()
             .Split(' ').Distinct().First());
 
     [Theory]
@@ -113,7 +114,8 @@ public sealed class GroupAnomalyTests
     [InlineData(Outcome.Unknown, 0, "")]
     [InlineData(Outcome.Ok, 90_000, "")] // The member paused long enough to have left, and the group may now be empty.
     public void Replaced_member_cannot_commit(Outcome commit, long pause, string anomalies) => Assert.Equal(anomalies,
-        Members().Callback(Operation.Assigned, "m", P).Poll("m", P, "", 1).Callback(Operation.Assigned, "n", P).Poll("n", P, "", 2).Wait(pause)
+        Members().Callback(Operation.Assigned, "m", P).Poll("m", P, "", 1).Callback(Operation.Assigned, "n", P).Poll("n", P, "", 2)
+            .Wait(pause)
             .CommitOffset("m", "g", P, 2, commit).Callback(Operation.Lost, "m", P).Anomalies());
 
     [Theory]
@@ -123,15 +125,19 @@ public sealed class GroupAnomalyTests
     [InlineData(Operation.Lost, "consumer", 0, "")] // The member was removed without knowing it.
     [InlineData(Operation.Revoked, "consumer", 90_000, "")] // The member paused long enough to have been removed.
     public void Partition_of_a_live_member_is_not_reassigned(Operation callback, string protocol, long pause, string anomalies) =>
-        Assert.Equal(anomalies, Members(protocol).Callback(Operation.Assigned, "m", P).Poll("m", P, "", 1).Wait(Long).Poll("m", P, "", 1).Poll("n", P, "", ownsPartition: false)
-            .Wait(Long + pause).Callback(Operation.Assigned, "n", P).Poll("m", P, "", 1).Callback(callback, "m", P).Poll("n", P, "", 2).Anomalies());
+        Assert.Equal(anomalies, Members(protocol).Callback(Operation.Assigned, "m", P).Poll("m", P, "", 1).Wait(Long).Poll("m", P, "", 1)
+            .Poll("n", P, "", ownsPartition: false)
+            .Wait(Long + pause).Callback(Operation.Assigned, "n", P).Poll("m", P, "", 1).Callback(callback, "m", P).Poll("n", P, "", 2)
+            .Anomalies());
 
     [Theory]
     [InlineData(Long, Operation.Revoked, "TwoOwners")]
     [InlineData(0, Operation.Lost, "TwoOwners")]
     [InlineData(0, Operation.Revoked, "")]
-    public void Member_that_is_being_assigned_may_appear_to_own_nothing(long has, Operation callback, string anomalies) => Assert.Equal(anomalies,
-        Members().Callback(Operation.Assigned, "m", P).Poll("m", P, "", 1).Wait(has).Poll("m", P, "", 1).Poll("n", P, "", ownsPartition: false)
+    public void Member_that_is_being_assigned_may_appear_to_own_nothing(long has, Operation callback, string anomalies) =>
+        Assert.Equal(anomalies,
+        Members().Callback(Operation.Assigned, "m", P).Poll("m", P, "", 1).Wait(has).Poll("m", P, "", 1)
+            .Poll("n", P, "", ownsPartition: false)
             .Wait(has).Callback(Operation.Assigned, "n", P).Poll("n", P, "", 2).Poll("m", P, "", 2).Callback(callback, "m", P).Anomalies());
 
     [Theory]
@@ -140,13 +146,16 @@ public sealed class GroupAnomalyTests
     [InlineData("org.apache.kafka.common.errors.UnknownMemberIdException", "")]
     [InlineData("org.apache.kafka.common.errors.FencedMemberEpochException", "")]
     public void Polling_member_may_learn_that_it_was_removed(string error, string anomalies) => Assert.Equal(anomalies,
-        Members().Callback(Operation.Assigned, "m", P).Poll("m", P, "", 1).Wait(Long).Poll("m", P, "", 1).Poll("n", P, "", ownsPartition: false).Wait(Long)
-            .Callback(Operation.Assigned, "n", P).Poll("n", P, "", 2).Poll("m", P, "", 1, error: error).Callback(Operation.Revoked, "m", P).Anomalies());
+        Members().Callback(Operation.Assigned, "m", P).Poll("m", P, "", 1).Wait(Long).Poll("m", P, "", 1)
+            .Poll("n", P, "", ownsPartition: false).Wait(Long)
+            .Callback(Operation.Assigned, "n", P).Poll("n", P, "", 2).Poll("m", P, "", 1, error: error).Callback(Operation.Revoked, "m", P)
+            .Anomalies());
 
     [Fact]
     public void Closing_member_owns_nothing() => Assert.Equal("",
         Members().Callback(Operation.Assigned, "m", P).Callback(Operation.Closing, "m", P).Callback(Operation.Assigned, "n", P)
             .Callback(Operation.Revoked, "m", P).Anomalies());
 
-    private static HistoryBuilder Members(string protocol = "consumer") => new HistoryBuilder().Reader("m", "g", protocol).Reader("n", "g", protocol);
+    private static HistoryBuilder Members(string protocol = "consumer") =>
+        new HistoryBuilder().Reader("m", "g", protocol).Reader("n", "g", protocol);
 }

@@ -19,7 +19,8 @@ internal sealed class HistoryBuilder
     });
 
     /// <summary>Adds a consumer, read_committed by default. With a group, it is a member that may pause for 100 ms.</summary>
-    public HistoryBuilder Reader(string client, string group = "", string protocol = "consumer", bool committed = true, string instance = "") =>
+    public HistoryBuilder Reader(
+        string client, string group = "", string protocol = "consumer", bool committed = true, string instance = "") =>
         Add(new Entry
         {
             Op = Operation.Client, Who = client, Group = group, Protocol = protocol, Committed = committed, Instance = instance,
@@ -59,9 +60,11 @@ internal sealed class HistoryBuilder
     /// afterward.
     /// </summary>
     public HistoryBuilder Poll(
-        string client, string partition, string records, int epoch = Entry.NoEpoch, bool ownsPartition = true, string error = "") => Add(new Entry
+        string client, string partition, string records, int epoch = Entry.NoEpoch, bool ownsPartition = true, string error = "") =>
+            Add(new Entry
         {
-            Op = Operation.Poll, Who = client, Records = Records(partition, records), Epoch = epoch, Partitions = ownsPartition ? [partition] : [],
+            Op = Operation.Poll, Who = client, Records = Records(partition, records), Epoch = epoch,
+            Partitions = ownsPartition ? [partition] : [],
             Error = error, Result = error.Length == 0 ? Outcome.Ok : Outcome.Unknown,
         });
 
@@ -69,7 +72,10 @@ internal sealed class HistoryBuilder
         Add(new Entry { Op = Operation.Seek, Who = client, Offsets = SingleOffset(partition, offset) });
 
     public HistoryBuilder CommitOffset(string client, string group, string partition, long offset, Outcome result = Outcome.Ok) =>
-        Add(new Entry { Op = Operation.CommitOffsets, Who = client, Group = group, Offsets = SingleOffset(partition, offset), Result = result });
+        Add(new Entry
+        {
+            Op = Operation.CommitOffsets, Who = client, Group = group, Offsets = SingleOffset(partition, offset), Result = result,
+        });
 
     /// <summary>Adds a read of a committed offset.</summary>
     public HistoryBuilder Committed(string client, string group, string partition, long offset) =>

@@ -45,7 +45,8 @@ public sealed class TransactionAnomalyTests
     [InlineData("0:x", "0:y", "")]
     [InlineData("", "", "")]
     [InlineData("0:x", "", "TornTransactions")]
-    public void Commit_with_unknown_outcome_applies_to_all_partitions_or_none(string a, string b, string anomalies) => Assert.Equal(anomalies,
+    public void Commit_with_unknown_outcome_applies_to_all_partitions_or_none(string a, string b, string anomalies) =>
+        Assert.Equal(anomalies,
         Sent().Commit("p", "t1", Outcome.Unknown).Final("a-0", "0:x", a).Final("b-0", "0:y", b).Anomalies());
 
     [Theory]

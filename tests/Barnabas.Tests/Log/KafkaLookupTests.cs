@@ -63,7 +63,8 @@ public sealed class KafkaLookupTests : IDisposable
         Fill(log);
         var view = log.View;
         long[] times = [0, 7001, 17_002, 26_000, 29_900, 40_000];
-        var expectedOffsets = times.Select(t => _baseMs + t).Select(t => (t, LogLookup.ByTimestamp(view, t)?.Offset.ToString() ?? "")).ToList();
+        var expectedOffsets = times.Select(t => _baseMs + t).Select(t => (t, LogLookup.ByTimestamp(view, t)?.Offset.ToString() ?? ""))
+            .ToList();
         expectedOffsets.Add((-1, view.HighWatermark.ToString()));
         expectedOffsets.Add((-2, view.LogStartOffset.ToString()));
         expectedOffsets.Add((-3, LogLookup.MaxTimestamp(view)!.Value.Offset.ToString()));

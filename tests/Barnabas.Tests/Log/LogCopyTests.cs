@@ -156,6 +156,7 @@ public sealed class LogCopyTests : IDisposable
     {
         var isRead = copy.Read(() => _source.Log.View, out var error);
         Assert.Equal(ErrorCode.None, error);
-        return isRead && (copy.Write(_source.Log.View, _source.NowMs) ? true : throw new InvalidOperationException("the copy rejected the batches"));
+        return isRead
+            && (copy.Write(_source.Log.View, _source.NowMs) ? true : throw new InvalidOperationException("the copy rejected the batches"));
     }
 }

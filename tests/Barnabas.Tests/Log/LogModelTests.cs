@@ -44,7 +44,8 @@ public sealed class LogModelTests
         private readonly Random _random;
         private readonly LogFixture _fixture;
         private readonly List<Model> _batches = [];
-        private readonly List<Model> _history = []; // Includes the batches below the log start, which still determine each producer's last sequence.
+        // Includes the batches below the log start, which still determine each producer's last sequence.
+        private readonly List<Model> _history = [];
         private long _start;
         private long _end;
         private int _epoch;

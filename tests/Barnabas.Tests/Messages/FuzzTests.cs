@@ -43,7 +43,8 @@ public sealed class FuzzTests(ITestOutputHelper output)
             var bytes = mutator.Mutate(line.Bytes, 0, GoldenLine.All[random.Next(GoldenLine.All.Count)].Bytes);
             var walk = new ByteReader(bytes);
             var reader = new ByteReader(bytes);
-            var walked = GetEndPosition(ref walk, (ref ByteReader r) => MessageValidator.Validate(MessageTable.Find(line.Schema)!, ref r, line.Version));
+            var walked = GetEndPosition(
+                ref walk, (ref ByteReader r) => MessageValidator.Validate(MessageTable.Find(line.Schema)!, ref r, line.Version));
             var read = GetEndPosition(ref reader, (ref ByteReader r) => MessageTable.Read(line.Schema, ref r, line.Version));
             Assert.True(walked == read, $"{line.Title}: walked to {walked}, read to {read}: {Convert.ToHexStringLower(bytes)}");
         }

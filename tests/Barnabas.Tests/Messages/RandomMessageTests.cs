@@ -79,7 +79,8 @@ public sealed class RandomMessageTests
         checker.StandardInput.Close();
         checker.WaitForExit();
         var outputLines = output.Result.TrimEnd().Split('\n');
-        Assert.True(checker.ExitCode == 0, $"seed {TestSeed.Value}: {string.Join('\n', outputLines.Take(5))}\n{outputLines[^1]}\n{errors.Result}");
+        Assert.True(
+            checker.ExitCode == 0, $"seed {TestSeed.Value}: {string.Join('\n', outputLines.Take(5))}\n{outputLines[^1]}\n{errors.Result}");
         Assert.Equal($"{lines} lines agree with Kafka, 0 do not", outputLines[^1]);
     }
 

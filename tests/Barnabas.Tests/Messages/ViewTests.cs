@@ -50,7 +50,8 @@ public sealed class ViewTests
                 Assert.Throws<MalformedException>(() =>
                 {
                     _ = line.Schema == "ProduceRequest"
-                        ? ProduceRequestView.Parse(truncated, 0, line.Version).EndOffset : FetchRequestView.Parse(truncated, 0, line.Version).EndOffset;
+                        ? ProduceRequestView.Parse(truncated, 0, line.Version).EndOffset
+                        : FetchRequestView.Parse(truncated, 0, line.Version).EndOffset;
                 });
             }
         }

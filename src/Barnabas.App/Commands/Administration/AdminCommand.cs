@@ -48,7 +48,8 @@ internal static class AdminCommand
     /// <summary>Creates an admin client for the cluster that the options select.</summary>
     public static async Task<Admin> CreateAdminAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        var options = await ConnectionOptions.Shared.ReadAsync(parsed, new AdminOptions { CallTimeoutMs = CallTimeoutMs }, cancellationToken)
+        var options =
+            await ConnectionOptions.Shared.ReadAsync(parsed, new AdminOptions { CallTimeoutMs = CallTimeoutMs }, cancellationToken)
             .ConfigureAwait(false);
         return new Admin(options);
     }
@@ -57,8 +58,10 @@ internal static class AdminCommand
     public static async Task<IReadOnlyDictionary<string, string>> GetBrokerConfigAsync(Admin admin, CancellationToken cancellationToken)
     {
         var brokers = (await admin.Cluster.DescribeAsync(cancellationToken).ConfigureAwait(false)).Brokers;
-        var config = await admin.Configs.DescribeAsync(ConfigResource.Broker(brokers.First(broker => !broker.IsFenced).Id), cancellationToken).ConfigureAwait(false);
-        return config.Where(entry => entry.Value is not null).ToDictionary(entry => entry.Name, entry => entry.Value!, StringComparer.Ordinal);
+        var config = await admin.Configs.DescribeAsync(
+            ConfigResource.Broker(brokers.First(broker => !broker.IsFenced).Id), cancellationToken).ConfigureAwait(false);
+        return config.Where(entry => entry.Value is not null)
+            .ToDictionary(entry => entry.Name, entry => entry.Value!, StringComparer.Ordinal);
     }
 
     /// <summary>The option for the format of a table.</summary>
@@ -67,7 +70,8 @@ internal static class AdminCommand
 
     /// <summary>The option for the partition count of a new topic.</summary>
     public static Option<int?> CreatePartitionsOption() =>
-        new Option<int?>("--partitions", "-p") { Description = "The number of partitions. Default: the broker's num.partitions" }.AtLeast(-1);
+        new Option<int?>("--partitions", "-p") { Description = "The number of partitions. Default: the broker's num.partitions" }.AtLeast(
+            -1);
 
     /// <summary>The option for the replication factor of a new topic.</summary>
     public static Option<int?> CreateReplicasOption() => new Option<int?>("--replicas", "-r", "--replication-factor")
@@ -93,7 +97,8 @@ internal static class AdminCommand
     /// <summary>Returns the offsets of a position in some partitions.</summary>
     public static Task<IReadOnlyDictionary<TopicPartition, long>> FindOffsetsAsync(
         Admin admin, ParseResult parsed, RecordPosition position, TopicPartition[] partitions, CancellationToken cancellationToken) =>
-        position.FindAsync(admin, partitions, ConnectionOptions.Shared.GetSettings(parsed).Configure(new ConsumerOptions()), cancellationToken);
+        position.FindAsync(
+            admin, partitions, ConnectionOptions.Shared.GetSettings(parsed).Configure(new ConsumerOptions()), cancellationToken);
 
     /// <summary>The option without which a destructive command only prints its plan.</summary>
     public static Option<bool> CreateExecuteOption() => new("--execute") { Description = "Apply the change. Default: only show the plan" };

@@ -19,14 +19,19 @@ internal static class ConfigCommands
     private const string ListenerKeyPrefix = "listener.name.";
 
     /// <summary>Creates the command and its subcommands.</summary>
-    public static Command CreateCommand() => new("config", "Manage the configuration of topics, brokers and groups") { Get(), Set(), Unset() };
+    public static Command CreateCommand() =>
+        new("config", "Manage the configuration of topics, brokers and groups") { Get(), Set(), Unset() };
 
     private static Command Get()
     {
-        var (kind, name, keys) = (CreateKindArgument(), CreateNameArgument(), new Argument<string[]>("key") { Description = "The keys to show. Default: all keys that are set", Arity = ArgumentArity.ZeroOrMore });
+        var (kind, name, keys) = (CreateKindArgument(), CreateNameArgument(), new Argument<string[]>("key")
+        {
+            Description = "The keys to show. Default: all keys that are set", Arity = ArgumentArity.ZeroOrMore,
+        });
         var all = new Option<bool>("--all") { Description = "Include keys that have their default value" };
         var format = AdminCommand.CreateFormatOption();
-        return AdminCommand.Create("get", "Show configuration values and their sources", [kind, name, keys, all, format], async (admin, parsed, cancellationToken) =>
+        return AdminCommand.Create("get", "Show configuration values and their sources", [kind, name, keys, all, format],
+            async (admin, parsed, cancellationToken) =>
         {
             var resource = ParseResource(parsed.GetValue(kind)!, parsed.GetValue(name)!);
             var settings = await DescribeAsync(admin, resource, cancellationToken).ConfigureAwait(false);
@@ -35,7 +40,8 @@ internal static class ConfigCommands
             var shown = settings.Where(setting => requestedKeys.Length > 0 ? requestedKeys.Contains(setting.Name)
                 : parsed.GetValue(all) || setting.Source is not ConfigSource.Default).ToList();
             var table = new Table("setting", "value", "source");
-            shown.ForEach(setting => table.Add(setting.Name, setting is { IsSensitive: true, Value: null } ? "(secret)" : setting.Value, FormatSource(setting.Source)));
+            shown.ForEach(setting => table.Add(
+                setting.Name, setting is { IsSensitive: true, Value: null } ? "(secret)" : setting.Value, FormatSource(setting.Source)));
             AdminCommand.Print(table, parsed.GetValue(format));
             if (requestedKeys.Length == 0 && settings.Count > shown.Count)
             {
@@ -47,17 +53,21 @@ internal static class ConfigCommands
     private static Command Set()
     {
         var (kind, name) = (CreateKindArgument(), CreateNameArgument());
-        var changes = new Argument<string[]>("key=value") { Description = "The keys and their new values", Arity = ArgumentArity.OneOrMore };
-        return AdminCommand.Create("set", "Set configuration keys. The change is persistent and needs no restart", [kind, name, changes], (admin, parsed, cancellationToken) => ChangeAsync(
+        var changes =
+            new Argument<string[]>("key=value") { Description = "The keys and their new values", Arity = ArgumentArity.OneOrMore };
+        return AdminCommand.Create("set", "Set configuration keys. The change is persistent and needs no restart", [kind, name, changes],
+            (admin, parsed, cancellationToken) => ChangeAsync(
             admin, ParseResource(parsed.GetValue(kind)!, parsed.GetValue(name)!),
-            parsed.GetValue(changes)!.Select(AdminCommand.ParseSetting).Select(pair => KeyValuePair.Create(pair.Key, (string?)pair.Value)), cancellationToken));
+            parsed.GetValue(changes)!.Select(AdminCommand.ParseSetting).Select(pair => KeyValuePair.Create(pair.Key, (string?)pair.Value)),
+            cancellationToken));
     }
 
     private static Command Unset()
     {
         var (kind, name) = (CreateKindArgument(), CreateNameArgument());
         var keys = new Argument<string[]>("key") { Description = "The keys to remove", Arity = ArgumentArity.OneOrMore };
-        return AdminCommand.Create("unset", "Remove configuration overrides, and show the values that then apply", [kind, name, keys], (admin, parsed, cancellationToken) => ChangeAsync(
+        return AdminCommand.Create("unset", "Remove configuration overrides, and show the values that then apply", [kind, name, keys],
+            (admin, parsed, cancellationToken) => ChangeAsync(
             admin, ParseResource(parsed.GetValue(kind)!, parsed.GetValue(name)!),
             parsed.GetValue(keys)!.Select(key => KeyValuePair.Create(key, (string?)null)), cancellationToken));
     }
@@ -69,7 +79,8 @@ internal static class ConfigCommands
         return kind;
     }
 
-    private static Argument<string> CreateNameArgument() => new Argument<string>("name") { Description = "The topic name, the group ID, the broker ID, or 'all' for the cluster-wide default" }
+    private static Argument<string> CreateNameArgument() =>
+        new Argument<string>("name") { Description = "The topic name, the group ID, the broker ID, or 'all' for the cluster-wide default" }
         .CompleteTopics(line => HasKind(line, "topic")).CompleteGroups(line => HasKind(line, "group"));
 
     private static bool HasKind(ParseResult line, string kind) => line.CommandResult.Command.Arguments[0] is var first
@@ -80,7 +91,8 @@ internal static class ConfigCommands
         Admin admin, ConfigResource resource, IEnumerable<KeyValuePair<string, string?>> changes, CancellationToken cancellationToken)
     {
         // The last value of a key wins, as in a file.
-        var values = changes.GroupBy(change => change.Key).ToDictionary(duplicates => duplicates.Key, duplicates => duplicates.Last().Value);
+        var values = changes.GroupBy(change => change.Key)
+            .ToDictionary(duplicates => duplicates.Key, duplicates => duplicates.Last().Value);
         var before = await DescribeAsync(admin, resource, cancellationToken).ConfigureAwait(false);
         await CheckKeysAsync(admin, resource, before, values.Keys, cancellationToken).ConfigureAwait(false);
         await admin.Configs.SetAsync(resource, values, cancellationToken).ConfigureAwait(false);
@@ -89,7 +101,9 @@ internal static class ConfigCommands
         {
             var setting = before.FirstOrDefault(setting => setting.Name == key);
             var isSecret = setting is { IsSensitive: true };
-            table.Add(key, isSecret ? "(secret)" : setting?.Value, isSecret && value is not null ? "(secret)" : value ?? setting?.Inherited ?? "(the default)");
+            table.Add(key, isSecret
+                ? "(secret)"
+                : setting?.Value, isSecret && value is not null ? "(secret)" : value ?? setting?.Inherited ?? "(the default)");
         }
 
         AdminCommand.Print(table, null);
@@ -105,11 +119,13 @@ internal static class ConfigCommands
         _ => throw new ArgumentException($"unknown resource type '{kind}'; expected {Forms}"),
     };
 
-    private static async Task<IReadOnlyList<ConfigEntry>> DescribeAsync(Admin admin, ConfigResource resource, CancellationToken cancellationToken)
+    private static async Task<IReadOnlyList<ConfigEntry>> DescribeAsync(
+        Admin admin, ConfigResource resource, CancellationToken cancellationToken)
     {
         if (resource is { Kind: ConfigKind.Broker, Name.Length: > 0 })
         {
-            var brokers = (await admin.Cluster.DescribeAsync(cancellationToken).ConfigureAwait(false)).Brokers.Where(broker => !broker.IsFenced).Select(broker => $"{broker.Id}").ToList();
+            var brokers = (await admin.Cluster.DescribeAsync(cancellationToken).ConfigureAwait(false)).Brokers.Where(
+                broker => !broker.IsFenced).Select(broker => $"{broker.Id}").ToList();
             if (!brokers.Contains(resource.Name))
             {
                 throw new ArgumentException($"broker {resource.Name} is not running; the running brokers are {string.Join(", ", brokers)}");
@@ -131,7 +147,8 @@ internal static class ConfigCommands
     /// Rejects keys that resemble a known key. Other unknown keys may belong to a plug-in, so the cluster validates them.
     /// </summary>
     private static async Task CheckKeysAsync(
-        Admin admin, ConfigResource resource, IReadOnlyList<ConfigEntry> settings, IEnumerable<string> keys, CancellationToken cancellationToken)
+        Admin admin, ConfigResource resource, IReadOnlyList<ConfigEntry> settings, IEnumerable<string> keys,
+        CancellationToken cancellationToken)
     {
         var known = settings.Select(setting => setting.Name).ToHashSet();
         var unknown = keys.Where(key => !known.Contains(key) && !key.StartsWith(ListenerKeyPrefix, StringComparison.Ordinal)).ToList();
@@ -140,7 +157,8 @@ internal static class ConfigCommands
             // The cluster-wide resource lists only the keys that are set, while a broker lists all keys.
             var brokers = (await admin.Cluster.DescribeAsync(cancellationToken).ConfigureAwait(false)).Brokers;
             var brokerResource = ConfigResource.Broker(brokers.First(broker => !broker.IsFenced).Id);
-            known.UnionWith((await admin.Configs.DescribeAsync(brokerResource, cancellationToken).ConfigureAwait(false)).Select(setting => setting.Name));
+            known.UnionWith((await admin.Configs.DescribeAsync(brokerResource, cancellationToken).ConfigureAwait(false)).Select(
+                setting => setting.Name));
             unknown.RemoveAll(known.Contains);
         }
 

@@ -13,9 +13,11 @@ namespace Barnabas.App.Commands.Administration;
 internal static class GroupCommands
 {
     /// <summary>Creates the command and its subcommands.</summary>
-    public static Command CreateCommand() => new("group", "Manage consumer groups and their offsets") { List(), Describe(), Lag(), Seek(), Delete() };
+    public static Command CreateCommand() =>
+        new("group", "Manage consumer groups and their offsets") { List(), Describe(), Lag(), Seek(), Delete() };
 
-    private static Argument<string> CreateGroupArgument() => new Argument<string>("group") { Description = "The group ID" }.CompleteGroups();
+    private static Argument<string> CreateGroupArgument() =>
+        new Argument<string>("group") { Description = "The group ID" }.CompleteGroups();
 
     private static Command List()
     {
@@ -35,10 +37,13 @@ internal static class GroupCommands
     private static Command Describe()
     {
         var (name, format) = (CreateGroupArgument(), AdminCommand.CreateFormatOption());
-        return AdminCommand.Create("describe", "Show the members of a group and their assigned partitions", [name, format], async (admin, parsed, cancellationToken) =>
+        return AdminCommand.Create("describe", "Show the members of a group and their assigned partitions", [name, format],
+            async (admin, parsed, cancellationToken) =>
         {
-            var group = await ResourceNames.QueryGroupAsync(admin, parsed.GetValue(name)!, admin.Groups.DescribeAsync, cancellationToken).ConfigureAwait(false);
-            Console.Error.WriteLine($"{group.Id}: {group.State}, {group.Kind} protocol{(group.Assignor.Length > 0 ? $", {group.Assignor}" : "")}");
+            var group = await ResourceNames.QueryGroupAsync(admin, parsed.GetValue(name)!, admin.Groups.DescribeAsync, cancellationToken)
+                .ConfigureAwait(false);
+            Console.Error.WriteLine(
+                $"{group.Id}: {group.State}, {group.Kind} protocol{(group.Assignor.Length > 0 ? $", {group.Assignor}" : "")}");
             var table = new Table("member", "instance", "client", "host", "partitions");
             foreach (var member in group.Members)
             {
@@ -52,10 +57,12 @@ internal static class GroupCommands
     private static Command Lag()
     {
         var (name, format) = (CreateGroupArgument(), AdminCommand.CreateFormatOption());
-        return AdminCommand.Create("lag", "Show the lag of a group for each partition", [name, format], async (admin, parsed, cancellationToken) =>
+        return AdminCommand.Create(
+            "lag", "Show the lag of a group for each partition", [name, format], async (admin, parsed, cancellationToken) =>
         {
             var table = new Table("topic", "partition", "committed", "end", "lag", "client");
-            var lags = await ResourceNames.QueryGroupAsync(admin, parsed.GetValue(name)!, admin.Groups.GetLagAsync, cancellationToken).ConfigureAwait(false);
+            var lags = await ResourceNames.QueryGroupAsync(admin, parsed.GetValue(name)!, admin.Groups.GetLagAsync, cancellationToken)
+                .ConfigureAwait(false);
             foreach (var lag in lags.OrderBy(lag => lag.Partition))
             {
                 table.Add(lag.Partition.Topic, lag.Partition.Partition, lag.Committed, lag.End, lag.Lag, lag.Member?.ClientId);
@@ -77,7 +84,8 @@ internal static class GroupCommands
         var allTopics = new Option<bool>("--all-topics") { Description = "Every topic for which the group has committed offsets" };
         var partition = new Option<int?>("--partition", "-p") { Description = "Only this partition" }.AtLeast(0);
         var to = AdminCommand.CreatePositionOption("--to", "The position at which the group resumes");
-        var shift = new Option<long?>("--shift-by") { Description = "Add this number to each committed offset; negative to read again", HelpName = "N" };
+        var shift = new Option<long?>(
+            "--shift-by") { Description = "Add this number to each committed offset; negative to read again", HelpName = "N" };
         Symbol[] symbols = [name, topics, allTopics, partition, to, shift, execute];
         return AdminCommand.Create("seek", "Reset the offsets of a group that has no members", symbols, async (admin, parsed, token) =>
         {
@@ -85,7 +93,9 @@ internal static class GroupCommands
             parsed.RequireOne(to, shift);
             var (group, position) = (parsed.GetValue(name)!, parsed.GetValue(to) is { } text ? RecordPosition.Parse(to.Name, text) : null);
             var committed = await admin.Groups.GetOffsetsAsync(group, token).ConfigureAwait(false);
-            var names = parsed.Has(topics) ? parsed.GetValue(topics)! : [.. committed.Keys.Order().Select(topicPartition => topicPartition.Topic)];
+            var names = parsed.Has(topics)
+                ? parsed.GetValue(topics)!
+                : [.. committed.Keys.Order().Select(topicPartition => topicPartition.Topic)];
             var found = await TopicLookup.FindAllAsync(admin, names, token, skipsMissing: parsed.Has(allTopics)).ConfigureAwait(false);
             var partitions = TopicLookup.SelectPartitions(found, parsed.GetValue(partition));
             var offsets = partitions.Length == 0 ? new Dictionary<TopicPartition, long>() : await (position is null
@@ -93,7 +103,8 @@ internal static class GroupCommands
                 : AdminCommand.FindOffsetsAsync(admin, parsed, position, partitions, token)).ConfigureAwait(false);
             if (offsets.Count == 0)
             {
-                throw new ArgumentException($"group '{group}' has no committed offsets for these partitions; check its name, or use --topic with --to");
+                throw new ArgumentException(
+                    $"group '{group}' has no committed offsets for these partitions; check its name, or use --topic with --to");
             }
 
             var table = new Table("topic", "partition", "from", "to");
@@ -120,20 +131,25 @@ internal static class GroupCommands
         var starts = await admin.Topics.GetBeginningOffsetsAsync(partitions, cancellationToken).ConfigureAwait(false);
         var ends = await admin.Topics.GetEndOffsetsAsync(partitions, cancellationToken).ConfigureAwait(false);
         return partitions.Where(committed.ContainsKey).ToDictionary(
-            topicPartition => topicPartition, topicPartition => (long)Int128.Clamp((Int128)committed[topicPartition].Offset + shift, starts[topicPartition], ends[topicPartition]));
+            topicPartition => topicPartition, topicPartition =>
+                (long)Int128.Clamp((Int128)committed[topicPartition].Offset + shift, starts[topicPartition], ends[topicPartition]));
     }
 
     private static Command Delete()
     {
-        var names = new Argument<string[]>("group") { Description = "One or more group IDs", Arity = ArgumentArity.OneOrMore }.CompleteGroups();
+        var names = new Argument<string[]>(
+            "group") { Description = "One or more group IDs", Arity = ArgumentArity.OneOrMore }.CompleteGroups();
         var execute = AdminCommand.CreateExecuteOption();
-        return AdminCommand.Create("delete", "Delete groups that have no members, and their committed offsets", [names, execute], async (admin, parsed, cancellationToken) =>
+        return AdminCommand.Create("delete", "Delete groups that have no members, and their committed offsets", [names, execute],
+            async (admin, parsed, cancellationToken) =>
         {
             var table = new Table("group", "state", "partitions with offsets");
             foreach (var name in parsed.GetValue(names)!)
             {
-                var group = await ResourceNames.QueryGroupAsync(admin, name, admin.Groups.DescribeAsync, cancellationToken).ConfigureAwait(false);
-                table.Add(name, $"{group.State}", (await admin.Groups.GetOffsetsAsync(name, cancellationToken).ConfigureAwait(false)).Count);
+                var group = await ResourceNames.QueryGroupAsync(admin, name, admin.Groups.DescribeAsync, cancellationToken)
+                    .ConfigureAwait(false);
+                table.Add(name, $"{group.State}",
+                    (await admin.Groups.GetOffsetsAsync(name, cancellationToken).ConfigureAwait(false)).Count);
             }
 
             if (await AdminCommand.ConfirmAsync(admin, parsed, table, execute, cancellationToken).ConfigureAwait(false))

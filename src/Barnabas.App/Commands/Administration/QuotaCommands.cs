@@ -17,18 +17,21 @@ internal static class QuotaCommands
     private static readonly string[] Keys = [.. QuotaKeys.All];
 
     /// <summary>Creates the command and its subcommands.</summary>
-    public static Command CreateCommand() => new("quota", "Manage quotas for users, client IDs and IP addresses") { List(), Set(), Remove() };
+    public static Command CreateCommand() =>
+        new("quota", "Manage quotas for users, client IDs and IP addresses") { List(), Set(), Remove() };
 
     private static Command List()
     {
         var (entityOptions, format) = (new EntityOptions(), AdminCommand.CreateFormatOption());
-        return AdminCommand.Create("list", "List the quotas, optionally filtered by entity", [.. entityOptions.Options, format], async (admin, parsed, cancellationToken) =>
+        return AdminCommand.Create("list", "List the quotas, optionally filtered by entity", [.. entityOptions.Options, format],
+            async (admin, parsed, cancellationToken) =>
         {
             var requested = entityOptions.Read(parsed);
             var table = new Table("user", "client", "ip", "quota", "value");
             var all = await admin.Quotas.ListAsync(cancellationToken).ConfigureAwait(false);
             foreach (var quota in all.Where(quota => (requested.User ?? quota.Entity.User) == quota.Entity.User
-                && (requested.ClientId ?? quota.Entity.ClientId) == quota.Entity.ClientId && (requested.Ip ?? quota.Entity.Ip) == quota.Entity.Ip)
+                && (requested.ClientId ?? quota.Entity.ClientId) == quota.Entity.ClientId
+                && (requested.Ip ?? quota.Entity.Ip) == quota.Entity.Ip)
                 .OrderBy(quota => quota.Entity.User, StringComparer.Ordinal).ThenBy(quota => quota.Entity.ClientId, StringComparer.Ordinal)
                 .ThenBy(quota => quota.Entity.Ip, StringComparer.Ordinal))
             {
@@ -44,18 +47,27 @@ internal static class QuotaCommands
 
     private static Command Set()
     {
-        var (entityOptions, changes) = (new EntityOptions(), new Argument<string[]>("key=value") { Description = $"The quotas and their values. The keys are {string.Join(", ", Keys)}", Arity = ArgumentArity.OneOrMore });
+        var (entityOptions, changes) = (new EntityOptions(), new Argument<string[]>("key=value")
+        {
+            Description = $"The quotas and their values. The keys are {string.Join(", ", Keys)}", Arity = ArgumentArity.OneOrMore,
+        });
         changes.CompletionSources.Add([.. Keys.Select(key => $"{key}=")]);
-        return AdminCommand.Create("set", "Set quotas for a user, a client ID or an IP address", [changes, .. entityOptions.Options], (admin, parsed, cancellationToken) =>
+        return AdminCommand.Create("set", "Set quotas for a user, a client ID or an IP address", [changes, .. entityOptions.Options],
+            (admin, parsed, cancellationToken) =>
             ChangeAsync(admin, entityOptions.ReadRequired(parsed), parsed.GetValue(changes)!.Select(AdminCommand.ParseSetting)
-                .GroupBy(change => ValidateKey(change.Key)).ToDictionary(duplicates => duplicates.Key, duplicates => (double?)ParseNumber(duplicates.Key, duplicates.Last().Value)), cancellationToken));
+                .GroupBy(change => ValidateKey(change.Key)).ToDictionary(duplicates => duplicates.Key,
+                    duplicates => (double?)ParseNumber(duplicates.Key, duplicates.Last().Value)), cancellationToken));
     }
 
     private static Command Remove()
     {
-        var (entityOptions, keys) = (new EntityOptions(), new Argument<string[]>("key") { Description = "The quotas to remove. Default: all quotas of the entity", Arity = ArgumentArity.ZeroOrMore });
+        var (entityOptions, keys) = (new EntityOptions(), new Argument<string[]>("key")
+        {
+            Description = "The quotas to remove. Default: all quotas of the entity", Arity = ArgumentArity.ZeroOrMore,
+        });
         keys.CompletionSources.Add(Keys);
-        return AdminCommand.Create("remove", "Remove quotas from a user, a client ID or an IP address", [keys, .. entityOptions.Options], async (admin, parsed, cancellationToken) =>
+        return AdminCommand.Create("remove", "Remove quotas from a user, a client ID or an IP address", [keys, .. entityOptions.Options],
+            async (admin, parsed, cancellationToken) =>
         {
             var entity = entityOptions.ReadRequired(parsed);
             var set = (await FindAsync(admin, entity, cancellationToken).ConfigureAwait(false)).Keys.ToList();
@@ -70,11 +82,13 @@ internal static class QuotaCommands
                 throw new ArgumentException($"{entity} has no quotas");
             }
 
-            await ChangeAsync(admin, entity, requested.ToDictionary(key => key, _ => (double?)null), cancellationToken).ConfigureAwait(false);
+            await ChangeAsync(admin, entity, requested.ToDictionary(key => key, _ => (double?)null), cancellationToken)
+                .ConfigureAwait(false);
         });
     }
 
-    private static async Task ChangeAsync(Admin admin, QuotaEntity entity, Dictionary<string, double?> changes, CancellationToken cancellationToken)
+    private static async Task ChangeAsync(
+        Admin admin, QuotaEntity entity, Dictionary<string, double?> changes, CancellationToken cancellationToken)
     {
         var before = await FindAsync(admin, entity, cancellationToken).ConfigureAwait(false);
         await admin.Quotas.SetAsync(entity, changes, cancellationToken).ConfigureAwait(false);
@@ -87,16 +101,19 @@ internal static class QuotaCommands
         AdminCommand.Print(table, null);
     }
 
-    private static async Task<IReadOnlyDictionary<string, double>> FindAsync(Admin admin, QuotaEntity entity, CancellationToken cancellationToken) =>
+    private static async Task<IReadOnlyDictionary<string, double>> FindAsync(
+        Admin admin, QuotaEntity entity, CancellationToken cancellationToken) =>
         (await admin.Quotas.ListAsync(cancellationToken).ConfigureAwait(false)).FirstOrDefault(quota => quota.Entity == entity)?.Values
             ?? new Dictionary<string, double>();
 
     private static string? FormatName(string? name) => name is { Length: 0 } ? DefaultEntityLabel : name;
 
     private static string ValidateKey(string key) => Keys.Contains(key) ? key
-        : throw new ArgumentException($"unknown quota {key}; " + (NearestName.Find(key, Keys) is { } nearest ? $"did you mean {nearest}?" : $"the quotas are {string.Join(", ", Keys)}"));
+        : throw new ArgumentException($"unknown quota {key}; "
+            + (NearestName.Find(key, Keys) is { } nearest ? $"did you mean {nearest}?" : $"the quotas are {string.Join(", ", Keys)}"));
 
-    private static double ParseNumber(string key, string value) => double.TryParse(value, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
+    private static double ParseNumber(string key, string value) =>
+        double.TryParse(value, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
         ? number : throw new ArgumentException($"{key}={value}: expected a number");
 
     /// <summary>The options that select a quota entity. Immutable.</summary>
@@ -106,24 +123,29 @@ internal static class QuotaCommands
         private readonly Option<string?> _client = CreateNameOption("--client", "The client ID (client.id)");
         private readonly Option<string?> _ip = CreateNameOption("--ip", "The IP address");
         private readonly Option<bool> _users = CreateDefaultOption("--user-defaults", "The default for users without a specific quota");
-        private readonly Option<bool> _clients = CreateDefaultOption("--client-defaults", "The default for client IDs without a specific quota");
+        private readonly Option<bool> _clients =
+            CreateDefaultOption("--client-defaults", "The default for client IDs without a specific quota");
         private readonly Option<bool> _ips = CreateDefaultOption("--ip-defaults", "The default for IP addresses without a specific quota");
 
         public IEnumerable<Symbol> Options => [_user, _client, _ip, _users, _clients, _ips];
 
-        public QuotaEntity Read(ParseResult parsed) => new(ReadComponent(parsed, _user, _users), ReadComponent(parsed, _client, _clients), ReadComponent(parsed, _ip, _ips));
+        public QuotaEntity Read(ParseResult parsed) =>
+            new(ReadComponent(parsed, _user, _users), ReadComponent(parsed, _client, _clients), ReadComponent(parsed, _ip, _ips));
 
         public QuotaEntity ReadRequired(ParseResult parsed) => Read(parsed) is var entity && entity != default ? entity
-            : throw new ArgumentException("select an entity with --user NAME, --client ID, both, or --ip ADDRESS; or a default with --user-defaults, --client-defaults or --ip-defaults");
+            : throw new ArgumentException("select an entity with --user NAME, --client ID, both, or --ip ADDRESS; "
+                + "or a default with --user-defaults, --client-defaults or --ip-defaults");
 
-        private static string? ReadComponent(ParseResult parsed, Option<string?> named, Option<bool> all) => (parsed.GetValue(named), parsed.GetValue(all)) switch
+        private static string? ReadComponent(ParseResult parsed, Option<string?> named, Option<bool> all) =>
+            (parsed.GetValue(named), parsed.GetValue(all)) switch
         {
             ({ Length: 0 }, _) => throw new ArgumentException($"{named.Name} needs a name; use {all.Name} for the default"),
             ({ }, true) => throw new ArgumentException($"{named.Name} cannot be combined with {all.Name}; use one of them"),
             (var name, var isAll) => isAll ? "" : name,
         };
 
-        private static Option<string?> CreateNameOption(string name, string description) => new(name) { Description = description, HelpName = "NAME" };
+        private static Option<string?> CreateNameOption(string name, string description) =>
+            new(name) { Description = description, HelpName = "NAME" };
 
         private static Option<bool> CreateDefaultOption(string name, string description) => new(name) { Description = description };
     }

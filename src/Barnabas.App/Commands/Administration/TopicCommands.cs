@@ -19,7 +19,8 @@ internal static class TopicCommands
         Create(), List(), Describe(), Alter(), AddPartitions(), Trim(), Purge(), Delete(),
     };
 
-    private static Argument<string[]> CreateTopicsArgument() => new("topic") { Description = "One or more topics", Arity = ArgumentArity.OneOrMore };
+    private static Argument<string[]> CreateTopicsArgument() =>
+        new("topic") { Description = "One or more topics", Arity = ArgumentArity.OneOrMore };
 
     private static Option<string[]> CreateConfigOption() => new("--config", "-c")
     {
@@ -27,11 +28,13 @@ internal static class TopicCommands
     };
 
     private static Dictionary<string, string> ParseConfigs(string[]? settings) =>
-        (settings ?? []).Select(AdminCommand.ParseSetting).GroupBy(pair => pair.Key).ToDictionary(duplicates => duplicates.Key, duplicates => duplicates.Last().Value);
+        (settings ?? []).Select(AdminCommand.ParseSetting).GroupBy(pair => pair.Key)
+            .ToDictionary(duplicates => duplicates.Key, duplicates => duplicates.Last().Value);
 
     private static Command Create()
     {
-        var (names, configs, partitions, replicas) = (CreateTopicsArgument(), CreateConfigOption(), AdminCommand.CreatePartitionsOption(), AdminCommand.CreateReplicasOption());
+        var (names, configs, partitions, replicas) =
+            (CreateTopicsArgument(), CreateConfigOption(), AdminCommand.CreatePartitionsOption(), AdminCommand.CreateReplicasOption());
         var ifNotExists = new Option<bool>("--if-not-exists") { Description = "Leave an existing topic unchanged, and succeed" };
         Symbol[] symbols = [names, partitions, replicas, configs, ifNotExists];
         return AdminCommand.Create("create", "Create topics", symbols, async (admin, parsed, token) =>
@@ -88,7 +91,8 @@ internal static class TopicCommands
     private static Command Describe()
     {
         var (names, format) = (CreateTopicsArgument().CompleteTopics(), AdminCommand.CreateFormatOption());
-        return AdminCommand.Create("describe", "Show the partitions and configuration of topics", [names, format], async (admin, parsed, token) =>
+        return AdminCommand.Create(
+            "describe", "Show the partitions and configuration of topics", [names, format], async (admin, parsed, token) =>
         {
             var topics = await TopicLookup.FindAllAsync(admin, parsed.GetValue(names)!, token).ConfigureAwait(false);
             TopicPartition[] withLeader = [.. topics.SelectMany(TopicLookup.GetPartitionsWithLeader)];
@@ -104,7 +108,8 @@ internal static class TopicCommands
                 object?[] row =
                 [
                     topic, partition.Partition, partition.Leader, partition.Replicas, partition.Isr,
-                    starts.TryGetValue(topicPartition, out var start) ? start : null, ends.TryGetValue(topicPartition, out var end) ? end : null,
+                    starts.TryGetValue(topicPartition, out var start) ? start : null,
+                    ends.TryGetValue(topicPartition, out var end) ? end : null,
                 ];
                 table.Add(row[skipped..]);
             }
@@ -149,7 +154,8 @@ internal static class TopicCommands
         var (names, configs) = (CreateTopicsArgument().CompleteTopics(), CreateConfigOption());
         var partitions = new Option<int?>("--partitions", "-p") { Description = "The new total number of partitions" }.AtLeast(1);
         Symbol[] symbols = [names, partitions, configs];
-        return AdminCommand.Create("alter", "Change the partition count or configuration of topics", symbols, async (admin, parsed, token) =>
+        return AdminCommand.Create(
+            "alter", "Change the partition count or configuration of topics", symbols, async (admin, parsed, token) =>
         {
             var changes = ParseConfigs(parsed.GetValue(configs)).ToDictionary(pair => pair.Key, string? (pair) => pair.Value);
             if (changes.Count == 0 && !parsed.Has(partitions))
@@ -238,7 +244,8 @@ internal static class TopicCommands
     {
         var (names, execute) = (CreateTopicsArgument().CompleteTopics(), AdminCommand.CreateExecuteOption());
         var ifExists = new Option<bool>("--if-exists") { Description = "Skip topics that do not exist" };
-        return AdminCommand.Create("delete", "Delete topics and all their records", [names, ifExists, execute], async (admin, parsed, token) =>
+        return AdminCommand.Create(
+            "delete", "Delete topics and all their records", [names, ifExists, execute], async (admin, parsed, token) =>
         {
             var topics = await TopicLookup.FindAllAsync(admin, parsed.GetValue(names)!, token, parsed.GetValue(ifExists))
                 .ConfigureAwait(false);

@@ -18,15 +18,18 @@ internal static class TransactionCommands
     private static Command List()
     {
         var format = AdminCommand.CreateFormatOption();
-        return AdminCommand.Create("list", "List the transactional IDs and their open transactions", [format], async (admin, parsed, cancellationToken) =>
+        return AdminCommand.Create(
+            "list", "List the transactional IDs and their open transactions", [format], async (admin, parsed, cancellationToken) =>
         {
             var found = await admin.Transactions.ListAsync(cancellationToken).ConfigureAwait(false);
-            var open = await Task.WhenAll(found.Where(transaction => IsOpen(transaction.State)).Select(transaction => admin.Transactions.DescribeAsync(transaction.Id, cancellationToken))).ConfigureAwait(false);
+            var open = await Task.WhenAll(found.Where(transaction => IsOpen(transaction.State))
+                .Select(transaction => admin.Transactions.DescribeAsync(transaction.Id, cancellationToken))).ConfigureAwait(false);
             var table = new Table("transaction", "state", "producer", "open since", "partitions");
             foreach (var transaction in found)
             {
                 var info = open.FirstOrDefault(info => info.Id == transaction.Id);
-                table.Add(transaction.Id, $"{transaction.State}", transaction.ProducerId, RecordTime.Format(info?.Started), info?.Partitions.Count);
+                table.Add(transaction.Id, $"{transaction.State}", transaction.ProducerId, RecordTime.Format(info?.Started),
+                    info?.Partitions.Count);
             }
 
             AdminCommand.Print(table, parsed.GetValue(format));
@@ -35,34 +38,46 @@ internal static class TransactionCommands
 
     private static Command Describe()
     {
-        var (name, format) = (new Argument<string>("transaction") { Description = "The transactional ID" }.CompleteTransactionalIds(), AdminCommand.CreateFormatOption());
-        return AdminCommand.Create("describe", "Show the state and the partitions of a transaction", [name, format], async (admin, parsed, cancellationToken) =>
+        var (name, format) = (new Argument<string>("transaction") { Description = "The transactional ID" }.CompleteTransactionalIds(),
+            AdminCommand.CreateFormatOption());
+        return AdminCommand.Create(
+            "describe", "Show the state and the partitions of a transaction", [name, format], async (admin, parsed, cancellationToken) =>
         {
-            var info = await ResourceNames.QueryTransactionAsync(admin, parsed.GetValue(name)!, admin.Transactions.DescribeAsync, cancellationToken).ConfigureAwait(false);
+            var info = await ResourceNames.QueryTransactionAsync(
+                admin, parsed.GetValue(name)!, admin.Transactions.DescribeAsync, cancellationToken).ConfigureAwait(false);
             Console.Error.WriteLine($"{info.Id}: {info.State}, producer {info.ProducerId} with epoch {info.ProducerEpoch}"
                 + (info.Started is null ? "" : $", open since {RecordTime.Format(info.Started)}, timeout {info.Timeout.TotalSeconds} s"));
-            AdminCommand.Print(await DescribePartitionsAsync(admin, info, cancellationToken).ConfigureAwait(false), parsed.GetValue(format));
+            AdminCommand.Print(
+                await DescribePartitionsAsync(admin, info, cancellationToken).ConfigureAwait(false), parsed.GetValue(format));
         });
     }
 
     private static Command Abort()
     {
-        var name = new Argument<string?>("transaction") { Description = "The transactional ID. Its producer is fenced", Arity = ArgumentArity.ZeroOrOne }.CompleteTransactionalIds();
-        var topic = new Option<string?>("--topic") { Description = "Instead of an ID, abort the hanging transactions in this topic, which no coordinator tracks", HelpName = "TOPIC" };
+        var name = new Argument<string?>("transaction") { Description = "The transactional ID. Its producer is fenced",
+            Arity = ArgumentArity.ZeroOrOne }.CompleteTransactionalIds();
+        var topic = new Option<string?>("--topic")
+        {
+            Description = "Instead of an ID, abort the hanging transactions in this topic, which no coordinator tracks", HelpName = "TOPIC",
+        };
         var execute = AdminCommand.CreateExecuteOption();
-        return AdminCommand.Create("abort", "Abort a transaction that blocks read_committed consumers", [name, topic, execute], (admin, parsed, cancellationToken) =>
+        return AdminCommand.Create("abort", "Abort a transaction that blocks read_committed consumers", [name, topic, execute],
+            (admin, parsed, cancellationToken) =>
             (parsed.GetValue(name), parsed.GetValue(topic)) switch
             {
-                ({ } id, null) => AbortAsync(admin, id, plan => AdminCommand.ConfirmAsync(admin, parsed, plan, execute, cancellationToken), cancellationToken),
+                ({ } id, null) => AbortAsync(
+                    admin, id, plan => AdminCommand.ConfirmAsync(admin, parsed, plan, execute, cancellationToken), cancellationToken),
                 (null, { } topicName) =>
-                    AbortHangingAsync(admin, topicName, plan => AdminCommand.ConfirmAsync(admin, parsed, plan, execute, cancellationToken), cancellationToken),
+                    AbortHangingAsync(admin, topicName, plan => AdminCommand.ConfirmAsync(admin, parsed, plan, execute, cancellationToken),
+                        cancellationToken),
                 _ => throw new ArgumentException("txn abort needs either a transactional ID from 'barnabas txn list' or --topic"),
             });
     }
 
     private static async Task AbortAsync(Admin admin, string id, Func<Table, Task<bool>> confirm, CancellationToken cancellationToken)
     {
-        var info = await ResourceNames.QueryTransactionAsync(admin, id, admin.Transactions.DescribeAsync, cancellationToken).ConfigureAwait(false);
+        var info = await ResourceNames.QueryTransactionAsync(admin, id, admin.Transactions.DescribeAsync, cancellationToken)
+            .ConfigureAwait(false);
         if (info.State != TransactionState.Ongoing)
         {
             throw new ArgumentException($"{id} has no open transaction; its state is {info.State}");
@@ -75,40 +90,48 @@ internal static class TransactionCommands
         }
     }
 
-    private static async Task AbortHangingAsync(Admin admin, string topic, Func<Table, Task<bool>> confirm, CancellationToken cancellationToken)
+    private static async Task AbortHangingAsync(
+        Admin admin, string topic, Func<Table, Task<bool>> confirm, CancellationToken cancellationToken)
     {
-        var hanging = await HangingTransactions.FindAsync(admin, await TopicLookup.FindAsync(admin, topic, cancellationToken).ConfigureAwait(false), cancellationToken).ConfigureAwait(false);
+        var hanging = await HangingTransactions.FindAsync(admin,
+            await TopicLookup.FindAsync(admin, topic, cancellationToken).ConfigureAwait(false), cancellationToken).ConfigureAwait(false);
         if (hanging.Count == 0)
         {
-            Console.Error.WriteLine($"{topic} has no hanging transaction; 'barnabas txn list' shows the transactions that coordinators track");
+            Console.Error.WriteLine(
+                $"{topic} has no hanging transaction; 'barnabas txn list' shows the transactions that coordinators track");
             return;
         }
 
         var table = new Table("topic", "partition", "producer", "first offset", "last written");
         foreach (var producer in hanging)
         {
-            table.Add(topic, producer.Partition.Partition, producer.ProducerId, producer.TransactionStart, RecordTime.Format(producer.LastWritten));
+            table.Add(topic, producer.Partition.Partition, producer.ProducerId, producer.TransactionStart,
+                RecordTime.Format(producer.LastWritten));
         }
 
         if (await confirm(table).ConfigureAwait(false))
         {
-            await Task.WhenAll(hanging.Select(producer => admin.Transactions.AbortAsync(producer, cancellationToken))).ConfigureAwait(false);
+            await Task.WhenAll(hanging.Select(producer => admin.Transactions.AbortAsync(producer, cancellationToken)))
+                .ConfigureAwait(false);
             Console.Error.WriteLine("aborted");
         }
     }
 
     private static async Task<Table> DescribePartitionsAsync(Admin admin, TransactionInfo info, CancellationToken cancellationToken)
     {
-        var producers = await Task.WhenAll(info.Partitions.Select(partition => admin.Transactions.DescribeProducersAsync(partition, cancellationToken))).ConfigureAwait(false);
+        var producers = await Task.WhenAll(info.Partitions.Select(
+            partition => admin.Transactions.DescribeProducersAsync(partition, cancellationToken))).ConfigureAwait(false);
         var table = new Table("topic", "partition", "first offset", "last written");
         foreach (var (partition, partitionProducers) in info.Partitions.Zip(producers))
         {
             var transactionProducer = partitionProducers.FirstOrDefault(producer => producer.ProducerId == info.ProducerId);
-            table.Add(partition.Topic, partition.Partition, transactionProducer?.TransactionStart, RecordTime.Format(transactionProducer?.LastWritten));
+            table.Add(partition.Topic, partition.Partition, transactionProducer?.TransactionStart,
+                RecordTime.Format(transactionProducer?.LastWritten));
         }
 
         return table;
     }
 
-    private static bool IsOpen(TransactionState state) => state is TransactionState.Ongoing or TransactionState.PrepareCommit or TransactionState.PrepareAbort;
+    private static bool IsOpen(TransactionState state) =>
+        state is TransactionState.Ongoing or TransactionState.PrepareCommit or TransactionState.PrepareAbort;
 }

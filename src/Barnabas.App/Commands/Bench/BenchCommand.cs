@@ -16,8 +16,10 @@ internal static class BenchCommand
     /// <summary>Creates the command.</summary>
     public static Command CreateCommand()
     {
-        var seconds = new Option<int>("--seconds") { Description = "The maximum duration of each step, in seconds", HelpName = "N", DefaultValueFactory = _ => 5 };
-        var size = new Option<int>("--size") { Description = "The size of each record's value, in bytes", HelpName = "BYTES", DefaultValueFactory = _ => 1000 };
+        var seconds = new Option<int>(
+            "--seconds") { Description = "The maximum duration of each step, in seconds", HelpName = "N", DefaultValueFactory = _ => 5 };
+        var size = new Option<int>(
+            "--size") { Description = "The size of each record's value, in bytes", HelpName = "BYTES", DefaultValueFactory = _ => 1000 };
         var (partitions, replicas) = (AdminCommand.CreatePartitionsOption(), AdminCommand.CreateReplicasOption());
         var format = AdminCommand.CreateFormatOption();
         return AdminCommand.Create(
@@ -27,7 +29,8 @@ internal static class BenchCommand
                 var (limit, sizeBytes) = (parsed.GetValue(seconds), parsed.GetValue(size));
                 if (limit is < 1 or > MaxSeconds || sizeBytes is < MinSizeBytes or > MaxSizeBytes)
                 {
-                    throw new ArgumentException($"--seconds must be from 1 to {MaxSeconds}, and --size from {MinSizeBytes} to {MaxSizeBytes}");
+                    throw new ArgumentException(
+                        $"--seconds must be from 1 to {MaxSeconds}, and --size from {MinSizeBytes} to {MaxSizeBytes}");
                 }
 
                 if (ConnectionOptions.Shared.GetSettings(parsed).ArgumentKeys.FirstOrDefault(key => ConsumeCommand.GroupKeys.Contains(key)
@@ -37,14 +40,17 @@ internal static class BenchCommand
                 }
 
                 var topic = new NewTopic($"barnabas-bench-{Guid.NewGuid():N}", parsed.GetValue(partitions), parsed.GetValue(replicas));
-                var producerOptions = await ConnectionOptions.Shared.ReadAsync<ProducerOptions>(parsed, cancellationToken).ConfigureAwait(false);
-                var consumerOptions = await ConnectionOptions.Shared.ReadAsync<ConsumerOptions>(parsed, cancellationToken).ConfigureAwait(false);
+                var producerOptions = await ConnectionOptions.Shared.ReadAsync<ProducerOptions>(parsed, cancellationToken)
+                    .ConfigureAwait(false);
+                var consumerOptions = await ConnectionOptions.Shared.ReadAsync<ConsumerOptions>(parsed, cancellationToken)
+                    .ConfigureAwait(false);
                 producerOptions.TransactionalId = null;
                 await admin.Topics.CreateAsync(topic, cancellationToken).ConfigureAwait(false);
                 try
                 {
                     var table = new Table("step", "records", "per s", "mib per s", "p50 ms", "p99 ms", "p999 ms", "max ms");
-                    await new ClusterBenchmark(topic.Name, producerOptions, consumerOptions, TimeSpan.FromSeconds(limit), sizeBytes, table).RunAsync(admin, cancellationToken).ConfigureAwait(false);
+                    await new ClusterBenchmark(topic.Name, producerOptions, consumerOptions, TimeSpan.FromSeconds(limit), sizeBytes,
+                        table).RunAsync(admin, cancellationToken).ConfigureAwait(false);
                     AdminCommand.Print(table, parsed.GetValue(format));
                 }
                 finally

@@ -6,7 +6,8 @@ using Barnabas.Client;
 namespace Barnabas.App.Commands.Bench;
 
 /// <summary>Measures produce throughput, consume throughput, and then latency at a low rate. Used by one caller.</summary>
-internal sealed class ClusterBenchmark(string topic, ProducerOptions producerOptions, ConsumerOptions consumerOptions, TimeSpan maxDuration, int sizeBytes, Table table)
+internal sealed class ClusterBenchmark(
+    string topic, ProducerOptions producerOptions, ConsumerOptions consumerOptions, TimeSpan maxDuration, int sizeBytes, Table table)
 {
     /// <summary>Limits the disk space that the benchmark uses on a fast disk.</summary>
     private const long MaxBytes = 1 << 30;
@@ -19,15 +20,18 @@ internal sealed class ClusterBenchmark(string topic, ProducerOptions producerOpt
     /// <summary>Runs all steps, and adds a table row for each.</summary>
     public async Task RunAsync(Admin admin, CancellationToken cancellationToken)
     {
-        (producerOptions.DisposeTimeoutMs, consumerOptions.OffsetReset, consumerOptions.GroupId) = (DisposeTimeoutMs, OffsetReset.Earliest, null);
+        (producerOptions.DisposeTimeoutMs, consumerOptions.OffsetReset, consumerOptions.GroupId) =
+            (DisposeTimeoutMs, OffsetReset.Earliest, null);
         var partitions = (await admin.Topics.DescribeAsync(topic, cancellationToken).ConfigureAwait(false)).Partitions
             .Select(partition => new TopicPartition(topic, partition.Partition)).ToArray();
-        Console.Error.WriteLine($"producing to {partitions.Length} partition{(partitions.Length == 1 ? "" : "s")} for up to {maxDuration.TotalSeconds} s");
+        Console.Error.WriteLine(
+            $"producing to {partitions.Length} partition{(partitions.Length == 1 ? "" : "s")} for up to {maxDuration.TotalSeconds} s");
         var written = await WriteAsync(cancellationToken).ConfigureAwait(false);
         Console.Error.WriteLine("consuming the records");
         await ReadAsync(partitions, written, cancellationToken).ConfigureAwait(false);
         Console.Error.WriteLine($"measuring latency at {LatencyRecordsPerSecond} records per second for {maxDuration.TotalSeconds} s");
-        await MeasureLatencyAsync(partitions, await admin.Topics.GetEndOffsetsAsync(partitions, cancellationToken).ConfigureAwait(false), cancellationToken).ConfigureAwait(false);
+        await MeasureLatencyAsync(partitions, await admin.Topics.GetEndOffsetsAsync(partitions, cancellationToken).ConfigureAwait(false),
+            cancellationToken).ConfigureAwait(false);
     }
 
     private async Task<int> WriteAsync(CancellationToken cancellationToken)
@@ -68,7 +72,8 @@ internal sealed class ClusterBenchmark(string topic, ProducerOptions producerOpt
         AddRate("read", count, clock.Elapsed);
     }
 
-    private async Task MeasureLatencyAsync(TopicPartition[] partitions, IReadOnlyDictionary<TopicPartition, long> ends, CancellationToken cancellationToken)
+    private async Task MeasureLatencyAsync(
+        TopicPartition[] partitions, IReadOnlyDictionary<TopicPartition, long> ends, CancellationToken cancellationToken)
     {
         var producer = new Producer<byte[]?, byte[]>(producerOptions);
         await using var _ = producer.ConfigureAwait(false);
@@ -108,7 +113,8 @@ internal sealed class ClusterBenchmark(string topic, ProducerOptions producerOpt
         for (var i = 0; i < partitions.Length * WarmUpRecords; i++)
         {
             await producer.SendAsync(
-                new ProduceRecord<byte[]?, byte[]>(topic, null, CreateValue()) { Partition = partitions[i % partitions.Length].Partition }, cancellationToken).ConfigureAwait(false);
+                new ProduceRecord<byte[]?, byte[]>(topic, null, CreateValue()) { Partition = partitions[i % partitions.Length].Partition },
+                cancellationToken).ConfigureAwait(false);
         }
     }
 
@@ -120,7 +126,8 @@ internal sealed class ClusterBenchmark(string topic, ProducerOptions producerOpt
         times[index] = Stopwatch.GetElapsedTime(begin).TotalMilliseconds;
     }
 
-    private static async Task MeasureEndToEndAsync(Consumer<byte[]?, byte[]> consumer, int untimed, double[] times, CancellationToken cancellationToken)
+    private static async Task MeasureEndToEndAsync(
+        Consumer<byte[]?, byte[]> consumer, int untimed, double[] times, CancellationToken cancellationToken)
     {
         var count = -untimed;
         await foreach (var record in consumer.ReadAsync(cancellationToken).ConfigureAwait(false))
@@ -146,12 +153,14 @@ internal sealed class ClusterBenchmark(string topic, ProducerOptions producerOpt
     }
 
     private void AddRate(string step, int count, TimeSpan time) => table.Add(
-        step, count, (long)(count / time.TotalSeconds), Math.Round((double)count * sizeBytes / (1 << 20) / time.TotalSeconds, 1), null, null, null, null);
+        step, count, (long)(count / time.TotalSeconds), Math.Round((double)count * sizeBytes / (1 << 20) / time.TotalSeconds, 1), null,
+        null, null, null);
 
     private void AddLatencies(string step, double[] times)
     {
         Array.Sort(times);
         double Percentile(double fraction) => Math.Round(times[(int)(fraction * (times.Length - 1))], 2);
-        table.Add(step, times.Length, LatencyRecordsPerSecond, Math.Round((double)LatencyRecordsPerSecond * sizeBytes / (1 << 20), 1), Percentile(0.5), Percentile(0.99), Percentile(0.999), Percentile(1));
+        table.Add(step, times.Length, LatencyRecordsPerSecond, Math.Round((double)LatencyRecordsPerSecond * sizeBytes / (1 << 20), 1),
+            Percentile(0.5), Percentile(0.99), Percentile(0.999), Percentile(1));
     }
 }

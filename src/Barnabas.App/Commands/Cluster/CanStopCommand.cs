@@ -10,7 +10,9 @@ using Barnabas.Messages;
 
 namespace Barnabas.App.Commands.Cluster;
 
-/// <summary><c>barnabas cluster can-stop</c>: checks whether a running cluster stays available without some of its nodes. Stateless.</summary>
+/// <summary>
+/// <c>barnabas cluster can-stop</c>: checks whether a running cluster stays available without some of its nodes. Stateless.
+/// </summary>
 internal static class CanStopCommand
 {
     /// <summary>The name of the command.</summary>
@@ -30,7 +32,8 @@ internal static class CanStopCommand
     {
         var nodes = new Argument<string[]>("node") { Description = "The IDs of the nodes to stop", Arity = ArgumentArity.OneOrMore };
         var command = new Command(
-            Name, "Check whether the cluster stays available without some nodes. Exits with 0 for yes, 1 for no, and 2 for an error") { nodes };
+            Name,
+            "Check whether the cluster stays available without some nodes. Exits with 0 for yes, 1 for no, and 2 for an error") { nodes };
         NodeProbe.AddOptions(command);
         command.SetAction(parsed => Run(parsed, parsed.GetRequiredValue(nodes)));
         return command;
@@ -86,7 +89,8 @@ internal static class CanStopCommand
 
     private static ClusterTopics DescribeTopics(DirectConnection broker)
     {
-        var metadata = broker.Send<MetadataResponse>(new MetadataRequest { Topics = null, AllowAutoTopicCreation = false }, MetadataVersion);
+        var metadata =
+            broker.Send<MetadataResponse>(new MetadataRequest { Topics = null, AllowAutoTopicCreation = false }, MetadataVersion);
         var request = new DescribeConfigsRequest
         {
             Resources = [.. metadata.Topics.Select(topic => new DescribeConfigsRequest.DescribeConfigsResource
@@ -118,7 +122,8 @@ internal static class CanStopCommand
         return response.Topics is [{ Partitions: [{ ErrorCode: ErrorCode.None, CurrentVoters.Count: > 0 } quorum] }] ? quorum : null;
     }
 
-    // Queries all servers concurrently, because any of them may hang. Retries while a server responds without a result, as during an election.
+    // Queries all servers concurrently, because any of them may hang. Retries while a server responds without a result, as during an
+    // election.
     private static async Task<T> QueryAnyAsync<T>(
         NodeProbe probe, IReadOnlyList<BrokerAddress> servers, Func<DirectConnection, T?> query, CancellationToken cancellationToken)
         where T : class

@@ -9,7 +9,9 @@ using Barnabas.Messages;
 
 namespace Barnabas.App.Commands.Cluster;
 
-/// <summary><c>barnabas health</c>: checks over the Kafka protocol whether a node is ready, for container health checks. Stateless.</summary>
+/// <summary>
+/// <c>barnabas health</c>: checks over the Kafka protocol whether a node is ready, for container health checks. Stateless.
+/// </summary>
 internal static class HealthCommand
 {
     private const short MetadataVersion = 4, DescribeClusterVersion = 1;

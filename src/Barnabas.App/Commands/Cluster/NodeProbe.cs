@@ -25,8 +25,10 @@ internal sealed class NodeProbe
     public NodeProbe(ParseResult parsed)
     {
         var brokersOption = parsed.Tokens.LastOrDefault(
-            token => token.Type == TokenType.Option && (token.Value == BootstrapOption || ConnectionOptions.BrokerOptions.Contains(token.Value)));
-        var brokers = parsed.GetValue<string?>(brokersOption?.Value == BootstrapOption ? BootstrapOption : ConnectionOptions.BrokerOptions[0]);
+            token => token.Type == TokenType.Option
+                && (token.Value == BootstrapOption || ConnectionOptions.BrokerOptions.Contains(token.Value)));
+        var brokers =
+            parsed.GetValue<string?>(brokersOption?.Value == BootstrapOption ? BootstrapOption : ConnectionOptions.BrokerOptions[0]);
         var settings = ClientSettings.ReadStrictly(
             brokers, parsed.GetValue<string?>(ConnectionOptions.FileOption), parsed.GetValue<string[]>("-X") ?? [], ClientKinds.AdminOnly);
         if (settings.ArgumentKeys.FirstOrDefault(key => key.EndsWith(".ms", StringComparison.Ordinal) || key == "client.id") is { } unused)

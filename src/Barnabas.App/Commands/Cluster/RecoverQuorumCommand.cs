@@ -23,7 +23,8 @@ internal static class RecoverQuorumCommand
     /// <summary>Creates the command.</summary>
     public static Command CreateCommand()
     {
-        var command = new Command(Name, "Make a stopped controller the only voter, after a majority of the controllers is permanently lost");
+        var command =
+            new Command(Name, "Make a stopped controller the only voter, after a majority of the controllers is permanently lost");
 
         // All options of start are accepted, so that an operator can reuse the node's command line.
         var options = new StartOptions(command);

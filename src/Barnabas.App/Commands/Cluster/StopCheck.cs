@@ -42,7 +42,8 @@ internal static class StopCheck
         var missing = voters.Where(voter => nodes.Contains(voter.ReplicaId) || voter.LastFetchTimestamp < now - MaxFetchAgeMs)
             .Select(voter => voter.ReplicaId).Order().ToList();
         return 2 * (voters.Count - missing.Count) > voters.Count || !missing.Exists(nodes.Contains) ? null
-            : $"the controller quorum would lose its majority: of the voters {string.Join(", ", voters.Select(voter => voter.ReplicaId).Order())}, "
+            : $"the controller quorum would lose its majority: "
+                + $"of the voters {string.Join(", ", voters.Select(voter => voter.ReplicaId).Order())}, "
                 + $"these would be down: {string.Join(", ", missing)}";
     }
 }

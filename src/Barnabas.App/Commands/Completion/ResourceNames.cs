@@ -34,21 +34,27 @@ internal static class ResourceNames
     public static Option<T> CompleteGroups<T>(this Option<T> option) => option.Complete(ListGroupsAsync);
 
     /// <summary>Completes transactional IDs.</summary>
-    public static Argument<T> CompleteTransactionalIds<T>(this Argument<T> argument) => argument.Complete(async (admin, cancellationToken) =>
+    public static Argument<T> CompleteTransactionalIds<T>(this Argument<T> argument) =>
+        argument.Complete(async (admin, cancellationToken) =>
         (await admin.Transactions.ListAsync(cancellationToken).ConfigureAwait(false)).Select(transaction => transaction.Id));
 
     /// <summary>Runs a query for a group.</summary>
     /// <exception cref="ArgumentException">The group does not exist. The message suggests a similar name.</exception>
-    public static Task<T> QueryGroupAsync<T>(Admin admin, string name, Func<string, CancellationToken, Task<T>> query, CancellationToken cancellationToken) => QueryAsync(
-        "group", name, query, async () => (await admin.Groups.ListAsync(cancellationToken).ConfigureAwait(false)).Select(group => group.Id), cancellationToken);
+    public static Task<T> QueryGroupAsync<T>(
+        Admin admin, string name, Func<string, CancellationToken, Task<T>> query, CancellationToken cancellationToken) => QueryAsync(
+        "group", name, query, async () => (await admin.Groups.ListAsync(cancellationToken).ConfigureAwait(false)).Select(group => group.Id),
+        cancellationToken);
 
     /// <summary>Runs a query for a transactional ID.</summary>
     /// <inheritdoc cref="QueryGroupAsync"/>
-    public static Task<T> QueryTransactionAsync<T>(Admin admin, string name, Func<string, CancellationToken, Task<T>> query, CancellationToken cancellationToken) => QueryAsync(
-        "transactional ID", name, query, async () => (await admin.Transactions.ListAsync(cancellationToken).ConfigureAwait(false)).Select(found => found.Id), cancellationToken);
+    public static Task<T> QueryTransactionAsync<T>(
+        Admin admin, string name, Func<string, CancellationToken, Task<T>> query, CancellationToken cancellationToken) => QueryAsync(
+        "transactional ID", name, query, async () =>
+            (await admin.Transactions.ListAsync(cancellationToken).ConfigureAwait(false)).Select(found => found.Id), cancellationToken);
 
     private static async Task<T> QueryAsync<T>(
-        string kind, string name, Func<string, CancellationToken, Task<T>> query, Func<Task<IEnumerable<string>>> list, CancellationToken cancellationToken)
+        string kind, string name, Func<string, CancellationToken, Task<T>> query, Func<Task<IEnumerable<string>>> list,
+        CancellationToken cancellationToken)
     {
         try
         {
@@ -57,8 +63,10 @@ internal static class ResourceNames
         catch (BarnabasException exception) when (exception.Error is ErrorCode.GroupIdNotFound or ErrorCode.TransactionalIdNotFound)
         {
             var names = (await list().ConfigureAwait(false)).ToList();
-            throw new ArgumentException($"there is no {kind} '{name}'; " + (NearestName.Find(name, names) is { } nearest ? $"did you mean '{nearest}'?"
-                : names.Count == 0 ? "the cluster has none" : $"the cluster has {string.Join(", ", names.Take(MaxListedNames))}{(names.Count > MaxListedNames ? " and more" : "")}"));
+            throw new ArgumentException(
+                $"there is no {kind} '{name}'; " + (NearestName.Find(name, names) is { } nearest ? $"did you mean '{nearest}'?"
+                : names.Count == 0 ? "the cluster has none"
+                : $"the cluster has {string.Join(", ", names.Take(MaxListedNames))}{(names.Count > MaxListedNames ? " and more" : "")}"));
         }
     }
 
@@ -85,7 +93,8 @@ internal static class ResourceNames
         return argument;
     }
 
-    private static async Task<IEnumerable<CompletionItem>> GetCompletionsAsync(ParseResult parsed, Func<Admin, CancellationToken, Task<IEnumerable<string>>> list)
+    private static async Task<IEnumerable<CompletionItem>> GetCompletionsAsync(
+        ParseResult parsed, Func<Admin, CancellationToken, Task<IEnumerable<string>>> list)
     {
         try
         {
@@ -97,7 +106,8 @@ internal static class ResourceNames
             return [.. (await list(admin, timeout.Token).ConfigureAwait(false))
                 .Where(name => Terminal.Escape(Encoding.UTF8.GetBytes(name)) == name).Select(name => new CompletionItem(name))];
         }
-        catch (Exception exception) when (CommandRunner.IsExpected(exception) || exception is OperationCanceledException or InvalidOperationException)
+        catch (Exception exception)
+            when (CommandRunner.IsExpected(exception) || exception is OperationCanceledException or InvalidOperationException)
         {
             return [];
         }

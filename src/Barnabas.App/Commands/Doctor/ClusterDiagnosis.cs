@@ -44,7 +44,8 @@ internal sealed class ClusterDiagnosis(Admin admin, Func<string, Task<Admin>> co
 
         Func<Task<List<Finding>>>[] checks =
         [
-            () => QuorumDiagnosis.RunAsync(admin, cancellationToken), () => CheckDisksAsync(cancellationToken), () => CheckVersionsAsync(cluster, cancellationToken),
+            () => QuorumDiagnosis.RunAsync(admin, cancellationToken), () => CheckDisksAsync(cancellationToken),
+            () => CheckVersionsAsync(cluster, cancellationToken),
             () => CheckTopicsAsync(cluster, cancellationToken), () => CheckGroupsAsync(cancellationToken),
         ];
         foreach (var check in checks)
@@ -61,9 +62,11 @@ internal sealed class ClusterDiagnosis(Admin admin, Func<string, Task<Admin>> co
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         timeout.CancelAfter(Reachability.Timeout);
         var problems = await Task.WhenAll(cluster.Brokers.Where(broker => !broker.IsFenced).Select(async broker =>
-            (Broker: broker.Id, Text: await Reachability.FindProblemAsync($"{broker.Host}:{broker.Port}", timeout.Token).ConfigureAwait(false)))).ConfigureAwait(false);
+            (Broker: broker.Id, Text: await Reachability.FindProblemAsync($"{broker.Host}:{broker.Port}", timeout.Token)
+                .ConfigureAwait(false)))).ConfigureAwait(false);
         return problems.Where(problem => problem.Text is not null).Select(problem =>
-            $"broker {problem.Broker} advertises an unreachable address, {problem.Text}: set its advertised.listeners to an address that clients can reach");
+            $"broker {problem.Broker} advertises an unreachable address, {problem.Text}: "
+                + $"set its advertised.listeners to an address that clients can reach");
     }
 
     private static IEnumerable<string> CheckBrokers(ClusterInfo cluster)
@@ -75,22 +78,26 @@ internal sealed class ClusterDiagnosis(Admin admin, Func<string, Task<Admin>> co
 
         foreach (var broker in cluster.Brokers.Where(broker => broker.IsFenced))
         {
-            yield return $"broker {broker.Id} is down or still starting: start it, or, if it is permanently gone, remove it with 'kafka-cluster.sh unregister'";
+            yield return $"broker {broker.Id} is down or still starting: start it, or, if it is permanently gone, "
+                + $"remove it with 'kafka-cluster.sh unregister'";
         }
     }
 
     private static IEnumerable<string> CheckOpenFileLimit(ClusterInfo cluster)
     {
-        var isLocal = cluster.Brokers.Any(broker => broker.Host == "localhost" || (IPAddress.TryParse(broker.Host, out var address) && IPAddress.IsLoopback(address)));
+        var isLocal = cluster.Brokers.Any(
+            broker => broker.Host == "localhost" || (IPAddress.TryParse(broker.Host, out var address) && IPAddress.IsLoopback(address)));
         if (!isLocal || !File.Exists(LimitsFile))
         {
             yield break;
         }
 
-        var words = File.ReadLines(LimitsFile).First(line => line.StartsWith("Max open files", StringComparison.Ordinal)).Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        var words = File.ReadLines(LimitsFile).First(line => line.StartsWith("Max open files", StringComparison.Ordinal))
+            .Split(' ', StringSplitOptions.RemoveEmptyEntries);
         if (int.TryParse(words[4], NumberStyles.None, CultureInfo.InvariantCulture, out var files) && files < MinOpenFiles)
         {
-            yield return $"the open file limit on this host is {files}, and a broker needs a descriptor for each partition and each connection: "
+            yield return $"the open file limit on this host is {files}, "
+                + $"and a broker needs a descriptor for each partition and each connection: "
                 + $"run 'ulimit -n {MinOpenFiles * 16}' before starting the broker";
         }
     }
@@ -102,12 +109,14 @@ internal sealed class ClusterDiagnosis(Admin admin, Func<string, Task<Admin>> co
         {
             if (dir.IsFailed)
             {
-                findings.Add(new("disks", $"log directory {dir.Path} of broker {dir.Broker} is offline: repair the disk and restart the broker"));
+                findings.Add(
+                    new("disks", $"log directory {dir.Path} of broker {dir.Broker} is offline: repair the disk and restart the broker"));
             }
             else if (dir is { UsableBytes: { } usable, TotalBytes: > 0 and var total } && usable < total / 100 * (100 - FullPercent))
             {
                 findings.Add(new(
-                    "disks", $"log directory {dir.Path} of broker {dir.Broker} has {usable >> 20} MiB free: add disk space, delete topics, or lower their retention.ms"));
+                    "disks", $"log directory {dir.Path} of broker {dir.Broker} has {usable >> 20} MiB free: add disk space, delete topics, "
+                        + $"or lower their retention.ms"));
             }
         }
 
@@ -123,12 +132,14 @@ internal sealed class ClusterDiagnosis(Admin admin, Func<string, Task<Admin>> co
             var features = await brokerAdmin.Cluster.ListFeaturesAsync(cancellationToken).ConfigureAwait(false);
             return (Broker: broker.Id, Metadata: features.FirstOrDefault(feature => feature.Name == MetadataVersion.FeatureName));
         })).ConfigureAwait(false);
-        var (newest, level) = (supported.Max(version => version.Metadata?.MaxLevel ?? 0), supported.Max(version => version.Metadata?.Level ?? 0));
+        var (newest, level) =
+            (supported.Max(version => version.Metadata?.MaxLevel ?? 0), supported.Max(version => version.Metadata?.Level ?? 0));
         var old = supported.Where(version => (version.Metadata?.MaxLevel ?? 0) < newest).Select(version => version.Broker).ToList();
         return old.Count > 0
             ? [new("versions", $"brokers {string.Join(", ", old)} run an older version than the others: upgrade them")]
             : level < MetadataVersion.NewClusterDefault.Level && newest >= MetadataVersion.NewClusterDefault.Level
-                ? [new("versions", $"all brokers are upgraded, but the metadata version is still {new MetadataVersion((short)level)}: finalize the upgrade with "
+                ? [new("versions", $"all brokers are upgraded, but the metadata version is still {new MetadataVersion((short)level)}: "
+                    + $"finalize the upgrade with "
                     + $"'kafka-features.sh upgrade --feature {MetadataVersion.FeatureName}={MetadataVersion.NewClusterDefault.Level}'")]
                 : [];
     }
@@ -151,7 +162,9 @@ internal sealed class ClusterDiagnosis(Admin admin, Func<string, Task<Admin>> co
             {
                 var needed = await GetMinIsrAsync(topic.Name, cancellationToken).ConfigureAwait(false);
                 var isBelowMinIsr = withLeader.Exists(partition => partition.Isr.Count < Math.Min(needed, partition.Replicas.Count));
-                findings.Add(new("topics", $"{topic.Name} is under-replicated: the ISR lacks broker{(outOfSync.Count == 1 ? "" : "s")} {string.Join(", ", outOfSync)}"
+                findings.Add(
+                    new("topics", $"{topic.Name} is under-replicated: "
+                        + $"the ISR lacks broker{(outOfSync.Count == 1 ? "" : "s")} {string.Join(", ", outOfSync)}"
                     + (isBelowMinIsr ? $", and writes with acks=all fail because min.insync.replicas is {needed}" : "")
                     + "; start the brokers that are down, or wait until they catch up"));
             }
@@ -166,11 +179,13 @@ internal sealed class ClusterDiagnosis(Admin admin, Func<string, Task<Admin>> co
         var running = partition.Replicas.Where(id => cluster.Brokers.Any(broker => broker.Id == id && !broker.IsFenced)).ToList();
         var down = string.Join(" or ", partition.Replicas.Except(running));
         var broker = cluster.Brokers.FirstOrDefault(broker => !broker.IsFenced);
-        var election = $"'kafka-leader-election.sh --bootstrap-server {broker?.Host}:{broker?.Port} --election-type unclean --topic {topic.Name} "
+        var election =
+            $"'kafka-leader-election.sh --bootstrap-server {broker?.Host}:{broker?.Port} --election-type unclean --topic {topic.Name} "
             + $"--partition {partition.Partition}' elects a replica that may lack records or be empty";
         return running.Count == 0 ? $"start broker {down}"
             : down.Length > 0 ? $"start broker {down}; if its data is lost, {election}"
-            : $"its replica on broker {string.Join(" and ", running)} is offline, missing or outdated; mount or restore the disk and restart "
+            : $"its replica on broker {string.Join(" and ", running)} is offline, missing or outdated; "
+                + $"mount or restore the disk and restart "
                 + $"the broker; if the data is lost, {election}";
     }
 
@@ -188,10 +203,13 @@ internal sealed class ClusterDiagnosis(Admin admin, Func<string, Task<Admin>> co
         var expected = configured ?? Math.Min(KafkaDefault, cluster.Brokers.Count);
         var state = $"{topic.Name} has partitions with {replicas} replica{(replicas == 1 ? "" : "s")}";
         return replicas < expected
-            ? new("topics", $"{state} instead of {expected} ({key}), so {feature} tolerate fewer broker failures than they should: wait while "
-                + $"a Barnabas controller adds replicas, which needs {expected} running brokers, or add them with kafka-reassign-partitions.sh")
+            ? new("topics",
+                $"{state} instead of {expected} ({key}), so {feature} tolerate fewer broker failures than they should: wait while "
+                + $"a Barnabas controller adds replicas, which needs {expected} running brokers, "
+                + $"or add them with kafka-reassign-partitions.sh")
             : replicas == 1
-                ? new("topics", $"{state} because {key} is 1, so {feature} stall when a broker stops: raise that setting on every node", IsProblem: false)
+                ? new("topics", $"{state} because {key} is 1, so {feature} stall when a broker stops: raise that setting on every node",
+                    IsProblem: false)
                 : null;
     }
 
@@ -201,8 +219,10 @@ internal sealed class ClusterDiagnosis(Admin admin, Func<string, Task<Admin>> co
         try
         {
             var broker = ConfigResource.Broker((cluster.Brokers.FirstOrDefault(broker => !broker.IsFenced) ?? cluster.Brokers[0]).Id);
-            var setting = (await admin.Configs.DescribeAsync(broker, cancellationToken).ConfigureAwait(false)).FirstOrDefault(entry => entry.Name == key);
-            return setting is { Source: not ConfigSource.Default } && int.TryParse(setting.Value, CultureInfo.InvariantCulture, out var value)
+            var setting = (await admin.Configs.DescribeAsync(broker, cancellationToken).ConfigureAwait(false)).FirstOrDefault(
+                entry => entry.Name == key);
+            return setting is { Source: not ConfigSource.Default }
+                && int.TryParse(setting.Value, CultureInfo.InvariantCulture, out var value)
                 ? value : null;
         }
         catch (BarnabasException e) when (e.Error == Base.ErrorCode.ClusterAuthorizationFailed)
@@ -214,7 +234,8 @@ internal sealed class ClusterDiagnosis(Admin admin, Func<string, Task<Admin>> co
     private async Task<int> GetMinIsrAsync(string topic, CancellationToken cancellationToken)
     {
         var settings = await admin.Configs.DescribeAsync(ConfigResource.Topic(topic), cancellationToken).ConfigureAwait(false);
-        return int.TryParse(settings.FirstOrDefault(setting => setting.Name == "min.insync.replicas")?.Value, CultureInfo.InvariantCulture, out var count) ? count : 1;
+        return int.TryParse(settings.FirstOrDefault(setting => setting.Name == "min.insync.replicas")?.Value, CultureInfo.InvariantCulture,
+            out var count) ? count : 1;
     }
 
     private async Task<List<Finding>> CheckGroupsAsync(CancellationToken cancellationToken)
@@ -222,27 +243,33 @@ internal sealed class ClusterDiagnosis(Admin admin, Func<string, Task<Admin>> co
         var findings = new List<Finding>();
         foreach (var summary in await admin.Groups.ListAsync(cancellationToken).ConfigureAwait(false))
         {
-            if (summary.Kind is not (GroupKind.Classic or GroupKind.Consumer) || summary.State is not (GroupState.Empty or GroupState.Stable))
+            if (summary.Kind is not (GroupKind.Classic or GroupKind.Consumer)
+                || summary.State is not (GroupState.Empty or GroupState.Stable))
             {
                 continue;
             }
 
             var group = await admin.Groups.DescribeAsync(summary.Id, cancellationToken).ConfigureAwait(false);
-            var lags = (await admin.Groups.GetLagAsync(summary.Id, cancellationToken).ConfigureAwait(false)).Where(lag => lag is { Member: null, Lag: > 0 }).ToList();
+            var lags = (await admin.Groups.GetLagAsync(summary.Id, cancellationToken).ConfigureAwait(false)).Where(
+                lag => lag is { Member: null, Lag: > 0 }).ToList();
             if (group.Members.Count == 0 && lags.Count > 0)
             {
-                findings.Add(new("groups", $"group {group.Id} has no members and a lag of {lags.Sum(lag => lag.Lag)} records: start its consumers, or delete it "
+                findings.Add(new("groups",
+                    $"group {group.Id} has no members and a lag of {lags.Sum(lag => lag.Lag)} records: start its consumers, or delete it "
                     + $"('barnabas group delete {group.Id}') if it is no longer needed", IsProblem: false));
             }
             else if (lags.Count > 0)
             {
-                findings.Add(new("groups", $"no member of group {group.Id} consumes {string.Join(", ", lags.Select(lag => lag.Partition).Order().Take(5))}, where the group has committed offsets: "
+                findings.Add(
+                    new("groups", $"no member of group {group.Id} consumes "
+                        + $"{string.Join(", ", lags.Select(lag => lag.Partition).Order().Take(5))}, where the group has committed offsets: "
                     + "subscribe one of its consumers to that topic", IsProblem: false));
             }
 
             if (group.Members.Count(member => member.Partitions.Count == 0) is > 0 and var idle && group.State == GroupState.Stable)
             {
-                findings.Add(new("groups", $"{idle} of the {group.Members.Count} members of group {group.Id} {(idle == 1 ? "has" : "have")} "
+                findings.Add(
+                    new("groups", $"{idle} of the {group.Members.Count} members of group {group.Id} {(idle == 1 ? "has" : "have")} "
                     + "no assigned partitions, because there are more members than partitions: stop some members, or add partitions"));
             }
         }

@@ -15,7 +15,10 @@ internal static class DoctorCommand
     /// <summary>Creates the command.</summary>
     public static Command CreateCommand()
     {
-        var format = new Option<string?>("--output", "-o") { Description = "The output format: json (one array) or jsonl (one line per finding). Default: text", HelpName = "FORMAT" };
+        var format = new Option<string?>("--output", "-o")
+        {
+            Description = "The output format: json (one array) or jsonl (one line per finding). Default: text", HelpName = "FORMAT",
+        };
         var command = new Command("doctor", "Diagnose a cluster and suggest fixes. Exits with 1 if it finds a problem") { format };
         ConnectionOptions.Shared.AddTo(command);
         command.SetCheckedAction(async (parsed, cancellationToken) =>
@@ -31,7 +34,8 @@ internal static class DoctorCommand
             var admin = await Connect(null).ConfigureAwait(false);
             await using var _ = admin.ConfigureAwait(false);
             var (table, findings) = (parsed.GetValue(format) is null ? null : new Table("about", "finding", "severity"), 0);
-            await foreach (var (about, message, isProblem) in new ClusterDiagnosis(admin, Connect).RunAsync(cancellationToken).ConfigureAwait(false))
+            await foreach (var (about, message, isProblem) in new ClusterDiagnosis(admin, Connect).RunAsync(cancellationToken)
+                .ConfigureAwait(false))
             {
                 findings += isProblem ? 1 : 0;
                 table?.Add(about, message, isProblem ? "problem" : "note");

@@ -18,20 +18,24 @@ internal static class HangingTransactions
             return [];
         }
 
-        var owners = (await admin.Transactions.ListAsync(cancellationToken).ConfigureAwait(false)).Where(owner => before.Any(open => open.ProducerId == owner.ProducerId));
-        var known = await Task.WhenAll(owners.Select(owner => admin.Transactions.DescribeAsync(owner.Id, cancellationToken))).ConfigureAwait(false);
+        var owners = (await admin.Transactions.ListAsync(cancellationToken).ConfigureAwait(false)).Where(
+            owner => before.Any(open => open.ProducerId == owner.ProducerId));
+        var known = await Task.WhenAll(owners.Select(owner => admin.Transactions.DescribeAsync(owner.Id, cancellationToken)))
+            .ConfigureAwait(false);
 
         // A coordinator tracks a transaction until every partition has its marker. A transaction that is open both before and after the
         // coordinators responded without it is therefore hanging.
         var after = await FindOpenAsync(admin, topic, cancellationToken).ConfigureAwait(false);
         return [.. after.Where(open =>
-            before.Any(earlier => (earlier.Partition, earlier.ProducerId, earlier.TransactionStart) == (open.Partition, open.ProducerId, open.TransactionStart))
+            before.Any(earlier => (earlier.Partition, earlier.ProducerId, earlier.TransactionStart) == (open.Partition, open.ProducerId,
+                open.TransactionStart))
             && !known.Any(info => info.ProducerId == open.ProducerId && info.Partitions.Contains(open.Partition)))];
     }
 
     private static async Task<IReadOnlyList<ProducerInfo>> FindOpenAsync(Admin admin, TopicInfo topic, CancellationToken cancellationToken)
     {
-        var producers = await Task.WhenAll(TopicLookup.GetPartitionsWithLeader(topic).Select(partition => admin.Transactions.DescribeProducersAsync(partition, cancellationToken))).ConfigureAwait(false);
+        var producers = await Task.WhenAll(TopicLookup.GetPartitionsWithLeader(topic)
+            .Select(partition => admin.Transactions.DescribeProducersAsync(partition, cancellationToken))).ConfigureAwait(false);
         return [.. producers.SelectMany(found => found).Where(producer => producer.TransactionStart is not null)];
     }
 }

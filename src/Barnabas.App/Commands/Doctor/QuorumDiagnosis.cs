@@ -15,7 +15,9 @@ internal static class QuorumDiagnosis
     // Several election timeouts.
     private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(20);
 
-    /// <summary>Describes the quorum, and again for a few seconds if a voter is missing: a new leader has not seen every voter yet.</summary>
+    /// <summary>
+    /// Describes the quorum, and again for a few seconds if a voter is missing: a new leader has not seen every voter yet.
+    /// </summary>
     public static async Task<List<Finding>> RunAsync(Admin admin, CancellationToken cancellationToken)
     {
         for (var attempt = 1; ; attempt++)
@@ -54,12 +56,15 @@ internal static class QuorumDiagnosis
         var risk = $"only {working} of {quorum.Voters.Count} voters are available";
         foreach (var voter in quorum.Voters.Where(voter => voter.Id != quorum.Leader))
         {
-            var successor = quorum.Observers.FirstOrDefault(node => node.Id == voter.Id && IsFetching(node) && !(node.LastFetched < voter.LastFetched));
+            var successor =
+                quorum.Observers.FirstOrDefault(node => node.Id == voter.Id && IsFetching(node) && !(node.LastFetched < voter.LastFetched));
             if (successor is not null)
             {
                 findings.Add(new(About, $"controller {voter.Id} has lost its metadata directory {voter.DirectoryId} and only observes the "
-                    + "quorum, so it has no vote: restart it with controller.quorum.auto.join.enable=true, or run 'kafka-metadata-quorum.sh "
-                    + $"remove-controller --controller-id {voter.Id} --controller-directory-id {voter.DirectoryId}' and then 'add-controller'"));
+                    + "quorum, so it has no vote: restart it with controller.quorum.auto.join.enable=true, "
+                    + "or run 'kafka-metadata-quorum.sh "
+                    + $"remove-controller --controller-id {voter.Id} --controller-directory-id {voter.DirectoryId}' and then "
+                    + $"'add-controller'"));
             }
             else if (!IsFetching(voter))
             {

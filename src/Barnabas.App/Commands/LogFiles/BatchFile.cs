@@ -36,7 +36,8 @@ internal sealed class BatchFile(string path) : IDisposable
     public bool MoveNext()
     {
         _file.Position = Position = NextPosition;
-        var bytesRead = _file.ReadAtLeast(_batch.AsSpan(0, RecordBatchHeader.HeaderBytes), RecordBatchHeader.HeaderBytes, throwOnEndOfStream: false);
+        var bytesRead =
+            _file.ReadAtLeast(_batch.AsSpan(0, RecordBatchHeader.HeaderBytes), RecordBatchHeader.HeaderBytes, throwOnEndOfStream: false);
         if (!RecordBatchHeader.TryReadSize(_batch.AsSpan(0, bytesRead), out var sizeBytes, out var magic) || sizeBytes > Length - Position)
         {
             return false;

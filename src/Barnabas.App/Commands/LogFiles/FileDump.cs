@@ -19,10 +19,12 @@ namespace Barnabas.App.Commands.LogFiles;
 /// </summary>
 internal sealed class FileDump(bool isJson, CancellationToken cancellationToken) : IDisposable
 {
-    private const string LogSuffix = ".log", SegmentPattern = "????????????????????" + LogSuffix, SnapshotSuffix = ".checkpoint", MetadataTopic = "__cluster_metadata";
+    private const string LogSuffix = ".log", SegmentPattern = "????????????????????" + LogSuffix, SnapshotSuffix = ".checkpoint",
+        MetadataTopic = "__cluster_metadata";
 
     /// <summary>The suffixes of text files.</summary>
-    private static readonly string[] TextFileSuffixes = ["-checkpoint", "partition.metadata", "meta.properties", "quorum-state", ".kafka_cleanshutdown"];
+    private static readonly string[] TextFileSuffixes =
+        ["-checkpoint", "partition.metadata", "meta.properties", "quorum-state", ".kafka_cleanshutdown"];
 
     /// <summary>The suffixes of files that await a swap or a deletion.</summary>
     private static readonly string[] TransientSuffixes = [".deleted", ".cleaned", ".swap"];
@@ -123,7 +125,9 @@ internal sealed class FileDump(bool isJson, CancellationToken cancellationToken)
     private void PrintBatches(string path, bool isSnapshot)
     {
         var directory = Path.GetFileName(Path.GetDirectoryName(Path.GetFullPath(path)))!;
-        var topicPartition = TopicPartition.TryParse(directory.Split('.')[0], out var partition) ? partition : new TopicPartition(null!, -1);
+        var topicPartition = TopicPartition.TryParse(directory.Split('.')[0], out var partition)
+            ? partition
+            : new TopicPartition(null!, -1);
         topicPartition = isSnapshot ? new TopicPartition(MetadataTopic, 0) : topicPartition;
         using var file = new BatchFile(path);
         var isIntact = true;
@@ -172,7 +176,9 @@ internal sealed class FileDump(bool isJson, CancellationToken cancellationToken)
         var scope = isSegment ? Path.GetDirectoryName(path)! : path;
         if (_transactions?.Scope != scope)
         {
-            IEnumerable<string> segments = isSegment ? Directory.EnumerateFiles(scope, SegmentPattern).Order(StringComparer.Ordinal) : [path];
+            IEnumerable<string> segments = isSegment
+                ? Directory.EnumerateFiles(scope, SegmentPattern).Order(StringComparer.Ordinal)
+                : [path];
             _transactions = (scope, new TransactionOutcomes(segments, cancellationToken));
         }
 
@@ -262,9 +268,12 @@ internal sealed class FileDump(bool isJson, CancellationToken cancellationToken)
             return $"at byte {file.Position}: {sizeBytes} bytes in legacy message format {file.Magic}, not shown\n";
         }
 
-        var text = new StringBuilder($"offsets {batch.BaseOffset} to {batch.LastOffset} at byte {file.Position}: {sizeBytes} bytes, epoch {batch.PartitionLeaderEpoch}");
+        var text = new StringBuilder($"offsets {batch.BaseOffset} to {batch.LastOffset} at byte {file.Position}: {sizeBytes} bytes, "
+            + $"epoch {batch.PartitionLeaderEpoch}");
         text.Append(batch.Compression == CompressionType.None ? "" : $", {batch.Compression.ToString().ToLowerInvariant()}")
-            .Append(batch.HasProducerId ? $", producer {batch.ProducerId} with epoch {batch.ProducerEpoch} and sequence {batch.BaseSequence}" : "")
+            .Append(batch.HasProducerId
+                ? $", producer {batch.ProducerId} with epoch {batch.ProducerEpoch} and sequence {batch.BaseSequence}"
+                : "")
             .Append(batch.IsTransactional ? ", in a transaction" : "")
             .Append(file.HasValidCrc ? "\n" : ", CORRUPT: invalid CRC\n");
         return text.ToString();

@@ -20,7 +20,8 @@ internal static class InternalRecordJson
         [OffsetCommitKey.RecordType] = (OffsetCommitKey.Schema, OffsetCommitValue.Schema),
         [GroupMetadataKey.RecordType] = (GroupMetadataKey.Schema, GroupMetadataValue.Schema),
         [ConsumerGroupMetadataKey.RecordType] = (ConsumerGroupMetadataKey.Schema, ConsumerGroupMetadataValue.Schema),
-        [ConsumerGroupPartitionMetadataKey.RecordType] = (ConsumerGroupPartitionMetadataKey.Schema, ConsumerGroupPartitionMetadataValue.Schema),
+        [ConsumerGroupPartitionMetadataKey.RecordType] = (ConsumerGroupPartitionMetadataKey.Schema,
+            ConsumerGroupPartitionMetadataValue.Schema),
         [ConsumerGroupMemberMetadataKey.RecordType] = (ConsumerGroupMemberMetadataKey.Schema, ConsumerGroupMemberMetadataValue.Schema),
         [ConsumerGroupTargetAssignmentMetadataKey.RecordType] =
             (ConsumerGroupTargetAssignmentMetadataKey.Schema, ConsumerGroupTargetAssignmentMetadataValue.Schema),
@@ -28,12 +29,14 @@ internal static class InternalRecordJson
             (ConsumerGroupTargetAssignmentMemberKey.Schema, ConsumerGroupTargetAssignmentMemberValue.Schema),
         [ConsumerGroupCurrentMemberAssignmentKey.RecordType] =
             (ConsumerGroupCurrentMemberAssignmentKey.Schema, ConsumerGroupCurrentMemberAssignmentValue.Schema),
-        [ConsumerGroupRegularExpressionKey.RecordType] = (ConsumerGroupRegularExpressionKey.Schema, ConsumerGroupRegularExpressionValue.Schema),
+        [ConsumerGroupRegularExpressionKey.RecordType] = (ConsumerGroupRegularExpressionKey.Schema,
+            ConsumerGroupRegularExpressionValue.Schema),
         [ShareGroupMemberMetadataKey.RecordType] = (ShareGroupMemberMetadataKey.Schema, ShareGroupMemberMetadataValue.Schema),
         [ShareGroupMetadataKey.RecordType] = (ShareGroupMetadataKey.Schema, ShareGroupMetadataValue.Schema),
         [ShareGroupTargetAssignmentMetadataKey.RecordType] =
             (ShareGroupTargetAssignmentMetadataKey.Schema, ShareGroupTargetAssignmentMetadataValue.Schema),
-        [ShareGroupTargetAssignmentMemberKey.RecordType] = (ShareGroupTargetAssignmentMemberKey.Schema, ShareGroupTargetAssignmentMemberValue.Schema),
+        [ShareGroupTargetAssignmentMemberKey.RecordType] = (ShareGroupTargetAssignmentMemberKey.Schema,
+            ShareGroupTargetAssignmentMemberValue.Schema),
         [ShareGroupCurrentMemberAssignmentKey.RecordType] =
             (ShareGroupCurrentMemberAssignmentKey.Schema, ShareGroupCurrentMemberAssignmentValue.Schema),
         [ShareGroupStatePartitionMetadataKey.RecordType] =
@@ -67,7 +70,8 @@ internal static class InternalRecordJson
             : topic == InternalTopics.TransactionState.Name ? Transactions
             : topic == InternalTopics.ShareGroupState.Name ? ShareStates
             : null;
-        return kinds is not null && record.Key.Length >= sizeof(short) && kinds.TryGetValue(BinaryPrimitives.ReadInt16BigEndian(record.Key.Span), out var kind)
+        return kinds is not null && record.Key.Length >= sizeof(short)
+            && kinds.TryGetValue(BinaryPrimitives.ReadInt16BigEndian(record.Key.Span), out var kind)
             ? kind : null;
     }
 

@@ -44,7 +44,8 @@ internal static class LogCommands
         var paths = CreatePathsArgument();
         var format = AdminCommand.CreateFormatOption();
         format.Description = $"The output format: table, json (one array) or jsonl (one line per finding). Default: text";
-        var command = new Command("verify", "Check files for corruption, and show how a broker would handle it at startup. Changes nothing") { paths, format };
+        var command = new Command(
+            "verify", "Check files for corruption, and show how a broker would handle it at startup. Changes nothing") { paths, format };
         command.SetCheckedAction((parsed, cancellationToken) =>
         {
             var (table, logs, findings) = (parsed.GetValue(format) is null ? null : new Table("path", "damage", "start"), 0, 0);
@@ -59,7 +60,9 @@ internal static class LogCommands
                     table?.Add(finding.Path, finding.Description, finding.Start);
                     if (table is null)
                     {
-                        var problem = finding.Description.Contains(finding.Path, StringComparison.Ordinal) ? finding.Description : $"{finding.Path}: {finding.Description}";
+                        var problem = finding.Description.Contains(finding.Path, StringComparison.Ordinal)
+                            ? finding.Description
+                            : $"{finding.Path}: {finding.Description}";
                         Console.Out.WriteLine(Terminal.Escape(Encoding.UTF8.GetBytes($"{problem}. The next start {finding.Start}.")));
                     }
                 }
@@ -73,7 +76,8 @@ internal static class LogCommands
                 AdminCommand.Print(table, parsed.GetValue(format));
             }
 
-            Console.Error.WriteLine($"{logs} log{(logs == 1 ? "" : "s")} checked, {(findings == 0 ? "no problems" : findings == 1 ? "1 problem" : $"{findings} problems")} found");
+            Console.Error.WriteLine($"{logs} log{(logs == 1 ? "" : "s")} checked, "
+                + $"{(findings == 0 ? "no problems" : findings == 1 ? "1 problem" : $"{findings} problems")} found");
             return Task.FromResult(findings > 0 ? 1 : 0);
         });
         return command;

@@ -58,7 +58,8 @@ internal sealed class TransactionOutcomes
         var (markers, offset) = (_markers.GetValueOrDefault(batch.ProducerId) ?? [], batch.LastOffset);
         var index = markers.BinarySearch((offset, true));
         index = index < 0 ? ~index : index + 1;
-        return index == markers.Count || _corruptAfterOffsets.Exists(gap => gap >= offset && gap < markers[index].Offset) ? RecordJson.Unresolved
+        return index == markers.Count || _corruptAfterOffsets.Exists(gap => gap >= offset && gap < markers[index].Offset)
+            ? RecordJson.Unresolved
             : markers[index].IsCommit ? null : RecordJson.Aborted;
     }
 

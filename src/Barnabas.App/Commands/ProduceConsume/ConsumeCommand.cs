@@ -151,7 +151,8 @@ internal sealed class ConsumeCommand
 
         if ((flag ?? argument) is null && options.GroupId is { Length: > 0 } configured)
         {
-            ErrorOutput.Report(isManual ? $"not joining group {configured} of {ConnectionOptions.FileOption}: --partition and --from override it"
+            ErrorOutput.Report(
+                isManual ? $"not joining group {configured} of {ConnectionOptions.FileOption}: --partition and --from override it"
                 : $"joining group {configured}, from group.id in {ConnectionOptions.FileOption}");
         }
 
@@ -181,7 +182,8 @@ internal sealed class ConsumeCommand
         var readable = await LastRecords.GetEndOffsetsAsync(consumer, partitions, cancellationToken).ConfigureAwait(false);
         foreach (var partition in partitions.Where(partition => readable[partition] < wanted[partition]))
         {
-            ErrorOutput.Report($"{partition}: stopping at offset {readable[partition]}, where an open transaction begins; see 'barnabas txn "
+            ErrorOutput.Report(
+                $"{partition}: stopping at offset {readable[partition]}, where an open transaction begins; see 'barnabas txn "
                 + "list', or read past it with -X isolation.level=read_uncommitted");
         }
 
@@ -194,7 +196,8 @@ internal sealed class ConsumeCommand
         {
             if ((await admin.Groups.DescribeAsync(group, cancellationToken).ConfigureAwait(false)).Members.Count is > 0 and var members)
             {
-                ErrorOutput.Report($"{group} already has {members} member{(members == 1 ? "" : "s")}; this command shares the partitions with them");
+                ErrorOutput.Report(
+                    $"{group} already has {members} member{(members == 1 ? "" : "s")}; this command shares the partitions with them");
             }
         }
         catch (BarnabasException exception) when (exception.Error == ErrorCode.GroupIdNotFound)

@@ -11,7 +11,8 @@ internal static class TopicLookup
 {
     /// <summary>Returns the partitions that have a leader. Requests for the other partitions would fail.</summary>
     public static TopicPartition[] GetPartitionsWithLeader(TopicInfo topic) =>
-        [.. topic.Partitions.Where(partition => partition.Leader is not null).Select(partition => new TopicPartition(topic.Name, partition.Partition))];
+        [.. topic.Partitions.Where(partition => partition.Leader is not null)
+            .Select(partition => new TopicPartition(topic.Name, partition.Partition))];
 
     /// <summary>Returns all partitions of the topics, or only the given partition of each topic.</summary>
     /// <exception cref="ArgumentException">A topic has no such partition.</exception>
@@ -73,7 +74,8 @@ internal static class TopicLookup
         catch (BarnabasException exception) when (exception.Error == ErrorCode.UnknownTopicOrPartition)
         {
             var topics = await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false);
-            throw new ArgumentException($"there is no topic '{name}'; " + (NearestName.Find(name, topics.Select(topic => topic.Name)) is { } nearest
+            throw new ArgumentException(
+                $"there is no topic '{name}'; " + (NearestName.Find(name, topics.Select(topic => topic.Name)) is { } nearest
                 ? $"did you mean '{nearest}'?" : $"create it with 'barnabas topic create {name}'"));
         }
     }

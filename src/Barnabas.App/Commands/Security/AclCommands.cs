@@ -61,9 +61,12 @@ internal static class AclCommands
 
     private static Command Explain()
     {
-        var (principal, operation, resource) = (Principal(), new Argument<string>("operation") { Description = "One operation, such as read" }, Resource());
-        var host = new Option<string>("--host") { Description = "The client's IP address", DefaultValueFactory = _ => "127.0.0.1", HelpName = "ADDRESS" };
-        return AdminCommand.Create("explain", "Show whether a principal is authorized for an operation, and which ACL decides", [principal, operation, resource, host], async (admin, parsed, cancellationToken) =>
+        var (principal, operation, resource) =
+            (Principal(), new Argument<string>("operation") { Description = "One operation, such as read" }, Resource());
+        var host = new Option<string>(
+            "--host") { Description = "The client's IP address", DefaultValueFactory = _ => "127.0.0.1", HelpName = "ADDRESS" };
+        return AdminCommand.Create("explain", "Show whether a principal is authorized for an operation, and which ACL decides",
+            [principal, operation, resource, host], async (admin, parsed, cancellationToken) =>
         {
             var (kind, name, isPrefix) = AclText.ParseResource(parsed.GetValue(resource)!);
             if (isPrefix || name == Wildcard)
@@ -71,7 +74,8 @@ internal static class AclCommands
                 throw new ArgumentException($"{parsed.GetValue(resource)}: explain needs a specific resource, not a pattern");
             }
 
-            var address = AddressText.ParseOrNull(parsed.GetValue(host)!) ?? throw new ArgumentException($"--host {parsed.GetValue(host)}: expected an IP address");
+            var address = AddressText.ParseOrNull(parsed.GetValue(host)!)
+                ?? throw new ArgumentException($"--host {parsed.GetValue(host)}: expected an IP address");
             var principalParts = AclText.ParsePrincipal(parsed.GetValue(principal)!).Split(':', 2);
             var caller = new Caller(new Principal(principalParts[0], principalParts[1]), address);
 
@@ -81,24 +85,29 @@ internal static class AclCommands
                 ReadAuthorizerSettings(settings),
                 (await admin.Acls.ListAsync(cancellationToken).ConfigureAwait(false)).Select(AclText.ToAuthorizerAcl),
                 hasNetworks: await SupportsCidrHostsAsync(admin, cancellationToken).ConfigureAwait(false));
-            var reason = rules.Explain(caller, (AclOperationCode)AclText.ParseOperation(parsed.GetValue(operation)!), (ResourceKind)kind, name);
+            var reason =
+                rules.Explain(caller, (AclOperationCode)AclText.ParseOperation(parsed.GetValue(operation)!), (ResourceKind)kind, name);
             var denied = IsTrue(settings, "barnabas.authorizer.shadow") ? "would be denied (shadow mode does not enforce ACLs)" : "denied";
             Console.Out.WriteLine($"{(reason.IsAllowed ? "allowed" : denied)}: {reason.Text}");
         });
     }
 
-    private static Argument<string> Principal() => new("principal") { Description = "A user name, a principal such as User:alice, or User:* for all users" };
+    private static Argument<string> Principal() =>
+        new("principal") { Description = "A user name, a principal such as User:alice, or User:* for all users" };
 
     private static Argument<string> Resource() => new("resource") { Description = $"{AclText.Resources}. A trailing * matches a prefix" };
 
     private static AuthorizerSettings ReadAuthorizerSettings(IReadOnlyDictionary<string, string> broker) => new(
-        broker.GetValueOrDefault("super.users", "").Split(';', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).ToHashSet(StringComparer.Ordinal),
+        broker.GetValueOrDefault("super.users", "").Split(';', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
+            .ToHashSet(StringComparer.Ordinal),
         IsTrue(broker, "allow.everyone.if.no.acl.found"));
 
-    private static bool IsTrue(IReadOnlyDictionary<string, string> broker, string key) => broker.GetValueOrDefault(key, "").Equals("true", StringComparison.OrdinalIgnoreCase);
+    private static bool IsTrue(IReadOnlyDictionary<string, string> broker, string key) =>
+        broker.GetValueOrDefault(key, "").Equals("true", StringComparison.OrdinalIgnoreCase);
 
     private static async Task<bool> SupportsCidrHostsAsync(Admin admin, CancellationToken cancellationToken) =>
-        (await admin.Cluster.ListFeaturesAsync(cancellationToken).ConfigureAwait(false)).Any(feature => feature is { Name: "metadata.version", Level: >= 32 });
+        (await admin.Cluster.ListFeaturesAsync(cancellationToken).ConfigureAwait(false)).Any(
+            feature => feature is { Name: "metadata.version", Level: >= 32 });
 
     private static Table CreateTable(IReadOnlyList<Acl> acls)
     {
@@ -126,7 +135,8 @@ internal static class AclCommands
     private sealed class AclArguments
     {
         private readonly Argument<string> _principal = Principal(), _resource = Resource();
-        private readonly Argument<string> _operations = new("operations") { Description = "Operations separated by commas, such as read,describe; or all" };
+        private readonly Argument<string> _operations =
+            new("operations") { Description = "Operations separated by commas, such as read,describe; or all" };
         private readonly Option<bool> _deny = new("--deny") { Description = "Deny the operations. A deny ACL overrides every allow ACL" };
 
         private readonly Option<string> _host = new("--host")

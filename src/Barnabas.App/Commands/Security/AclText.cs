@@ -16,12 +16,14 @@ internal static class AclText
 
     private static readonly (string Word, AclResource Kind)[] Kinds =
     [
-        ("topic", AclResource.Topic), ("group", AclResource.Group), ("cluster", AclResource.Cluster), ("transaction", AclResource.TransactionalId),
+        ("topic", AclResource.Topic), ("group", AclResource.Group), ("cluster", AclResource.Cluster),
+        ("transaction", AclResource.TransactionalId),
         ("token", AclResource.DelegationToken), ("user", AclResource.User),
     ];
 
     /// <summary>Parses a principal. A name without a type, such as <c>alice</c>, is a user.</summary>
-    public static string ParsePrincipal(string text) => text.Contains(':', StringComparison.Ordinal) ? text : $"{Barnabas.Cluster.Security.Principal.UserType}:{text}";
+    public static string ParsePrincipal(string text) =>
+        text.Contains(':', StringComparison.Ordinal) ? text : $"{Barnabas.Cluster.Security.Principal.UserType}:{text}";
 
     /// <summary>Parses an operation, written as one word or with the hyphens of Kafka's tools.</summary>
     /// <exception cref="ArgumentException">The operation is unknown.</exception>
@@ -30,7 +32,8 @@ internal static class AclText
         // Enum.TryParse would also accept numbers and lists of names.
         var word = text.Trim().Replace("-", "", StringComparison.Ordinal).Replace("_", "", StringComparison.Ordinal);
         string[] names = [.. Enum.GetNames<AclOperation>().Skip(1)];
-        return Array.Find(names, name => name.Equals(word, StringComparison.OrdinalIgnoreCase)) is { } found ? Enum.Parse<AclOperation>(found)
+        return Array.Find(names, name => name.Equals(word, StringComparison.OrdinalIgnoreCase)) is { } found
+            ? Enum.Parse<AclOperation>(found)
             : throw new ArgumentException($"unknown operation '{text}'; the operations are {string.Join(", ", names)}");
     }
 
@@ -69,13 +72,15 @@ internal static class AclText
 
     /// <summary>Converts an ACL to the authorizer's representation.</summary>
     public static AclEntry ToAuthorizerAcl(Acl acl) => new(
-        (ResourceKind)acl.Resource, acl.Name, acl.IsPrefix ? NamePattern.Prefixed : NamePattern.Literal, acl.Principal, acl.Host, (AclOperationCode)acl.Operation,
+        (ResourceKind)acl.Resource, acl.Name, acl.IsPrefix ? NamePattern.Prefixed : NamePattern.Literal, acl.Principal, acl.Host,
+        (AclOperationCode)acl.Operation,
         acl.IsDenial);
 
     /// <summary>Returns the reason why a valid ACL can never match, or null if it can match.</summary>
     public static string? FindIneffectiveReason(Acl acl) =>
         acl is { IsPrefix: true, Name: All } ? "no name begins with '*'; use the literal pattern * to match all names"
-        : acl.Resource == AclResource.Topic && acl.Name != All && acl.Name.Contains('*', StringComparison.Ordinal) ? "'*' is a wildcard only at the end, and topic names cannot contain it"
+        : acl.Resource == AclResource.Topic && acl.Name != All && acl.Name.Contains('*', StringComparison.Ordinal)
+            ? "'*' is a wildcard only at the end, and topic names cannot contain it"
         : !AppliesTo(acl.Operation, acl.Resource) ? $"{acl.Operation} does not apply to the resource type {acl.Resource}"
         : acl.Host != All && !acl.Host.Contains('/', StringComparison.Ordinal) && AddressText.ParseOrNull(acl.Host) is null
             ? $"{acl.Host} is not an IP address, and host names are not resolved"

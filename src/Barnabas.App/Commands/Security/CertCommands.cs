@@ -24,7 +24,10 @@ internal static class CertCommands
 
     private static Command Node()
     {
-        var hosts = new Argument<string[]>("host") { Description = "The host names and IP addresses that clients and other nodes connect to", Arity = ArgumentArity.OneOrMore };
+        var hosts = new Argument<string[]>("host")
+        {
+            Description = "The host names and IP addresses that clients and other nodes connect to", Arity = ArgumentArity.OneOrMore,
+        };
         return CreateCommand(
             "node", "Create a key and a certificate for a node. The first run also creates the certificate authority (CA)", hosts,
             parsed => Array.Find(parsed.GetValue(hosts)!, host => !IsValidHost(host)) is { } invalid
@@ -38,18 +41,26 @@ internal static class CertCommands
         return CreateCommand(
             "user", "Create a key and a client certificate for a user, for mTLS authentication", user,
             parsed => IsValidUserName(parsed.GetValue(user)!) ? null
-                : $"'{parsed.GetValue(user)}' is not a valid user and file name: use up to {CertificateAuthority.MaxNameLength} characters, without / \\ : * or a leading dot",
+                : $"'{parsed.GetValue(user)}' is not a valid user and file name: "
+                    + $"use up to {CertificateAuthority.MaxNameLength} characters, without / \\ : * or a leading dot",
             (folder, parsed, days, replaces) => folder.IssueUserCertificate(parsed.GetValue(user)!, days, replaces));
     }
 
     private static Command Show()
     {
         var file = new Argument<string>("file") { Description = "A certificate or keystore: PEM, DER, PKCS12 or JKS" };
-        var password = new Option<string?>(PasswordInput.FileOption) { Description = "Read the keystore password from the first line of a file", HelpName = "FILE" };
-        var rules = new Option<string?>("--rules") { Description = "Apply ssl.principal.mapping.rules from this file. With --brokers, the rules of a running broker apply instead", HelpName = "server.properties" };
-        var listener = new Option<string?>("--listener") { Description = "The listener, if it has listener-specific mapping rules", HelpName = "NAME" };
+        var password = new Option<string?>(
+            PasswordInput.FileOption) { Description = "Read the keystore password from the first line of a file", HelpName = "FILE" };
+        var rules = new Option<string?>("--rules")
+        {
+            Description = "Apply ssl.principal.mapping.rules from this file. With --brokers, the rules of a running broker apply instead",
+            HelpName = "server.properties",
+        };
+        var listener = new Option<string?>(
+            "--listener") { Description = "The listener, if it has listener-specific mapping rules", HelpName = "NAME" };
         var format = AdminCommand.CreateFormatOption();
-        var command = new Command("show", "Show a certificate and the principal that brokers derive from it") { file, rules, listener, password, format };
+        var command = new Command(
+            "show", "Show a certificate and the principal that brokers derive from it") { file, rules, listener, password, format };
         ConnectionOptions.Shared.AddTo(command);
         command.SetCheckedAction(async (parsed, cancellationToken) =>
         {
@@ -62,7 +73,8 @@ internal static class CertCommands
             var (path, listenerName) = (parsed.GetValue(file)!, parsed.GetValue(listener));
             var certificate = Read(path, parsed.GetValue(password) is { } secret ? PasswordInput.Read(path, secret) : null);
             var names = parsed.GetValue(rules) is { } properties ? CertificateNames.FromFile(properties, listenerName)
-                : ConnectionOptions.Shared.IsSpecified(parsed) ? await GetBrokerMappingAsync(parsed, listenerName, cancellationToken).ConfigureAwait(false) : CertificateNames.FromSettings([], listenerName, "");
+                : ConnectionOptions.Shared.IsSpecified(parsed) ? await GetBrokerMappingAsync(parsed, listenerName, cancellationToken)
+                    .ConfigureAwait(false) : CertificateNames.FromSettings([], listenerName, "");
             var subject = SubjectName.Format(certificate.SubjectName.RawData);
             var table = new Table("user", "subject", "signed by", "until", "hosts");
             table.Add(
@@ -87,27 +99,36 @@ internal static class CertCommands
         }
     }
 
-    private static async Task<CertificateNames> GetBrokerMappingAsync(ParseResult parsed, string? listener, CancellationToken cancellationToken)
+    private static async Task<CertificateNames> GetBrokerMappingAsync(
+        ParseResult parsed, string? listener, CancellationToken cancellationToken)
     {
         var admin = await AdminCommand.CreateAdminAsync(parsed, cancellationToken).ConfigureAwait(false);
         await using (admin.ConfigureAwait(false))
         {
-            return CertificateNames.FromSettings(await AdminCommand.GetBrokerConfigAsync(admin, cancellationToken).ConfigureAwait(false), listener, "the broker");
+            return CertificateNames.FromSettings(
+                await AdminCommand.GetBrokerConfigAsync(admin, cancellationToken).ConfigureAwait(false), listener, "the broker");
         }
     }
 
     private static Command CreateCommand(
-        string name, string description, Argument argument, Func<ParseResult, string?> validate, Func<CertificateAuthority, ParseResult, int, bool, string> create)
+        string name, string description, Argument argument, Func<ParseResult, string?> validate,
+        Func<CertificateAuthority, ParseResult, int, bool, string> create)
     {
-        var folder = new Option<string>("--folder") { Description = "The directory of the CA and the certificates. Default: the current directory", HelpName = "DIR", DefaultValueFactory = _ => "" };
-        var days = new Option<int>("--days") { Description = "The validity period, in days", HelpName = "N", DefaultValueFactory = _ => DefaultDays };
+        var folder = new Option<string>("--folder")
+        {
+            Description = "The directory of the CA and the certificates. Default: the current directory", HelpName = "DIR",
+            DefaultValueFactory = _ => "",
+        };
+        var days = new Option<int>(
+            "--days") { Description = "The validity period, in days", HelpName = "N", DefaultValueFactory = _ => DefaultDays };
         var replace = new Option<bool>("--replace") { Description = "Replace an existing certificate, for example to renew it" };
         var command = new Command(name, description) { argument, folder, days, replace };
         command.SetCheckedAction((parsed, _) =>
         {
             CryptoLibrary.Check("a certificate needs");
             var validDays = parsed.GetValue(days);
-            if ((validate(parsed) ?? (validDays is < 1 or > MaxDays ? $"--days {validDays}: expected 1 to {MaxDays}" : null)) is { } problem)
+            if ((validate(parsed)
+                ?? (validDays is < 1 or > MaxDays ? $"--days {validDays}: expected 1 to {MaxDays}" : null)) is { } problem)
             {
                 throw new ArgumentException(problem);
             }
@@ -124,17 +145,22 @@ internal static class CertCommands
         var folder = CertificateAuthority.Open(path);
         if (folder.IsNew)
         {
-            Console.Error.WriteLine($"{Path.Join(path, CertificateAuthority.CaFile)}: created a CA certificate; distribute it to all clients and nodes");
-            Console.Error.WriteLine($"{Path.Join(path, CertificateAuthority.CaKeyFile)}: created the CA's private key; keep it secret, because it can issue certificates");
+            Console.Error.WriteLine(
+                $"{Path.Join(path, CertificateAuthority.CaFile)}: created a CA certificate; distribute it to all clients and nodes");
+            Console.Error.WriteLine($"{Path.Join(path, CertificateAuthority.CaKeyFile)}: created the CA's private key; keep it secret, "
+                + $"because it can issue certificates");
         }
 
         return folder;
     }
 
     // A wildcard matches one DNS label.
-    private static bool IsValidHost(string name) => name.Length <= 253 && (AddressText.ParseOrNull(name) is not null || !AddressText.LooksLikeIPv4(name))
-        && Uri.CheckHostName(name.StartsWith("*.", StringComparison.Ordinal) ? name[2..] : name) is UriHostNameType.Dns or UriHostNameType.IPv4 or UriHostNameType.IPv6;
+    private static bool IsValidHost(string name) =>
+        name.Length <= 253 && (AddressText.ParseOrNull(name) is not null || !AddressText.LooksLikeIPv4(name))
+        && Uri.CheckHostName(name.StartsWith("*.", StringComparison.Ordinal) ? name[2..] : name) is UriHostNameType.Dns
+            or UriHostNameType.IPv4 or UriHostNameType.IPv6;
 
     private static bool IsValidUserName(string name) =>
-        name.Length is > 0 and <= CertificateAuthority.MaxNameLength && name[0] != '.' && name.AsSpan().IndexOfAny("/\\:*") < 0 && !name.Any(char.IsControl);
+        name.Length is > 0 and <= CertificateAuthority.MaxNameLength && name[0] != '.' && name.AsSpan().IndexOfAny("/\\:*") < 0
+            && !name.Any(char.IsControl);
 }

@@ -25,7 +25,8 @@ internal sealed class CertificateAuthority
     private readonly string _path;
     private readonly X509Certificate2 _caCertificate;
 
-    private CertificateAuthority(string path, X509Certificate2 authority, bool isNew) => (_path, _caCertificate, IsNew) = (path, authority, isNew);
+    private CertificateAuthority(string path, X509Certificate2 authority, bool isNew) =>
+        (_path, _caCertificate, IsNew) = (path, authority, isNew);
 
     /// <summary>Whether <see cref="Open"/> created the CA.</summary>
     public bool IsNew { get; }
@@ -39,8 +40,10 @@ internal sealed class CertificateAuthority
         if (File.Exists(certificate) != File.Exists(key))
         {
             throw new ArgumentException(File.Exists(certificate)
-                ? $"the CA certificate {certificate} exists, but its private key {key} does not; restore the key, or choose another directory with --folder"
-                : $"the CA key {key} exists, but its certificate {certificate} does not; restore the certificate, or choose another directory with --folder");
+                ? $"the CA certificate {certificate} exists, but its private key {key} does not; restore the key, "
+                    + $"or choose another directory with --folder"
+                : $"the CA key {key} exists, but its certificate {certificate} does not; restore the certificate, "
+                    + $"or choose another directory with --folder");
         }
 
         if (!File.Exists(key))
@@ -55,7 +58,8 @@ internal sealed class CertificateAuthority
         }
         catch (Exception exception) when (exception is CryptographicException or ArgumentException)
         {
-            throw new ArgumentException($"{certificate} and {key} are not a certificate and its private key: {exception.Message}", exception);
+            throw new ArgumentException(
+                $"{certificate} and {key} are not a certificate and its private key: {exception.Message}", exception);
         }
     }
 
@@ -111,7 +115,9 @@ internal sealed class CertificateAuthority
 
         var now = DateTimeOffset.UtcNow;
         var end = now.AddDays(days);
-        using var issued = request.Create(_caCertificate, now - ClockSkew, end < _caCertificate.NotAfter ? end : _caCertificate.NotAfter, RandomNumberGenerator.GetBytes(SerialBytes));
+        using var issued = request.Create(_caCertificate, now - ClockSkew, end < _caCertificate.NotAfter
+            ? end
+            : _caCertificate.NotAfter, RandomNumberGenerator.GetBytes(SerialBytes));
         Write(file, $"{key.ExportPkcs8PrivateKeyPem()}\n{issued.ExportCertificatePem()}\n", replaces);
         return file;
     }
@@ -121,7 +127,8 @@ internal sealed class CertificateAuthority
         var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
 
         // A unique name lets clients that trust several CAs distinguish them.
-        var request = new CertificateRequest(CreateSubject($"Authority {RandomNumberGenerator.GetHexString(8)}"), key, HashAlgorithmName.SHA256);
+        var request =
+            new CertificateRequest(CreateSubject($"Authority {RandomNumberGenerator.GetHexString(8)}"), key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, true, 0, true));
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, true));
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, false));

@@ -39,7 +39,8 @@ internal static class UserCommands
         }
 
         var removesAll = mechanism is null || mechanisms.Count == 1;
-        var isCaller = caller.Sasl != SaslMechanism.None && caller.Username == user && (removesAll || GetMechanismName(caller.Sasl) == mechanism);
+        var isCaller = caller.Sasl != SaslMechanism.None && caller.Username == user
+            && (removesAll || GetMechanismName(caller.Sasl) == mechanism);
 
         // A caller that authenticated with PLAIN or OAUTHBEARER as another user keeps its access without any SCRAM user.
         var hasOtherAccess = caller.Sasl is SaslMechanism.Plain or SaslMechanism.OAuthBearer;
@@ -53,7 +54,8 @@ internal static class UserCommands
     private static Command List()
     {
         var format = AdminCommand.CreateFormatOption();
-        return AdminCommand.Create("list", "List the users and their SCRAM mechanisms", [format], async (admin, parsed, cancellationToken) =>
+        return AdminCommand.Create(
+            "list", "List the users and their SCRAM mechanisms", [format], async (admin, parsed, cancellationToken) =>
         {
             var table = new Table("user", "logs in by");
             foreach (var user in await admin.Users.ListAsync(cancellationToken).ConfigureAwait(false))
@@ -65,14 +67,17 @@ internal static class UserCommands
         });
     }
 
-    private static Command Add() => CreateSetPasswordCommand("add", "Add a user. Reads the password from a prompt or standard input", isNew: true);
+    private static Command Add() =>
+        CreateSetPasswordCommand("add", "Add a user. Reads the password from a prompt or standard input", isNew: true);
 
-    private static Command Password() => CreateSetPasswordCommand("password", "Change a user's password. Open connections stay valid", isNew: false);
+    private static Command Password() =>
+        CreateSetPasswordCommand("password", "Change a user's password. Open connections stay valid", isNew: false);
 
     private static Command CreateSetPasswordCommand(string verb, string description, bool isNew)
     {
         var name = new Argument<string>("user") { Description = "The user name" };
-        var file = new Option<string?>(PasswordInput.FileOption) { Description = "Read the password from the first line of a file", HelpName = "FILE" };
+        var file = new Option<string?>(
+            PasswordInput.FileOption) { Description = "Read the password from the first line of a file", HelpName = "FILE" };
         var saves = CredentialsFile.Formats.ToDictionary(kind => kind, kind => new Option<string?>(kind.Option)
         {
             Description = $"Generate the password, and write a properties file for {kind.Clients}", HelpName = "client.properties",
@@ -80,7 +85,8 @@ internal static class UserCommands
         return AdminCommand.Create(verb, description, [name, file, .. saves.Values], async (admin, parsed, cancellationToken) =>
         {
             var user = parsed.GetValue(name)!;
-            var files = saves.Where(save => parsed.GetValue(save.Value) is not null).Select(save => (save.Key, Path: parsed.GetValue(save.Value)!)).ToList();
+            var files = saves.Where(save => parsed.GetValue(save.Value) is not null)
+                .Select(save => (save.Key, Path: parsed.GetValue(save.Value)!)).ToList();
             if (files.Count > 0 && parsed.GetValue(file) is not null)
             {
                 throw new ArgumentException(CredentialsFile.PasswordConflictMessage);
@@ -99,7 +105,8 @@ internal static class UserCommands
                 // The files are written first, so that a generated password is never lost.
                 foreach (var (kind, path) in files)
                 {
-                    CredentialsFile.Write(path, user, password, await ConnectionOptions.Shared.ReadAsync<AdminOptions>(parsed, cancellationToken).ConfigureAwait(false), kind);
+                    CredentialsFile.Write(path, user, password,
+                        await ConnectionOptions.Shared.ReadAsync<AdminOptions>(parsed, cancellationToken).ConfigureAwait(false), kind);
                 }
 
                 await admin.Users.SetPasswordAsync(user, password, cancellationToken).ConfigureAwait(false);
@@ -119,12 +126,14 @@ internal static class UserCommands
     {
         var name = new Argument<string>("user") { Description = "The user name" };
         var force = new Option<bool>("--force") { Description = "Remove even the last user, or the user that runs this command" };
-        return AdminCommand.Create("remove", "Remove a user; open connections stay valid", [name, force], async (admin, parsed, cancellationToken) =>
+        return AdminCommand.Create(
+            "remove", "Remove a user; open connections stay valid", [name, force], async (admin, parsed, cancellationToken) =>
         {
             var user = parsed.GetValue(name)!;
             if (!parsed.GetValue(force))
             {
-                await RejectLockoutAsync(admin, ConnectionOptions.Shared.GetSettings(parsed), user, null, cancellationToken).ConfigureAwait(false);
+                await RejectLockoutAsync(admin, ConnectionOptions.Shared.GetSettings(parsed), user, null, cancellationToken)
+                    .ConfigureAwait(false);
             }
 
             try
@@ -143,5 +152,6 @@ internal static class UserCommands
     private static async Task<bool> ExistsAsync(Admin admin, string name, CancellationToken cancellationToken) =>
         (await admin.Users.ListAsync(cancellationToken).ConfigureAwait(false)).Any(user => user.Name == name);
 
-    private static string GetMechanismName(SaslMechanism mechanism) => mechanism == SaslMechanism.ScramSha256 ? "SCRAM-SHA-256" : "SCRAM-SHA-512";
+    private static string GetMechanismName(SaslMechanism mechanism) =>
+        mechanism == SaslMechanism.ScramSha256 ? "SCRAM-SHA-256" : "SCRAM-SHA-512";
 }

@@ -113,7 +113,9 @@ public static class ConfigDescriber
             var overrideValue = overrides.GetValueOrDefault(key.Name);
             if (IsListed(key, names, overrideValue is not null))
             {
-                List<ConfigSynonym> synonyms = overrideValue is null ? [] : [new ConfigSynonym(key.Name, overrideValue, ConfigSource.ClientMetrics)];
+                List<ConfigSynonym> synonyms = overrideValue is null
+                    ? []
+                    : [new ConfigSynonym(key.Name, overrideValue, ConfigSource.ClientMetrics)];
                 entries.Add(Entry(key, overrideValue ?? key.Default, synonyms));
             }
         }
@@ -160,7 +162,8 @@ public static class ConfigDescriber
         var family = Array.Find(Families, names => names.Contains(name)) ?? (key is null || key.Name == name ? [name] : [name, key.Name]);
         (ConfigSource Source, Func<string, string?> Find)[] sources =
         [
-            (ConfigSource.DynamicBroker, config.Dynamic.GetValueOrDefault), (ConfigSource.DynamicDefaultBroker, config.DynamicDefault.GetValueOrDefault),
+            (ConfigSource.DynamicBroker, config.Dynamic.GetValueOrDefault),
+            (ConfigSource.DynamicDefaultBroker, config.DynamicDefault.GetValueOrDefault),
             (ConfigSource.StaticBroker, keyName => SingleNodeProfile.FindConfigured(config, keyName)),
             (ConfigSource.Default, keyName => SingleNodeProfile.FindDefault(config, keyName) ?? ConfigTable.Broker.Find(keyName)?.Default),
         ];

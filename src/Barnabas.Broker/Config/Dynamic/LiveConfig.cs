@@ -40,7 +40,8 @@ internal sealed class LiveConfig : IMetadataSubscriber
             var configs = delta.After.Configs;
             var name = _startupConfig.NodeId.ToString(System.Globalization.CultureInfo.InvariantCulture);
             Volatile.Write(ref _broker, _startupConfig.WithDynamic(
-                configs.GetValues(ConfigResource.ClusterDefault).Entries, configs.GetValues(new ConfigResource(ConfigKind.Broker, name)).Entries));
+                configs.GetValues(ConfigResource.ClusterDefault).Entries,
+                configs.GetValues(new ConfigResource(ConfigKind.Broker, name)).Entries));
             Changed?.Invoke(Broker);
         }
     }

@@ -67,7 +67,8 @@ internal static class StoredConfigCheck
     private static string? CheckDynamicSettings(BrokerConfig config, MetadataImage image)
     {
         var self = new ConfigResource(ConfigKind.Broker, config.NodeId.ToString(CultureInfo.InvariantCulture));
-        foreach (var (name, value) in image.Configs.GetValues(self).Entries.Concat(image.Configs.GetValues(ConfigResource.ClusterDefault).Entries))
+        foreach (var (name, value) in image.Configs.GetValues(self).Entries.Concat(
+            image.Configs.GetValues(ConfigResource.ClusterDefault).Entries))
         {
             // Deleting a dynamic setting takes a running node, so a static value for the same key overrides an unsupported one.
             var isUnsupported = SafetyCriticalKeys.Validate(name, value) is not null;

@@ -126,9 +126,11 @@ public static class ConfigLoader
             settings[entry.Key] = new ConfigSetting(entry.Key, entry.Value, $"{file}, line {entry.Line}");
         }
 
-        if (entries.Count > 0 && !entries.Exists(entry => IsKnown(entry.Key) || UnknownKey.Diagnose(entry.Key, entry.Value).IsLikelyMistake))
+        if (entries.Count > 0
+            && !entries.Exists(entry => IsKnown(entry.Key) || UnknownKey.Diagnose(entry.Key, entry.Value).IsLikelyMistake))
         {
-            throw new StartupException($"{file} is not a broker properties file: it contains no known key; specify a text file with lines like "
+            throw new StartupException(
+                $"{file} is not a broker properties file: it contains no known key; specify a text file with lines like "
                 + "log.dirs=/data");
         }
     }
@@ -154,7 +156,8 @@ public static class ConfigLoader
             {
                 var isBitnami = KafkaEnvironment.IsBitnami(variable);
                 // The variable in Kafka's spelling takes precedence over Bitnami's, regardless of their order.
-                var isAlreadySet = settings.TryGetValue(key, out var existing) && existing.Origin.StartsWith(EnvironmentOriginPrefix, StringComparison.Ordinal);
+                var isAlreadySet = settings.TryGetValue(key, out var existing)
+                    && existing.Origin.StartsWith(EnvironmentOriginPrefix, StringComparison.Ordinal);
                 if (!isBitnami || !isAlreadySet)
                 {
                     settings[key] = new ConfigSetting(key, value, origin);
@@ -178,13 +181,15 @@ public static class ConfigLoader
         if (unrelatedVariables.Count > 0)
         {
             unrelatedVariables.Sort(StringComparer.Ordinal);
-            diagnostics.Warnings.Add($"these environment variables match no configuration key and have no effect: {string.Join(", ", unrelatedVariables)}");
+            diagnostics.Warnings.Add(
+                $"these environment variables match no configuration key and have no effect: {string.Join(", ", unrelatedVariables)}");
         }
 
         if (bitnami.Count > 0)
         {
             bitnami.Sort(StringComparer.Ordinal);
-            diagnostics.Warnings.Add("these environment variables use Bitnami's KAFKA_CFG_ prefix, which is accepted; the standard prefix is KAFKA_: "
+            diagnostics.Warnings.Add(
+                "these environment variables use Bitnami's KAFKA_CFG_ prefix, which is accepted; the standard prefix is KAFKA_: "
                 + string.Join(", ", bitnami));
         }
     }
@@ -214,7 +219,8 @@ public static class ConfigLoader
     }
 
     private static void Validate(
-        ConfigKey key, ConfigSetting setting, Dictionary<string, ConfigSetting> settings, ConfigProviders providers, Diagnostics diagnostics)
+        ConfigKey key, ConfigSetting setting, Dictionary<string, ConfigSetting> settings, ConfigProviders providers,
+        Diagnostics diagnostics)
     {
         try
         {
@@ -231,7 +237,8 @@ public static class ConfigLoader
         {
             diagnostics.AddError(setting.Origin, setting.UnresolvedValue is null
                 ? $"{setting.Key}: unresolved placeholder {unresolved}; write the value, or use ${{env:NAME}} with config.providers=env"
-                : $"{setting.Key}: the value of {setting.UnresolvedValue} contains another placeholder; nested placeholders are not resolved");
+                : $"{setting.Key}: the value of {setting.UnresolvedValue} contains another placeholder; "
+                    + $"nested placeholders are not resolved");
         }
         else if (key.Type == ConfigType.List && ListValues.HasEmptyItem(setting.Value))
         {
@@ -258,7 +265,8 @@ public static class ConfigLoader
             foreach (var setting in settings.Values)
             {
                 var isText = Find(setting.Key) is { Type: ConfigType.String or ConfigType.List or ConfigType.Class };
-                if (setting is { UnresolvedValue: not null, Value.Length: > 3 } && isText && message.StartsWith(setting.Origin, StringComparison.Ordinal))
+                if (setting is { UnresolvedValue: not null, Value.Length: > 3 } && isText
+                    && message.StartsWith(setting.Origin, StringComparison.Ordinal))
                 {
                     message = message.Replace(setting.Value, setting.UnresolvedValue, StringComparison.OrdinalIgnoreCase);
                 }

@@ -17,7 +17,8 @@ internal static class KafkaEnvironment
     /// <summary>The Java system properties that have a corresponding Barnabas key.</summary>
     private static readonly (string Property, string Key)[] Properties =
     [
-        ("java.security.auth.login.config", JaasEntries.FileKey), ("org.apache.kafka.sasl.oauthbearer.allowed.urls", NodeTokenConfigReader.AllowedKey),
+        ("java.security.auth.login.config", JaasEntries.FileKey),
+        ("org.apache.kafka.sasl.oauthbearer.allowed.urls", NodeTokenConfigReader.AllowedKey),
     ];
 
     /// <summary>Variables of scripts, images and tools that have the prefix but are not keys.</summary>
@@ -101,7 +102,8 @@ internal static class KafkaEnvironment
             if (id.Length > 0 && variable == "CLUSTER_ID")
             {
                 return IsId(id) ? id
-                    : throw new StartupException($"environment variable CLUSTER_ID: '{id}' is not a valid cluster ID; use letters, digits, hyphens and "
+                    : throw new StartupException(
+                        $"environment variable CLUSTER_ID: '{id}' is not a valid cluster ID; use letters, digits, hyphens and "
                         + "underscores, or unset it to generate an ID");
             }
 

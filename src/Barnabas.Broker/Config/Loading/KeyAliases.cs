@@ -1,6 +1,8 @@
 namespace Barnabas.Broker.Config.Loading;
 
-/// <summary>Former names of read-only keys. They keep working, but the broker reads and documents only the current names. Stateless.</summary>
+/// <summary>
+/// Former names of read-only keys. They keep working, but the broker reads and documents only the current names. Stateless.
+/// </summary>
 internal static class KeyAliases
 {
     private static readonly (string Alias, string Key)[] All = [("barnabas.wire", "barnabas.network.transport")];

@@ -62,7 +62,8 @@ internal static class ListenerReader
             var protocol = GetProtocol(name, config, isController, origin);
             var mayBePublic = config.AllowPublic || AuthenticatesClients(config, name, protocol);
             var isRestrictedToLoopback = endpoint.Address.Host.Length == 0 && !mayBePublic;
-            var bind = Bind(endpoint.Address, $"listener {name}", mayBePublic, UsesSasl(protocol) ? SignedTokenHint : ProtectionHint, origin, resolver);
+            var bind = Bind(
+                endpoint.Address, $"listener {name}", mayBePublic, UsesSasl(protocol) ? SignedTokenHint : ProtectionHint, origin, resolver);
             var advertisedEntry = GetAdvertisedAddress(endpoint, Find(advertised, name), isRestrictedToLoopback, resolver);
             listeners.Add(new ListenerConfig(name, protocol, bind, advertisedEntry, isController, isRestrictedToLoopback)
             {
@@ -106,7 +107,8 @@ internal static class ListenerReader
             var name = items[i][..at].ToUpperInvariant();
             if (open.FirstOrDefault(listener => listener.Name == name) is { } bound
                 && HostAndPort.TryParse(items[i][(at + 3)..], out var configured)
-                && (!isAdvertised || configured.Port == 0 || configured.Port == configuredListeners.First(listener => listener.Name == name).Bind.Port))
+                && (!isAdvertised || configured.Port == 0
+                    || configured.Port == configuredListeners.First(listener => listener.Name == name).Bind.Port))
             {
                 items[i] = $"{items[i][..at]}://{configured with { Port = bound.Bind.Port }}";
             }
@@ -130,11 +132,14 @@ internal static class ListenerReader
             string[] authenticationKeys = listener.UsesSasl
                 ? [prefix + "sasl.enabled.mechanisms", "sasl.enabled.mechanisms", prefix + "oauthbearer.sasl.jaas.config"]
                 : [prefix + "ssl.client.auth", "ssl.client.auth"];
-            var changed = Array.FindAll(authenticationKeys, key => config.Dynamic.ContainsKey(key) || config.DynamicDefault.ContainsKey(key));
+            var changed =
+                Array.FindAll(authenticationKeys, key => config.Dynamic.ContainsKey(key) || config.DynamicDefault.ContainsKey(key));
             if (changed.Length > 0 && !AuthenticatesClients(config, listener.Name, listener.Protocol))
             {
-                return new ConfigConflict(changed, $"{changed[0]} would expose listener {listener.Name} to other hosts without authentication; "
-                    + $"{(listener.UsesSasl ? "do not enable unsigned tokens" : "keep it set to required")}, or start with {AllowPublicHint}");
+                return new ConfigConflict(
+                    changed, $"{changed[0]} would expose listener {listener.Name} to other hosts without authentication; "
+                    + $"{(listener.UsesSasl ? "do not enable unsigned tokens" : "keep it set to required")}, "
+                    + $"or start with {AllowPublicHint}");
             }
         }
 
@@ -202,7 +207,8 @@ internal static class ListenerReader
 
             if (advertisedEntry.Address.Host is "0.0.0.0" or "::")
             {
-                throw new StartupException($"{config.GetOrigin("advertised.listeners")}: advertised.listeners contains {advertisedEntry.Address.Host}, which "
+                throw new StartupException(
+                    $"{config.GetOrigin("advertised.listeners")}: advertised.listeners contains {advertisedEntry.Address.Host}, which "
                     + "clients cannot connect to; specify a host name or a routable address");
             }
         }
@@ -309,7 +315,8 @@ internal static class ListenerReader
         _ => SecurityProtocol.Unknown,
     };
 
-    private static HostAndPort GetAdvertisedAddress(Endpoint endpoint, Endpoint? advertised, bool isRestrictedToLoopback, HostResolver resolver)
+    private static HostAndPort GetAdvertisedAddress(
+        Endpoint endpoint, Endpoint? advertised, bool isRestrictedToLoopback, HostResolver resolver)
     {
         var advertisedEntry = (advertised ?? endpoint).Address;
         return advertisedEntry.Host switch
@@ -331,7 +338,8 @@ internal static class ListenerReader
         };
         if (!allowPublic && !IPAddress.IsLoopback(address))
         {
-            throw new StartupException($"{origin}: {subject} on {at} would be reachable from other hosts without authentication; {hint}, or {AllowPublicHint}");
+            throw new StartupException(
+                $"{origin}: {subject} on {at} would be reachable from other hosts without authentication; {hint}, or {AllowPublicHint}");
         }
 
         return new IPEndPoint(address, at.Port);

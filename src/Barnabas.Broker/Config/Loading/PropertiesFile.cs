@@ -19,7 +19,9 @@ internal static class PropertiesFile
         try
         {
             var bytes = File.ReadAllBytes(path);
-            return JavaProperties.DescribeUnsupportedEncoding(bytes, "log.dirs=/data") is { } kind ? throw new StartupException($"{messagePrefix}{path} is {kind}") : JavaProperties.Read(bytes);
+            return JavaProperties.DescribeUnsupportedEncoding(bytes, "log.dirs=/data") is { } kind
+                ? throw new StartupException($"{messagePrefix}{path} is {kind}")
+                : JavaProperties.Read(bytes);
         }
         catch (FormatException exception)
         {

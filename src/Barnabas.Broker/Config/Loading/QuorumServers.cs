@@ -21,7 +21,8 @@ internal static class QuorumServers
         var voters = new List<(int Id, HostAndPort At)>();
         foreach (var item in config.Items(VotersKey))
         {
-            if (item.Split('@') is not [var name, var at] || !int.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out var id)
+            if (item.Split('@') is not [var name, var at]
+                || !int.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out var id)
                 || !HostAndPort.TryParse(at, out var server) || server.Host.Length == 0 || voters.Exists(voter => voter.Id == id))
             {
                 throw new StartupException($"{config.GetOrigin(VotersKey)}: {VotersKey}: '{item}' is not id@host:port with a unique ID");
@@ -59,7 +60,8 @@ internal static class QuorumServers
         }
 
         return servers.Count > 0 ? [.. servers.Distinct()] : throw new StartupException(
-            $"{config.GetOrigin("process.roles")}: process.roles is 'broker', but no controller address is configured; set {Key}=host:port");
+            $"{config.GetOrigin("process.roles")}: process.roles is 'broker', but no controller address is configured; "
+                + $"set {Key}=host:port");
     }
 
     /// <summary>
@@ -70,7 +72,8 @@ internal static class QuorumServers
     {
         var voters = config.HasController ? GetVoters(config) : [];
         return voters.Count > 1 ? [.. voters.Where(voter => voter.Id != config.NodeId).Select(voter => ((int?)voter.Id, voter.At))]
-            : config.HasController && config.Controllers.Count < config.Items(Key).Length ? [.. config.Controllers.Select(at => ((int?)null, at))]
+            : config.HasController && config.Controllers.Count < config.Items(Key).Length
+                ? [.. config.Controllers.Select(at => ((int?)null, at))]
             : [];
     }
 

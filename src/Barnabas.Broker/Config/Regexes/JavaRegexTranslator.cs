@@ -343,7 +343,9 @@ internal sealed class JavaRegexTranslator(string pattern)
         ? char.ConvertToUtf32(ReadCharacters(2), 0) : ReadCharacters(1)[0];
 
     private string ReadCharacters(int count) =>
-        _position + count <= _text.Length ? _text[_position..(_position += count)] : throw Invalid("the pattern ends inside a class or an escape");
+        _position + count <= _text.Length
+            ? _text[_position..(_position += count)]
+            : throw Invalid("the pattern ends inside a class or an escape");
 
     private string ReadUntil(char end) =>
         _text.IndexOf(end, _position) is >= 0 and var at ? ReadCharacters(at + 1 - _position)[..^1] : throw Invalid($"a {end} is missing");

@@ -39,14 +39,16 @@ public sealed class AuthorizationConfig
         {
             return authorizer != StandardAuthorizer
                 ? (AuthorizerKey, $"{AuthorizerKey} is {authorizer}, a Java plugin that Barnabas cannot load; use {StandardAuthorizer}")
-                : SuperUsers(config).Select(ValidateSuperUser).FirstOrDefault(problem => problem is not null) is { } problem ? (SuperUsersKey, problem) : null;
+                : SuperUsers(config).Select(ValidateSuperUser).FirstOrDefault(problem => problem is not null) is { } problem
+                    ? (SuperUsersKey, problem) : null;
         }
 
         var unused = SuperUsers(config).Any() ? SuperUsersKey
             : config.Find(AllowIfNoAclKey) is not null && !config.Boolean(AllowIfNoAclKey) ? AllowIfNoAclKey
             : config.Boolean("barnabas.authorizer.shadow") ? "barnabas.authorizer.shadow" : null;
         return unused is null ? null
-            : (unused, $"{unused} has no effect without an authorizer, so every operation is allowed; set {AuthorizerKey}={StandardAuthorizer}, or remove it");
+            : (unused, $"{unused} has no effect without an authorizer, so every operation is allowed; "
+                + $"set {AuthorizerKey}={StandardAuthorizer}, or remove it");
     }
 
     private static string[] SuperUsers(BrokerConfig config) =>
@@ -58,7 +60,8 @@ public sealed class AuthorizationConfig
         return type <= 0 ? $"{SuperUsersKey} contains {user}, which is not a principal; write User:{user}"
 
             // Distinguished names also contain commas, but not a second principal type.
-            : user.Contains($",{user[..(type + 1)]}", StringComparison.Ordinal) || user.Contains($", {user[..(type + 1)]}", StringComparison.Ordinal)
+            : user.Contains($",{user[..(type + 1)]}", StringComparison.Ordinal)
+                || user.Contains($", {user[..(type + 1)]}", StringComparison.Ordinal)
                 ? $"{SuperUsersKey} contains the single principal {user}; separate principals with semicolons, not commas"
             : null;
     }

@@ -12,7 +12,9 @@ public static class BootstrapUser
     /// <summary>Creates one record for each SCRAM mechanism.</summary>
     /// <exception cref="StartupException">The cryptography library is not available.</exception>
     public static IEnumerable<MetadataRecord> CreateRecords(string user, string password) =>
-        CryptoLibrary.GetError("SASL authentication needs") is { } problem ? throw new StartupException(problem) : ScramHash.All.Select(hash => CreateRecord(hash, user, password, NewSalt(), ScramHash.MinIterations));
+        CryptoLibrary.GetError("SASL authentication needs") is { } problem
+            ? throw new StartupException(problem)
+            : ScramHash.All.Select(hash => CreateRecord(hash, user, password, NewSalt(), ScramHash.MinIterations));
 
     /// <summary>Creates the record for one SCRAM mechanism.</summary>
     public static MetadataRecord CreateRecord(ScramHash hash, string user, string password, byte[] salt, int iterations) =>

@@ -36,7 +36,8 @@ internal static class ClientCertificates
         if (config.HasBroker && IsUnused(config)
             && (config.HasController || ListenerReader.GetControllerListener(config).Protocol != SecurityProtocol.Ssl))
         {
-            return new ConfigConflict([Key], $"{Key} is {config.Find(Key)}, but no listener uses the protocol SSL, so no client would be asked for a "
+            return new ConfigConflict(
+                [Key], $"{Key} is {config.Find(Key)}, but no listener uses the protocol SSL, so no client would be asked for a "
                 + $"certificate; a listener with SASL_SSL needs {ConfigLoader.ListenerPrefix}NAME.{Key}");
         }
 
@@ -47,7 +48,8 @@ internal static class ClientCertificates
                 && !config.Listeners.Any(listener => listener.UsesTls && name == ConfigLoader.GetListenerPrefix(listener.Name) + Key)
                 && !BelongsToOtherRole(name, config))
             {
-                return new ConfigConflict([name], $"{name} is {config.Find(name)}, but there is no TLS listener with that name, so no client would be asked for a "
+                return new ConfigConflict([name],
+                    $"{name} is {config.Find(name)}, but there is no TLS listener with that name, so no client would be asked for a "
                     + "certificate");
             }
         }
@@ -69,9 +71,11 @@ internal static class ClientCertificates
         foreach (var listener in config.Listeners)
         {
             var listenerKey = ConfigLoader.GetListenerPrefix(listener.Name) + Key;
-            if (listener.Protocol == SecurityProtocol.SaslSsl && Parse(config.Find(Key)) != ClientAuthMode.None && config.Find(listenerKey) is null)
+            if (listener.Protocol == SecurityProtocol.SaslSsl && Parse(config.Find(Key)) != ClientAuthMode.None
+                && config.Find(listenerKey) is null)
             {
-                warnings.Add($"{config.GetOrigin(Key)}: {Key} does not apply to SASL_SSL, so listener {listener.Name} does not request a client "
+                warnings.Add(
+                    $"{config.GetOrigin(Key)}: {Key} does not apply to SASL_SSL, so listener {listener.Name} does not request a client "
                     + $"certificate; set {listenerKey} to {config.Find(Key)}, or to none if this is intended");
             }
         }
@@ -82,8 +86,10 @@ internal static class ClientCertificates
 
     // Both roles may share a file. A dedicated controller also validates the dynamic settings of brokers, whose listeners it does not have.
     private static bool BelongsToOtherRole(string name, BrokerConfig config) => config.HasBroker
-        ? ListenerReader.GetControllerListener(config) is { UsesTls: true } peers && name == ConfigLoader.GetListenerPrefix(peers.Name) + Key
-        : !config.Listeners.Any(listener => name.StartsWith(ConfigLoader.GetListenerPrefix(listener.Name), StringComparison.OrdinalIgnoreCase));
+        ? ListenerReader.GetControllerListener(config) is { UsesTls: true } peers
+            && name == ConfigLoader.GetListenerPrefix(peers.Name) + Key
+        : !config.Listeners.Any(
+            listener => name.StartsWith(ConfigLoader.GetListenerPrefix(listener.Name), StringComparison.OrdinalIgnoreCase));
 
     private static ClientAuthMode Parse(string? text) =>
         Enum.TryParse<ClientAuthMode>(text, ignoreCase: true, out var mode) ? mode : ClientAuthMode.None;

@@ -26,7 +26,8 @@ internal static class JaasEntries
         if (config.Find(name) is { } line)
         {
             return FindByModule([Read(() => JaasParser.ReadLine(line), config.GetOrigin(name), name)], module)
-                ?? throw new StartupException($"{config.GetOrigin(name)}: {name} must specify {module}, the only supported login module for {mechanism}");
+                ?? throw new StartupException(
+                    $"{config.GetOrigin(name)}: {name} must specify {module}, the only supported login module for {mechanism}");
         }
 
         if (config.Text(FileKey) is not { Length: > 0 } file)
@@ -35,13 +36,15 @@ internal static class JaasEntries
         }
 
         var sections = Read(() => JaasParser.ReadFile(File.ReadAllText(file)), config.GetOrigin(FileKey), file);
-        return sections.TryGetValue($"{listener.ToLowerInvariant()}.{Section}", out var entries) || sections.TryGetValue(Section, out entries)
+        return sections.TryGetValue($"{listener.ToLowerInvariant()}.{Section}", out var entries)
+            || sections.TryGetValue(Section, out entries)
             ? FindByModule(entries, module) : null;
     }
 
     /// <summary>Returns an example setting, for error messages.</summary>
     public static string GetExampleSetting(BrokerConfig config, string listener, string mechanism, string module, string options) =>
-        $"set {new ListenerKeys(config, listener).GetPrefixedName(Key, mechanism)}=org.apache.kafka.common.security.{module} required {options};";
+        $"set {new ListenerKeys(config, listener).GetPrefixedName(Key, mechanism)}=org.apache.kafka.common.security.{module} "
+            + $"required {options};";
 
     private static JaasEntry? FindByModule(IReadOnlyList<JaasEntry> entries, string module) =>
         entries.FirstOrDefault(entry => SaslConfigReader.IsKafkaClass(entry.Module, module));

@@ -38,14 +38,17 @@ internal static class NodeTokenConfigReader
         SaslConfigReader.CheckLoginPlugins(keys, SaslConfigReader.Bearer);
         var token = new NodeTokenConfig
         {
-            UserClaim = keys.Text("sasl.oauthbearer.sub.claim.name", SaslConfigReader.Bearer)!, Renewal = ReadRenewal(keys), TimeoutMs = ReadTimeoutMs(keys),
+            UserClaim = keys.Text("sasl.oauthbearer.sub.claim.name", SaslConfigReader.Bearer)!, Renewal = ReadRenewal(keys),
+            TimeoutMs = ReadTimeoutMs(keys),
         };
-        if (Text(keys, TokenEndpointKey) is null && jaas?.Options.Keys.Any(option => option.StartsWith(UnsignedPrefix, StringComparison.Ordinal)) == true)
+        if (Text(keys, TokenEndpointKey) is null
+            && jaas?.Options.Keys.Any(option => option.StartsWith(UnsignedPrefix, StringComparison.Ordinal)) == true)
         {
             return Unsigned(config, keys, token, jaas);
         }
 
-        var endpoint = ReadEndpointUrl(config, keys, TokenEndpointKey) ?? throw new StartupException($"{keys.GetOrigin(TokenEndpointKey, SaslConfigReader.Bearer)}: this node has no token to authenticate to "
+        var endpoint = ReadEndpointUrl(config, keys, TokenEndpointKey) ?? throw new StartupException(
+            $"{keys.GetOrigin(TokenEndpointKey, SaslConfigReader.Bearer)}: this node has no token to authenticate to "
             + $"listener {listener} of other nodes; set {TokenEndpointKey} to the token endpoint (https://… or file:///…)");
         token = token with { Endpoint = endpoint, Truststore = ReadTruststore(jaas) };
         if (endpoint.IsFile)
@@ -53,13 +56,17 @@ internal static class NodeTokenConfigReader
             return token;
         }
 
-        token = token with { Scope = Text(keys, "sasl.oauthbearer.scope") ?? Option(jaas, "scope"), AssertionFile = Text(keys, AssertionKey) };
+        token = token with
+        {
+            Scope = Text(keys, "sasl.oauthbearer.scope") ?? Option(jaas, "scope"), AssertionFile = Text(keys, AssertionKey),
+        };
         return token.AssertionFile is null
             ? token with { ClientId = Credential(IdKey, "clientId"), ClientSecret = Credential(SecretKey, "clientSecret") }
             : token with { ClientId = Text(keys, IdKey) ?? Option(jaas, "clientId") ?? "" };
 
         string Credential(string key, string option) => Text(keys, key) ?? Option(jaas, option) ?? throw new StartupException(
-            $"{keys.GetOrigin(TokenEndpointKey, SaslConfigReader.Bearer)}: the token endpoint {endpoint.Host} requires client credentials; set {key}, or the option {option} in the sasl.jaas.config of "
+            $"{keys.GetOrigin(TokenEndpointKey, SaslConfigReader.Bearer)}: the token endpoint {endpoint.Host} requires client credentials; "
+                + $"set {key}, or the option {option} in the sasl.jaas.config of "
             + $"listener {listener}");
     }
 
@@ -74,11 +81,13 @@ internal static class NodeTokenConfigReader
 
         if (!Uri.TryCreate(text, UriKind.Absolute, out var address) || address.Scheme is not ("https" or "http" or "file"))
         {
-            throw new StartupException($"{keys.GetOrigin(key, SaslConfigReader.Bearer)}: {key} is {text}, which is not a valid URL; use https://… or file:///…");
+            throw new StartupException(
+                $"{keys.GetOrigin(key, SaslConfigReader.Bearer)}: {key} is {text}, which is not a valid URL; use https://… or file:///…");
         }
 
         return config.Text(AllowedKey) is { } allowed && !ConfigRules.Items(allowed).Contains(text)
-            ? throw new StartupException($"{keys.GetOrigin(key, SaslConfigReader.Bearer)}: {key} is {text}, which is not among the URLs that {config.GetOrigin(AllowedKey)} allows; "
+            ? throw new StartupException($"{keys.GetOrigin(key, SaslConfigReader.Bearer)}: {key} is {text}, "
+                + $"which is not among the URLs that {config.GetOrigin(AllowedKey)} allows; "
                 + "add the exact URL there")
             : address;
     }
@@ -102,7 +111,8 @@ internal static class NodeTokenConfigReader
     {
         var user = Option(jaas, UnsignedPrefix + "PrincipalClaimName") ?? "sub";
         return Option(jaas, $"{UnsignedPrefix}StringClaim_{user}") is null
-            ? throw new StartupException($"{config.GetOrigin(keys.GetPrefixedName("sasl.jaas.config", SaslConfigReader.Bearer))}: this node's token would have no principal; add "
+            ? throw new StartupException($"{config.GetOrigin(keys.GetPrefixedName("sasl.jaas.config", SaslConfigReader.Bearer))}: "
+                + $"this node's token would have no principal; add "
                 + $"{UnsignedPrefix}StringClaim_{user}=\"…\" to its options")
             : token with { UserClaim = user, Unsigned = jaas.Options };
     }
@@ -123,12 +133,14 @@ internal static class NodeTokenConfigReader
 
         if (Text(keys, SignedKey) is not null && Text(keys, AssertionKey) is null)
         {
-            throw new StartupException($"{keys.GetOrigin(SignedKey, SaslConfigReader.Bearer)}: {SignedKey} is set, but Barnabas cannot sign client assertions; "
+            throw new StartupException(
+                $"{keys.GetOrigin(SignedKey, SaslConfigReader.Bearer)}: {SignedKey} is set, but Barnabas cannot sign client assertions; "
                 + $"set {IdKey} and {SecretKey}, or {AssertionKey}");
         }
 
         StartupException UnsupportedPlugin(string key, string value) => new(
-            $"{keys.GetOrigin(key, SaslConfigReader.Bearer)}: {key} is {value}, a Java plugin that Barnabas cannot load; remove it, and set {TokenEndpointKey}");
+            $"{keys.GetOrigin(key, SaslConfigReader.Bearer)}: {key} is {value}, a Java plugin that Barnabas cannot load; remove it, "
+                + $"and set {TokenEndpointKey}");
     }
 
     private static TokenRenewal ReadRenewal(ListenerKeys keys) => new()
@@ -143,11 +155,13 @@ internal static class NodeTokenConfigReader
 
     private static long ReadTimeoutMs(ListenerKeys keys)
     {
-        string[] set = [.. ((string[])["sasl.login.connect.timeout.ms", "sasl.login.read.timeout.ms"]).Where(key => Text(keys, key) is not null)];
+        string[] set =
+            [.. ((string[])["sasl.login.connect.timeout.ms", "sasl.login.read.timeout.ms"]).Where(key => Text(keys, key) is not null)];
         return set.Length == 0 ? new NodeTokenConfig().TimeoutMs : Math.Max(1, set.Sum(key => keys.Long(key, SaslConfigReader.Bearer)));
     }
 
-    private static string? Text(ListenerKeys keys, string key) => keys.Text(key, SaslConfigReader.Bearer)?.Trim() is { Length: > 0 } text ? text : null;
+    private static string? Text(ListenerKeys keys, string key) =>
+        keys.Text(key, SaslConfigReader.Bearer)?.Trim() is { Length: > 0 } text ? text : null;
 
     private static string? Option(JaasEntry? jaas, string name) => jaas?.Option(name)?.Trim() is { Length: > 0 } text ? text : null;
 }

@@ -24,7 +24,8 @@ public static class SafetyCriticalKeys
     /// <summary>The package of Kafka's built-in security classes.</summary>
     internal const string KafkaSecurity = "org.apache.kafka.common.security.";
 
-    private const string NoAuthentication = "clients would not have to authenticate", OtherCrypto = "TLS would use OpenSSL instead of that provider";
+    private const string NoAuthentication = "clients would not have to authenticate",
+        OtherCrypto = "TLS would use OpenSSL instead of that provider";
 
     /// <summary>The keys that are not implemented. A key moves to <see cref="Supported"/> when it is implemented.</summary>
     public static IReadOnlyList<SafetyCriticalKey> Unsupported { get; } =
@@ -96,7 +97,9 @@ public static class SafetyCriticalKeys
         var hasListenerPrefix = name.StartsWith(ConfigLoader.ListenerPrefix, StringComparison.Ordinal);
         foreach (var key in keys)
         {
-            if (name == key.Name ? !key.RequiresListenerPrefix : hasListenerPrefix && name.EndsWith("." + key.Name, StringComparison.Ordinal))
+            if (name == key.Name
+                ? !key.RequiresListenerPrefix
+                : hasListenerPrefix && name.EndsWith("." + key.Name, StringComparison.Ordinal))
             {
                 return key;
             }

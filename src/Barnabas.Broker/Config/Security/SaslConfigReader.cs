@@ -18,7 +18,8 @@ internal static class SaslConfigReader
         BearerModule = "oauthbearer.OAuthBearerLoginModule";
 
     private const string UserPrefix = "user_", UnsecuredPrefix = "unsecured", MechanismsKey = "sasl.enabled.mechanisms",
-        HandlerKey = "sasl.server.callback.handler.class", JwksUrlKey = "sasl.oauthbearer.jwks.endpoint.url", FrameKey = "sasl.server.max.receive.size";
+        HandlerKey = "sasl.server.callback.handler.class", JwksUrlKey = "sasl.oauthbearer.jwks.endpoint.url",
+        FrameKey = "sasl.server.max.receive.size";
 
     /// <summary>Enough for any realistic token. Kafka's default lets an unauthenticated client send eight times as much.</summary>
     private const int DefaultMaxFrameBytes = 64 * 1024;
@@ -57,8 +58,10 @@ internal static class SaslConfigReader
     /// <param name="hasUsers">Whether the cluster has any SCRAM credentials.</param>
     public static string? FindLockout(BrokerConfig config, bool hasUsers) => hasUsers ? null
         : config.Listeners.FirstOrDefault(listener => listener is { UsesSasl: true, IsController: false }
-            && Read(config, listener.Name).Mechanisms.All(mechanismConfig => ScramHash.Find(mechanismConfig.Mechanism) is not null)) is { } locked
-            ? $"{config.GetOrigin("listeners")}: no client can authenticate on listener {locked.Name}: it accepts only SCRAM, and the cluster has no users; start once "
+            && Read(config, listener.Name).Mechanisms.All(
+                mechanismConfig => ScramHash.Find(mechanismConfig.Mechanism) is not null)) is { } locked
+            ? $"{config.GetOrigin("listeners")}: no client can authenticate on listener {locked.Name}: it accepts only SCRAM, "
+                + $"and the cluster has no users; start once "
                 + "on loopback without authentication, and add a user: barnabas user add NAME"
             : null;
 
@@ -72,17 +75,22 @@ internal static class SaslConfigReader
         {
             var prefix = ConfigLoader.GetListenerPrefix(listener.Name);
             if (!listener.UsesSasl && config.Static.Keys.FirstOrDefault(key => key.StartsWith(prefix, StringComparison.Ordinal)
-                && (key.EndsWith("." + MechanismsKey, StringComparison.Ordinal) || key.EndsWith(".sasl.jaas.config", StringComparison.Ordinal))) is { } misplaced)
+                && (key.EndsWith("." + MechanismsKey, StringComparison.Ordinal)
+                    || key.EndsWith(".sasl.jaas.config", StringComparison.Ordinal))) is { } misplaced)
             {
-                throw new StartupException($"{config.GetOrigin(misplaced)}: {misplaced} is set, but listener {listener.Name} does not use SASL; set "
-                    + $"{listener.Name}:SASL_SSL or {listener.Name}:SASL_PLAINTEXT in listener.security.protocol.map, or remove the setting");
+                throw new StartupException(
+                    $"{config.GetOrigin(misplaced)}: {misplaced} is set, but listener {listener.Name} does not use SASL; set "
+                    + $"{listener.Name}:SASL_SSL or {listener.Name}:SASL_PLAINTEXT in listener.security.protocol.map, "
+                    + $"or remove the setting");
             }
         }
     }
 
     /// <summary>Returns the delegation token settings, or null if no secret is configured.</summary>
-    public static TokenSettings? ReadDelegationTokenSettings(BrokerConfig config) => config.Text("delegation.token.secret.key") is not { Length: > 0 } secret ? null
-        : new TokenSettings(new TokenKeys(secret), config.Long("delegation.token.max.lifetime.ms"), config.Long("delegation.token.expiry.time.ms"))
+    public static TokenSettings? ReadDelegationTokenSettings(BrokerConfig config) =>
+        config.Text("delegation.token.secret.key") is not { Length: > 0 } secret ? null
+        : new TokenSettings(
+            new TokenKeys(secret), config.Long("delegation.token.max.lifetime.ms"), config.Long("delegation.token.expiry.time.ms"))
         {
             ExpiryCheckIntervalMs = config.Long("delegation.token.expiry.check.interval.ms"),
         };
@@ -96,7 +104,8 @@ internal static class SaslConfigReader
     /// <param name="key">The key that selects the mechanism.</param>
     /// <param name="newNonce">Creates a SCRAM nonce.</param>
     /// <exception cref="StartupException">The mechanism is unsupported, or credentials are missing.</exception>
-    public static (string User, ISaslMechanism Mechanism)? ReadNodeCredentials(BrokerConfig config, PeerListener peers, string key, Func<string> newNonce)
+    public static (string User, ISaslMechanism Mechanism)? ReadNodeCredentials(
+        BrokerConfig config, PeerListener peers, string key, Func<string> newNonce)
     {
         if (!peers.UsesSasl)
         {
@@ -107,7 +116,8 @@ internal static class SaslConfigReader
         var scram = ScramHash.Find(mechanism);
         if (scram is null && mechanism != Plain)
         {
-            throw new StartupException($"{config.GetOrigin(key)}: {key} is {mechanism}, which is not supported for authentication between nodes; set it to "
+            throw new StartupException(
+                $"{config.GetOrigin(key)}: {key} is {mechanism}, which is not supported for authentication between nodes; set it to "
                 + "SCRAM-SHA-512, SCRAM-SHA-256, PLAIN or OAUTHBEARER, and add it to sasl.enabled.mechanisms");
         }
 
@@ -115,7 +125,8 @@ internal static class SaslConfigReader
         var module = scram is null ? PlainModule : ScramModule;
         var entry = JaasEntries.Find(config, peers.Name, mechanism, module);
         return (entry?.Option("username"), entry?.Option("password")) is not ({ Length: > 0 } user, { } password)
-            ? throw new StartupException($"{config.GetOrigin(key)}: this node has no user name and password to authenticate to listener {peers.Name} of other nodes; "
+            ? throw new StartupException($"{config.GetOrigin(key)}: "
+                + $"this node has no user name and password to authenticate to listener {peers.Name} of other nodes; "
                 + JaasEntries.GetExampleSetting(config, peers.Name, mechanism, module, "username=\"…\" password=\"…\""))
             : (user, scram is null ? new PlainMechanism(user, password) : new ScramMechanism(scram, user, password, newNonce));
     }
@@ -141,7 +152,8 @@ internal static class SaslConfigReader
                 return mechanismConfig with { Bearer = ReadBearerConfig(config, listener, handler) };
             default:
                 var description = mechanism == "GSSAPI" ? "GSSAPI (Kerberos), which" : mechanism + ", which";
-                throw new StartupException($"{keys.GetOrigin(MechanismsKey)}: listener {listener} enables {description} is not supported; set "
+                throw new StartupException(
+                    $"{keys.GetOrigin(MechanismsKey)}: listener {listener} enables {description} is not supported; set "
                     + $"{MechanismsKey} to one or more of SCRAM-SHA-512, SCRAM-SHA-256, PLAIN and OAUTHBEARER");
         }
 
@@ -179,7 +191,8 @@ internal static class SaslConfigReader
     }
 
     private static StartupException UnsupportedPlugin(ListenerKeys keys, string mechanism, string handler) => new(
-        $"{keys.GetOrigin(HandlerKey, mechanism)}: {HandlerKey} is {handler}, a Java plugin that Barnabas cannot load; remove it for {mechanism}");
+        $"{keys.GetOrigin(HandlerKey, mechanism)}: {HandlerKey} is {handler}, a Java plugin that Barnabas cannot load; "
+            + $"remove it for {mechanism}");
 
     private static Dictionary<string, string> ReadPasswords(BrokerConfig config, string listener)
     {
@@ -248,9 +261,11 @@ internal static class SaslConfigReader
 
         void Check(string key, string optOutKey, string tokenDescription)
         {
-            if (string.IsNullOrEmpty(keys.Text(key, Bearer)) && !string.Equals(keys.Text(optOutKey, Bearer), "true", StringComparison.OrdinalIgnoreCase))
+            if (string.IsNullOrEmpty(keys.Text(key, Bearer))
+                && !string.Equals(keys.Text(optOutKey, Bearer), "true", StringComparison.OrdinalIgnoreCase))
             {
-                throw new StartupException($"{keys.GetOrigin(JwksUrlKey, Bearer)}: {key} is not set, so tokens {tokenDescription} would be accepted; set it, or set "
+                throw new StartupException($"{keys.GetOrigin(JwksUrlKey, Bearer)}: {key} is not set, "
+                    + $"so tokens {tokenDescription} would be accepted; set it, or set "
                     + $"{optOutKey}=true to allow that");
             }
         }

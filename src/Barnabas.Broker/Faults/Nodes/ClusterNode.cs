@@ -8,7 +8,8 @@ using Barnabas.Broker.Platform.Disk;
 namespace Barnabas.Broker.Faults.Nodes;
 
 /// <summary>One node of an embedded cluster, across restarts. Owned by its caller, which makes one call at a time.</summary>
-internal sealed class ClusterNode(LocalClusterNode plan, BrokerConfig config, NetworkPartitions partitions, SystemClock clock, OperatorLog log)
+internal sealed class ClusterNode(
+    LocalClusterNode plan, BrokerConfig config, NetworkPartitions partitions, SystemClock clock, OperatorLog log)
 {
     private NodeLifetime? _lifetime;
     private BrokerNode? _node;

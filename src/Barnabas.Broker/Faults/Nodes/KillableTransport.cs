@@ -7,7 +7,8 @@ namespace Barnabas.Broker.Faults.Nodes;
 /// <summary>A transport whose connections fail on their next use after the node is killed or isolated. Stateless.</summary>
 internal sealed class KillableTransport(ITransport transport, NodeLifetime lifetime) : ITransport
 {
-    public ITransportListener Listen(IPEndPoint endPoint, int maxBacklog, IReadOnlyList<Loop> loops, ITransportAcceptor acceptor, bool paused) =>
+    public ITransportListener Listen(
+        IPEndPoint endPoint, int maxBacklog, IReadOnlyList<Loop> loops, ITransportAcceptor acceptor, bool paused) =>
         transport.Listen(endPoint, maxBacklog, loops, new Acceptor(acceptor, lifetime), paused);
 
     public ITransportSocket Connect(string host, IPEndPoint endPoint, Loop loop, ITransportEvents events) =>
@@ -19,7 +20,8 @@ internal sealed class KillableTransport(ITransport transport, NodeLifetime lifet
     {
         public bool Admit(IPEndPoint remote) => !lifetime.IsKilled && acceptor.Admit(remote);
 
-        public ITransportEvents? OnAccepted(ITransportSocket socket, Loop loop) => acceptor.OnAccepted(new KillableSocket(socket, () => !lifetime.IsKilled), loop);
+        public ITransportEvents? OnAccepted(ITransportSocket socket, Loop loop) =>
+            acceptor.OnAccepted(new KillableSocket(socket, () => !lifetime.IsKilled), loop);
 
         public void OnAcceptFailed(string reason) => acceptor.OnAcceptFailed(reason);
     }

@@ -10,10 +10,12 @@ internal sealed class NetworkPartitions(IReadOnlyList<LocalClusterNode> nodes)
 
     /// <summary>Whether a node is partitioned from the node that listens on a port.</summary>
     public bool IsBlocked(int node, int port) => Volatile.Read(ref _blocked) is { IsEmpty: false } blocked
-        && nodes.FirstOrDefault(other => other.Client.Port == port || other.ControllerPort == port) is { } peer && blocked.Contains((node, peer.Id));
+        && nodes.FirstOrDefault(other => other.Client.Port == port || other.ControllerPort == port) is { } peer
+        && blocked.Contains((node, peer.Id));
 
     /// <summary>Blocks traffic between two nodes in both directions.</summary>
-    public void Add(int node, int other) => ImmutableInterlocked.Update(ref _blocked, blocked => blocked.Add((node, other)).Add((other, node)));
+    public void Add(int node, int other) =>
+        ImmutableInterlocked.Update(ref _blocked, blocked => blocked.Add((node, other)).Add((other, node)));
 
     public void Clear() => Volatile.Write(ref _blocked, []);
 }

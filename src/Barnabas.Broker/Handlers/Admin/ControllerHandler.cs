@@ -18,12 +18,14 @@ public abstract class ControllerHandler<TRequest, TResponse>(AdminContext contex
         SendToController(request, message, GetCaller(request), response => Respond(request, message, response));
 
     /// <summary>Returns the identity of the client. Must run on the connection's loop.</summary>
-    private protected static Caller GetCaller(Request request) => request.Connection.Caller.WithClientId(Encoding.UTF8.GetString(request.ClientId));
+    private protected static Caller GetCaller(Request request) =>
+        request.Connection.Caller.WithClientId(Encoding.UTF8.GetString(request.ClientId));
 
     /// <summary>
     /// Sends a request to the controller. If there is no response, completes the client's request with the error. Safe for any thread.
     /// </summary>
-    private protected void SendToController(Request request, TRequest message, Caller caller, Action<TResponse> onResponse) => context.Controller.Send<TResponse>(
+    private protected void SendToController(Request request, TRequest message, Caller caller, Action<TResponse> onResponse) =>
+        context.Controller.Send<TResponse>(
         message,
         request.ApiVersion,
         GetTimeoutMs(message),

@@ -9,5 +9,6 @@ public sealed class AllocateProducerIdsHandler(AdminContext context)
     : ControllerHandler<AllocateProducerIdsRequest, AllocateProducerIdsResponse>(context, ApiKey.AllocateProducerIds)
 {
     /// <inheritdoc/>
-    protected override AllocateProducerIdsResponse CreateErrorResponse(AllocateProducerIdsRequest request, ErrorCode error) => new() { ErrorCode = error };
+    protected override AllocateProducerIdsResponse CreateErrorResponse(AllocateProducerIdsRequest request, ErrorCode error) =>
+        new() { ErrorCode = error };
 }

@@ -9,5 +9,6 @@ public sealed class AlterPartitionHandler(AdminContext context)
     : ControllerHandler<AlterPartitionRequest, AlterPartitionResponse>(context, ApiKey.AlterPartition)
 {
     /// <inheritdoc/>
-    protected override AlterPartitionResponse CreateErrorResponse(AlterPartitionRequest request, ErrorCode error) => new() { ErrorCode = error };
+    protected override AlterPartitionResponse CreateErrorResponse(AlterPartitionRequest request, ErrorCode error) =>
+        new() { ErrorCode = error };
 }

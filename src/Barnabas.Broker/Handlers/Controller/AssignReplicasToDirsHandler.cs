@@ -9,5 +9,6 @@ public sealed class AssignReplicasToDirsHandler(AdminContext context)
     : ControllerHandler<AssignReplicasToDirsRequest, AssignReplicasToDirsResponse>(context, ApiKey.AssignReplicasToDirs)
 {
     /// <inheritdoc/>
-    protected override AssignReplicasToDirsResponse CreateErrorResponse(AssignReplicasToDirsRequest request, ErrorCode error) => new() { ErrorCode = error };
+    protected override AssignReplicasToDirsResponse CreateErrorResponse(AssignReplicasToDirsRequest request, ErrorCode error) =>
+        new() { ErrorCode = error };
 }

@@ -9,5 +9,6 @@ public sealed class BrokerHeartbeatHandler(AdminContext context)
     : ControllerHandler<BrokerHeartbeatRequest, BrokerHeartbeatResponse>(context, ApiKey.BrokerHeartbeat)
 {
     /// <inheritdoc/>
-    protected override BrokerHeartbeatResponse CreateErrorResponse(BrokerHeartbeatRequest request, ErrorCode error) => new() { ErrorCode = error };
+    protected override BrokerHeartbeatResponse CreateErrorResponse(BrokerHeartbeatRequest request, ErrorCode error) =>
+        new() { ErrorCode = error };
 }

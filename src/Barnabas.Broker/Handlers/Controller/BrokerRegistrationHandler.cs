@@ -9,5 +9,6 @@ public sealed class BrokerRegistrationHandler(AdminContext context)
     : ControllerHandler<BrokerRegistrationRequest, BrokerRegistrationResponse>(context, ApiKey.BrokerRegistration)
 {
     /// <inheritdoc/>
-    protected override BrokerRegistrationResponse CreateErrorResponse(BrokerRegistrationRequest request, ErrorCode error) => new() { ErrorCode = error };
+    protected override BrokerRegistrationResponse CreateErrorResponse(BrokerRegistrationRequest request, ErrorCode error) =>
+        new() { ErrorCode = error };
 }

@@ -9,5 +9,6 @@ public sealed class ControllerRegistrationHandler(AdminContext context)
     : ControllerHandler<ControllerRegistrationRequest, ControllerRegistrationResponse>(context, ApiKey.ControllerRegistration)
 {
     /// <inheritdoc/>
-    protected override ControllerRegistrationResponse CreateErrorResponse(ControllerRegistrationRequest request, ErrorCode error) => new() { ErrorCode = error };
+    protected override ControllerRegistrationResponse CreateErrorResponse(ControllerRegistrationRequest request, ErrorCode error) =>
+        new() { ErrorCode = error };
 }

@@ -29,7 +29,8 @@ internal sealed class ColdReads(Loop[] loops, IClock clock, long memoryBytes)
 
     private const int ChunkBytes = 256 << 10;
     private const long MaxHeldBytes = 64 << 20;
-    private readonly RateLimiter _cacheRateLimiter = new((double)memoryBytes / MemoryDivisor / WindowSeconds, WindowSeconds * 1_000_000L, MaxDebtUs: 1);
+    private readonly RateLimiter _cacheRateLimiter =
+        new((double)memoryBytes / MemoryDivisor / WindowSeconds, WindowSeconds * 1_000_000L, MaxDebtUs: 1);
     private long _cachedUntilUs = RateLimiter.InitialState;
     private long _heldBytes;
     private uint _next;
@@ -106,7 +107,8 @@ internal sealed class ColdReads(Loop[] loops, IClock clock, long memoryBytes)
         try
         {
             var read = 0;
-            while (read < slice.Length && slice.Data.Read(chunk.AsSpan(0, Math.Min(ChunkBytes, slice.Length - read)), slice.Position + read) is > 0 and var more)
+            while (read < slice.Length
+                && slice.Data.Read(chunk.AsSpan(0, Math.Min(ChunkBytes, slice.Length - read)), slice.Position + read) is > 0 and var more)
             {
                 read += more;
             }

@@ -77,7 +77,9 @@ internal sealed class FetchHandler(
 
         if (view.ReplicaId >= 0)
         {
-            work.Serve((view.ReplicaId, view.ReplicaEpoch), leaderThrottle is { IsEnabled: true } ? leaderThrottle : null, onFollowerCaughtUp);
+            work.Serve((view.ReplicaId, view.ReplicaEpoch), leaderThrottle is { IsEnabled: true }
+                ? leaderThrottle
+                : null, onFollowerCaughtUp);
             return;
         }
 

@@ -63,7 +63,9 @@ internal sealed class FetchOperation : FetchWait, ICancelListener
     /// </summary>
     public void AllowFollowerReads(ConsumerLocation? location) => (_reads.ReadsFollowers, _reads.ConsumerLocation) = (true, location);
 
-    /// <summary>Uses the partitions of a session that the caller holds or, if it is null, those added with <see cref="AddSessionlessPartition"/>.</summary>
+    /// <summary>
+    /// Uses the partitions of a session that the caller holds or, if it is null, those added with <see cref="AddSessionlessPartition"/>.
+    /// </summary>
     public void UseSession(FetchSession? session, bool isIncremental)
     {
         _session = session;

@@ -10,7 +10,9 @@ using Barnabas.Log;
 using Barnabas.Log.Epochs;
 namespace Barnabas.Broker.Handlers.Fetching;
 
-/// <summary>The partitions of one fetch, in response order, and the result of reading each. Owned by its <see cref="FetchOperation"/>.</summary>
+/// <summary>
+/// The partitions of one fetch, in response order, and the result of reading each. Owned by its <see cref="FetchOperation"/>.
+/// </summary>
 internal sealed class FetchPartitionReads
 {
     private FetchPartition[] _requested = new FetchPartition[8];
@@ -60,7 +62,8 @@ internal sealed class FetchPartitionReads
     }
 
     /// <summary>Sets the replication throttle for a follower's fetch. Null means no limit.</summary>
-    public void SetThrottle(ReplicationThrottle? throttle, int followerId, Loop loop) => (_throttle, _followerId, _loop) = (throttle, followerId, loop);
+    public void SetThrottle(ReplicationThrottle? throttle, int followerId, Loop loop) =>
+        (_throttle, _followerId, _loop) = (throttle, followerId, loop);
 
     public FetchPartition GetPartition(int index) => _requested[index];
 
@@ -150,7 +153,8 @@ internal sealed class FetchPartitionReads
         for (var i = 0; i < Count; i++)
         {
             ref var read = ref _reads[i];
-            if (read.Error != ErrorCode.None || read.RecordBytes > 0 || read.Diverging is not null || read.PreferredReadReplica is not null || read.IsThrottled || read.Slice.IsTooSmall)
+            if (read.Error != ErrorCode.None || read.RecordBytes > 0 || read.Diverging is not null || read.PreferredReadReplica is not null
+                || read.IsThrottled || read.Slice.IsTooSmall)
             {
                 return false;
             }
@@ -347,9 +351,12 @@ internal sealed class FetchPartitionReads
 
     // Only the leader redirects. A consumer that fetches from a follower has already been redirected.
     private int? FindPreferredReadReplica(FetchPartition partition) =>
-        ConsumerLocation is { } position && partition.Replica!.State.IsLeader ? _partitions.FindPreferredReadReplica(position, partition.Replica, partition.FetchOffset) : null;
+        ConsumerLocation is { } position && partition.Replica!.State.IsLeader
+            ? _partitions.FindPreferredReadReplica(position, partition.Replica, partition.FetchOffset)
+            : null;
 
-    private bool IsThrottled(FetchPartition partition) => _throttle is { } throttle && throttle.GetPauseUs(partition.Replica!, _followerId, _loop.NowUs) > 0;
+    private bool IsThrottled(FetchPartition partition) =>
+        _throttle is { } throttle && throttle.GetPauseUs(partition.Replica!, _followerId, _loop.NowUs) > 0;
 
     private static bool HasChanged(FetchPartition partition, in FetchPartitionResult read) =>
         read.Error != ErrorCode.None || read.RecordBytes > 0 || read.Diverging is not null || read.PreferredReadReplica is not null

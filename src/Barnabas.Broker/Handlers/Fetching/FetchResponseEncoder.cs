@@ -98,7 +98,9 @@ internal static class FetchResponseEncoder
         PartitionLeader? leader)
     {
         var view = read.View;
-        var listed = readCommitted && view is not null && !read.Slice.IsTooSmall ? view.ListAborted(read.Slice, partition.FetchOffset) : null;
+        var listed = readCommitted && view is not null && !read.Slice.IsTooSmall
+            ? view.ListAborted(read.Slice, partition.FetchOffset)
+            : null;
         var aborted = listed is { Count: > 0 } ? listed.Select(ToResponseEntry).ToArray() : [];
         var isUnknown = read.Error is ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId;
         var recordsPosition = response.WritePartition(new FetchedPartition
@@ -128,11 +130,13 @@ internal static class FetchResponseEncoder
         {
             var records = read.Records;
             read.Records = default;
-            request.AddSlice(recordsPosition, records.Data, records.Position, records.Length, records.Lease, partition.Replica!.OnReadFailed);
+            request.AddSlice(
+                recordsPosition, records.Data, records.Position, records.Length, records.Lease, partition.Replica!.OnReadFailed);
         }
     }
 
-    private static AbortedTransaction ToResponseEntry(Log.Indexes.AbortedTransaction aborted) => new(aborted.ProducerId, aborted.FirstOffset);
+    private static AbortedTransaction ToResponseEntry(Log.Indexes.AbortedTransaction aborted) =>
+        new(aborted.ProducerId, aborted.FirstOffset);
 
     private static void UpdateSession(FetchPartitionReads reads, FetchSession session)
     {

@@ -19,7 +19,8 @@ public sealed class DescribeTopicPartitionsHandler(AdminContext context)
         var image = context.Image;
         var cursor = message.Cursor;
         var names = GetTopicNames(image, message, request.Permissions);
-        var isCursorTopicMissing = cursor is not null && message.Topics.Count > 0 && !message.Topics.Exists(t => t.Name == cursor.TopicName);
+        var isCursorTopicMissing = cursor is not null && message.Topics.Count > 0
+            && !message.Topics.Exists(t => t.Name == cursor.TopicName);
         var hasEmptyName = message.Topics.Exists(topic => topic.Name.Length == 0);
         if (isCursorTopicMissing || hasEmptyName || cursor is { PartitionIndex: < 0 })
         {

@@ -15,7 +15,8 @@ namespace Barnabas.Broker.Handlers.Metadata;
 /// automatically, the response waits for it, because a client that sees no partitions may not refresh for minutes. The response also waits
 /// briefly if a leader has just failed, because a client that is sent to a dead broker may not refresh for seconds.
 /// </summary>
-public sealed class MetadataHandler(AdminContext context, AutoTopicCreator autoTopics, RecentlyDeletedTopics deleted, UnreachableLeaders lostLeaders)
+public sealed class MetadataHandler(
+    AdminContext context, AutoTopicCreator autoTopics, RecentlyDeletedTopics deleted, UnreachableLeaders lostLeaders)
     : MessageHandler<MetadataRequest>(ApiKey.Metadata)
 {
     private const int RecheckIntervalMs = 20, MaxRechecks = 50;
@@ -78,7 +79,8 @@ public sealed class MetadataHandler(AdminContext context, AutoTopicCreator autoT
     {
         var topics = context.Image.Topics;
         var requested = message.Topics is null ? topics.All
-            : message.Topics.Select(topic => topic.TopicId != Uuid.Zero ? topics.Find(topic.TopicId) : topics.Find(topic.Name!)).OfType<TopicImage>();
+            : message.Topics.Select(topic => topic.TopicId != Uuid.Zero ? topics.Find(topic.TopicId) : topics.Find(topic.Name!))
+                .OfType<TopicImage>();
         return requested.Any(topic => topic.Partitions.Any(partition => lostLeaders.IsLost(partition.Leader, nowUs)));
     }
 

@@ -20,7 +20,8 @@ internal sealed class DeleteRecordsHandler(PartitionFinder partitions) : Message
         foreach (var topic in message.Topics.GroupBy(t => t.Name, StringComparer.Ordinal))
         {
             var results = new DeleteRecordsResponse.DeleteRecordsTopicResult { Name = topic.Key };
-            foreach (var requested in topic.SelectMany(t => t.Partitions).GroupBy(p => p.PartitionIndex).Select(duplicates => duplicates.Last()))
+            foreach (var requested in topic.SelectMany(t => t.Partitions).GroupBy(p => p.PartitionIndex)
+                .Select(duplicates => duplicates.Last()))
             {
                 var result = new DeleteRecordsResponse.DeleteRecordsPartitionResult
                 {

@@ -8,7 +8,8 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Handlers.Partitions;
 
 /// <summary>
-/// Finds offsets by timestamp. Responds immediately from the published log view if possible, and otherwise reads files on a background loop.
+/// Finds offsets by timestamp. Responds immediately from the published log view if possible, and otherwise reads files on a background
+/// loop.
 /// </summary>
 /// <param name="partitions">Resolves partitions.</param>
 /// <param name="lookups">A loop on the background pool.</param>
@@ -117,7 +118,8 @@ internal sealed class ListOffsetsHandler(PartitionFinder partitions, Loop lookup
     /// Runs one lookup at a time and then requeues itself, so that a request with many partitions does not starve others. Owned by the
     /// lookup loop.
     /// </summary>
-    private sealed class LookupTask(Loop loop, Request request, Queue<ListOffsetsLookup> lookupSet, ReadLimit limit, Action onCompleted) : LoopTask
+    private sealed class LookupTask(Loop loop, Request request, Queue<ListOffsetsLookup> lookupSet, ReadLimit limit, Action onCompleted)
+        : LoopTask
     {
         public override void Run()
         {

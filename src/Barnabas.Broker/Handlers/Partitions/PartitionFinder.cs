@@ -82,7 +82,8 @@ internal sealed class PartitionFinder(ReplicaTable replicas, Func<MetadataImage>
     }
 
     /// <summary>Calls <see cref="NearestReplica.Find"/> with the latest metadata.</summary>
-    public int? FindPreferredReadReplica(in ConsumerLocation location, Replica replica, long offset) => NearestReplica.Find(location, replica, image(), offset);
+    public int? FindPreferredReadReplica(in ConsumerLocation location, Replica replica, long offset) =>
+        NearestReplica.Find(location, replica, image(), offset);
 
     /// <summary>Returns the unfenced followers of a partition that this broker leads.</summary>
     public IEnumerable<int> GetLiveFollowers(Replica replica)

@@ -4,8 +4,8 @@ using Barnabas.Cluster.Partitions;
 namespace Barnabas.Broker.Handlers.Partitions;
 
 /// <summary>
-/// Runs work in the turns of several shards, and calls <paramref name="onCompleted"/> on the loop that finishes last. Started on a connection's
-/// loop. Each work item owns the data that it writes until the callback runs.
+/// Runs work in the turns of several shards, and calls <paramref name="onCompleted"/> on the loop that finishes last. Started on a
+/// connection's loop. Each work item owns the data that it writes until the callback runs.
 /// </summary>
 internal sealed class ShardFanOut(Action onCompleted)
 {

@@ -20,7 +20,8 @@ namespace Barnabas.Broker.Handlers.Producing;
 /// batches to the shards of their partitions.
 /// </summary>
 /// <param name="partitions">Resolves partitions.</param>
-/// <param name="backgroundLoops">Loops on the background pool. Their number limits how many expensive requests are validated concurrently.</param>
+/// <param name="backgroundLoops">Loops on the background pool. Their number limits how many expensive requests are validated
+/// concurrently.</param>
 /// <param name="clock">Read once per request.</param>
 /// <param name="verifier">Verifies transactional batches with the coordinator.</param>
 /// <param name="validatesCompressedRecords">Returns whether <c>barnabas.produce.check</c> is currently <c>records</c>.</param>
@@ -54,7 +55,8 @@ internal sealed class ProduceHandler(
         Read(view, work);
         if (!TryValidateInline(work))
         {
-            backgroundLoops[Interlocked.Increment(ref _nextBackgroundLoop) % (uint)backgroundLoops.Length].Post(new BackgroundValidationTask(this, work));
+            backgroundLoops[Interlocked.Increment(ref _nextBackgroundLoop) % (uint)backgroundLoops.Length].Post(
+                new BackgroundValidationTask(this, work));
             return;
         }
 
@@ -121,7 +123,9 @@ internal sealed class ProduceHandler(
                     failureMessage = frame.Message;
                 }
 
-                var error = isDenied ? ErrorCode.TopicAuthorizationFailed : ValidatePartition(frame, part.Replica, work.GetTopicName(part, cursor), cursor.Partition, acksError);
+                var error = isDenied
+                    ? ErrorCode.TopicAuthorizationFailed
+                    : ValidatePartition(frame, part.Replica, work.GetTopicName(part, cursor), cursor.Partition, acksError);
                 if (error != ErrorCode.None)
                 {
                     part.Reject(error);

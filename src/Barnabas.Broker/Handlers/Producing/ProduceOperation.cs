@@ -202,7 +202,8 @@ internal sealed class ProduceOperation(WorkPool<ProduceOperation> pool, Partitio
             _request.Loop.Post(new ActionTask(() => OnVerified(query, getResult))));
     }
 
-    private void OnVerified(TransactionVerifier.TransactionVerificationQuery query, Func<TopicPartition, TransactionVerifier.TransactionVerificationResult> getResult)
+    private void OnVerified(TransactionVerifier.TransactionVerificationQuery query,
+        Func<TopicPartition, TransactionVerifier.TransactionVerificationResult> getResult)
     {
         foreach (var part in Parts.FindAll(IsHeld))
         {

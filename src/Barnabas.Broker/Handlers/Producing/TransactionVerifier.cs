@@ -27,7 +27,8 @@ internal sealed class TransactionVerifier(
     public bool IsRequiredForOffsets(short commitVersion) => commitVersion >= FirstCommitWithImplicitAdd || isEnabled();
 
     /// <summary>Verifies the partitions of a Produce request. The callback runs on any thread.</summary>
-    public void Verify(string transactionalId, TransactionVerificationQuery query, short version, Action<Func<TopicPartition, TransactionVerificationResult>> callback) =>
+    public void Verify(string transactionalId, TransactionVerificationQuery query, short version,
+        Action<Func<TopicPartition, TransactionVerificationResult>> callback) =>
         Verify(transactionalId, query, version >= FirstProduceWithImplicitAdd, added => callback(
             partition => CreateResult(added.GetError(partition), version >= FirstProduceWithAbortable)));
 

@@ -30,7 +30,8 @@ internal sealed class BeginQuorumEpochHandler(QuorumDriver quorum, string cluste
         }
 
         // This node always connects through its first controller listener, regardless of the listener on which the request arrived.
-        if ((message.LeaderEndpoints.Find(candidate => candidate.Name == quorum.Listener) ?? message.LeaderEndpoints.FirstOrDefault()) is { } endpoint)
+        if ((message.LeaderEndpoints.Find(candidate => candidate.Name == quorum.Listener)
+            ?? message.LeaderEndpoints.FirstOrDefault()) is { } endpoint)
         {
             quorum.SetLeaderAddress(partition.LeaderId, new HostAndPort(endpoint.Host, endpoint.Port));
         }
@@ -42,7 +43,8 @@ internal sealed class BeginQuorumEpochHandler(QuorumDriver quorum, string cluste
             {
                 ErrorCode = reply.Error, LeaderId = reply.LeaderId, LeaderEpoch = reply.Epoch,
             };
-            var response = new BeginQuorumEpochResponse { Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [result] }] };
+            var response =
+                new BeginQuorumEpochResponse { Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [result] }] };
             if (request.ApiVersion >= 1 && quorum.FindEndpoint(reply.LeaderId, request.Connection.Listener.Name) is { } leader)
             {
                 response.NodeEndpoints.Add(new() { NodeId = reply.LeaderId, Host = leader.Host, Port = leader.Port });

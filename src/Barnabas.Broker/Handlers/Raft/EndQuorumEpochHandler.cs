@@ -37,7 +37,8 @@ internal sealed class EndQuorumEpochHandler(QuorumDriver quorum, string clusterI
             {
                 ErrorCode = reply.Error, LeaderId = reply.LeaderId, LeaderEpoch = reply.Epoch,
             };
-            var response = new EndQuorumEpochResponse { Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [result] }] };
+            var response =
+                new EndQuorumEpochResponse { Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [result] }] };
             if (request.ApiVersion >= 1 && quorum.FindEndpoint(reply.LeaderId, request.Connection.Listener.Name) is { } leader)
             {
                 response.NodeEndpoints.Add(new() { NodeId = reply.LeaderId, Host = leader.Host, Port = leader.Port });

@@ -10,6 +10,7 @@ internal sealed class UpdateRaftVoterHandler(AdminContext context)
     : ControllerHandler<UpdateRaftVoterRequest, UpdateRaftVoterResponse>(context, ApiKey.UpdateRaftVoter)
 {
     /// <inheritdoc/>
-    protected override UpdateRaftVoterResponse CreateErrorResponse(UpdateRaftVoterRequest request, ErrorCode error) => VoterRequests.CreateUpdateResponse(
+    protected override UpdateRaftVoterResponse CreateErrorResponse(UpdateRaftVoterRequest request, ErrorCode error) =>
+        VoterRequests.CreateUpdateResponse(
         error == ErrorCode.NotController ? ErrorCode.NotLeaderOrFollower : error, Context.Quorum.Status, Context.Quorum.Listener);
 }

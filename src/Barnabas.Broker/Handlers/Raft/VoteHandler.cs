@@ -28,7 +28,8 @@ internal sealed class VoteHandler(QuorumDriver quorum, string clusterId) : Messa
         }
 
         var candidacy = new VoteMessage(
-            requested.ReplicaEpoch, new ReplicaKey(requested.ReplicaId, requested.ReplicaDirectoryId), requested.LastOffsetEpoch, requested.LastOffset, requested.PreVote);
+            requested.ReplicaEpoch, new ReplicaKey(requested.ReplicaId, requested.ReplicaDirectoryId), requested.LastOffsetEpoch,
+            requested.LastOffset, requested.PreVote);
         quorum.Receive(candidacy, new ReplicaKey(message.VoterId, requested.VoterDirectoryId), reply =>
         {
             var result = new VoteResponse.PartitionData

@@ -27,7 +27,8 @@ internal sealed class InitProducerIdHandler(ProducerIdAllocator ids, Transaction
         {
             var call = new CoordinatorCall(request);
             coordinators.Submit(
-                transactionalId, new InitProducerIdOperation(message, response => call.Respond(MapLegacyError(response, request))), call.OnSubmitted);
+                transactionalId, new InitProducerIdOperation(message, response => call.Respond(MapLegacyError(response, request))),
+                call.OnSubmitted);
         }
         else
         {

@@ -23,7 +23,8 @@ namespace Barnabas.Broker.Membership.Bootstrap;
 /// <param name="report">Logs what the node is waiting for.</param>
 /// <param name="found">Receives the cluster, once.</param>
 internal sealed class ClusterBootstrap(
-    PeerConnectionPool connections, int nodeId, HostAndPort localAddress, IReadOnlyList<(int? Id, HostAndPort Address)> others, ExpectedCluster expected,
+    PeerConnectionPool connections, int nodeId, HostAndPort localAddress, IReadOnlyList<(int? Id, HostAndPort Address)> others,
+    ExpectedCluster expected,
     Func<string> newId, Action<string> report, Action<DiscoveredCluster> found)
 {
     private const sbyte ControllerEndpointType = 2;
@@ -63,7 +64,8 @@ internal sealed class ClusterBootstrap(
         {
             connections.GetConnection(peer.Address).Send(
                 new PeerCall<DescribeClusterResponse>(
-                    new DescribeClusterRequest { EndpointType = ControllerEndpointType }, (response, error) => OnResponse(peer, response, error)),
+                    new DescribeClusterRequest { EndpointType = ControllerEndpointType },
+                    (response, error) => OnResponse(peer, response, error)),
                 RequestTimeoutMs);
         }
     }
@@ -87,7 +89,8 @@ internal sealed class ClusterBootstrap(
         peer.Cluster = cluster is not null && expected.Allows(cluster) ? cluster : null;
         peer.Problem = peer.IsEmpty || peer.Cluster is not null ? null
             : cluster is not null ? $"it belongs to cluster {cluster}, but this node to cluster {expected.Id}"
-            : EmptyNodeHandler.IsEmptyResponse(response) ? $"node {responderId} responded{(IsStaticQuorum ? "" : ", and another node has the same ID")}"
+            : EmptyNodeHandler.IsEmptyResponse(response)
+                ? $"node {responderId} responded{(IsStaticQuorum ? "" : ", and another node has the same ID")}"
             : response?.ErrorCode.ProtocolName() ?? $"{error}";
         if (peer.IsEmpty)
         {
@@ -124,7 +127,8 @@ internal sealed class ClusterBootstrap(
     }
 
     // A voter that was formatted in advance, as every Kafka controller is, has an empty log until a majority runs. Only such a voter grants
-    // a pre-vote for an empty log, and a pre-vote changes no state. The request must have the voter's epoch, which a first rejection reveals.
+    // a pre-vote for an empty log, and a pre-vote changes no state. The request must have the voter's epoch, which a first rejection
+    // reveals.
     private void CheckUnused(Peer peer, string cluster, int epoch = 0)
     {
         const short PreVoteVersion = 2;
@@ -132,7 +136,10 @@ internal sealed class ClusterBootstrap(
         {
             ClusterId = cluster,
             VoterId = peer.Id!.Value,
-            Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [new() { ReplicaEpoch = epoch, ReplicaId = nodeId, PreVote = true }] }],
+            Topics = [new()
+            {
+                TopicName = TopicNames.ClusterMetadata, Partitions = [new() { ReplicaEpoch = epoch, ReplicaId = nodeId, PreVote = true }],
+            }],
         };
         var call = new PeerCall<VoteResponse>(request, (response, _) =>
         {
@@ -170,11 +177,15 @@ internal sealed class ClusterBootstrap(
             return;
         }
 
-        var request = new DescribeQuorumRequest { Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [new() { PartitionIndex = 0 }] }] };
+        var request = new DescribeQuorumRequest
+        {
+            Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [new() { PartitionIndex = 0 }] }],
+        };
         connections.GetConnection(peer.Address).Send(
             new PeerCall<DescribeQuorumResponse>(request, (response, _) =>
             {
-                if (!_isStopped && response?.Topics is [{ Partitions: [{ ErrorCode: ErrorCode.None } quorum] }] && _rejoinCheck.IsSafe(quorum))
+                if (!_isStopped && response?.Topics is [{ Partitions: [{ ErrorCode: ErrorCode.None } quorum] }]
+                    && _rejoinCheck.IsSafe(quorum))
                 {
                     Complete(new DiscoveredCluster(cluster, IsNew: false));
                 }
@@ -210,8 +221,10 @@ internal sealed class ClusterBootstrap(
                     + (unreachable.Length > 0 ? $"; no response from {unreachable}" : "")
             : expected.HasPartitions
                 ? $"this node has partitions of cluster {expected.Id} but no metadata, and waits for a controller that has it; start the "
-                    + "other controllers, or mount or restore the metadata directory" + (unreachable.Length > 0 ? $"; no response from {unreachable}" : "")
-                : "this node has no data yet, and a new cluster is bootstrapped once all controllers confirm that they are empty; waiting for "
+                    + "other controllers, or mount or restore the metadata directory"
+                    + (unreachable.Length > 0 ? $"; no response from {unreachable}" : "")
+                : "this node has no data yet, and a new cluster is bootstrapped once all controllers confirm that they are "
+                    + "empty; waiting for "
                     + (unreachable.Length > 0 ? unreachable : "the controllers to reach each other");
         if (message != _reported)
         {

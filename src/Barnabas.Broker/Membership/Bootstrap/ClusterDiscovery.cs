@@ -30,7 +30,8 @@ namespace Barnabas.Broker.Membership.Bootstrap;
 /// <param name="tls">The node's TLS settings, or null.</param>
 /// <param name="sasl">The node's SASL settings, or null.</param>
 internal sealed class ClusterDiscovery(
-    BrokerConfig config, ITransport transport, ITransport controllerTransport, INodeThreads threads, IClock clock, Randomness randomness, OperatorLog log,
+    BrokerConfig config, ITransport transport, ITransport controllerTransport, INodeThreads threads, IClock clock, Randomness randomness,
+    OperatorLog log,
     TlsManager? tls, SaslManager? sasl)
 {
     // The reconnect backoff is short, because it delays a cluster's first startup after the last node listens.
@@ -73,7 +74,8 @@ internal sealed class ClusterDiscovery(
         void Report(string message) => log.Warn("storage", message);
         var others = QuorumServers.GetBootstrapPeers(config);
         var stored = ReadIdentity(config, disk)?.ClusterId;
-        var expected = new ExpectedCluster(stored ?? config.NewClusterId, IsRequired: stored is not null || others is [{ Id: not null }, ..])
+        var expected =
+            new ExpectedCluster(stored ?? config.NewClusterId, IsRequired: stored is not null || others is [{ Id: not null }, ..])
         {
             HasPartitions = stored is not null && config.LogDirs.Any(path => HasPartitions(disk, path)),
             KeepsDirectoryId = IsFormatted(disk, config.MetadataLogDir),
@@ -83,7 +85,9 @@ internal sealed class ClusterDiscovery(
             // A broker, or a controller that is not an initial voter, only needs the cluster ID.
             _finder = new ClusterIdLookup(
                 connections, config.Controllers, expected,
-                message => Report(config.HasController ? $"{message}; to bootstrap a new cluster, each initial controller must list itself and the others" : message),
+                message => Report(config.HasController
+                    ? $"{message}; to bootstrap a new cluster, each initial controller must list itself and the others"
+                    : message),
                 cluster => found(new DiscoveredCluster(cluster, IsNew: false)));
             _loop.Post(new ActionTask(_finder.Start));
             return;

@@ -15,7 +15,8 @@ internal sealed class EmptyNodeHandler(int nodeId, Func<IReadOnlyList<(int Id, H
     : MessageHandler<DescribeClusterRequest>(ApiKey.DescribeCluster)
 {
     /// <summary>Returns whether a response comes from an empty controller.</summary>
-    public static bool IsEmptyResponse(DescribeClusterResponse? response) => response is { ErrorCode: ErrorCode.LeaderNotAvailable, ClusterId: "" };
+    public static bool IsEmptyResponse(DescribeClusterResponse? response) =>
+        response is { ErrorCode: ErrorCode.LeaderNotAvailable, ClusterId: "" };
 
     /// <inheritdoc/>
     protected override void Handle(Request request, DescribeClusterRequest message) => request.Complete(new DescribeClusterResponse

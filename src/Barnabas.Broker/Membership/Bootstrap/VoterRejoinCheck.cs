@@ -27,7 +27,8 @@ internal sealed class VoterRejoinCheck(int nodeId)
         {
             // The first fetch timestamp that is observed may predate this node's failure, so only a later one counts.
             var isFollowing = voter.ReplicaId == quorum.LeaderId
-                || (!_fetchedMs.TryAdd(voter.ReplicaId, voter.LastFetchTimestamp) && voter.LastFetchTimestamp > _fetchedMs[voter.ReplicaId]);
+                || (!_fetchedMs.TryAdd(voter.ReplicaId, voter.LastFetchTimestamp)
+                    && voter.LastFetchTimestamp > _fetchedMs[voter.ReplicaId]);
             caughtUp += voter.ReplicaId != nodeId && isFollowing && voter.LogEndOffset >= end ? 1 : 0;
         }
 

@@ -40,7 +40,8 @@ internal static class GroupFamilies
     public static IEnumerable<Action<PrometheusText>> GetWriters(GroupSamples groups) =>
     [
         text => new MetricFamily<(MetricLabels Labels, int Count)>(
-            "kafka_consumergroup_members", MetricKind.Gauge, m => m.Count, "Number of members in the group").Write(text, groups.Members, m => m.Labels),
+            "kafka_consumergroup_members", MetricKind.Gauge, m => m.Count,
+            "Number of members in the group").Write(text, groups.Members, m => m.Labels),
         .. Writers(PartitionFamilies, groups.Partitions, g => g.Labels),
         .. Writers(TopicFamilies, groups.Topics, g => g.Labels),
         .. Writers(LagExporterPartitionFamilies, groups.Partitions, g => g.LagExporterLabels),

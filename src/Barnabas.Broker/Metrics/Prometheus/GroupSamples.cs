@@ -42,7 +42,8 @@ internal sealed class GroupLagReader(GroupCoordinators coordinators, RemoteLeade
         bool Exists(GroupPosition position) => position.Offset >= 0 && topics.Find(position.Topic)?.Find(position.Partition) is not null;
         var local = partitions.ToDictionary(p => (p.Replica.Partition.Topic, p.Replica.Partition.Partition));
         var highWatermarks = await leaders.GetHighWatermarksAsync(groups.SelectMany(group => group.Positions).Where(Exists)
-            .Select(position => (position.Topic, position.Partition)).Distinct().Where(key => local.GetValueOrDefault(key)?.State.IsLeader != true)
+            .Select(position => (position.Topic, position.Partition)).Distinct()
+            .Where(key => local.GetValueOrDefault(key)?.State.IsLeader != true)
             .Select(key => new RemotePartition(topics.Find(key.Topic)!, key.Partition))).ConfigureAwait(false);
 
         var (partitionSamples, topicSamples, groupSamples) = (new List<GroupSample>(), new List<GroupSample>(), new List<GroupSample>());
@@ -56,7 +57,8 @@ internal sealed class GroupLagReader(GroupCoordinators coordinators, RemoteLeade
                 foreach (var position in positions)
                 {
                     var key = (position.Topic, position.Partition);
-                    partitionSamples.Add(await SampleAsync(group.GroupId, position, topics.Find(position.Topic)!, local.GetValueOrDefault(key),
+                    partitionSamples.Add(
+                        await SampleAsync(group.GroupId, position, topics.Find(position.Topic)!, local.GetValueOrDefault(key),
                         highWatermarks.TryGetValue(key, out var highWatermark) ? highWatermark : null).ConfigureAwait(false));
                 }
 
@@ -111,7 +113,8 @@ internal sealed class GroupLagReader(GroupCoordinators coordinators, RemoteLeade
         }
     }
 
-    private (MetricLabels Labels, MetricLabels LagExporterLabels) CreateLabels(string group, params ReadOnlySpan<(string Name, string Value)> scope) => (
+    private (MetricLabels Labels, MetricLabels LagExporterLabels) CreateLabels(
+        string group, params ReadOnlySpan<(string Name, string Value)> scope) => (
         MetricLabels.Create([("consumergroup", group), .. scope]),
         MetricLabels.Create([("cluster_name", clusterId), ("group", group), .. scope]));
 }

@@ -14,7 +14,8 @@ namespace Barnabas.Broker.Metrics.Prometheus;
 
 /// <summary>The components of a node that the metrics are read from. Immutable.</summary>
 internal sealed record MetricsDependencies(
-    int NodeId, string ClusterId, SystemClock Clock, NetworkTotals Network, IoLoopGroup Loops, QuorumDriver Quorum, PartitionChanges Changes)
+    int NodeId, string ClusterId, SystemClock Clock, NetworkTotals Network, IoLoopGroup Loops, QuorumDriver Quorum,
+    PartitionChanges Changes)
 {
     /// <summary>The client quotas.</summary>
     public required ClientQuotas Quotas { get; init; }
@@ -47,7 +48,8 @@ internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposabl
     private readonly QuotaFamilies _quotas = new(dependencies.Quotas);
     private readonly GroupLagReader? _groups =
         dependencies.Broker is { } broker
-            ? new GroupLagReader(broker.Groups, broker.Leaders, new RecordTimes(dependencies.Clock, broker.Leaders), dependencies.ClusterId) : null;
+            ? new GroupLagReader(broker.Groups, broker.Leaders, new RecordTimes(dependencies.Clock, broker.Leaders), dependencies.ClusterId)
+            : null;
 
     /// <summary>
     /// Returns the text in chunks, each valid until the next is requested, so that memory use is bounded by the largest family.
@@ -102,7 +104,8 @@ internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposabl
         [
             text => TrafficFamilies.Write(text, topics, all),
             text => WriteReplicas(text, broker, partitions, led),
-            .. PartitionFamilies.ReplicaMetrics.Select(family => new Action<PrometheusText>(text => family.Write(text, partitions, p => p.Labels))),
+            .. PartitionFamilies.ReplicaMetrics.Select(
+                family => new Action<PrometheusText>(text => family.Write(text, partitions, p => p.Labels))),
             .. PartitionFamilies.LeaderMetrics.Select(family => new Action<PrometheusText>(text => family.Write(text, led, p => p.Labels))),
             .. GroupFamilies.GetWriters(groups),
         ];
@@ -111,31 +114,39 @@ internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposabl
     private void WriteSecurity(PrometheusText text)
     {
         Counter(text, "barnabas_access_denied_total", dependencies.Audit.DeniedCount, "Number of operations denied by the authorizer");
-        Counter(text, "barnabas_access_would_be_denied_total", dependencies.Audit.WouldBeDeniedCount, "Number of operations that ACLs would have denied in shadow mode");
+        Counter(text, "barnabas_access_would_be_denied_total", dependencies.Audit.WouldBeDeniedCount,
+            "Number of operations that ACLs would have denied in shadow mode");
         Counter(text, "barnabas_logins_failed_total", dependencies.Audit.FailedAuthenticationCount, "Number of failed authentications");
-        Counter(text, "barnabas_tls_handshakes_done_total", dependencies.Network.CompletedHandshakeCount, "Number of successful TLS handshakes");
-        Counter(text, "barnabas_tls_handshakes_failed_total", dependencies.Network.FailedHandshakeCounts.Failed, "Number of failed TLS handshakes");
+        Counter(text, "barnabas_tls_handshakes_done_total", dependencies.Network.CompletedHandshakeCount,
+            "Number of successful TLS handshakes");
+        Counter(text, "barnabas_tls_handshakes_failed_total", dependencies.Network.FailedHandshakeCounts.Failed,
+            "Number of failed TLS handshakes");
         Gauge(text, "barnabas_tls_handshakes_open", dependencies.Network.PendingHandshakeCount, "Number of TLS handshakes in progress");
         var nowMs = dependencies.Clock.WallMs;
         if (dependencies.Authorities?.GetAll(nowMs) is { Count: > 0 } uses)
         {
-            text.Begin("barnabas_tls_authority_last_used_timestamp_seconds", MetricKind.Gauge, "Time when a certificate issued by a trusted CA was last in use");
+            text.Begin("barnabas_tls_authority_last_used_timestamp_seconds", MetricKind.Gauge,
+                "Time when a certificate issued by a trusted CA was last in use");
             foreach (var (authority, subject, lastMs) in uses)
             {
-                text.Add(MetricLabels.Create(("authority", authority.Subject), ("until", authority.ExpiryDate), ("subject", subject)), lastMs / 1000);
+                text.Add(MetricLabels.Create(("authority", authority.Subject), ("until", authority.ExpiryDate), ("subject", subject)),
+                    lastMs / 1000);
             }
         }
     }
 
-    private void WriteReplicas(PrometheusText text, BrokerMetricsDependencies broker, List<PartitionSample> partitions, List<PartitionSample> led)
+    private void WriteReplicas(
+        PrometheusText text, BrokerMetricsDependencies broker, List<PartitionSample> partitions, List<PartitionSample> led)
     {
         const string Prefix = "kafka_server_replicamanager_";
         Gauge(text, Prefix + "partitioncount", partitions.Count, "Number of partitions on this broker");
         Gauge(text, Prefix + "leadercount", led.Count, "Number of partitions that this broker leads");
-        Gauge(text, Prefix + "underreplicatedpartitions", led.Count(p => p.IsUnderReplicated), "Number of led partitions with replicas outside the ISR");
+        Gauge(text, Prefix + "underreplicatedpartitions", led.Count(p => p.IsUnderReplicated),
+            "Number of led partitions with replicas outside the ISR");
         Gauge(text, Prefix + "underminisrpartitioncount", led.Count(p => p.IsUnderMinIsr),
             "Number of led partitions whose ISR is smaller than min.insync.replicas");
-        Gauge(text, Prefix + "atminisrpartitioncount", led.Count(p => p.IsAtMinIsr), "Number of led partitions whose ISR size equals min.insync.replicas");
+        Gauge(text, Prefix + "atminisrpartitioncount", led.Count(p => p.IsAtMinIsr),
+            "Number of led partitions whose ISR size equals min.insync.replicas");
         Counter(text, Prefix + "isrshrinks_total", dependencies.Changes.Shrinks, "Number of ISR shrinks");
         Counter(text, Prefix + "isrexpands_total", dependencies.Changes.Expansions, "Number of ISR expansions");
         Gauge(text, "kafka_log_logmanager_offlinelogdirectorycount", broker.Directories.All.Count(d => !d.IsOnline),
@@ -149,7 +160,8 @@ internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposabl
         var isActive = dependencies.Quorum.Status.LeaderId == dependencies.NodeId;
         var partitions = isActive ? image.Topics.All.SelectMany(topic => topic.Partitions).ToList() : [];
         Gauge(text, Prefix + "activecontrollercount", isActive ? 1 : 0, "1 on the active controller, otherwise 0");
-        Gauge(text, Prefix + "offlinepartitionscount", partitions.Count(p => p.Leader == PartitionImage.NoLeader), "Number of partitions without a leader");
+        Gauge(text, Prefix + "offlinepartitionscount", partitions.Count(p => p.Leader == PartitionImage.NoLeader),
+            "Number of partitions without a leader");
         Gauge(text, Prefix + "preferredreplicaimbalancecount", partitions.Count(p => p.Leader != p.Replicas[0]),
             "Number of partitions that are not led by their preferred replica");
         Counter(text, "kafka_controller_controllerstats_uncleanleaderelections_total", isActive ? dependencies.Changes.UncleanElections : 0,
@@ -175,7 +187,8 @@ internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposabl
             return;
         }
 
-        Gauge(text, "kafka_brokers", image.Brokers.Values.Count(broker => image.IsActive(broker.Id)), "Number of active brokers in the cluster");
+        Gauge(text, "kafka_brokers", image.Brokers.Values.Count(broker => image.IsActive(broker.Id)),
+            "Number of active brokers in the cluster");
         text.Begin("kafka_broker_info", MetricKind.Gauge, "1 for each active broker, labeled with its address");
         foreach (var broker in image.Brokers.Values.Where(broker => image.IsActive(broker.Id)))
         {
@@ -190,7 +203,8 @@ internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposabl
         }
     }
 
-    private static void Gauge(PrometheusText text, string name, double value, string help) => Add(text, name, MetricKind.Gauge, value, help);
+    private static void Gauge(PrometheusText text, string name, double value, string help) =>
+        Add(text, name, MetricKind.Gauge, value, help);
 
     private static void Counter(PrometheusText text, string name, double value, string help) =>
         Add(text, name, MetricKind.Counter, value, help);

@@ -30,7 +30,8 @@ internal sealed class RecordTimes(IClock clock, RemoteLeaders leaders)
     public ValueTask<double> GetAgeSecondsAsync(PartitionSample partition, long offset)
     {
         var from = Math.Max(offset, partition.View.LogStartOffset);
-        return GetAgeSecondsAsync((partition.Replica.TopicId, partition.Replica.Partition.Partition, from), () => new(TryRead(partition, from)));
+        return GetAgeSecondsAsync(
+            (partition.Replica.TopicId, partition.Replica.Partition.Partition, from), () => new(TryRead(partition, from)));
     }
 
     /// <summary>Returns the age in seconds of a record that is stored on another broker, or NaN if it is not known yet.</summary>

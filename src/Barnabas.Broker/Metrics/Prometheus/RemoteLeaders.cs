@@ -33,7 +33,10 @@ internal sealed class RemoteLeaders(BrokerConnections brokers)
                 {
                     Name = topic.Key,
                     Partitions = [.. topic.Select(partition =>
-                        new ListOffsetsRequest.ListOffsetsPartition { PartitionIndex = partition.Index, Timestamp = SpecialOffsets.Latest })],
+                        new ListOffsetsRequest.ListOffsetsPartition
+                        {
+                            PartitionIndex = partition.Index, Timestamp = SpecialOffsets.Latest,
+                        })],
                 })],
             }))).ConfigureAwait(false);
         var highWatermarks = new Dictionary<(string Topic, int Partition), long>();
@@ -68,7 +71,10 @@ internal sealed class RemoteLeaders(BrokerConnections brokers)
         var response = await SendAsync<ListOffsetsResponse>(partition.Leader, new ListOffsetsRequest
         {
             ReplicaId = ConsumerReplicaId,
-            Topics = [new() { Name = partition.Topic.Name, Partitions = [new() { PartitionIndex = partition.Index, Timestamp = SpecialOffsets.Earliest }] }],
+            Topics = [new()
+            {
+                Name = partition.Topic.Name, Partitions = [new() { PartitionIndex = partition.Index, Timestamp = SpecialOffsets.Earliest }],
+            }],
         }).ConfigureAwait(false);
         return response?.Topics is [{ Partitions: [{ ErrorCode: ErrorCode.None } found] }] ? found.Offset : null;
     }
@@ -97,7 +103,8 @@ internal sealed class RemoteLeaders(BrokerConnections brokers)
     {
         var response = new TaskCompletionSource<TResponse?>(TaskCreationOptions.RunContinuationsAsynchronously);
         brokers.Send<TResponse>(brokerId, request, TimeoutMs, response.SetResult);
-        await ((Task)response.Task).WaitAsync(TimeSpan.FromMilliseconds(2 * TimeoutMs)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await ((Task)response.Task).WaitAsync(TimeSpan.FromMilliseconds(2 * TimeoutMs))
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return response.Task.IsCompleted ? await response.Task.ConfigureAwait(false) : null;
     }
 }

@@ -72,7 +72,8 @@ internal sealed class RequestFamilies(NetworkTotals network, IoLoopGroup loops)
         }
 
         text.AddTotals(
-            MetricLabels.Create(("request", request)), network.Counters.Sum(c => c.LatencyUs(key)) / 1000.0, network.Counters.Sum(c => c.Requests(key)));
+            MetricLabels.Create(("request", request)), network.Counters.Sum(c => c.LatencyUs(key)) / 1000.0,
+            network.Counters.Sum(c => c.Requests(key)));
     }
 
     private double GetIdleRatio()

@@ -115,7 +115,8 @@ internal static partial class DescriptorReserve
 
     private static void Fill()
     {
-        while (Held.Count < _size && Open("/dev/null", OperatingSystem.IsMacOS() ? 0x1000000 : SystemCalls.CloseOnExec) is var descriptor and >= 0)
+        while (Held.Count < _size
+            && Open("/dev/null", OperatingSystem.IsMacOS() ? 0x1000000 : SystemCalls.CloseOnExec) is var descriptor and >= 0)
         {
             Held.Push(descriptor);
         }

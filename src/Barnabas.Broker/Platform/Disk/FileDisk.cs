@@ -171,8 +171,8 @@ public sealed class FileDisk : IDisk
     public IDisposable? TryLock(string path) => FileDiskLock.TryAcquire(path, _native);
 
     /// <summary>
-    /// Runs a .NET call, and converts every failure to an <see cref="IOException"/>, or to a <see cref="ResourceExhaustedException"/> if a resource
-    /// is exhausted.
+    /// Runs a .NET call, and converts every failure to an <see cref="IOException"/>, or to a <see cref="ResourceExhaustedException"/> if a
+    /// resource is exhausted.
     /// </summary>
     internal static void Guard(string call, string path, Action<string> action)
     {

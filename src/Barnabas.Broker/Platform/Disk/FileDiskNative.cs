@@ -15,7 +15,8 @@ internal static unsafe partial class FileDiskNative
 
     /// <summary>EXDEV, which has this value on all Unix systems.</summary>
     internal const int CrossDevice = 18;
-    private const int NotPermitted = 1, NoEntry = 2, Interrupted = 4, TryAgain = 11, NoMemory = 12, NoAccess = 13, TooManyFilesInSystem = 23,
+    private const int NotPermitted = 1, NoEntry = 2, Interrupted = 4, TryAgain = 11, NoMemory = 12, NoAccess = 13,
+        TooManyFilesInSystem = 23,
         TooManyFiles = 24, NoSpace = 28, NotSupported = 95, QuotaExceeded = 122, QuotaExceededOnMacOS = 69;
 
     /// <summary>The maximum number of buffers per pwritev call.</summary>
@@ -33,7 +34,8 @@ internal static unsafe partial class FileDiskNative
                 descriptor = OpenFile(path, flags | CloseOnExec, 0x1A4);
             }
         }
-        while (descriptor < 0 && (IsInterrupted() || (Marshal.GetLastPInvokeError() is TooManyFiles or TooManyFilesInSystem && DescriptorReserve.TryRelease())));
+        while (descriptor < 0 && (IsInterrupted()
+            || (Marshal.GetLastPInvokeError() is TooManyFiles or TooManyFilesInSystem && DescriptorReserve.TryRelease())));
 
         return descriptor >= 0 ? descriptor : throw CreateException("open", path);
     }

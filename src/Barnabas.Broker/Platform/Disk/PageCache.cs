@@ -56,7 +56,8 @@ internal static unsafe partial class PageCache
     /// Returns false if the directory's file system reports even newly written data as uncached. Each device is probed once, with an
     /// unnamed file.
     /// </summary>
-    public static bool ReportsResidency(string directory) => DeviceReportsResidency.GetOrAdd(FileLocation.GetDevice(directory), static (_, path) => Probe(path), directory);
+    public static bool ReportsResidency(string directory) =>
+        DeviceReportsResidency.GetOrAdd(FileLocation.GetDevice(directory), static (_, path) => Probe(path), directory);
 
     private static bool Probe(string directory)
     {

@@ -8,7 +8,8 @@ namespace Barnabas.Broker.Platform.Sockets;
 /// One connection in an epoll loop. It is level-triggered, and unsubscribes from an event the first time that it is unwanted. Owned by its
 /// loop.
 /// </summary>
-internal sealed unsafe class EpollSocket(int descriptor, IPEndPoint remote, Loop loop, ITransportAcceptor? acceptor) : EpollItem, ITransportSocket
+internal sealed unsafe class EpollSocket(int descriptor, IPEndPoint remote, Loop loop, ITransportAcceptor? acceptor)
+    : EpollItem, ITransportSocket
 {
     private const int LevelSocket = 1;
     private const int OptionError = 4;

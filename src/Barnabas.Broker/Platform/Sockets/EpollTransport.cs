@@ -9,7 +9,8 @@ namespace Barnabas.Broker.Platform.Sockets;
 public sealed class EpollTransport : ITransport
 {
     /// <inheritdoc/>
-    public ITransportListener Listen(IPEndPoint endPoint, int maxBacklog, IReadOnlyList<Loop> loops, ITransportAcceptor acceptor, bool paused)
+    public ITransportListener Listen(
+        IPEndPoint endPoint, int maxBacklog, IReadOnlyList<Loop> loops, ITransportAcceptor acceptor, bool paused)
     {
         var listener = new EpollListener(ListenSocket.Open(endPoint, maxBacklog), loops, acceptor, paused);
         loops[0].Post(new ActionTask(listener.Begin));
@@ -17,7 +18,8 @@ public sealed class EpollTransport : ITransport
     }
 
     /// <inheritdoc/>
-    public ITransportSocket Connect(string host, IPEndPoint endPoint, Loop loop, ITransportEvents events) => EpollSocket.Connect(endPoint, loop, events);
+    public ITransportSocket Connect(string host, IPEndPoint endPoint, Loop loop, ITransportEvents events) =>
+        EpollSocket.Connect(endPoint, loop, events);
 
     /// <inheritdoc/>
     public void Resolve(string host, Loop loop, Action<IReadOnlyList<IPAddress>> done) => HostLookup.Resolve(host, loop, done);

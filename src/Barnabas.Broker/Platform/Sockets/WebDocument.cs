@@ -41,22 +41,28 @@ internal static class WebDocument
                 handler.SslOptions.CertificateChainPolicy = anchors.CreatePolicy();
                 handler.SslOptions.RemoteCertificateValidationCallback = (_, _, chain, errors) =>
                     anchors.Validate(chain, errors) is var remainingErrors && remainingErrors == SslPolicyErrors.None
-                        ? true : throw new AuthenticationException($"the server's certificate is rejected by {authorities}: {remainingErrors}");
+                        ? true
+                        : throw new AuthenticationException($"the server's certificate is rejected by {authorities}: {remainingErrors}");
             }
 
-            using var client = new HttpClient(handler) { Timeout = TimeSpan.FromMilliseconds(documentRequest.TimeoutMs), MaxResponseContentBufferSize = MaxBytes };
+            using var client = new HttpClient(
+                handler) { Timeout = TimeSpan.FromMilliseconds(documentRequest.TimeoutMs), MaxResponseContentBufferSize = MaxBytes };
             using var request = CreateRequest(documentRequest);
             using var response = await client.SendAsync(request).ConfigureAwait(false);
             var body = await response.Content.ReadAsByteArrayAsync().ConfigureAwait(false);
-            return response.StatusCode is HttpStatusCode.OK or HttpStatusCode.Created ? (body, null) : (null, $"{url} returned HTTP {(int)response.StatusCode}{FormatOAuthError(body)}");
+            return response.StatusCode is HttpStatusCode.OK or HttpStatusCode.Created
+                ? (body, null)
+                : (null, $"{url} returned HTTP {(int)response.StatusCode}{FormatOAuthError(body)}");
         }
         catch (OperationCanceledException)
         {
             return (null, $"{url} did not respond within {documentRequest.TimeoutMs / 1000.0:0.###} s");
         }
-        catch (Exception exception) when (exception is HttpRequestException or IOException or UnauthorizedAccessException or CertificateStoreException)
+        catch (Exception exception)
+            when (exception is HttpRequestException or IOException or UnauthorizedAccessException or CertificateStoreException)
         {
-            return (null, $"{url}: {exception.Message}{(exception.InnerException is { } inner and not IOException ? $" ({inner.Message})" : "")}");
+            return (null,
+                $"{url}: {exception.Message}{(exception.InnerException is { } inner and not IOException ? $" ({inner.Message})" : "")}");
         }
     }
 
@@ -65,13 +71,15 @@ internal static class WebDocument
         var request = new HttpRequestMessage(documentRequest.Form is null ? HttpMethod.Get : HttpMethod.Post, documentRequest.Url);
         if (documentRequest.Form is { } form)
         {
-            request.Content = new ByteArrayContent(Encoding.UTF8.GetBytes(form)) { Headers = { ContentType = new("application/x-www-form-urlencoded") } };
+            request.Content =
+                new ByteArrayContent(Encoding.UTF8.GetBytes(form)) { Headers = { ContentType = new("application/x-www-form-urlencoded") } };
             request.Headers.Accept.Add(new MediaTypeWithQualityHeaderValue("application/json"));
         }
 
         if (documentRequest.Credentials is { } credentials)
         {
-            request.Headers.Authorization = new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(credentials)));
+            request.Headers.Authorization =
+                new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(credentials)));
         }
 
         return request;
@@ -98,7 +106,8 @@ internal static class WebDocument
         try
         {
             using var json = JsonDocument.Parse(document);
-            return json.RootElement.ValueKind == JsonValueKind.Object && json.RootElement.TryGetProperty(name, out var text) && text.ValueKind == JsonValueKind.String
+            return json.RootElement.ValueKind == JsonValueKind.Object && json.RootElement.TryGetProperty(name, out var text)
+                && text.ValueKind == JsonValueKind.String
                 ? text.GetString() : null;
         }
         catch (Exception exception) when (exception is JsonException or InvalidOperationException)
@@ -111,5 +120,7 @@ internal static class WebDocument
     /// Returns the one-word OAuth error code (RFC 6749) of a response. Nothing else is quoted, because the body could contain anything.
     /// </summary>
     private static string FormatOAuthError(byte[] body) =>
-        GetJsonString(body, "error") is { Length: > 0 and < 64 } word && word.All(c => char.IsAsciiLetter(c) || c == '_') ? $": {word}" : "";
+        GetJsonString(body, "error") is { Length: > 0 and < 64 } word && word.All(c => char.IsAsciiLetter(c) || c == '_')
+            ? $": {word}"
+            : "";
 }

@@ -163,7 +163,9 @@ internal sealed class AuditLog
         {
             foreach (var (auditEvent, times) in events)
             {
-                _log.Info(Source, times > 1 ? $"{auditEvent}, {times} times" : auditEvent.ToString(), json => auditEvent.Write(json, times));
+                _log.Info(Source, times > 1
+                    ? $"{auditEvent}, {times} times"
+                    : auditEvent.ToString(), json => auditEvent.Write(json, times));
             }
 
             return;

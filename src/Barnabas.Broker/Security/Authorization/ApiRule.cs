@@ -25,8 +25,10 @@ internal sealed class ApiRule
 
     /// <summary>Creates a rule that the controller evaluates.</summary>
     public static ApiRule CreateForController<TRequest>(Func<Permissions, TRequest, RequestAuthorizer> authorize)
-        where TRequest : IMessage => new((permissions, request, _) => authorize(permissions, (TRequest)request)) { IsEvaluatedByController = true };
+        where TRequest : IMessage =>
+            new((permissions, request, _) => authorize(permissions, (TRequest)request)) { IsEvaluatedByController = true };
 
     /// <summary>Authorizes a request.</summary>
-    public RequestAuthorizer Authorize(Permissions permissions, IMessage request, short version) => _authorize(permissions, request, version);
+    public RequestAuthorizer Authorize(Permissions permissions, IMessage request, short version) =>
+        _authorize(permissions, request, version);
 }

@@ -11,7 +11,8 @@ namespace Barnabas.Broker.Security.Authorization;
 /// </summary>
 internal static class ApiRules
 {
-    private const AclOperationCode Alter = AclOperationCode.Alter, Describe = AclOperationCode.Describe, ClusterAction = AclOperationCode.ClusterAction;
+    private const AclOperationCode Alter = AclOperationCode.Alter, Describe = AclOperationCode.Describe,
+        ClusterAction = AclOperationCode.ClusterAction;
 
     private static readonly ApiRule?[] All = IndexByApiKey(new()
     {
@@ -38,7 +39,8 @@ internal static class ApiRules
         [ApiKey.CreatePartitions] = ApiRule.CreateForController<CreatePartitionsRequest>(TopicChangeRules.CreatePartitions),
 
         [ApiKey.FindCoordinator] = ApiRule.Create<FindCoordinatorRequest>(GroupRules.FindCoordinator),
-        [ApiKey.JoinGroup] = Group<JoinGroupRequest>(request => request.GroupId, error => new JoinGroupResponse { ErrorCode = error, ProtocolName = "" }),
+        [ApiKey.JoinGroup] = Group<JoinGroupRequest>(
+            request => request.GroupId, error => new JoinGroupResponse { ErrorCode = error, ProtocolName = "" }),
         [ApiKey.SyncGroup] = Group<SyncGroupRequest>(request => request.GroupId, error => new SyncGroupResponse { ErrorCode = error }),
         [ApiKey.Heartbeat] = Group<HeartbeatRequest>(request => request.GroupId, error => new HeartbeatResponse { ErrorCode = error }),
         [ApiKey.LeaveGroup] = Group<LeaveGroupRequest>(request => request.GroupId, error => new LeaveGroupResponse { ErrorCode = error }),
@@ -65,7 +67,8 @@ internal static class ApiRules
         [ApiKey.IncrementalAlterConfigs] = ApiRule.CreateForController<IncrementalAlterConfigsRequest>(ConfigAuthorizationRules.Alter),
         [ApiKey.ListConfigResources] = Cluster<ListConfigResourcesRequest>(
             AclOperationCode.DescribeConfigs, (_, error) => new ListConfigResourcesResponse { ErrorCode = error }),
-        [ApiKey.DescribeClientQuotas] = Cluster<DescribeClientQuotasRequest>(AclOperationCode.DescribeConfigs, (_, error) => new DescribeClientQuotasResponse
+        [ApiKey.DescribeClientQuotas] = Cluster<DescribeClientQuotasRequest>(
+            AclOperationCode.DescribeConfigs, (_, error) => new DescribeClientQuotasResponse
         {
             ErrorCode = error, ErrorMessage = Denials.GetMessage(error), Entries = null,
         }),
@@ -80,11 +83,13 @@ internal static class ApiRules
             Alter, (request, error) => AclChanges.CreateErrorResponse(request, error, Denials.GetMessage(error))),
         [ApiKey.DeleteAcls] = ClusterChange<DeleteAclsRequest>(
             Alter, (request, error) => AclChanges.CreateErrorResponse(request, error, Denials.GetMessage(error))),
-        [ApiKey.DescribeUserScramCredentials] = Cluster<DescribeUserScramCredentialsRequest>(Describe, (request, error) => new DescribeUserScramCredentialsResponse
+        [ApiKey.DescribeUserScramCredentials] = Cluster<DescribeUserScramCredentialsRequest>(
+            Describe, (request, error) => new DescribeUserScramCredentialsResponse
         {
             ErrorCode = error,
             ErrorMessage = Denials.GetMessage(error),
-            Results = (request.Users ?? []).ConvertAll(_ => new DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult { ErrorCode = error }),
+            Results = (request.Users ?? []).ConvertAll(
+                _ => new DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult { ErrorCode = error }),
         }),
         [ApiKey.AlterUserScramCredentials] = ClusterChange<AlterUserScramCredentialsRequest>(
             Alter, (request, error) => ScramChanges.CreateErrorResponse(request, error, Denials.GetMessage(error))),
@@ -97,10 +102,12 @@ internal static class ApiRules
 
         [ApiKey.DescribeCluster] = ApiRule.Create<DescribeClusterRequest>(ClusterRules.Describe),
         [ApiKey.AlterReplicaLogDirs] = Cluster<AlterReplicaLogDirsRequest>(Alter, ClusterRules.DenyReplicaMoves),
-        [ApiKey.DescribeLogDirs] = Cluster<DescribeLogDirsRequest>(Describe, (_, error) => new DescribeLogDirsResponse { ErrorCode = error }),
+        [ApiKey.DescribeLogDirs] = Cluster<DescribeLogDirsRequest>(
+            Describe, (_, error) => new DescribeLogDirsResponse { ErrorCode = error }),
         [ApiKey.ElectLeaders] = ClusterChange<ElectLeadersRequest>(Alter, ClusterRules.DenyElections),
         [ApiKey.AlterPartitionReassignments] = ClusterChange<AlterPartitionReassignmentsRequest>(Alter, ClusterRules.DenyReassignments),
-        [ApiKey.ListPartitionReassignments] = ClusterChange<ListPartitionReassignmentsRequest>(Describe, (_, error) => new ListPartitionReassignmentsResponse
+        [ApiKey.ListPartitionReassignments] = ClusterChange<ListPartitionReassignmentsRequest>(
+            Describe, (_, error) => new ListPartitionReassignmentsResponse
         {
             ErrorCode = error, ErrorMessage = Denials.GetMessage(error),
         }),
@@ -116,7 +123,8 @@ internal static class ApiRules
         {
             ErrorCode = error, ErrorMessage = Denials.GetMessage(error),
         }),
-        [ApiKey.UnregisterController] = ClusterChange<UnregisterControllerRequest>(Alter, (_, error) => new UnregisterControllerResponse { ErrorCode = error }),
+        [ApiKey.UnregisterController] = ClusterChange<UnregisterControllerRequest>(
+            Alter, (_, error) => new UnregisterControllerResponse { ErrorCode = error }),
         [ApiKey.AddRaftVoter] = ClusterChange<AddRaftVoterRequest>(Alter, (_, error) => new AddRaftVoterResponse
         {
             ErrorCode = error, ErrorMessage = Denials.GetMessage(error),
@@ -136,9 +144,12 @@ internal static class ApiRules
         [ApiKey.AlterPartition] = InterNode<AlterPartitionRequest>(error => new AlterPartitionResponse { ErrorCode = error }),
         [ApiKey.BrokerRegistration] = InterNode<BrokerRegistrationRequest>(error => new BrokerRegistrationResponse { ErrorCode = error }),
         [ApiKey.BrokerHeartbeat] = InterNode<BrokerHeartbeatRequest>(error => new BrokerHeartbeatResponse { ErrorCode = error }),
-        [ApiKey.ControllerRegistration] = InterNode<ControllerRegistrationRequest>(error => new ControllerRegistrationResponse { ErrorCode = error }),
-        [ApiKey.AllocateProducerIds] = InterNode<AllocateProducerIdsRequest>(error => new AllocateProducerIdsResponse { ErrorCode = error }),
-        [ApiKey.AssignReplicasToDirs] = InterNode<AssignReplicasToDirsRequest>(error => new AssignReplicasToDirsResponse { ErrorCode = error }),
+        [ApiKey.ControllerRegistration] = InterNode<ControllerRegistrationRequest>(
+            error => new ControllerRegistrationResponse { ErrorCode = error }),
+        [ApiKey.AllocateProducerIds] = InterNode<AllocateProducerIdsRequest>(
+            error => new AllocateProducerIdsResponse { ErrorCode = error }),
+        [ApiKey.AssignReplicasToDirs] = InterNode<AssignReplicasToDirsRequest>(
+            error => new AssignReplicasToDirsResponse { ErrorCode = error }),
     });
 
     /// <summary>Returns the rule for an API, which must have one.</summary>
@@ -164,19 +175,24 @@ internal static class ApiRules
     }
 
     private static ApiRule Cluster<TRequest>(AclOperationCode operation, Func<TRequest, ErrorCode, IMessage> createErrorResponse)
-        where TRequest : IMessage => ApiRule.Create<TRequest>((permissions, request) => AuthorizeCluster(permissions, operation, request, createErrorResponse));
+        where TRequest : IMessage =>
+            ApiRule.Create<TRequest>((permissions, request) => AuthorizeCluster(permissions, operation, request, createErrorResponse));
 
     private static ApiRule ClusterChange<TRequest>(AclOperationCode operation, Func<TRequest, ErrorCode, IMessage> createErrorResponse)
-        where TRequest : IMessage => ApiRule.CreateForController<TRequest>((permissions, request) => AuthorizeCluster(permissions, operation, request, createErrorResponse));
+        where TRequest : IMessage => ApiRule.CreateForController<TRequest>(
+            (permissions, request) => AuthorizeCluster(permissions, operation, request, createErrorResponse));
 
     private static ApiRule InterNode<TRequest>(Func<ErrorCode, IMessage> createErrorResponse)
         where TRequest : IMessage => Cluster<TRequest>(ClusterAction, (_, error) => createErrorResponse(error));
 
     private static RequestAuthorizer AuthorizeCluster<TRequest>(
         Permissions permissions, AclOperationCode operation, TRequest request, Func<TRequest, ErrorCode, IMessage> createErrorResponse) =>
-        permissions.Authorize(operation) ? RequestAuthorizer.Allowed : RequestAuthorizer.Denied(createErrorResponse(request, ErrorCode.ClusterAuthorizationFailed));
+        permissions.Authorize(operation)
+            ? RequestAuthorizer.Allowed
+            : RequestAuthorizer.Denied(createErrorResponse(request, ErrorCode.ClusterAuthorizationFailed));
 
     private static ApiRule Group<TRequest>(Func<TRequest, string> getGroupId, Func<ErrorCode, IMessage> createErrorResponse)
-        where TRequest : IMessage => ApiRule.Create<TRequest>((permissions, request) => permissions.Authorize(AclOperationCode.Read, ResourceKind.Group, getGroupId(request))
+        where TRequest : IMessage => ApiRule.Create<TRequest>(
+            (permissions, request) => permissions.Authorize(AclOperationCode.Read, ResourceKind.Group, getGroupId(request))
             ? RequestAuthorizer.Allowed : RequestAuthorizer.Denied(createErrorResponse(ErrorCode.GroupAuthorizationFailed)));
 }

@@ -16,7 +16,8 @@ internal static class ClusterRules
                 ErrorCode = ErrorCode.ClusterAuthorizationFailed, ErrorMessage = Denials.GetMessage(ErrorCode.ClusterAuthorizationFailed),
             })
         : !request.IncludeClusterAuthorizedOperations ? RequestAuthorizer.Allowed
-        : RequestAuthorizer.WithAmendment<DescribeClusterResponse>(response => response.ClusterAuthorizedOperations = GetAuthorizedOperations(permissions));
+        : RequestAuthorizer.WithAmendment<DescribeClusterResponse>(
+            response => response.ClusterAuthorizedOperations = GetAuthorizedOperations(permissions));
 
     /// <summary>Returns the principal's authorized operations on the cluster, or none if it lacks Describe.</summary>
     public static int GetAuthorizedOperations(Permissions permissions) => permissions.IsAllowed(AclOperationCode.Describe)
@@ -33,9 +34,11 @@ internal static class ClusterRules
             })],
     };
 
-    public static IMessage DenyElections(ElectLeadersRequest request, ErrorCode error) => ManualElections.CreateErrorResponse(request, error, Denials.GetMessage(error));
+    public static IMessage DenyElections(ElectLeadersRequest request, ErrorCode error) =>
+        ManualElections.CreateErrorResponse(request, error, Denials.GetMessage(error));
 
-    public static IMessage DenyReassignments(AlterPartitionReassignmentsRequest request, ErrorCode error) => new AlterPartitionReassignmentsResponse
+    public static IMessage DenyReassignments(AlterPartitionReassignmentsRequest request, ErrorCode error) =>
+        new AlterPartitionReassignmentsResponse
     {
         ErrorCode = error,
         ErrorMessage = Denials.GetMessage(error),

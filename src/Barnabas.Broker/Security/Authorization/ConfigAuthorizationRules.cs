@@ -13,8 +13,11 @@ internal static class ConfigAuthorizationRules
 {
     public static RequestAuthorizer Describe(Permissions permissions, DescribeConfigsRequest request)
     {
-        var denied = Denials.RemoveDenied(request.Resources, resource => Authorize(permissions, AclOperationCode.DescribeConfigs, resource.ResourceType, resource.ResourceName));
-        return denied.Count == 0 ? RequestAuthorizer.Allowed : RequestAuthorizer.WithAmendment<DescribeConfigsResponse>(response => response.Results.AddRange(
+        var denied = Denials.RemoveDenied(request.Resources,
+            resource => Authorize(permissions, AclOperationCode.DescribeConfigs, resource.ResourceType, resource.ResourceName));
+        return denied.Count == 0
+            ? RequestAuthorizer.Allowed
+            : RequestAuthorizer.WithAmendment<DescribeConfigsResponse>(response => response.Results.AddRange(
             denied.ConvertAll(resource => new DescribeConfigsResponse.DescribeConfigsResult
             {
                 ErrorCode = GetErrorCode(resource.ResourceType),
@@ -26,8 +29,11 @@ internal static class ConfigAuthorizationRules
 
     public static RequestAuthorizer Alter(Permissions permissions, AlterConfigsRequest request)
     {
-        var denied = Denials.RemoveDenied(request.Resources, resource => Authorize(permissions, AclOperationCode.AlterConfigs, resource.ResourceType, resource.ResourceName));
-        return denied.Count == 0 ? RequestAuthorizer.Allowed : RequestAuthorizer.WithAmendment<AlterConfigsResponse>(response => response.Responses.AddRange(
+        var denied = Denials.RemoveDenied(request.Resources,
+            resource => Authorize(permissions, AclOperationCode.AlterConfigs, resource.ResourceType, resource.ResourceName));
+        return denied.Count == 0
+            ? RequestAuthorizer.Allowed
+            : RequestAuthorizer.WithAmendment<AlterConfigsResponse>(response => response.Responses.AddRange(
             denied.ConvertAll(resource => new AlterConfigsResponse.AlterConfigsResourceResponse
             {
                 ErrorCode = GetErrorCode(resource.ResourceType),
@@ -39,8 +45,11 @@ internal static class ConfigAuthorizationRules
 
     public static RequestAuthorizer Alter(Permissions permissions, IncrementalAlterConfigsRequest request)
     {
-        var denied = Denials.RemoveDenied(request.Resources, resource => Authorize(permissions, AclOperationCode.AlterConfigs, resource.ResourceType, resource.ResourceName));
-        return denied.Count == 0 ? RequestAuthorizer.Allowed : RequestAuthorizer.WithAmendment<IncrementalAlterConfigsResponse>(response => response.Responses.AddRange(
+        var denied = Denials.RemoveDenied(request.Resources,
+            resource => Authorize(permissions, AclOperationCode.AlterConfigs, resource.ResourceType, resource.ResourceName));
+        return denied.Count == 0
+            ? RequestAuthorizer.Allowed
+            : RequestAuthorizer.WithAmendment<IncrementalAlterConfigsResponse>(response => response.Responses.AddRange(
             denied.ConvertAll(resource => new IncrementalAlterConfigsResponse.AlterConfigsResourceResponse
             {
                 ErrorCode = GetErrorCode(resource.ResourceType),
@@ -51,7 +60,8 @@ internal static class ConfigAuthorizationRules
     }
 
     // The handler rejects unknown resource types.
-    private static bool Authorize(Permissions permissions, AclOperationCode operation, sbyte type, string name) => GetResourceKind(type) switch
+    private static bool Authorize(Permissions permissions, AclOperationCode operation, sbyte type, string name) =>
+        GetResourceKind(type) switch
     {
         ResourceKind.Unknown => true,
         ResourceKind.Cluster => permissions.Authorize(operation),

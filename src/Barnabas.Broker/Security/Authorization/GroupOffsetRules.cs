@@ -15,12 +15,15 @@ internal static class GroupOffsetRules
     {
         if (!permissions.Authorize(AclOperationCode.Read, ResourceKind.Group, request.GroupId))
         {
-            return RequestAuthorizer.Denied(new OffsetCommitResponse { Topics = request.Topics.ConvertAll(topic => CreateTopicError(topic, ForbiddenGroup)) });
+            return RequestAuthorizer.Denied(
+                new OffsetCommitResponse { Topics = request.Topics.ConvertAll(topic => CreateTopicError(topic, ForbiddenGroup)) });
         }
 
-        var denied = RemoveDenied(permissions, AclOperationCode.Read, request.Topics, topic => GetTopicName(permissions.Image, topic.Name, topic.TopicId));
+        var denied = RemoveDenied(
+            permissions, AclOperationCode.Read, request.Topics, topic => GetTopicName(permissions.Image, topic.Name, topic.TopicId));
         return denied.Count == 0 ? RequestAuthorizer.Allowed
-            : RequestAuthorizer.WithAmendment<OffsetCommitResponse>(response => response.Topics.AddRange(denied.ConvertAll(topic => CreateTopicError(topic, ForbiddenTopic))));
+            : RequestAuthorizer.WithAmendment<OffsetCommitResponse>(
+                response => response.Topics.AddRange(denied.ConvertAll(topic => CreateTopicError(topic, ForbiddenTopic))));
     }
 
     /// <summary>A request for all of a group's offsets returns only the topics that the principal may describe.</summary>
@@ -44,7 +47,10 @@ internal static class GroupOffsetRules
                 {
                     Name = topic.Name,
                     Partitions = topic.Partitions.ConvertAll(partition =>
-                        new OffsetDeleteResponse.OffsetDeleteResponsePartition { PartitionIndex = partition.PartitionIndex, ErrorCode = ForbiddenTopic }),
+                        new OffsetDeleteResponse.OffsetDeleteResponsePartition
+                        {
+                            PartitionIndex = partition.PartitionIndex, ErrorCode = ForbiddenTopic,
+                        }),
                 }));
             }
         });
@@ -57,7 +63,8 @@ internal static class GroupOffsetRules
     public static List<T> RemoveDenied<T>(Permissions permissions, AclOperationCode operation, List<T> topics, Func<T, string?> getName) =>
         Denials.RemoveDenied(topics, topic => getName(topic) is not { } name || permissions.Authorize(operation, ResourceKind.Topic, name));
 
-    private static OffsetCommitResponse.OffsetCommitResponseTopic CreateTopicError(OffsetCommitRequest.OffsetCommitRequestTopic topic, ErrorCode error) => new()
+    private static OffsetCommitResponse.OffsetCommitResponseTopic CreateTopicError(
+        OffsetCommitRequest.OffsetCommitRequestTopic topic, ErrorCode error) => new()
     {
         Name = topic.Name,
         TopicId = topic.TopicId,
@@ -67,12 +74,14 @@ internal static class GroupOffsetRules
 
     private static RequestAuthorizer FetchMany(Permissions permissions, OffsetFetchRequest request)
     {
-        var groups = Denials.RemoveDenied(request.Groups, group => permissions.Authorize(AclOperationCode.Describe, ResourceKind.Group, group.GroupId));
+        var groups = Denials.RemoveDenied(
+            request.Groups, group => permissions.Authorize(AclOperationCode.Describe, ResourceKind.Group, group.GroupId));
         var topics = new Dictionary<string, List<OffsetFetchRequest.OffsetFetchRequestTopics>>(StringComparer.Ordinal);
         foreach (var group in request.Groups)
         {
             topics[group.GroupId] = group.Topics is null ? []
-                : RemoveDenied(permissions, AclOperationCode.Describe, group.Topics, topic => GetTopicName(permissions.Image, topic.Name, topic.TopicId));
+                : RemoveDenied(permissions, AclOperationCode.Describe, group.Topics,
+                    topic => GetTopicName(permissions.Image, topic.Name, topic.TopicId));
         }
 
         var listed = request.Groups.Where(group => group.Topics is null).Select(group => group.GroupId).ToHashSet(StringComparer.Ordinal);
@@ -92,7 +101,8 @@ internal static class GroupOffsetRules
                     TopicId = topic.TopicId,
                     Partitions = topic.PartitionIndexes.ConvertAll(partition => new OffsetFetchResponse.OffsetFetchResponsePartitions
                     {
-                        PartitionIndex = partition, CommittedOffset = -1, CommittedLeaderEpoch = -1, Metadata = "", ErrorCode = ForbiddenTopic,
+                        PartitionIndex = partition, CommittedOffset = -1, CommittedLeaderEpoch = -1, Metadata = "",
+                        ErrorCode = ForbiddenTopic,
                     }),
                 }));
             }
@@ -112,7 +122,8 @@ internal static class GroupOffsetRules
             // Before version 2, the response has no top-level error, so each partition carries the group's error.
             return RequestAuthorizer.Denied(new OffsetFetchResponse
             {
-                ErrorCode = ForbiddenGroup, Topics = version >= FirstWithGroupError ? [] : request.Topics!.ConvertAll(topic => CreateTopicError(topic, ForbiddenGroup)),
+                ErrorCode = ForbiddenGroup,
+                Topics = version >= FirstWithGroupError ? [] : request.Topics!.ConvertAll(topic => CreateTopicError(topic, ForbiddenGroup)),
             });
         }
 
@@ -132,7 +143,8 @@ internal static class GroupOffsetRules
         });
     }
 
-    private static OffsetFetchResponse.OffsetFetchResponseTopic CreateTopicError(OffsetFetchRequest.OffsetFetchRequestTopic topic, ErrorCode error) => new()
+    private static OffsetFetchResponse.OffsetFetchResponseTopic CreateTopicError(
+        OffsetFetchRequest.OffsetFetchRequestTopic topic, ErrorCode error) => new()
     {
         Name = topic.Name,
         Partitions = topic.PartitionIndexes.ConvertAll(partition => new OffsetFetchResponse.OffsetFetchResponsePartition

@@ -21,7 +21,9 @@ internal static class GroupRules
         {
             GroupKey => ResourceKind.Group, TransactionKey => ResourceKind.TransactionalId, _ => ResourceKind.Cluster,
         };
-        bool Authorize(string key) => kind == ResourceKind.Cluster ? permissions.Authorize(AclOperationCode.ClusterAction) : permissions.Authorize(AclOperationCode.Describe, kind, key);
+        bool Authorize(string key) => kind == ResourceKind.Cluster
+            ? permissions.Authorize(AclOperationCode.ClusterAction)
+            : permissions.Authorize(AclOperationCode.Describe, kind, key);
         var error = Denials.GetErrorCode(kind);
         if (version < FirstFindWithManyKeys)
         {
@@ -32,7 +34,9 @@ internal static class GroupRules
         }
 
         var denied = Denials.RemoveDenied(request.CoordinatorKeys, Authorize);
-        return denied.Count == 0 ? RequestAuthorizer.Allowed : RequestAuthorizer.WithAmendment<FindCoordinatorResponse>(response => response.Coordinators.AddRange(
+        return denied.Count == 0
+            ? RequestAuthorizer.Allowed
+            : RequestAuthorizer.WithAmendment<FindCoordinatorResponse>(response => response.Coordinators.AddRange(
             denied.ConvertAll(key => new FindCoordinatorResponse.Coordinator
             {
                 Key = key, ErrorCode = error, ErrorMessage = "", NodeId = -1, Host = "", Port = -1,
@@ -52,7 +56,8 @@ internal static class GroupRules
                 }
             }
 
-            response.Groups.AddRange(denied.ConvertAll(group => new DescribeGroupsResponse.DescribedGroup { GroupId = group, ErrorCode = Forbidden }));
+            response.Groups.AddRange(
+                denied.ConvertAll(group => new DescribeGroupsResponse.DescribedGroup { GroupId = group, ErrorCode = Forbidden }));
         });
     }
 
@@ -77,19 +82,25 @@ internal static class GroupRules
                 }
             }
 
-            response.Groups.AddRange(denied.ConvertAll(group => new ConsumerGroupDescribeResponse.DescribedGroup { GroupId = group, ErrorCode = Forbidden }));
+            response.Groups.AddRange(
+                denied.ConvertAll(group => new ConsumerGroupDescribeResponse.DescribedGroup { GroupId = group, ErrorCode = Forbidden }));
         });
     }
 
     /// <summary>Describe on the cluster lists all groups.</summary>
-    public static RequestAuthorizer List(Permissions permissions, ListGroupsRequest request) => permissions.IsAllowed(AclOperationCode.Describe) ? RequestAuthorizer.Allowed
-        : RequestAuthorizer.WithAmendment<ListGroupsResponse>(response => response.Groups.RemoveAll(group => !permissions.IsAllowed(AclOperationCode.Describe, ResourceKind.Group, group.GroupId)));
+    public static RequestAuthorizer List(Permissions permissions, ListGroupsRequest request) =>
+        permissions.IsAllowed(AclOperationCode.Describe) ? RequestAuthorizer.Allowed
+        : RequestAuthorizer.WithAmendment<ListGroupsResponse>(response =>
+            response.Groups.RemoveAll(group => !permissions.IsAllowed(AclOperationCode.Describe, ResourceKind.Group, group.GroupId)));
 
     public static RequestAuthorizer Delete(Permissions permissions, DeleteGroupsRequest request)
     {
         var denied = RemoveDenied(permissions, AclOperationCode.Delete, request.GroupsNames);
-        return denied.Count == 0 ? RequestAuthorizer.Allowed : RequestAuthorizer.WithAmendment<DeleteGroupsResponse>(response => response.Results.AddRange(
-            denied.Distinct(StringComparer.Ordinal).Select(group => new DeleteGroupsResponse.DeletableGroupResult { GroupId = group, ErrorCode = Forbidden })));
+        return denied.Count == 0
+            ? RequestAuthorizer.Allowed
+            : RequestAuthorizer.WithAmendment<DeleteGroupsResponse>(response => response.Results.AddRange(
+            denied.Distinct(StringComparer.Ordinal)
+                .Select(group => new DeleteGroupsResponse.DeletableGroupResult { GroupId = group, ErrorCode = Forbidden })));
     }
 
     /// <summary>
@@ -98,14 +109,16 @@ internal static class GroupRules
     public static RequestAuthorizer Heartbeat(Permissions permissions, ConsumerGroupHeartbeatRequest request)
     {
         var error = !permissions.Authorize(AclOperationCode.Read, ResourceKind.Group, request.GroupId) ? Forbidden
-            : request.SubscribedTopicNames?.TrueForAll(topic => permissions.Authorize(AclOperationCode.Describe, ResourceKind.Topic, topic)) == false
+            : request.SubscribedTopicNames?.TrueForAll(
+                topic => permissions.Authorize(AclOperationCode.Describe, ResourceKind.Topic, topic)) == false
                 ? ErrorCode.TopicAuthorizationFailed : ErrorCode.None;
         return error == ErrorCode.None ? RequestAuthorizer.Allowed
             : RequestAuthorizer.Denied(new ConsumerGroupHeartbeatResponse { ErrorCode = error });
     }
 
     private static IEnumerable<string> GetTopics(ConsumerGroupDescribeResponse.DescribedGroup group) => group.Members.SelectMany(member =>
-        member.SubscribedTopicNames.Concat(member.Assignment.TopicPartitions.Concat(member.TargetAssignment.TopicPartitions).Select(topic => topic.TopicName)))
+        member.SubscribedTopicNames.Concat(
+            member.Assignment.TopicPartitions.Concat(member.TargetAssignment.TopicPartitions).Select(topic => topic.TopicName)))
         .Distinct(StringComparer.Ordinal);
 
     private static List<string> RemoveDenied(Permissions permissions, AclOperationCode operation, List<string> groups) =>

@@ -47,13 +47,15 @@ internal sealed class Permissions(Authorizer authorizer, AclAuthorizer acls, Cal
     /// Returns whether an operation is allowed, without auditing it. Use it to filter lists and to test alternative permissions, where a
     /// negative result is not a denial.
     /// </summary>
-    public bool IsAllowed(AclOperationCode operation, ResourceKind kind, string name) => authorizer.IsShadow || acls.IsAllowed(caller, operation, kind, name);
+    public bool IsAllowed(AclOperationCode operation, ResourceKind kind, string name) =>
+        authorizer.IsShadow || acls.IsAllowed(caller, operation, kind, name);
 
     /// <summary>Returns whether an operation on the cluster is allowed, without auditing it.</summary>
     public bool IsAllowed(AclOperationCode operation) => IsAllowed(operation, ResourceKind.Cluster, ResourceKinds.ClusterName);
 
     /// <summary>Returns whether an operation is allowed on at least one resource of a type.</summary>
-    public bool IsAllowedOnAny(AclOperationCode operation, ResourceKind kind) => authorizer.IsShadow || acls.IsAllowedOnAny(caller, operation, kind);
+    public bool IsAllowedOnAny(AclOperationCode operation, ResourceKind kind) =>
+        authorizer.IsShadow || acls.IsAllowedOnAny(caller, operation, kind);
 
     /// <summary>Returns the authorized operations on a resource, as Kafka's bit field.</summary>
     public int GetAuthorizedOperations(ResourceKind kind, string name) =>

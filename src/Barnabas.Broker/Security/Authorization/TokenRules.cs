@@ -13,7 +13,8 @@ internal static class TokenRules
     {
         var (type, name) = (request.OwnerPrincipalType, request.OwnerPrincipalName);
         var isForAnother = name is { Length: > 0 } && new Principal(type ?? Principal.UserType, name) != permissions.Caller.Principal;
-        return !isForAnother || permissions.Authorize(AclOperationCode.CreateTokens, ResourceKind.User, $"{type}:{name}") ? RequestAuthorizer.Allowed
+        return !isForAnother || permissions.Authorize(AclOperationCode.CreateTokens, ResourceKind.User, $"{type}:{name}")
+            ? RequestAuthorizer.Allowed
             : RequestAuthorizer.Denied(new CreateDelegationTokenResponse
             {
                 ErrorCode = ErrorCode.DelegationTokenAuthorizationFailed,
@@ -38,5 +39,6 @@ internal static class TokenRules
             && !permissions.IsAllowed(AclOperationCode.Describe, ResourceKind.DelegationToken, token.TokenId)
             && !permissions.IsAllowed(AclOperationCode.DescribeTokens, ResourceKind.User, $"{token.PrincipalType}:{token.PrincipalName}")));
 
-    private static bool IsCaller(Permissions permissions, string type, string name) => permissions.Caller.Principal == new Principal(type, name);
+    private static bool IsCaller(Permissions permissions, string type, string name) =>
+        permissions.Caller.Principal == new Principal(type, name);
 }

@@ -14,12 +14,15 @@ internal static class TopicChangeRules
     /// </summary>
     public static RequestAuthorizer Create(Permissions permissions, CreateTopicsRequest request)
     {
-        var denied = permissions.IsAllowed(AclOperationCode.Create) ? [] : TopicRules.RemoveDenied(permissions, AclOperationCode.Create, request.Topics, topic => topic.Name);
+        var denied = permissions.IsAllowed(AclOperationCode.Create)
+            ? []
+            : TopicRules.RemoveDenied(permissions, AclOperationCode.Create, request.Topics, topic => topic.Name);
         return RequestAuthorizer.WithAmendment<CreateTopicsResponse>(response =>
         {
             foreach (var topic in response.Topics)
             {
-                if (topic.ErrorCode == ErrorCode.None && !permissions.IsAllowed(AclOperationCode.DescribeConfigs, ResourceKind.Topic, topic.Name))
+                if (topic.ErrorCode == ErrorCode.None
+                    && !permissions.IsAllowed(AclOperationCode.DescribeConfigs, ResourceKind.Topic, topic.Name))
                 {
                     topic.TopicConfigErrorCode = Forbidden;
                     (topic.NumPartitions, topic.ReplicationFactor, topic.Configs) = (-1, -1, []);
@@ -44,7 +47,9 @@ internal static class TopicChangeRules
         var denied = new List<DeleteTopicsResponse.DeletableTopicResult>();
         request.TopicNames.RemoveAll(name => IsDenied(name, Uuid.Zero));
         request.Topics.RemoveAll(topic => IsDenied(topic.Name, topic.TopicId));
-        return denied.Count == 0 ? RequestAuthorizer.Allowed : RequestAuthorizer.WithAmendment<DeleteTopicsResponse>(response => response.Responses.AddRange(denied));
+        return denied.Count == 0
+            ? RequestAuthorizer.Allowed
+            : RequestAuthorizer.WithAmendment<DeleteTopicsResponse>(response => response.Responses.AddRange(denied));
 
         bool IsDenied(string? name, Uuid id)
         {
@@ -77,7 +82,9 @@ internal static class TopicChangeRules
     public static RequestAuthorizer CreatePartitions(Permissions permissions, CreatePartitionsRequest request)
     {
         var denied = TopicRules.RemoveDenied(permissions, AclOperationCode.Alter, request.Topics, topic => topic.Name);
-        return denied.Count == 0 ? RequestAuthorizer.Allowed : RequestAuthorizer.WithAmendment<CreatePartitionsResponse>(response => response.Results.AddRange(
+        return denied.Count == 0
+            ? RequestAuthorizer.Allowed
+            : RequestAuthorizer.WithAmendment<CreatePartitionsResponse>(response => response.Results.AddRange(
             denied.DistinctBy(topic => topic.Name).Select(topic => new CreatePartitionsResponse.CreatePartitionsTopicResult
             {
                 Name = topic.Name, ErrorCode = Forbidden,

@@ -28,7 +28,9 @@ internal static class TopicRules
 
             if (request.IncludeTopicAuthorizedOperations)
             {
-                response.Topics.ForEach(topic => topic.TopicAuthorizedOperations = topic.Name is null ? 0 : permissions.GetAuthorizedOperations(ResourceKind.Topic, topic.Name));
+                response.Topics.ForEach(topic => topic.TopicAuthorizedOperations = topic.Name is null
+                    ? 0
+                    : permissions.GetAuthorizedOperations(ResourceKind.Topic, topic.Name));
             }
 
             if (request.IncludeClusterAuthorizedOperations)
@@ -47,7 +49,8 @@ internal static class TopicRules
     {
         // An empty list means all topics, so a request whose topics are all denied must not reach the handler.
         var denied = RemoveDenied(permissions, AclOperationCode.Describe, request.Topics, topic => topic.Name)
-            .Select(topic => new DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponseTopic { ErrorCode = Forbidden, Name = topic.Name })
+            .Select(topic =>
+                new DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponseTopic { ErrorCode = Forbidden, Name = topic.Name })
             .DistinctBy(topic => topic.Name).ToList();
         if (denied.Count > 0 && request.Topics.Count == 0)
         {
@@ -56,7 +59,8 @@ internal static class TopicRules
 
         return RequestAuthorizer.WithAmendment<DescribeTopicPartitionsResponse>(response =>
         {
-            response.Topics.ForEach(topic => topic.TopicAuthorizedOperations = permissions.GetAuthorizedOperations(ResourceKind.Topic, topic.Name!));
+            response.Topics.ForEach(
+                topic => topic.TopicAuthorizedOperations = permissions.GetAuthorizedOperations(ResourceKind.Topic, topic.Name!));
             response.Topics.AddRange(denied);
         });
     }
@@ -65,12 +69,17 @@ internal static class TopicRules
     public static RequestAuthorizer ListOffsets(Permissions permissions, ListOffsetsRequest request)
     {
         var denied = RemoveDenied(permissions, AclOperationCode.Describe, request.Topics, topic => topic.Name);
-        return denied.Count == 0 ? RequestAuthorizer.Allowed : RequestAuthorizer.WithAmendment<ListOffsetsResponse>(response => response.Topics.AddRange(
+        return denied.Count == 0
+            ? RequestAuthorizer.Allowed
+            : RequestAuthorizer.WithAmendment<ListOffsetsResponse>(response => response.Topics.AddRange(
             denied.ConvertAll(topic => new ListOffsetsResponse.ListOffsetsTopicResponse
             {
                 Name = topic.Name,
                 Partitions = topic.Partitions.ConvertAll(partition =>
-                    new ListOffsetsResponse.ListOffsetsPartitionResponse { PartitionIndex = partition.PartitionIndex, ErrorCode = Forbidden }),
+                    new ListOffsetsResponse.ListOffsetsPartitionResponse
+                    {
+                        PartitionIndex = partition.PartitionIndex, ErrorCode = Forbidden,
+                    }),
             })));
     }
 
@@ -83,7 +92,9 @@ internal static class TopicRules
         }
 
         var denied = RemoveDenied(permissions, AclOperationCode.Describe, request.Topics, topic => topic.Topic);
-        return denied.Count == 0 ? RequestAuthorizer.Allowed : RequestAuthorizer.WithAmendment<OffsetForLeaderEpochResponse>(response => response.Topics.AddRange(
+        return denied.Count == 0
+            ? RequestAuthorizer.Allowed
+            : RequestAuthorizer.WithAmendment<OffsetForLeaderEpochResponse>(response => response.Topics.AddRange(
             denied.ConvertAll(topic => new OffsetForLeaderEpochResponse.OffsetForLeaderTopicResult
             {
                 Topic = topic.Topic,
@@ -96,7 +107,9 @@ internal static class TopicRules
     public static RequestAuthorizer DeleteRecords(Permissions permissions, DeleteRecordsRequest request)
     {
         var denied = RemoveDenied(permissions, AclOperationCode.Delete, request.Topics, topic => topic.Name);
-        return denied.Count == 0 ? RequestAuthorizer.Allowed : RequestAuthorizer.WithAmendment<DeleteRecordsResponse>(response => response.Topics.AddRange(
+        return denied.Count == 0
+            ? RequestAuthorizer.Allowed
+            : RequestAuthorizer.WithAmendment<DeleteRecordsResponse>(response => response.Topics.AddRange(
             denied.ConvertAll(topic => new DeleteRecordsResponse.DeleteRecordsTopicResult
             {
                 Name = topic.Name,
@@ -111,7 +124,9 @@ internal static class TopicRules
     public static RequestAuthorizer DescribeProducers(Permissions permissions, DescribeProducersRequest request)
     {
         var denied = RemoveDenied(permissions, AclOperationCode.Read, request.Topics, topic => topic.Name);
-        return denied.Count == 0 ? RequestAuthorizer.Allowed : RequestAuthorizer.WithAmendment<DescribeProducersResponse>(response => response.Topics.AddRange(
+        return denied.Count == 0
+            ? RequestAuthorizer.Allowed
+            : RequestAuthorizer.WithAmendment<DescribeProducersResponse>(response => response.Topics.AddRange(
             denied.ConvertAll(topic => new DescribeProducersResponse.TopicResponse
             {
                 Name = topic.Name,
@@ -128,10 +143,13 @@ internal static class TopicRules
         Denials.RemoveDenied(topics, topic => permissions.Authorize(operation, ResourceKind.Topic, getName(topic)));
 
     private static bool IsDenied(
-        Permissions permissions, MetadataRequest request, MetadataRequest.MetadataRequestTopic topic, List<MetadataResponse.MetadataResponseTopic> denied)
+        Permissions permissions, MetadataRequest request, MetadataRequest.MetadataRequestTopic topic,
+        List<MetadataResponse.MetadataResponseTopic> denied)
     {
         var isById = topic.TopicId != Uuid.Zero;
-        var found = isById ? permissions.Image.Topics.Find(topic.TopicId) : topic.Name is null ? null : permissions.Image.Topics.Find(topic.Name);
+        var found = isById
+            ? permissions.Image.Topics.Find(topic.TopicId)
+            : topic.Name is null ? null : permissions.Image.Topics.Find(topic.Name);
         if ((found?.Name ?? topic.Name) is not { } name)
         {
             // Unknown IDs reveal nothing, and the handler rejects a topic without a name.
@@ -145,7 +163,8 @@ internal static class TopicRules
         }
 
         var isCreated = found is null && request.AllowAutoTopicCreation && permissions.AutoCreatesTopics;
-        if (isCreated && !permissions.IsAllowed(AclOperationCode.Create) && !permissions.Authorize(AclOperationCode.Create, ResourceKind.Topic, name))
+        if (isCreated && !permissions.IsAllowed(AclOperationCode.Create)
+            && !permissions.Authorize(AclOperationCode.Create, ResourceKind.Topic, name))
         {
             denied.Add(new() { ErrorCode = Forbidden, Name = name, IsInternal = TopicNames.IsInternal(name) });
             return true;

@@ -17,7 +17,8 @@ internal static class TransactionRules
     {
         var error = request.TransactionalId is { } id
             ? permissions.Authorize(AclOperationCode.Write, ResourceKind.TransactionalId, id) ? ErrorCode.None : ForbiddenId
-            : permissions.IsAllowedOnAny(AclOperationCode.Write, ResourceKind.Topic) || permissions.Authorize(AclOperationCode.IdempotentWrite) ? ErrorCode.None
+            : permissions.IsAllowedOnAny(AclOperationCode.Write, ResourceKind.Topic)
+                || permissions.Authorize(AclOperationCode.IdempotentWrite) ? ErrorCode.None
             : ErrorCode.ClusterAuthorizationFailed;
         return error == ErrorCode.None ? RequestAuthorizer.Allowed
             : RequestAuthorizer.Denied(new InitProducerIdResponse { ErrorCode = error, ProducerId = -1, ProducerEpoch = -1 });
@@ -49,7 +50,9 @@ internal static class TransactionRules
     public static RequestAuthorizer AddOffsets(Permissions permissions, AddOffsetsToTxnRequest request)
     {
         var error = AuthorizeCommit(permissions, request.TransactionalId, request.GroupId);
-        return error == ErrorCode.None ? RequestAuthorizer.Allowed : RequestAuthorizer.Denied(new AddOffsetsToTxnResponse { ErrorCode = error });
+        return error == ErrorCode.None
+            ? RequestAuthorizer.Allowed
+            : RequestAuthorizer.Denied(new AddOffsetsToTxnResponse { ErrorCode = error });
     }
 
     public static RequestAuthorizer End(Permissions permissions, EndTxnRequest request) =>
@@ -61,13 +64,16 @@ internal static class TransactionRules
         var error = AuthorizeCommit(permissions, request.TransactionalId, request.GroupId);
         if (error != ErrorCode.None)
         {
-            return RequestAuthorizer.Denied(new TxnOffsetCommitResponse { Topics = request.Topics.ConvertAll(topic => CreateTopicError(topic, error)) });
+            return RequestAuthorizer.Denied(
+                new TxnOffsetCommitResponse { Topics = request.Topics.ConvertAll(topic => CreateTopicError(topic, error)) });
         }
 
         var denied = GroupOffsetRules.RemoveDenied(
-            permissions, AclOperationCode.Read, request.Topics, topic => GroupOffsetRules.GetTopicName(permissions.Image, topic.Name, topic.TopicId));
+            permissions, AclOperationCode.Read, request.Topics,
+            topic => GroupOffsetRules.GetTopicName(permissions.Image, topic.Name, topic.TopicId));
         return denied.Count == 0 ? RequestAuthorizer.Allowed
-            : RequestAuthorizer.WithAmendment<TxnOffsetCommitResponse>(response => response.Topics.AddRange(denied.ConvertAll(topic => CreateTopicError(topic, ForbiddenTopic))));
+            : RequestAuthorizer.WithAmendment<TxnOffsetCommitResponse>(
+                response => response.Topics.AddRange(denied.ConvertAll(topic => CreateTopicError(topic, ForbiddenTopic))));
     }
 
     /// <summary>Markers are written by coordinators (ClusterAction) and by operators who abort hanging transactions (Alter).</summary>
@@ -81,7 +87,8 @@ internal static class TransactionRules
                     Topics = marker.Topics.ConvertAll(topic => new WriteTxnMarkersResponse.WritableTxnMarkerTopicResult
                     {
                         Name = topic.Name,
-                        Partitions = topic.PartitionIndexes.ConvertAll(partition => new WriteTxnMarkersResponse.WritableTxnMarkerPartitionResult
+                        Partitions = topic.PartitionIndexes.ConvertAll(
+                            partition => new WriteTxnMarkersResponse.WritableTxnMarkerPartitionResult
                         {
                             PartitionIndex = partition, ErrorCode = ErrorCode.ClusterAuthorizationFailed,
                         }),
@@ -92,7 +99,8 @@ internal static class TransactionRules
     /// <summary>The response includes only those topics of a transaction that the principal may describe.</summary>
     public static RequestAuthorizer Describe(Permissions permissions, DescribeTransactionsRequest request)
     {
-        var denied = Denials.RemoveDenied(request.TransactionalIds, id => permissions.Authorize(AclOperationCode.Describe, ResourceKind.TransactionalId, id));
+        var denied = Denials.RemoveDenied(
+            request.TransactionalIds, id => permissions.Authorize(AclOperationCode.Describe, ResourceKind.TransactionalId, id));
         return RequestAuthorizer.WithAmendment<DescribeTransactionsResponse>(response =>
         {
             response.TransactionStates.ForEach(state =>
@@ -104,15 +112,18 @@ internal static class TransactionRules
         });
     }
 
-    public static RequestAuthorizer List(Permissions permissions, ListTransactionsRequest request) => RequestAuthorizer.WithAmendment<ListTransactionsResponse>(response =>
-        response.TransactionStates.RemoveAll(state => !permissions.IsAllowed(AclOperationCode.Describe, ResourceKind.TransactionalId, state.TransactionalId)));
+    public static RequestAuthorizer List(Permissions permissions, ListTransactionsRequest request) =>
+        RequestAuthorizer.WithAmendment<ListTransactionsResponse>(response =>
+        response.TransactionStates.RemoveAll(
+            state => !permissions.IsAllowed(AclOperationCode.Describe, ResourceKind.TransactionalId, state.TransactionalId)));
 
     private static ErrorCode AuthorizeCommit(Permissions permissions, string transactionalId, string group) =>
         !permissions.Authorize(AclOperationCode.Write, ResourceKind.TransactionalId, transactionalId) ? ForbiddenId
         : !permissions.Authorize(AclOperationCode.Read, ResourceKind.Group, group) ? ErrorCode.GroupAuthorizationFailed
         : ErrorCode.None;
 
-    private static AddPartitionsToTxnResponse CreateResponse(AddPartitionsToTxnRequest request, Func<string, int, ErrorCode> getErrorCode) => new()
+    private static AddPartitionsToTxnResponse CreateResponse(
+        AddPartitionsToTxnRequest request, Func<string, int, ErrorCode> getErrorCode) => new()
     {
         ResultsByTopicV3AndBelow = [.. request.V3AndBelowTopics.Select(topic => new AddPartitionsToTxnResponse.AddPartitionsToTxnTopicResult
         {

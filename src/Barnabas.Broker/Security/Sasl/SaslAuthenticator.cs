@@ -69,7 +69,9 @@ internal sealed class SaslAuthenticator : TimerEntry
         if (chosen is null || (_hasSucceeded && chosen.Name != _mechanism!.Name))
         {
             _options.OnFailure(
-                null, _connection.RemoteEndPoint.Address, mechanism, chosen is null ? "the mechanism is not enabled on this listener" : "the client previously authenticated with another mechanism");
+                null, _connection.RemoteEndPoint.Address, mechanism, chosen is null
+                    ? "the mechanism is not enabled on this listener"
+                    : "the client previously authenticated with another mechanism");
             return false;
         }
 
@@ -120,18 +122,22 @@ internal sealed class SaslAuthenticator : TimerEntry
             case SaslResult.Accepted accepted:
                 Reject(request, server, new SaslResult.Rejected($"the connection was authenticated as {_connection.Principal} before")
                 {
-                    ClientMessage = $"Cannot change principals during re-authentication from {_connection.Principal} to {accepted.Principal}",
+                    ClientMessage = $"Cannot change principals during re-authentication from {_connection.Principal} to "
+                        + $"{accepted.Principal}",
                 });
                 break;
             case var result:
-                Reject(request, server, result as SaslResult.Rejected ?? new SaslResult.Rejected("the credentials cannot be verified at the moment"));
+                Reject(request, server,
+                    result as SaslResult.Rejected ?? new SaslResult.Rejected("the credentials cannot be verified at the moment"));
                 break;
         }
     }
 
     private void Accept(Request request, SaslResult.Accepted accepted)
     {
-        var validMs = accepted.ExpiresAtMs == long.MaxValue ? long.MaxValue : Math.Max(accepted.ExpiresAtMs - _connection.Loop.NowWallMs, 1);
+        var validMs = accepted.ExpiresAtMs == long.MaxValue
+            ? long.MaxValue
+            : Math.Max(accepted.ExpiresAtMs - _connection.Loop.NowWallMs, 1);
         var sessionMs = Math.Min(validMs, _mechanism!.MaxSessionMs > 0 ? _mechanism.MaxSessionMs : long.MaxValue);
         _sessionEndUs = _connection.Loop.DueIn(sessionMs);
         _connection.Principal = accepted.Principal;
@@ -144,9 +150,12 @@ internal sealed class SaslAuthenticator : TimerEntry
 
     private void Reject(Request request, ISaslServer server, SaslResult.Rejected rejected)
     {
-        _options.OnFailure(server.ClaimedUser.Length > 0 ? server.ClaimedUser : null, _connection.RemoteEndPoint.Address, _mechanism!.Name, rejected.Reason);
+        _options.OnFailure(server.ClaimedUser.Length > 0
+            ? server.ClaimedUser
+            : null, _connection.RemoteEndPoint.Address, _mechanism!.Name, rejected.Reason);
         var phase = _hasSucceeded ? "re-authentication" : "authentication";
-        var errorMessage = rejected.ClientMessage ?? $"Authentication failed during {phase} due to invalid credentials with SASL mechanism {_mechanism.Name}";
+        var errorMessage = rejected.ClientMessage
+            ?? $"Authentication failed during {phase} due to invalid credentials with SASL mechanism {_mechanism.Name}";
 
         // The delay is the same for every cause, so that it reveals nothing.
         new LoopTimer(_connection.Loop, () =>
@@ -158,7 +167,8 @@ internal sealed class SaslAuthenticator : TimerEntry
             }
             else
             {
-                request.Complete(new SaslAuthenticateResponse { ErrorCode = ErrorCode.SaslAuthenticationFailed, ErrorMessage = errorMessage });
+                request.Complete(
+                    new SaslAuthenticateResponse { ErrorCode = ErrorCode.SaslAuthenticationFailed, ErrorMessage = errorMessage });
             }
         }).Set(_options.FailureDelayMs);
     }

@@ -35,7 +35,8 @@ internal sealed class SaslManager
     private readonly Dictionary<NodeTokenConfig, NodeToken> _tokens = [];
     private Dictionary<string, SaslListenerOptions> _listeners = [];
 
-    private SaslManager(BrokerConfig config, PeerListener brokers, PeerListener controllers, Loop background, IClock clock, OperatorLog log, AuthenticationFailedHandler failed)
+    private SaslManager(BrokerConfig config, PeerListener brokers, PeerListener controllers, Loop background, IClock clock, OperatorLog log,
+        AuthenticationFailedHandler failed)
     {
         (_clock, _log, _failed, _background) = (clock, log, failed, background);
         _users = new ScramUsers(() => Metadata?.Image.Security ?? SecurityImage.Empty, () => ClusterId, config.Tokens?.Keys, background);
@@ -44,7 +45,8 @@ internal sealed class SaslManager
         ToControllers = CreateCredentials(controllers, ControllerKey);
         if (config is { HasController: true, HasPeers: true } && ToControllers?.Mechanism is ScramMechanism scram)
         {
-            throw new StartupException($"{config.GetOrigin(ControllerKey)}: {ControllerKey} is {scram.Name}, which controllers cannot use to authenticate to each other: its credentials "
+            throw new StartupException($"{config.GetOrigin(ControllerKey)}: {ControllerKey} is {scram.Name}, "
+                + $"which controllers cannot use to authenticate to each other: its credentials "
                 + "are stored in the metadata log, which needs a quorum first; use PLAIN with SASL_SSL, or SSL with client certificates");
         }
 
@@ -62,7 +64,9 @@ internal sealed class SaslManager
                 return new PeerAuthentication(null, new BearerMechanism(() => token.Text), background, Warn) { Token = token };
             }
 
-            return SaslConfigReader.ReadNodeCredentials(config, peers, key, CreateNonce) is { } credentials ? new PeerAuthentication(credentials.User, credentials.Mechanism, background, Warn) : null;
+            return SaslConfigReader.ReadNodeCredentials(config, peers, key, CreateNonce) is { } credentials
+                ? new PeerAuthentication(credentials.User, credentials.Mechanism, background, Warn)
+                : null;
         }
     }
 
@@ -85,7 +89,8 @@ internal sealed class SaslManager
     /// <param name="log">The operator log.</param>
     /// <param name="failed">Called when a client fails to authenticate.</param>
     /// <exception cref="StartupException">A setting is missing or invalid.</exception>
-    public static SaslManager? Open(BrokerConfig config, INodeThreads threads, IClock clock, OperatorLog log, AuthenticationFailedHandler failed)
+    public static SaslManager? Open(
+        BrokerConfig config, INodeThreads threads, IClock clock, OperatorLog log, AuthenticationFailedHandler failed)
     {
         var (brokers, controllers) = (ListenerReader.GetInterBrokerListener(config), ListenerReader.GetControllerListener(config));
         if (!brokers.UsesSasl && !controllers.UsesSasl && !config.Listeners.Any(listener => listener.UsesSasl))
@@ -146,7 +151,8 @@ internal sealed class SaslManager
             if (listener.Protocol == SecurityProtocol.SaslPlaintext && !IPAddress.IsLoopback(listener.Bind.Address)
                 && settings.Mechanisms.FirstOrDefault(offered => ScramHash.Find(offered.Mechanism) is null) is { } unprotected)
             {
-                _log.Warn(Source, $"listener {listener.Name} accepts {unprotected.Mechanism} without TLS: anyone on the network path can read passwords and tokens; use SASL_SSL");
+                _log.Warn(Source, $"listener {listener.Name} accepts {unprotected.Mechanism} without TLS: "
+                    + $"anyone on the network path can read passwords and tokens; use SASL_SSL");
             }
 
             listeners.Add(listener.Name, new SaslListenerOptions([.. settings.Mechanisms.Select(CreateMechanism)], _failed)
@@ -170,7 +176,9 @@ internal sealed class SaslManager
             return new ListenerMechanism(offered.Mechanism, offered.MaxSessionMs, () => new PlainServer(offered.Passwords));
         }
 
-        var keys = bearer.JwksUrl is null ? null : GetSigningKeys(bearer, new WebDocumentRequest(bearer.JwksUrl) { TrustedCas = bearer.Truststore });
+        var keys = bearer.JwksUrl is null
+            ? null
+            : GetSigningKeys(bearer, new WebDocumentRequest(bearer.JwksUrl) { TrustedCas = bearer.Truststore });
         return new ListenerMechanism(offered.Mechanism, offered.MaxSessionMs, () => new BearerServer(bearer.Rules, keys));
     }
 
@@ -186,7 +194,8 @@ internal sealed class SaslManager
         {
             if (config.Endpoint is { Scheme: "http", IsLoopback: false })
             {
-                Warn($"this node fetches its token from {config} without TLS: anyone on the network path can read the client secret; use https");
+                Warn($"this node fetches its token from {config} without TLS: "
+                    + $"anyone on the network path can read the client secret; use https");
             }
 
             var randomness = new Randomness(BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))));

@@ -26,7 +26,8 @@ internal sealed class ScramDecoys(Func<string> clusterId, TokenKeys? tokens)
     {
         // Rendezvous hashing keeps a name's shape stable while other shapes are added and removed.
         var seed = DeriveSeed($"user {hash.Name} {name}");
-        var shape = GetShapes(image)[hash.Type].MaxBy(entry => BinaryPrimitives.ReadInt64BigEndian(DeriveBytes(seed, $"lot {entry}", sizeof(long)))) ?? DefaultShape;
+        var shape = GetShapes(image)[hash.Type].MaxBy(
+            entry => BinaryPrimitives.ReadInt64BigEndian(DeriveBytes(seed, $"lot {entry}", sizeof(long)))) ?? DefaultShape;
         return (DeriveSalt(seed, shape), shape.Iterations);
     }
 
@@ -44,7 +45,8 @@ internal sealed class ScramDecoys(Func<string> clusterId, TokenKeys? tokens)
         if (_cache is not { } cache || cache.Image != image)
         {
             _cache = cache = new ShapeCache(image, image.ScramCredentials
-                .Select(user => (user.Mechanism, Shape: new Shape(user.Iterations, user.Salt.Length, !user.Salt.AsSpan().ContainsAnyExcept(ScramHash.SaltDigits))))
+                .Select(user => (user.Mechanism,
+                    Shape: new Shape(user.Iterations, user.Salt.Length, !user.Salt.AsSpan().ContainsAnyExcept(ScramHash.SaltDigits))))
                 .Distinct().ToLookup(entry => entry.Mechanism, entry => entry.Shape));
         }
 
@@ -57,7 +59,8 @@ internal sealed class ScramDecoys(Func<string> clusterId, TokenKeys? tokens)
         for (var i = 0; shape.IsText && i < salt.Length; i++)
         {
             // Java's tools encode a 130-bit number. If that needs one more digit, the text begins with 10 to 1o.
-            var digit = (salt.Length - ScramHash.SaltBytes, i) switch { (1, 0) => 1, (1, 1) => salt[i] % 25, _ => salt[i] % ScramHash.SaltDigits.Length };
+            var digit = (salt.Length - ScramHash.SaltBytes, i) switch { (1, 0) => 1, (1, 1) => salt[i] % 25, _ =>
+                salt[i] % ScramHash.SaltDigits.Length };
             salt[i] = ScramHash.SaltDigits[digit];
         }
 

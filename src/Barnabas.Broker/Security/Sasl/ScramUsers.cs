@@ -38,7 +38,9 @@ internal sealed class ScramUsers(Func<SecurityImage> getImage, Func<string> clus
         var image = getImage();
         if (tokens is null || image.FindToken(id) is not { } token)
         {
-            return CreateTokenDecoy(hash, id, tokens is null ? "delegation tokens are disabled, because delegation.token.secret.key is not set" : "the token does not exist");
+            return CreateTokenDecoy(hash, id, tokens is null
+                ? "delegation tokens are disabled, because delegation.token.secret.key is not set"
+                : "the token does not exist");
         }
 
         return DelegationTokens.IsExpired(token, nowMs) ? CreateTokenDecoy(hash, id, "the token has expired")
@@ -57,11 +59,13 @@ internal sealed class ScramUsers(Func<SecurityImage> getImage, Func<string> clus
 
         var salt = _decoys.ForToken(hash, id);
         var salted = hash.SaltPassword(Convert.ToBase64String(tokens!.ComputeHmac(id)), salt, ScramHash.MinIterations);
-        _prepared[(id, hash.Type)] = new ScramSecret(null, salt, hash.StoredKey(hash.ClientKey(salted)), hash.ServerKey(salted), ScramHash.MinIterations);
+        _prepared[(id, hash.Type)] =
+            new ScramSecret(null, salt, hash.StoredKey(hash.ClientKey(salted)), hash.ServerKey(salted), ScramHash.MinIterations);
         done();
     }));
 
-    private ScramSecret CreateTokenDecoy(ScramHash hash, string id, string error) => CreateDecoy(hash, _decoys.ForToken(hash, id), ScramHash.MinIterations, error);
+    private ScramSecret CreateTokenDecoy(ScramHash hash, string id, string error) =>
+        CreateDecoy(hash, _decoys.ForToken(hash, id), ScramHash.MinIterations, error);
 
     private static ScramSecret CreateDecoy(ScramHash hash, byte[] salt, int iterations, string error) =>
         new(null, salt, new byte[hash.Bytes], new byte[hash.Bytes], iterations) { Error = error };

@@ -23,7 +23,8 @@ internal sealed class ClientHelloBuffer
 
     /// <summary>Whether enough has arrived for OpenSSL to process or reject the record.</summary>
     public bool IsComplete => HasBegun && (_bytes[0] != Handshake || (_bytes.Length >= HeaderBytes
-        && BinaryPrimitives.ReadUInt16BigEndian(_bytes.AsSpan(3)) is var announced && (announced > MaxRecordBytes || _bytes.Length - HeaderBytes >= announced)));
+        && BinaryPrimitives.ReadUInt16BigEndian(_bytes.AsSpan(3)) is var announced
+        && (announced > MaxRecordBytes || _bytes.Length - HeaderBytes >= announced)));
 
     /// <summary>Reads the available bytes. Returns false if the peer has disconnected.</summary>
     public bool Receive(ITransportSocket socket)

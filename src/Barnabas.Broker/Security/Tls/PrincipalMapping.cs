@@ -88,11 +88,13 @@ internal sealed class PrincipalMapping
         }
         catch (FormatException exception)
         {
-            throw new PrincipalMappingException($"the rule of {Key} that matches the certificate subject {subject} is invalid: {exception.Message}");
+            throw new PrincipalMappingException(
+                $"the rule of {Key} that matches the certificate subject {subject} is invalid: {exception.Message}");
         }
         catch (RegexMatchTimeoutException)
         {
-            throw new PrincipalMappingException($"a rule of {Key} took more than {MatchTimeout.TotalMilliseconds} ms to match the certificate subject {subject}; simplify the rule");
+            throw new PrincipalMappingException($"a rule of {Key} took more than {MatchTimeout.TotalMilliseconds} ms to match the "
+                + $"certificate subject {subject}; simplify the rule");
         }
     }
 
@@ -169,5 +171,6 @@ internal sealed class PrincipalMapping
     }
 
     private static StartupException InvalidRule(string origin, string remaining) =>
-        new($"{origin}: {Key}: '{remaining}' is not a valid rule; use DEFAULT or RULE:pattern/replacement/ with an optional L or U, separated by commas");
+        new($"{origin}: {Key}: '{remaining}' is not a valid rule; use DEFAULT or RULE:pattern/replacement/ with an optional L or U, "
+            + $"separated by commas");
 }

@@ -84,7 +84,8 @@ public static class SubjectName
         var content = encoded.Slice(start, length);
 
         // Java decodes every string type as UTF-8, regardless of its actual encoding.
-        return (UniversalTagNumber)tag.TagValue is UniversalTagNumber.UTF8String or UniversalTagNumber.PrintableString or UniversalTagNumber.IA5String
+        return (UniversalTagNumber)tag.TagValue is UniversalTagNumber.UTF8String or UniversalTagNumber.PrintableString
+            or UniversalTagNumber.IA5String
             or UniversalTagNumber.GeneralString or UniversalTagNumber.TeletexString or UniversalTagNumber.BMPString
             ? Encoding.UTF8.GetString(content) : null;
     }

@@ -45,7 +45,8 @@ internal sealed unsafe class TlsContext : SafeHandle
             // Disable session tickets, because a resumed session would skip verification even if the client's CA has been removed.
             OpenSsl.SetTickets(handle, 0);
             OpenSsl.SetVerify(
-                handle, OpenSsl.VerifyPeer | (settings.ClientCertificate == ClientAuthMode.Required ? OpenSsl.VerifyNeedsCertificate : 0), 0);
+                handle, OpenSsl.VerifyPeer | (settings.ClientCertificate == ClientAuthMode.Required ? OpenSsl.VerifyNeedsCertificate : 0),
+                0);
             foreach (var authority in trusted!.Certificates)
             {
                 // Clients with several certificates select one by these CA names.
@@ -84,7 +85,8 @@ internal sealed unsafe class TlsContext : SafeHandle
         var context = new TlsContext(OpenSsl.NewContext(OpenSsl.TlsMethod()))
         {
             VerifiesHostName = settings.VerifiesHostName,
-            Trusted = [.. (trusted?.Certificates ?? []).Select(certificate => (certificate.RawData, TrustedAuthority.FromCertificate(certificate)))],
+            Trusted = [.. (trusted?.Certificates ?? []).Select(
+                certificate => (certificate.RawData, TrustedAuthority.FromCertificate(certificate)))],
         };
         var handle = context.handle;
         OpenSsl.SetOptions(handle, OpenSsl.OptionNoCompression | OpenSsl.OptionNoRenegotiation);
@@ -123,9 +125,12 @@ internal sealed unsafe class TlsContext : SafeHandle
         {
             var tls13Suites = ciphers.Where(Suites13.Split(' ').Contains).ToList();
             var tls12Suites = ciphers.Except(tls13Suites).Select(OpenSslName).ToList();
-            (minVersion, maxVersion) = (tls12Suites.Count == 0 ? Math.Max(minVersion, OpenSsl.Tls13) : minVersion, tls13Suites.Count == 0 ? Math.Min(maxVersion, OpenSsl.Tls12) : maxVersion);
+            (minVersion, maxVersion) = (tls12Suites.Count == 0
+                ? Math.Max(minVersion, OpenSsl.Tls13)
+                : minVersion, tls13Suites.Count == 0 ? Math.Min(maxVersion, OpenSsl.Tls12) : maxVersion);
             Check((tls13Suites.Count == 0 || OpenSsl.SetCiphers13(context, string.Join(':', tls13Suites)) == 1)
-                && (tls12Suites.Count == 0 || OpenSsl.SetCiphers(context, string.Join(':', tls12Suites)) == 1), "ssl.cipher.suites contains no usable cipher suite");
+                && (tls12Suites.Count == 0 || OpenSsl.SetCiphers(context, string.Join(':', tls12Suites)) == 1),
+                "ssl.cipher.suites contains no usable cipher suite");
         }
 
         OpenSsl.Control(context, OpenSsl.ControlMinVersion, minVersion, 0);
@@ -133,7 +138,8 @@ internal sealed unsafe class TlsContext : SafeHandle
         Check(minVersion <= maxVersion, "ssl.cipher.suites contains no cipher suite for the versions in ssl.enabled.protocols");
     }
 
-    private static string OpenSslName(string cipher) => Marshal.PtrToStringUTF8(OpenSsl.GetCipherName(cipher)) is { } name && name != "(NONE)"
+    private static string OpenSslName(string cipher) =>
+        Marshal.PtrToStringUTF8(OpenSsl.GetCipherName(cipher)) is { } name && name != "(NONE)"
         ? name : throw new CertificateStoreException($"ssl.cipher.suites contains {cipher}, which the installed OpenSSL does not support");
 
     private static void Check(bool condition, string problem)

@@ -31,7 +31,8 @@ internal sealed class TlsManager
     private readonly TlsSource? _toBrokers, _toControllers;
     private BrokerConfig _config;
 
-    private TlsManager(BrokerConfig config, PeerListener brokers, PeerListener controllers, INodeThreads threads, IClock clock, OperatorLog log)
+    private TlsManager(
+        BrokerConfig config, PeerListener brokers, PeerListener controllers, INodeThreads threads, IClock clock, OperatorLog log)
     {
         (_config, _log) = (config, log);
         _loop = new Loop("tls", threads.Background, clock);
@@ -40,8 +41,10 @@ internal sealed class TlsManager
         var now = DateTimeOffset.FromUnixTimeMilliseconds(clock.WallMs);
         foreach (var listener in config.Listeners.Where(listener => listener.UsesTls))
         {
-            var source = Open($"listener {listener.Name}", listener.Advertised.Host, settings => TlsSettings.ForListener(settings, listener), now);
-            _listeners.Add(listener.Name, new ListenerTls(source, listener.Protocol == SecurityProtocol.Ssl ? PrincipalMapping.ForListener(config, listener.Name) : null, Uses));
+            var source =
+                Open($"listener {listener.Name}", listener.Advertised.Host, settings => TlsSettings.ForListener(settings, listener), now);
+            _listeners.Add(listener.Name, new ListenerTls(
+                source, listener.Protocol == SecurityProtocol.Ssl ? PrincipalMapping.ForListener(config, listener.Name) : null, Uses));
         }
 
         _toBrokers = OpenClientSource(brokers, now);
@@ -101,7 +104,8 @@ internal sealed class TlsManager
     /// <summary>Stops checking for changes. Any thread may call it.</summary>
     public void Stop() => _loop.Post(new ActionTask(_timer.Cancel));
 
-    private ITransport Wrap(ITransport transport, TlsSource? source) => source is null ? transport : new TlsTransport(transport, () => source.Context, Uses, (host, endPoint, cause, nowUs) =>
+    private ITransport Wrap(ITransport transport, TlsSource? source) =>
+        source is null ? transport : new TlsTransport(transport, () => source.Context, Uses, (host, endPoint, cause, nowUs) =>
         _handshakeFailures.Add($"connection to {host}:{endPoint.Port}", endPoint.Address, cause, nowUs));
 
     // This assumes that the peers use the same principal mapping rules as this node.
@@ -114,7 +118,8 @@ internal sealed class TlsManager
 
         try
         {
-            return source.LocalCertificate is { } certificate ? new Principal(Principal.UserType, PrincipalMapping.ForListener(_config, peers.Name).GetPrincipalName(SubjectName.FromCertificate(certificate))) : Principal.Anonymous;
+            return source.LocalCertificate is { } certificate ? new Principal(Principal.UserType, PrincipalMapping.ForListener(
+                _config, peers.Name).GetPrincipalName(SubjectName.FromCertificate(certificate))) : Principal.Anonymous;
         }
         catch (PrincipalMappingException exception)
         {

@@ -340,7 +340,9 @@ internal sealed unsafe class TlsSession
 
         if (isChecked)
         {
-            Check.That((isAddress ? OpenSsl.ExpectAddress(OpenSsl.GetVerifyParameters(_session), address!.ToString()) : OpenSsl.ExpectHost(_session, host)) == 1);
+            Check.That((isAddress
+                ? OpenSsl.ExpectAddress(OpenSsl.GetVerifyParameters(_session), address!.ToString())
+                : OpenSsl.ExpectHost(_session, host)) == 1);
         }
     }
 
@@ -348,14 +350,17 @@ internal sealed unsafe class TlsSession
     private string DescribeError(string error) => error switch
     {
         // A failed verification may queue other errors first, for example with an invalid signature.
-        _ when OpenSsl.GetVerifyResult(_session) is not 0 and var verifyResult => $"the peer's certificate was rejected: {Marshal.PtrToStringUTF8(OpenSsl.GetVerifyErrorString(verifyResult))}",
+        _ when OpenSsl.GetVerifyResult(_session) is not 0 and var verifyResult =>
+            $"the peer's certificate was rejected: {Marshal.PtrToStringUTF8(OpenSsl.GetVerifyErrorString(verifyResult))}",
         "peer did not return a certificate" => "the peer sent no certificate, but one is required",
         "wrong version number" or "http request" or "https proxy request" or "packet length too long" or "record layer failure"
             or "bad record type" or "unknown protocol" => "the peer is not using TLS",
         "unsupported protocol" or "no protocols available" or "no shared cipher" or "no suitable key share" or "unknown ssl version" =>
             $"the peer has no TLS version or cipher suite in common with this node ({error})",
         _ when error.Contains("alert", StringComparison.Ordinal) => error.Contains("certificate", StringComparison.Ordinal)
-            || error.Contains("unknown ca", StringComparison.Ordinal) ? $"the peer rejected this node's certificate ({error}); check the peer's truststore and the certificate's host names" : $"the peer aborted the handshake ({error})",
+            || error.Contains("unknown ca", StringComparison.Ordinal)
+                ? $"the peer rejected this node's certificate ({error}); check the peer's truststore and the certificate's host names"
+                : $"the peer aborted the handshake ({error})",
         _ => error,
     };
 }

@@ -48,7 +48,8 @@ internal sealed record TlsSettings(StoreSettings? Keystore, StoreSettings? Trust
         var settings = Read(config, listener);
         return config.Text(ClientKeys + "keystore.location") is not { Length: > 0 } location ? settings : settings with
         {
-            Keystore = new StoreSettings(location, null, config.Text(ClientKeys + "keystore.password"), config.Text(ClientKeys + "key.password")),
+            Keystore = new StoreSettings(
+                location, null, config.Text(ClientKeys + "keystore.password"), config.Text(ClientKeys + "key.password")),
         };
     }
 
@@ -71,5 +72,6 @@ internal sealed record TlsSettings(StoreSettings? Keystore, StoreSettings? Trust
         location is null && text is null ? null : new StoreSettings(location, location is null ? text : null, password, keyPassword);
 
     /// <summary>A key with the listener's prefix takes precedence.</summary>
-    private static string? GetListenerValue(BrokerConfig config, string listener, string key) => config.Find(ConfigLoader.GetListenerPrefix(listener) + key) ?? config.Text(key);
+    private static string? GetListenerValue(BrokerConfig config, string listener, string key) =>
+        config.Find(ConfigLoader.GetListenerPrefix(listener) + key) ?? config.Text(key);
 }

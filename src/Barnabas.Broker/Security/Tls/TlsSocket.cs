@@ -8,7 +8,9 @@ namespace Barnabas.Broker.Security.Tls;
 /// <summary>Receives the events of a TLS handshake, on the socket's loop.</summary>
 internal interface ITlsHandshakeEvents
 {
-    /// <summary>Called when the ClientHello has arrived. The implementation must call <see cref="TlsSocket.ContinueHandshake"/>, now or later.</summary>
+    /// <summary>
+    /// Called when the ClientHello has arrived. The implementation must call <see cref="TlsSocket.ContinueHandshake"/>, now or later.
+    /// </summary>
     void OnClientHello(TlsSocket socket);
 
     /// <summary>Called when the handshake is complete. Returns the socket's new owner, or null to close the socket.</summary>
@@ -33,7 +35,8 @@ internal interface ITlsHandshakeEvents
 /// <param name="handshakeEvents">Receives the handshake events.</param>
 /// <param name="context">Returns the current TLS context; called when the handshake begins.</param>
 /// <param name="host">The server's host name on the client side; null on the server side.</param>
-internal sealed class TlsSocket(Loop loop, ITlsHandshakeEvents handshakeEvents, Func<TlsContext> context, string? host) : ITransportSocket, ITransportEvents
+internal sealed class TlsSocket(Loop loop, ITlsHandshakeEvents handshakeEvents, Func<TlsContext> context, string? host)
+    : ITransportSocket, ITransportEvents
 {
     private const int DrainBytes = 4096;
 

@@ -56,7 +56,8 @@ internal sealed class TlsSource(string description, string? host, Func<BrokerCon
         {
             if (Load(getSettings(config)))
             {
-                log.Info("tls", $"{description}: loaded new certificates; the node's certificate is valid until {_expiresAt:yyyy-MM-dd}, and existing connections stay open");
+                log.Info("tls", $"{description}: loaded new certificates; the node's certificate is valid until {_expiresAt:yyyy-MM-dd}, "
+                    + $"and existing connections stay open");
             }
         }
         catch (CertificateStoreException exception)
@@ -118,12 +119,16 @@ internal sealed class TlsSource(string description, string? host, Func<BrokerCon
     }
 
     /// <summary>Validates both stores, and creates a context from them.</summary>
-    private (TlsContext Context, CertificateStore? Keystore) CreateContext(TlsSettings? before, TlsSettings settings, byte[] keystoreBytes, byte[] trustedBytes)
+    private (TlsContext Context, CertificateStore? Keystore) CreateContext(
+        TlsSettings? before, TlsSettings settings, byte[] keystoreBytes, byte[] trustedBytes)
     {
-        var (keystore, trusted) = (Read(settings.Keystore, keystoreBytes, requiresKey: true), Read(settings.Truststore, trustedBytes, requiresKey: false));
+        var (keystore, trusted) =
+            (Read(settings.Keystore, keystoreBytes, requiresKey: true), Read(settings.Truststore, trustedBytes, requiresKey: false));
         Check(settings, keystore);
         CheckNames(before, settings, keystore);
-        return (_isServer ? TlsContext.ForServer(settings, keystore!, trusted) : TlsContext.ForClient(settings, keystore, trusted), keystore);
+        return (_isServer
+            ? TlsContext.ForServer(settings, keystore!, trusted)
+            : TlsContext.ForClient(settings, keystore, trusted), keystore);
     }
 
     private void Check(TlsSettings settings, CertificateStore? keystore)
@@ -135,7 +140,8 @@ internal sealed class TlsSource(string description, string? host, Func<BrokerCon
 
         if (_isServer && settings.ClientCertificate != ClientAuthMode.None && settings.Truststore is null)
         {
-            throw new CertificateStoreException("client certificates are enabled, but no truststore is configured; set ssl.truststore.location");
+            throw new CertificateStoreException(
+                "client certificates are enabled, but no truststore is configured; set ssl.truststore.location");
         }
 
         if (keystore is { Key: null })
@@ -158,12 +164,14 @@ internal sealed class TlsSource(string description, string? host, Func<BrokerCon
         var (old, next) = (_keystore.Certificates[0], keystore.Certificates[0]);
         if (!settings.AllowsOtherSubject && !old.Subject.Equals(next.Subject, StringComparison.OrdinalIgnoreCase))
         {
-            throw new CertificateStoreException($"{settings.Keystore} has the subject {next.Subject} instead of {old.Subject}; set ssl.allow.dn.changes=true to allow this");
+            throw new CertificateStoreException($"{settings.Keystore} has the subject {next.Subject} instead of {old.Subject}; "
+                + $"set ssl.allow.dn.changes=true to allow this");
         }
 
         if (!settings.AllowsOtherNames && !CertificateUse.GetAlternativeNames(old).IsSubsetOf(CertificateUse.GetAlternativeNames(next)))
         {
-            throw new CertificateStoreException($"{settings.Keystore} lacks host names of the previous certificate; set ssl.allow.san.changes=true to allow this");
+            throw new CertificateStoreException(
+                $"{settings.Keystore} lacks host names of the previous certificate; set ssl.allow.san.changes=true to allow this");
         }
     }
 
@@ -201,7 +209,8 @@ internal sealed class TlsSource(string description, string? host, Func<BrokerCon
         if (_expiresAt - now < ExpiryWarningPeriod && now - _warnedAt >= ExpiryWarningInterval)
         {
             _warnedAt = now;
-            log.Warn("tls", _expiresAt < now ? $"{description}: the node's certificate expired on {_expiresAt:yyyy-MM-dd}, and peers reject it; renew it"
+            log.Warn("tls", _expiresAt < now
+                ? $"{description}: the node's certificate expired on {_expiresAt:yyyy-MM-dd}, and peers reject it; renew it"
                 : $"{description}: the node's certificate expires on {_expiresAt:yyyy-MM-dd}; renew it before then");
         }
     }

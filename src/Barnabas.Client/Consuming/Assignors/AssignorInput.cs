@@ -14,7 +14,8 @@ internal sealed record GroupMember(
 /// <param name="Members">The members, in any order.</param>
 /// <param name="Topics">For each existing topic, the replica racks of each partition. Unknown topics are omitted and stay
 /// unassigned.</param>
-internal sealed record AssignorInput(IReadOnlyList<GroupMember> Members, IReadOnlyDictionary<string, IReadOnlyList<IReadOnlyCollection<string>>> Topics)
+internal sealed record AssignorInput(
+    IReadOnlyList<GroupMember> Members, IReadOnlyDictionary<string, IReadOnlyList<IReadOnlyCollection<string>>> Topics)
 {
     /// <summary>Returns the member indexes in Kafka's order: static members by instance ID, then the others by member ID.</summary>
     public int[] GetMemberOrder()

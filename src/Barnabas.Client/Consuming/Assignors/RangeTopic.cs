@@ -38,7 +38,8 @@ internal sealed class RangeTopic
 
     /// <summary>Whether the partition is unassigned, has a replica in the subscriber's rack, and fits the subscriber's quota.</summary>
     public bool IsRackLocalCandidate(int partition, int subscriber) =>
-        Owners[partition] < 0 && GetRemainingQuota(subscriber) > 0 && (_memberRacks[subscriber] is not { } rack || Racks[partition].Contains(rack));
+        Owners[partition] < 0 && GetRemainingQuota(subscriber) > 0
+            && (_memberRacks[subscriber] is not { } rack || Racks[partition].Contains(rack));
 
     public void Assign(int partition, int subscriber)
     {

@@ -19,11 +19,15 @@ internal sealed class StickyBalance
         _order = group.GetMemberOrder();
         var members = Array.ConvertAll(_order, member => group.Members[member]);
         var subscriptions = Array.ConvertAll(members, member => member.Topics.ToHashSet());
-        var names = group.Topics.Keys.Where(topic => subscriptions.Any(topics => topics.Contains(topic))).Order(StringComparer.Ordinal).ToArray();
-        _subscribers = Array.ConvertAll(names, topic => Enumerable.Range(0, subscriptions.Length).Where(i => subscriptions[i].Contains(topic)).ToList());
+        var names = group.Topics.Keys.Where(topic => subscriptions.Any(topics => topics.Contains(topic))).Order(StringComparer.Ordinal)
+            .ToArray();
+        _subscribers = Array.ConvertAll(
+            names, topic => Enumerable.Range(0, subscriptions.Length).Where(i => subscriptions[i].Contains(topic)).ToList());
         _hasUniformSubscriptions = _subscribers.All(subscribers => subscribers.Count == members.Length);
-        _partitions = [.. names.SelectMany(topic => Enumerable.Range(0, group.Topics[topic].Count).Select(p => new TopicPartition(topic, p)))];
-        _topicIndex = Array.ConvertAll(_partitions, topicPartition => Array.BinarySearch(names, topicPartition.Topic, StringComparer.Ordinal));
+        _partitions =
+            [.. names.SelectMany(topic => Enumerable.Range(0, group.Topics[topic].Count).Select(p => new TopicPartition(topic, p)))];
+        _topicIndex =
+            Array.ConvertAll(_partitions, topicPartition => Array.BinarySearch(names, topicPartition.Topic, StringComparer.Ordinal));
         _load = new int[members.Length];
         _owner = new int[_partitions.Length];
         Array.Fill(_owner, -1);
@@ -51,7 +55,8 @@ internal sealed class StickyBalance
     /// </summary>
     public void AssignRemaining()
     {
-        foreach (var p in Enumerable.Range(0, _partitions.Length).Where(p => _owner[p] < 0).OrderBy(p => _subscribers[_topicIndex[p]].Count).ToList())
+        foreach (var p in Enumerable.Range(0, _partitions.Length).Where(p => _owner[p] < 0).OrderBy(p => _subscribers[_topicIndex[p]].Count)
+            .ToList())
         {
             Assign(p, _subscribers[_topicIndex[p]].MinBy(member => _load[member]));
         }

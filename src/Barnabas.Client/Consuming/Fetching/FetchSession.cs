@@ -66,7 +66,8 @@ internal sealed class FetchSession
 
     /// <summary>Finds the requested state of a partition in the response.</summary>
     public bool TryFind(in FetchedPartitionResult result, out RequestedPartition requested) =>
-        _sent.TryGetValue(new TopicPartition(result.Topic ?? _names.GetValueOrDefault(result.TopicId, ""), result.Partition), out requested);
+        _sent.TryGetValue(
+            new TopicPartition(result.Topic ?? _names.GetValueOrDefault(result.TopicId, ""), result.Partition), out requested);
 
     /// <summary>Advances the session epoch after a response. <paramref name="id"/> is 0 if the broker created no session.</summary>
     public void OnResponse(int id)

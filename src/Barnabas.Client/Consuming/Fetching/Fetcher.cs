@@ -43,7 +43,8 @@ internal sealed class Fetcher
     private bool _isBusy, _hasChanged;
 
     public Fetcher(
-        ClientCore core, ConsumerSettings settings, IReadOnlyDictionary<TopicPartition, AssignedPartition> assigned, IFetchListener listener)
+        ClientCore core, ConsumerSettings settings, IReadOnlyDictionary<TopicPartition, AssignedPartition> assigned,
+        IFetchListener listener)
     {
         (_core, _settings, _assigned, _listener) = (core, settings, assigned, listener);
         _retryTimer = new LoopTimer(core.Loop, SendFetches);
@@ -74,7 +75,8 @@ internal sealed class Fetcher
     }
 
     /// <summary>Delays the next fetch of a partition with exponential backoff.</summary>
-    public void BackOff(AssignedPartition assigned) => assigned.BackoffUntilUs = _core.Loop.DueIn(Math.Max(1, _core.GetRetryBackoffMs(++assigned.ConsecutiveFailures)));
+    public void BackOff(AssignedPartition assigned) =>
+        assigned.BackoffUntilUs = _core.Loop.DueIn(Math.Max(1, _core.GetRetryBackoffMs(++assigned.ConsecutiveFailures)));
 
     /// <summary>Stops fetching. Late responses are dropped.</summary>
     public void Close()
@@ -89,7 +91,8 @@ internal sealed class Fetcher
 
     /// <summary>Returns false for a partition that was requested before a seek, a pause or a rebalance.</summary>
     private static bool IsCurrent(in RequestedPartition requested) =>
-        ReferenceEquals(requested.Assigned.Run, requested.Run) && requested.Assigned.IsFetchable && requested.Offset == requested.Assigned.FetchOffset;
+        ReferenceEquals(requested.Assigned.Run, requested.Run) && requested.Assigned.IsFetchable
+            && requested.Offset == requested.Assigned.FetchOffset;
 
     private void SendRequests()
     {
@@ -334,7 +337,8 @@ internal sealed class Fetcher
         _bufferedBytes += result.Length;
         var fetched = new CompletedFetch(run, call.Frame, result.RecordsPosition, result.Length, result.Aborted)
         {
-            Position = assigned.FetchOffset, PositionEpoch = assigned.FetchEpoch, EndOffset = Math.Max(result.EndOffset, assigned.FetchOffset), EndEpoch = result.EndEpoch,
+            Position = assigned.FetchOffset, PositionEpoch = assigned.FetchEpoch,
+            EndOffset = Math.Max(result.EndOffset, assigned.FetchOffset), EndEpoch = result.EndEpoch,
         };
         (assigned.FetchOffset, assigned.FetchEpoch) = (fetched.EndOffset, result.EndEpoch);
         _listener.OnFetched(fetched);
@@ -350,7 +354,8 @@ internal sealed class Fetcher
         }
         else if (result.Error == ErrorCode.CorruptMessage || (result.Error != ErrorCode.None && IsFinal(result.Error)))
         {
-            _listener.OnFetchFailed(assigned, NonRetriableErrors.Create("Fetch", $"{assigned.TopicPartition} at offset {assigned.FetchOffset}", result.Error));
+            _listener.OnFetchFailed(
+                assigned, NonRetriableErrors.Create("Fetch", $"{assigned.TopicPartition} at offset {assigned.FetchOffset}", result.Error));
         }
         else
         {

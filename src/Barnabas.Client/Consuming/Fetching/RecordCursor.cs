@@ -122,7 +122,8 @@ internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
     {
         if (batchNumber != BatchNumber)
         {
-            throw new InvalidOperationException("A record's headers and bytes are valid only until the next record is requested. Copy them to keep them longer.");
+            throw new InvalidOperationException(
+                "A record's headers and bytes are valid only until the next record is requested. Copy them to keep them longer.");
         }
 
         new RecordReader(Records[recordPosition..], 2).TryRead(out var record);
@@ -206,7 +207,9 @@ internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
                 if (error != ErrorCode.None)
                 {
                     throw CreateRecordException(
-                        error == ErrorCode.MessageTooLarge ? $"its batch exceeds {settings.MaxDecompressedBytes} bytes when decompressed" : "its compression codec is unknown", null);
+                        error == ErrorCode.MessageTooLarge
+                            ? $"its batch exceeds {settings.MaxDecompressedBytes} bytes when decompressed"
+                            : "its compression codec is unknown", null);
                 }
             }
             catch (MalformedException malformed)

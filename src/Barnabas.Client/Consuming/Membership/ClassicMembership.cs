@@ -138,7 +138,10 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
     }
 
     private void Leave(string member, Action onLeft) => Host.Send<LeaveGroupResponse>(
-        new LeaveGroupRequest { GroupId = Settings.GroupId, Members = [new() { MemberId = member, Reason = "the consumer is leaving the group" }] },
+        new LeaveGroupRequest
+        {
+            GroupId = Settings.GroupId, Members = [new() { MemberId = member, Reason = "the consumer is leaving the group" }],
+        },
         LeaveTimeoutMs,
         (_, _) => onLeft());
 
@@ -180,7 +183,8 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
             request.Protocols.Add(new()
             {
                 Name = assignor.Name,
-                Metadata = ConsumerProtocol.WriteSubscription(assignor, _topics, OwnedPartitions, _lastAssignment, Generation, Settings.Rack),
+                Metadata = ConsumerProtocol.WriteSubscription(
+                    assignor, _topics, OwnedPartitions, _lastAssignment, Generation, Settings.Rack),
             });
         }
 

@@ -143,7 +143,8 @@ internal sealed class ConsumerMembership : GroupMembership
 
         if (sendFull || _sendPartitions)
         {
-            request.TopicPartitions = [.. OwnedPartitions.GroupBy(owned => owned.Topic).Select(topic => new ConsumerGroupHeartbeatRequest.TopicPartitionsData
+            request.TopicPartitions =
+                [.. OwnedPartitions.GroupBy(owned => owned.Topic).Select(topic => new ConsumerGroupHeartbeatRequest.TopicPartitionsData
             {
                 TopicId = _ids[topic.Key],
                 Partitions = [.. topic.Select(owned => owned.Partition)],

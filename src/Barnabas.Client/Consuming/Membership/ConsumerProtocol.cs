@@ -13,7 +13,8 @@ internal static class ConsumerProtocol
 
     /// <summary>Encodes a member's topics, its owned partitions and its previous assignment.</summary>
     public static byte[] WriteSubscription(
-        Assignor assignor, IEnumerable<string> topics, IEnumerable<TopicPartition> owned, IReadOnlyList<TopicPartition> previous, int generation,
+        Assignor assignor, IEnumerable<string> topics, IEnumerable<TopicPartition> owned, IReadOnlyList<TopicPartition> previous,
+        int generation,
         string? rack) => Write(
         new ConsumerProtocolSubscription
         {
@@ -37,14 +38,16 @@ internal static class ConsumerProtocol
         var subscription = Read<ConsumerProtocolSubscription>(bytes, ConsumerProtocolSubscription.HighestVersion);
         var owned = subscription.OwnedPartitions.SelectMany(topic => topic.Partitions.Select(p => new TopicPartition(topic.Topic, p)));
         return assignor.ReadUserData(
-            new GroupMember(member, instance, subscription.RackId, subscription.Topics, [.. owned], subscription.GenerationId), subscription.UserData);
+            new GroupMember(member, instance, subscription.RackId, subscription.Topics, [.. owned], subscription.GenerationId),
+            subscription.UserData);
     }
 
     /// <summary>Encodes a member's assignment.</summary>
     public static byte[] WriteAssignment(IEnumerable<TopicPartition> partitions) => Write(
         new ConsumerProtocolAssignment
         {
-            AssignedPartitions = [.. partitions.GroupBy(partition => partition.Topic).Select(topic => new ConsumerProtocolAssignment.TopicPartition
+            AssignedPartitions = [.. partitions.GroupBy(partition => partition.Topic)
+                .Select(topic => new ConsumerProtocolAssignment.TopicPartition
             {
                 Topic = topic.Key,
                 Partitions = [.. topic.Select(partition => partition.Partition)],

@@ -62,7 +62,8 @@ internal sealed class GroupMemberHost(ClientCore core, string groupId, Action ti
         pending.Start(core, timeoutMs);
     }
 
-    public void DescribeTopics(IReadOnlyCollection<string> topics, Action<IReadOnlyDictionary<string, IReadOnlyList<IReadOnlyCollection<string>>>> callback)
+    public void DescribeTopics(
+        IReadOnlyCollection<string> topics, Action<IReadOnlyDictionary<string, IReadOnlyList<IReadOnlyCollection<string>>>> callback)
     {
         // Keep the topics in the metadata, to detect changes.
         foreach (var topic in topics)
@@ -80,14 +81,17 @@ internal sealed class GroupMemberHost(ClientCore core, string groupId, Action ti
             var racks = response.Brokers.ToDictionary(broker => broker.NodeId, broker => broker.Rack);
             callback(response.Topics.Where(topic => topic.ErrorCode == ErrorCode.None).ToDictionary(
                 topic => topic.Name!,
-                topic => (IReadOnlyList<IReadOnlyCollection<string>>)[.. topic.Partitions.OrderBy(partition => partition.PartitionIndex).Select(
-                    partition => partition.ReplicaNodes.Select(node => racks.GetValueOrDefault(node)).OfType<string>().Distinct().ToArray())]));
+                topic =>
+                    (IReadOnlyList<IReadOnlyCollection<string>>)[.. topic.Partitions.OrderBy(partition => partition.PartitionIndex).Select(
+                    partition =>
+                        partition.ReplicaNodes.Select(node => racks.GetValueOrDefault(node)).OfType<string>().Distinct().ToArray())]));
         });
     }
 
     public void ResolveTopicNames(IReadOnlyCollection<Uuid> ids, Action<IReadOnlyDictionary<Uuid, string>> callback)
     {
-        var names = core.Metadata.View.Topics.Values.Where(topic => ids.Contains(topic.Id)).ToDictionary(topic => topic.Id, topic => topic.Name);
+        var names = core.Metadata.View.Topics.Values.Where(topic => ids.Contains(topic.Id))
+            .ToDictionary(topic => topic.Id, topic => topic.Name);
         Uuid[] unknown = [.. ids.Where(id => !names.ContainsKey(id))];
         if (unknown.Length == 0)
         {
@@ -118,11 +122,14 @@ internal sealed class GroupMemberHost(ClientCore core, string groupId, Action ti
             ConsumerGroupHeartbeatResponse heartbeat => heartbeat.ErrorCode,
             _ => ErrorCode.None,
         };
-        return error is ErrorCode.NotCoordinator or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress ? error : ErrorCode.None;
+        return error is ErrorCode.NotCoordinator or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress
+            ? error
+            : ErrorCode.None;
     }
 
     /// <summary>Requests metadata, and retries indefinitely, because the member cannot continue without it.</summary>
-    private void RequestMetadata(List<MetadataRequest.MetadataRequestTopic> topics, Action<MetadataResponse> callback) => new RetryingRequest<MetadataResponse>
+    private void RequestMetadata(List<MetadataRequest.MetadataRequestTopic> topics, Action<MetadataResponse> callback) =>
+        new RetryingRequest<MetadataResponse>
     {
         Target = RequestTarget.Any,
         MinVersion = topics.Exists(topic => topic.Name is null) ? FirstVersionWithTopicIdLookup : (short)0,

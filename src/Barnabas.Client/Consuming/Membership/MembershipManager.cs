@@ -25,10 +25,12 @@ internal sealed class MembershipManager
     /// <param name="core">The client.</param>
     /// <param name="settings">The consumer's settings.</param>
     /// <param name="listener">Receives assignment changes.</param>
-    /// <param name="getReaderStatus">Returns the time since the last read, or 0 while a read is waiting, and a description for warnings.</param>
+    /// <param name="getReaderStatus">Returns the time since the last read, or 0 while a read is waiting, and a description for
+    /// warnings.</param>
     /// <param name="commit">Commits the processed records, then calls its argument.</param>
     public MembershipManager(
-        ClientCore core, ConsumerSettings settings, IAssignmentListener listener, Func<(long IdleMs, string Activity)> getReaderStatus, Action<Action> commit)
+        ClientCore core, ConsumerSettings settings, IAssignmentListener listener, Func<(long IdleMs, string Activity)> getReaderStatus,
+        Action<Action> commit)
     {
         (_core, _settings, _getReaderStatus, _commit, _fail) = (core, settings, getReaderStatus, commit, listener.Fail);
         var host = new GroupMemberHost(core, settings.Member!.GroupId, () => Member!.Tick(), listener.Fail);
@@ -127,9 +129,11 @@ internal sealed class MembershipManager
         if (idleMs >= _settings.MaxPollIntervalMs / 2 && !_hasWarned)
         {
             _hasWarned = true;
-            _core.Settings.OnWarning($"{activity} for {idleMs} ms; at {_settings.MaxPollIntervalMs} ms (max.poll.interval.ms) the consumer leaves its group");
+            _core.Settings.OnWarning(
+                $"{activity} for {idleMs} ms; at {_settings.MaxPollIntervalMs} ms (max.poll.interval.ms) the consumer leaves its group");
         }
 
-        _pollTimer.Set(idleMs < _settings.MaxPollIntervalMs / 2 ? (_settings.MaxPollIntervalMs / 2) - idleMs : _settings.MaxPollIntervalMs - idleMs);
+        _pollTimer.Set(
+            idleMs < _settings.MaxPollIntervalMs / 2 ? (_settings.MaxPollIntervalMs / 2) - idleMs : _settings.MaxPollIntervalMs - idleMs);
     }
 }

@@ -67,7 +67,8 @@ internal sealed class CommitManager
             {
                 if (failure is not null)
                 {
-                    _core.Settings.OnWarning($"the offsets of {partitions.Count} partitions were not committed, so their records will be delivered again: {failure.Message}");
+                    _core.Settings.OnWarning($"the offsets of {partitions.Count} partitions were not committed, "
+                        + $"so their records will be delivered again: {failure.Message}");
                 }
 
                 done();
@@ -133,7 +134,8 @@ internal sealed class CommitManager
     /// member owns the partition.
     /// </summary>
     private CallFailure? FindCommitError(PartitionRun run) =>
-        run.IsUnassigned || (!Ledger.Has(run) && _member()?.Owned.Contains(run.TopicPartition) == false) ? CreateUnassignedFailure(run.TopicPartition)
+        run.IsUnassigned || (!Ledger.Has(run) && _member()?.Owned.Contains(run.TopicPartition) == false)
+            ? CreateUnassignedFailure(run.TopicPartition)
         : IsOfDeletedTopic(run) ? NonRetriableErrors.Create("OffsetCommit", run.TopicPartition.ToString(), ErrorCode.UnknownTopicId)
         : null;
 
@@ -153,7 +155,8 @@ internal sealed class CommitManager
                 }
                 else if (failure is { Error: not (ErrorCode.RebalanceInProgress or ErrorCode.StaleMemberEpoch) } && failure != Superseded)
                 {
-                    _core.Settings.OnWarning($"an automatic commit failed, and will be retried in {_settings.AutoCommitIntervalMs} ms: {failure.Message}");
+                    _core.Settings.OnWarning(
+                        $"an automatic commit failed, and will be retried in {_settings.AutoCommitIntervalMs} ms: {failure.Message}");
                 }
             });
         }

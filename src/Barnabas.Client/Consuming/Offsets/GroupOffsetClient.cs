@@ -27,7 +27,8 @@ internal sealed class GroupOffsetClient(ClientCore core, string groupId, string?
     /// <param name="confirmed">Called for each offset that the coordinator stored.</param>
     /// <param name="done">Called once, with a failure if any offset was rejected.</param>
     /// <returns>The request, or null if there is nothing to send.</returns>
-    public IPendingRequest? Commit(List<ProcessedOffset> offsets, long timeoutMs, Action<ProcessedOffset> confirmed, Action<CallFailure?> done)
+    public IPendingRequest? Commit(
+        List<ProcessedOffset> offsets, long timeoutMs, Action<ProcessedOffset> confirmed, Action<CallFailure?> done)
     {
         if (offsets.Count == 0)
         {
@@ -45,7 +46,8 @@ internal sealed class GroupOffsetClient(ClientCore core, string groupId, string?
 
             // With topic IDs, the coordinator rejects the offsets of a deleted topic instead of storing them for its successor.
             MaxVersion = topics.TrueForAll(topic => topic.Key.Id != Uuid.Zero) ? short.MaxValue : LastVersionWithTopicNames,
-            GetError = response => FindRetriableError(response.Topics.SelectMany(topic => topic.Partitions.Select(partition => partition.ErrorCode))),
+            GetError = response =>
+                FindRetriableError(response.Topics.SelectMany(topic => topic.Partitions.Select(partition => partition.ErrorCode))),
             CreateRequest = _ => new OffsetCommitRequest
             {
                 GroupId = groupId, GroupInstanceId = instanceId, MemberId = memberId, GenerationIdOrMemberEpoch = generation,
@@ -54,7 +56,8 @@ internal sealed class GroupOffsetClient(ClientCore core, string groupId, string?
                     Name = topic.Key.Name, TopicId = topic.Key.Id,
                     Partitions = [.. topic.Select(each => new OffsetCommitRequest.OffsetCommitRequestPartition
                     {
-                        PartitionIndex = each.Run.TopicPartition.Partition, CommittedOffset = each.Offset, CommittedLeaderEpoch = each.LeaderEpoch,
+                        PartitionIndex = each.Run.TopicPartition.Partition, CommittedOffset = each.Offset,
+                        CommittedLeaderEpoch = each.LeaderEpoch,
                         CommittedMetadata = "",
                     })],
                 })],
@@ -69,7 +72,8 @@ internal sealed class GroupOffsetClient(ClientCore core, string groupId, string?
                         var topicPartition = new TopicPartition(name, partition.PartitionIndex);
                         if (partition.ErrorCode != ErrorCode.None)
                         {
-                            failure ??= NonRetriableErrors.Create("OffsetCommit", $"{topicPartition} in group {groupId}", partition.ErrorCode);
+                            failure ??= NonRetriableErrors.Create(
+                                "OffsetCommit", $"{topicPartition} in group {groupId}", partition.ErrorCode);
                         }
                         else if (sent.TryGetValue(topicPartition, out var offset))
                         {
@@ -86,7 +90,9 @@ internal sealed class GroupOffsetClient(ClientCore core, string groupId, string?
                         current.OnCommitRejected(failure.Error);
                     }
 
-                    failure = failure.Error == ErrorCode.IllegalGeneration ? failure with { Error = ErrorCode.RebalanceInProgress } : failure;
+                    failure = failure.Error == ErrorCode.IllegalGeneration
+                        ? failure with { Error = ErrorCode.RebalanceInProgress }
+                        : failure;
                 }
 
                 done(failure);
@@ -97,7 +103,8 @@ internal sealed class GroupOffsetClient(ClientCore core, string groupId, string?
     }
 
     /// <summary>Fetches committed offsets. Partitions without one are omitted.</summary>
-    public void Fetch(IReadOnlyCollection<TopicPartition> partitions, long timeoutMs, Action<Dictionary<TopicPartition, CommittedOffset>, CallFailure?> done) =>
+    public void Fetch(IReadOnlyCollection<TopicPartition> partitions, long timeoutMs,
+        Action<Dictionary<TopicPartition, CommittedOffset>, CallFailure?> done) =>
         new RetryingRequest<OffsetFetchResponse>
         {
             Target = _coordinator,
@@ -168,8 +175,10 @@ internal sealed class GroupOffsetClient(ClientCore core, string groupId, string?
     }
 
     /// <summary>Returns the first error that a retry can fix, possibly at another coordinator.</summary>
-    private static ErrorCode FindRetriableError(IEnumerable<ErrorCode> errors) => errors.FirstOrDefault(error => error is ErrorCode.NotCoordinator
-        or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress or ErrorCode.UnstableOffsetCommit or ErrorCode.RequestTimedOut);
+    private static ErrorCode FindRetriableError(IEnumerable<ErrorCode> errors) =>
+        errors.FirstOrDefault(error => error is ErrorCode.NotCoordinator
+        or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress or ErrorCode.UnstableOffsetCommit
+        or ErrorCode.RequestTimedOut);
 
     private static bool IsMembershipError(ErrorCode error) => error is ErrorCode.UnknownMemberId or ErrorCode.IllegalGeneration
         or ErrorCode.RebalanceInProgress or ErrorCode.FencedInstanceId or ErrorCode.FencedMemberEpoch or ErrorCode.StaleMemberEpoch;

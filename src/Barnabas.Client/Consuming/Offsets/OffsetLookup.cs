@@ -48,7 +48,8 @@ internal sealed class OffsetLookup
         Action<Dictionary<TopicPartition, FoundOffset>, CallFailure?> done)
     {
         var found = new Dictionary<TopicPartition, FoundOffset>();
-        Start(core, times.Keys, topicPartition => times[topicPartition], readsCommitted, timeoutMs, (topicPartition, offset) => found[topicPartition] = offset, failure => done(found, failure));
+        Start(core, times.Keys, topicPartition => times[topicPartition], readsCommitted, timeoutMs,
+            (topicPartition, offset) => found[topicPartition] = offset, failure => done(found, failure));
     }
 
     /// <summary>
@@ -65,7 +66,8 @@ internal sealed class OffsetLookup
         if (_remaining.Count == 0 || remainingMs <= 0 || _finalFailure is not null)
         {
             _done(_remaining.Count == 0 ? null : _finalFailure ?? _lastFailure
-                ?? new CallFailure(ErrorCode.RequestTimedOut, $"timed out waiting for a leader of {string.Join(", ", _remaining.Take(5))}"));
+                ?? new CallFailure(
+                    ErrorCode.RequestTimedOut, $"timed out waiting for a leader of {string.Join(", ", _remaining.Take(5))}"));
             return;
         }
 
@@ -81,7 +83,8 @@ internal sealed class OffsetLookup
             }
 
             _inFlight++;
-            SendListOffsets(view, leader.Key, [.. leader.Select(topicPartition => KeyValuePair.Create(topicPartition, _getTime(topicPartition)))], remainingMs);
+            SendListOffsets(view, leader.Key,
+                [.. leader.Select(topicPartition => KeyValuePair.Create(topicPartition, _getTime(topicPartition)))], remainingMs);
         }
 
         OnResponse();
@@ -100,7 +103,8 @@ internal sealed class OffsetLookup
         _core.Metadata.Refresh();
     }
 
-    private void SendListOffsets(ClusterView view, int node, KeyValuePair<TopicPartition, long>[] partitions, long timeoutMs) => new RetryingRequest<ListOffsetsResponse>
+    private void SendListOffsets(ClusterView view, int node, KeyValuePair<TopicPartition, long>[] partitions, long timeoutMs) =>
+        new RetryingRequest<ListOffsetsResponse>
     {
         Target = new RequestTarget.Node(node),
         CreateRequest = _ => new ListOffsetsRequest
@@ -174,5 +178,7 @@ internal sealed class OffsetLookup
 
     private static int FindLeader(ClusterView view, TopicPartition topicPartition) =>
         view.Topics.TryGetValue(topicPartition.Topic, out var topic) && topicPartition.Partition < topic.Partitions.Length
-            && view.Brokers.ContainsKey(topic.Partitions[topicPartition.Partition].Leader) ? topic.Partitions[topicPartition.Partition].Leader : -1;
+            && view.Brokers.ContainsKey(topic.Partitions[topicPartition.Partition].Leader)
+                ? topic.Partitions[topicPartition.Partition].Leader
+                : -1;
 }

@@ -3,8 +3,8 @@ using Barnabas.Base;
 namespace Barnabas.Client.Consuming.Offsets;
 
 /// <summary>
-/// Tracks the records of one run that are handled concurrently, so that <see cref="PartitionRun.ProcessedTo"/> stops at the first unprocessed
-/// one. Offset gaps from compaction or transaction markers do not block it. Safe on any thread.
+/// Tracks the records of one run that are handled concurrently, so that <see cref="PartitionRun.ProcessedTo"/> stops at the first
+/// unprocessed one. Offset gaps from compaction or transaction markers do not block it. Safe on any thread.
 /// </summary>
 internal sealed class OffsetTracker(PartitionRun run)
 {

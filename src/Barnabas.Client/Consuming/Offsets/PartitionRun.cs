@@ -98,8 +98,8 @@ internal sealed class PartitionRun(TopicPartition partition, long start, int epo
     public long ProcessedTo => Volatile.Read(ref _processedTo);
 
     /// <summary>
-    /// The leader epoch of the record before <see cref="ProcessedTo"/>, or a later one. Read it after that offset, because it is written first:
-    /// an epoch that is too old would look like log truncation.
+    /// The leader epoch of the record before <see cref="ProcessedTo"/>, or a later one. Read it after that offset, because it is written
+    /// first: an epoch that is too old would look like log truncation.
     /// </summary>
     public int ProcessedEpoch => Volatile.Read(ref _processedEpoch);
 

@@ -15,7 +15,8 @@ internal sealed class PositionFinder(ClientCore core, ConsumerSettings settings,
 
     /// <summary>Creates the failure for an invalid position under <c>auto.offset.reset=none</c>.</summary>
     public static CallFailure CreateNoPolicyFailure(TopicPartition partition, string reason) => new(
-        ErrorCode.OffsetOutOfRange, $"Cannot read {partition}: {reason}, and auto.offset.reset=none. Seek to an offset, or set auto.offset.reset");
+        ErrorCode.OffsetOutOfRange,
+        $"Cannot read {partition}: {reason}, and auto.offset.reset=none. Seek to an offset, or set auto.offset.reset");
 
     /// <summary>
     /// Records the initial partition counts. A partition that is added later is read from its beginning, because all its records are new.
@@ -87,7 +88,8 @@ internal sealed class PositionFinder(ClientCore core, ConsumerSettings settings,
         }
         else
         {
-            core.Settings.OnWarning($"{partition}: the log was truncated before the position {offset}. Reading continues at offset {divergingOffset}");
+            core.Settings.OnWarning(
+                $"{partition}: the log was truncated before the position {offset}. Reading continues at offset {divergingOffset}");
             done(divergingOffset, null);
         }
     }
@@ -110,7 +112,8 @@ internal sealed class PositionFinder(ClientCore core, ConsumerSettings settings,
                 if (warns && offset > 0 && !IsNew(partition))
                 {
                     warns = false;
-                    core.Settings.OnWarning($"Group {settings.Member!.GroupId} has no committed offset for {partition} and starts at the end, "
+                    core.Settings.OnWarning(
+                        $"Group {settings.Member!.GroupId} has no committed offset for {partition} and starts at the end, "
                         + $"offset {offset}. To read existing records, set auto.offset.reset=earliest");
                 }
 
@@ -193,7 +196,8 @@ internal sealed class PositionFinder(ClientCore core, ConsumerSettings settings,
     };
 
     private void Lookup(TopicPartition partition, long time, Action<long, CallFailure?> failed, Action<long> found) => OffsetLookup.Start(
-        core, new Dictionary<TopicPartition, long> { [partition] = time }, readsCommitted: false, settings.CallTimeoutMs, (offsets, failure) =>
+        core, new Dictionary<TopicPartition, long> { [partition] = time }, readsCommitted: false, settings.CallTimeoutMs,
+        (offsets, failure) =>
         {
             if (failure is null)
             {

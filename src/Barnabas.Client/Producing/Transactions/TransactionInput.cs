@@ -60,7 +60,8 @@ internal sealed class TransactionInput
         if (offsets.Count > 0)
         {
             await manager.SendOffsetsAsync(
-                transaction, group, [.. offsets.Select(each => new KeyValuePair<TopicPartition, long>(each.Run.TopicPartition, each.Offset))],
+                transaction, group,
+                [.. offsets.Select(each => new KeyValuePair<TopicPartition, long>(each.Run.TopicPartition, each.Offset))],
                 (rejected, error) => WaitForNextGenerationAsync(offsets, rejected, error)).ConfigureAwait(false);
 
             // A member that was fenced can rejoin under the same ID, so that the coordinator still accepts these offsets. If it has the
@@ -95,7 +96,10 @@ internal sealed class TransactionInput
             {
                 // Neither continuing nor rewinding is safe.
                 _consumer.Fail(
-                    failure with { Message = $"The outcome of an earlier transaction is unknown. Create a new consumer. {failure.Message}" });
+                    failure with
+                    {
+                        Message = $"The outcome of an earlier transaction is unknown. Create a new consumer. {failure.Message}",
+                    });
             }
 
             (_consumer.Transactions.InDoubt, _consumer.Transactions.IsOpen) = (null, false);
@@ -137,12 +141,14 @@ internal sealed class TransactionInput
                 return;
             }
 
-            _consumer.Commits.Committer!.Fetch([.. sent.Select(each => each.Run.TopicPartition)], _consumer.Settings.CallTimeoutMs, (found, failure) =>
+            _consumer.Commits.Committer!.Fetch(
+                [.. sent.Select(each => each.Run.TopicPartition)], _consumer.Settings.CallTimeoutMs, (found, failure) =>
             {
                 if (failure is null)
                 {
                     _consumer.Transactions.InDoubt = null;
-                    var committed = sent.FindAll(each => found.TryGetValue(each.Run.TopicPartition, out var stored) && stored.Offset == each.Offset);
+                    var committed =
+                        sent.FindAll(each => found.TryGetValue(each.Run.TopicPartition, out var stored) && stored.Offset == each.Offset);
                     committed.ForEach(each => _consumer.Commits.Ledger.Confirm(each));
                     failure = committed.Count == sent.Count ? null : new CallFailure(
                         ErrorCode.TransactionAbortable, "Cannot commit: an earlier transaction of this consumer did not commit");

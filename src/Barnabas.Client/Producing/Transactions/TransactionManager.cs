@@ -222,13 +222,15 @@ internal sealed class TransactionManager
                 $"another producer with the transactional.id {Id} has fenced this one (each running instance needs a unique ID), "
                 + $"or the transaction exceeded transaction.timeout.ms ({failure.Message})",
             ErrorCode.InvalidTxnState =>
-                $"{failure.Message}: the coordinator aborts a transaction after transaction.timeout.ms ({_sender.Settings.TransactionTimeoutMs})",
+                $"{failure.Message}: "
+                    + $"the coordinator aborts a transaction after transaction.timeout.ms ({_sender.Settings.TransactionTimeoutMs})",
             _ => failure.Message,
         },
     };
 
     private bool IsAbortable(Transaction transaction) =>
-        ReferenceEquals(transaction, _current) && _state is ProducerTransactionState.Open or ProducerTransactionState.Failed or ProducerTransactionState.Aborting;
+        ReferenceEquals(transaction, _current)
+            && _state is ProducerTransactionState.Open or ProducerTransactionState.Failed or ProducerTransactionState.Aborting;
 
     private async Task RunAfterOffsetsAsync(Func<Task> onLoop)
     {
@@ -279,7 +281,8 @@ internal sealed class TransactionManager
         {
             Target = Coordinator,
             MaxVersion = IsImplicit ? short.MaxValue : LastVersionWithoutNewEpoch,
-            CreateRequest = _ => new EndTxnRequest { TransactionalId = Id, ProducerId = producerId, ProducerEpoch = epoch, Committed = isCommit },
+            CreateRequest = _ =>
+                new EndTxnRequest { TransactionalId = Id, ProducerId = producerId, ProducerEpoch = epoch, Committed = isCommit },
             GetError = response => response.ErrorCode,
             OnAttempt = error => _mayBeCommitted |= isCommit && LeavesOutcomeOpen(error),
             OnCompleted = (response, failure) =>
@@ -393,7 +396,8 @@ internal sealed class TransactionManager
         _ending!.SetException(new BarnabasException(state == ProducerTransactionState.Failed ? CreateMustAbortFailure() : failure));
     }
 
-    private CallFailure CreateMustAbortFailure() => _failure! with { Message = $"the transaction of {Id} can only be aborted: {_failure!.Message}" };
+    private CallFailure CreateMustAbortFailure() =>
+        _failure! with { Message = $"the transaction of {Id} can only be aborted: {_failure!.Message}" };
 
     private void ThrowIfNotCurrent(Transaction transaction)
     {

@@ -18,7 +18,10 @@ internal static class TransactionOffsetSender
         {
             var addFailure = await SendRequestAsync<AddOffsetsToTxnResponse>(
                 sender, manager.Coordinator, short.MaxValue, response => response.ErrorCode,
-                new AddOffsetsToTxnRequest { TransactionalId = manager.Id, ProducerId = producerId, ProducerEpoch = epoch, GroupId = group.GroupId })
+                new AddOffsetsToTxnRequest
+                {
+                    TransactionalId = manager.Id, ProducerId = producerId, ProducerEpoch = epoch, GroupId = group.GroupId,
+                })
                 .ConfigureAwait(false);
             if (addFailure is not null)
             {
@@ -46,7 +49,8 @@ internal static class TransactionOffsetSender
             ],
         };
         var failure = await SendRequestAsync<TxnOffsetCommitResponse>(
-            sender, new RequestTarget.Coordinator(CoordinatorKind.Group, group.GroupId), manager.IsImplicit ? LastVersionWithTopicNames : LastVersionWithAddOffsets,
+            sender, new RequestTarget.Coordinator(CoordinatorKind.Group, group.GroupId),
+            manager.IsImplicit ? LastVersionWithTopicNames : LastVersionWithAddOffsets,
             GetFirstError, request).ConfigureAwait(false);
         return failure is null ? null : manager.Explain(failure);
     }
@@ -62,7 +66,8 @@ internal static class TransactionOffsetSender
         var completion = new TaskCompletionSource<CallFailure?>(TaskCreationOptions.RunContinuationsAsynchronously);
         sender.Core.Run(() => new RetryingRequest<TResponse>
         {
-            Target = target, MaxVersion = maxVersion, CreateRequest = _ => request, GetError = getError, OnCompleted = (_, failure) => completion.SetResult(failure),
+            Target = target, MaxVersion = maxVersion, CreateRequest = _ => request, GetError = getError,
+            OnCompleted = (_, failure) => completion.SetResult(failure),
         }.Start(sender.Core, sender.Settings.MaxBlockMs));
         return completion.Task;
     }

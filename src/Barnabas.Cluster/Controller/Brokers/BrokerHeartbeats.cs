@@ -90,7 +90,8 @@ public static class BrokerHeartbeats
         return decision;
     }
 
-    private static BrokerImage GetNextState(ControllerStateMachine stateMachine, BrokerImage broker, BrokerHeartbeatRequest request, bool isCaughtUp)
+    private static BrokerImage GetNextState(
+        ControllerStateMachine stateMachine, BrokerImage broker, BrokerHeartbeatRequest request, bool isCaughtUp)
     {
         if (broker.IsFenced)
         {
@@ -100,7 +101,11 @@ public static class BrokerHeartbeats
         if (broker.IsInControlledShutdown)
         {
             // Controlled shutdown cannot be cancelled. It ends when all active brokers have seen the leadership changes.
-            return broker with { IsFenced = stateMachine.IsReplayedByAllBrokers(stateMachine.Sessions.GetShutdownOffset(broker.Id, stateMachine.Image.EndOffset - 1)) };
+            return broker with
+            {
+                IsFenced = stateMachine.IsReplayedByAllBrokers(
+                    stateMachine.Sessions.GetShutdownOffset(broker.Id, stateMachine.Image.EndOffset - 1)),
+            };
         }
 
         return request.WantShutDown && !request.WantFence && HasSuccessors(stateMachine.Image, broker.Id)

@@ -86,7 +86,8 @@ public static class BrokerRegistrations
     private static bool IsIdInUse(ControllerStateMachine stateMachine, BrokerRegistrationRequest request) =>
         stateMachine.Image.Brokers.Find(request.BrokerId) is { } other && other.IncarnationId != request.IncarnationId
         && !stateMachine.IsLocalBroker(request.BrokerId, request.IncarnationId)
-        && (stateMachine.IsLocalBroker(other.Id, other.IncarnationId) || stateMachine.Sessions.HasHeartbeatAfter(stateMachine.SessionCutoffUs, other.Id));
+        && (stateMachine.IsLocalBroker(other.Id, other.IncarnationId)
+            || stateMachine.Sessions.HasHeartbeatAfter(stateMachine.SessionCutoffUs, other.Id));
 
     // A broker must support every finalized feature level. The local broker was validated at startup and may omit unsupported features.
     private static ErrorCode CheckFeatures(ControllerStateMachine stateMachine, BrokerRegistrationRequest request)

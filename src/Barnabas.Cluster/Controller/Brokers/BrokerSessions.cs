@@ -13,7 +13,8 @@ public sealed class BrokerSessions
     public long? OldestHeartbeatUs => _heartbeats.Count == 0 ? null : _heartbeats.Values.Min(last => last.HeartbeatUs);
 
     /// <summary>Whether the broker has sent a heartbeat after <paramref name="timeUs"/>.</summary>
-    public bool HasHeartbeatAfter(long timeUs, int brokerId) => _heartbeats.TryGetValue(brokerId, out var last) && last.HeartbeatUs > timeUs;
+    public bool HasHeartbeatAfter(long timeUs, int brokerId) =>
+        _heartbeats.TryGetValue(brokerId, out var last) && last.HeartbeatUs > timeUs;
 
     /// <summary>Returns the brokers whose last heartbeat was at or before <paramref name="timeUs"/>.</summary>
     public List<int> GetExpired(long timeUs) =>
@@ -31,7 +32,8 @@ public sealed class BrokerSessions
     /// Returns the broker's controlled shutdown offset. A controller elected during the shutdown has none, and stores
     /// <paramref name="fallback"/>.
     /// </summary>
-    public long GetShutdownOffset(int brokerId, long fallback) => _shutdownOffsets.TryAdd(brokerId, fallback) ? fallback : _shutdownOffsets[brokerId];
+    public long GetShutdownOffset(int brokerId, long fallback) =>
+        _shutdownOffsets.TryAdd(brokerId, fallback) ? fallback : _shutdownOffsets[brokerId];
 
     /// <summary>Ends the broker's session.</summary>
     public void End(int brokerId)

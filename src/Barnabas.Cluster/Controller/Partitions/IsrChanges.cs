@@ -31,13 +31,15 @@ public static class IsrChanges
             Topics = request.Topics.ConvertAll(topic => new AlterPartitionResponse.TopicData
             {
                 TopicId = topic.TopicId,
-                Partitions = topic.Partitions.ConvertAll(proposal => Alter(image, election, image.Topics.Find(topic.TopicId), broker.Id, proposal, decision)),
+                Partitions = topic.Partitions.ConvertAll(
+                    proposal => Alter(image, election, image.Topics.Find(topic.TopicId), broker.Id, proposal, decision)),
             }),
         };
     }
 
     private static PartitionAnswer Alter(
-        MetadataImage image, LeaderElection election, TopicImage? topic, int brokerId, PartitionWish proposal, Decision<MetadataRecord> decision)
+        MetadataImage image, LeaderElection election, TopicImage? topic, int brokerId, PartitionWish proposal,
+        Decision<MetadataRecord> decision)
     {
         var error = topic is null ? ErrorCode.UnknownTopicId
             : topic.Find(proposal.PartitionIndex) is not { } found ? ErrorCode.UnknownTopicOrPartition
@@ -66,7 +68,8 @@ public static class IsrChanges
         };
     }
 
-    private static ErrorCode Check(MetadataImage image, LeaderElection election, PartitionImage partition, int brokerId, PartitionWish proposal)
+    private static ErrorCode Check(
+        MetadataImage image, LeaderElection election, PartitionImage partition, int brokerId, PartitionWish proposal)
     {
         if (proposal.LeaderEpoch > partition.LeaderEpoch || proposal.PartitionEpoch > partition.PartitionEpoch)
         {
@@ -90,13 +93,16 @@ public static class IsrChanges
 
         // Kafka does not check replica directories here, so it can end up with a failed replica as the last ISR member.
         var members = GetMembers(proposal);
-        return !IsValidIsr(partition, members) || !IsValidRecoveryState(partition, members.Count, proposal.LeaderRecoveryState) ? ErrorCode.InvalidRequest
-            : members.TrueForAll(member => election.CanLead(partition, member.BrokerId) && HasCurrentBrokerEpoch(image, member)) ? ErrorCode.None
+        return !IsValidIsr(partition, members) || !IsValidRecoveryState(partition, members.Count, proposal.LeaderRecoveryState)
+            ? ErrorCode.InvalidRequest
+            : members.TrueForAll(member => election.CanLead(partition, member.BrokerId) && HasCurrentBrokerEpoch(image, member))
+                ? ErrorCode.None
             : ErrorCode.IneligibleReplica;
     }
 
     // Version 2 carries broker IDs without epochs.
-    private static List<AlterPartitionRequest.BrokerState> GetMembers(PartitionWish proposal) => proposal.NewIsr.Count == 0 ? proposal.NewIsrWithEpochs
+    private static List<AlterPartitionRequest.BrokerState> GetMembers(PartitionWish proposal) =>
+        proposal.NewIsr.Count == 0 ? proposal.NewIsrWithEpochs
         : proposal.NewIsr.ConvertAll(id => new AlterPartitionRequest.BrokerState { BrokerId = id });
 
     private static bool IsValidIsr(PartitionImage partition, List<AlterPartitionRequest.BrokerState> members)

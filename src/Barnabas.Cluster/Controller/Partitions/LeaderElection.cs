@@ -128,7 +128,8 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
         image.IsActive(id) && image.Brokers.Find(id)!.IsDirectoryOnline(partition.GetDirectory(id));
 
     /// <summary>Returns the record that changes the partition to the desired state, or null if nothing changes.</summary>
-    private PartitionChangeRecord? ComputeChange(string topic, PartitionImage before, PartitionImage partition, int uncleanId, bool? allowUnclean)
+    private PartitionChangeRecord? ComputeChange(
+        string topic, PartitionImage before, PartitionImage partition, int uncleanId, bool? allowUnclean)
     {
         var isr = partition.Isr.RemoveAll(id => !CanLead(partition, id));
         if (ReferenceEquals(before, partition) && isr.Length == partition.Isr.Length && isr.Contains(partition.Leader)
@@ -145,8 +146,12 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
             if (leader == PartitionImage.NoLeader)
             {
                 // No available replica is known to have all committed records. The last leader has the most.
-                leader = partition.Isr.IsEmpty && partition.EligibleLeaderReplicas.IsEmpty ? FindFirstAvailable(partition, partition.LastKnownElr) : leader;
-                leader = leader == PartitionImage.NoLeader && (allowUnclean ?? AllowsUncleanElection(topic)) ? FindFirstAvailable(partition, partition.Replicas) : leader;
+                leader = partition.Isr.IsEmpty && partition.EligibleLeaderReplicas.IsEmpty
+                    ? FindFirstAvailable(partition, partition.LastKnownElr)
+                    : leader;
+                leader = leader == PartitionImage.NoLeader && (allowUnclean ?? AllowsUncleanElection(topic))
+                    ? FindFirstAvailable(partition, partition.Replicas)
+                    : leader;
                 isClean = leader == PartitionImage.NoLeader;
             }
 

@@ -14,7 +14,8 @@ public static class ManualElections
     private const sbyte Preferred = 0, Unclean = 1;
 
     /// <summary>Performs a preferred or unclean election for the named partitions, or for all partitions.</summary>
-    public static ElectLeadersResponse Decide(ControllerStateMachine stateMachine, ElectLeadersRequest request, Decision<MetadataRecord> decision)
+    public static ElectLeadersResponse Decide(
+        ControllerStateMachine stateMachine, ElectLeadersRequest request, Decision<MetadataRecord> decision)
     {
         if (request.ElectionType is not (Preferred or Unclean))
         {
@@ -35,7 +36,8 @@ public static class ManualElections
                     Topic = topic.Name,
 
                     // A request for all partitions reports only those that needed an election.
-                    PartitionResult = [.. Enumerable.Range(0, topic.Partitions.Length).Select(partition => Elect(topic, topic.Name, partition))
+                    PartitionResult = [.. Enumerable.Range(0, topic.Partitions.Length)
+                        .Select(partition => Elect(topic, topic.Name, partition))
                         .Where(result => result.ErrorCode != ErrorCode.ElectionNotNeeded)],
                 })],
         };
@@ -43,7 +45,8 @@ public static class ManualElections
         PartitionResult Elect(TopicImage? topic, string name, int partition)
         {
             var error = topic is null ? new ApiError(ErrorCode.UnknownTopicOrPartition, $"No such topic as {name}")
-                : topic.Find(partition) is null ? new ApiError(ErrorCode.UnknownTopicOrPartition, $"No such partition as {name}-{partition}")
+                : topic.Find(partition) is null
+                    ? new ApiError(ErrorCode.UnknownTopicOrPartition, $"No such partition as {name}-{partition}")
                 : ManualElections.Elect(election, topic, partition, request.ElectionType, decision);
             return new PartitionResult { PartitionId = partition, ErrorCode = error.Error, ErrorMessage = error.Message };
         }

@@ -42,16 +42,19 @@ public static class PartitionReassignments
         {
             ErrorMessage = null,
             Topics = [.. from topic in requested
-                         let partitions = topic.Indexes.Where(index => topic.Topic?.Find(index) is { } found && Reassignment.IsInProgress(found)).ToList()
+                         let partitions = topic.Indexes.Where(
+                             index => topic.Topic?.Find(index) is { } found && Reassignment.IsInProgress(found)).ToList()
                          where partitions.Count > 0
                          select new ListPartitionReassignmentsResponse.OngoingTopicReassignment
                          {
-                             Name = topic.Topic!.Name, Partitions = partitions.ConvertAll(index => DescribeOngoing(index, topic.Topic.Partitions[index])),
+                             Name = topic.Topic!.Name,
+                             Partitions = partitions.ConvertAll(index => DescribeOngoing(index, topic.Topic.Partitions[index])),
                          }],
         };
     }
 
-    private static ListPartitionReassignmentsResponse.OngoingPartitionReassignment DescribeOngoing(int index, PartitionImage partition) => new()
+    private static ListPartitionReassignmentsResponse.OngoingPartitionReassignment DescribeOngoing(int index, PartitionImage partition) =>
+        new()
     {
         PartitionIndex = index,
         Replicas = [.. partition.Replicas],
@@ -60,7 +63,8 @@ public static class PartitionReassignments
     };
 
     private static ApiError Alter(
-        ControllerStateMachine stateMachine, string name, AlterPartitionReassignmentsRequest.ReassignablePartition requested, bool mayChangeFactor,
+        ControllerStateMachine stateMachine, string name, AlterPartitionReassignmentsRequest.ReassignablePartition requested,
+        bool mayChangeFactor,
         Decision<MetadataRecord> decision)
     {
         var (image, election) = (stateMachine.Image, new LeaderElection(stateMachine.Image, stateMachine.Settings));
@@ -79,14 +83,16 @@ public static class PartitionReassignments
             return !Reassignment.IsInProgress(partition) ? new ApiError(ErrorCode.NoReassignmentInProgress, null)
                 : election.Assign(topic, requested.PartitionIndex, Reassignment.Revert(image, partition), decision) ? ApiError.None
                 : new ApiError(ErrorCode.InvalidReplicaAssignment,
-                    $"Unable to revert partition assignment for {name}:{requested.PartitionIndex} because it would require an unclean leader election.");
+                    $"Unable to revert partition assignment for {name}:{requested.PartitionIndex} because it would require an unclean "
+                        + $"leader election.");
         }
 
         var error = ReplicaPlacement.Validate(image, replicas, null);
         var factor = partition.Replicas.Length - partition.RemovingReplicas.Length;
         if (error.IsNone && !mayChangeFactor && replicas.Count != factor)
         {
-            error = new ApiError(ErrorCode.InvalidReplicationFactor, $"The replication factor is changed from {factor} to {replicas.Count}");
+            error = new ApiError(
+                ErrorCode.InvalidReplicationFactor, $"The replication factor is changed from {factor} to {replicas.Count}");
         }
 
         if (error.IsNone)

@@ -14,7 +14,8 @@ internal static class Reassignment
     public static bool IsInProgress(PartitionImage partition) => !partition.AddingReplicas.IsEmpty || !partition.RemovingReplicas.IsEmpty;
 
     /// <summary>Returns the replicas from before the ongoing reassignment, or the current replicas if there is none.</summary>
-    public static ImmutableArray<int> GetOriginalReplicas(PartitionImage partition) => partition.Replicas.RemoveAll(partition.AddingReplicas.Contains);
+    public static ImmutableArray<int> GetOriginalReplicas(PartitionImage partition) =>
+        partition.Replicas.RemoveAll(partition.AddingReplicas.Contains);
 
     /// <summary>Returns the partition with a reassignment to <paramref name="target"/>, which replaces any ongoing reassignment.</summary>
     public static PartitionImage Begin(MetadataImage image, PartitionImage partition, List<int> target)
@@ -32,7 +33,8 @@ internal static class Reassignment
     {
         var original = GetOriginalReplicas(partition);
         var isr = partition.Isr.RemoveAll(id => !original.Contains(id));
-        return WithReplicas(image, partition, original) with { Isr = isr.IsEmpty ? [original[0]] : isr, AddingReplicas = [], RemovingReplicas = [] };
+        return WithReplicas(
+            image, partition, original) with { Isr = isr.IsEmpty ? [original[0]] : isr, AddingReplicas = [], RemovingReplicas = [] };
     }
 
     /// <summary>
@@ -50,7 +52,8 @@ internal static class Reassignment
         };
     }
 
-    private static PartitionImage WithReplicas(MetadataImage image, PartitionImage partition, ImmutableArray<int> replicas) => partition with
+    private static PartitionImage WithReplicas(MetadataImage image, PartitionImage partition, ImmutableArray<int> replicas) =>
+        partition with
     {
         Replicas = replicas,
         Directories = [.. replicas.Select(id =>

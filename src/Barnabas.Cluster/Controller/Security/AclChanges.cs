@@ -13,10 +13,12 @@ public static class AclChanges
     public const int MaxRecordsPerRequest = 10_000;
 
     /// <summary>Creates ACLs. An ACL that already exists is left unchanged.</summary>
-    public static CreateAclsResponse Decide(ControllerStateMachine stateMachine, CreateAclsRequest request, Decision<MetadataRecord> decision)
+    public static CreateAclsResponse Decide(
+        ControllerStateMachine stateMachine, CreateAclsRequest request, Decision<MetadataRecord> decision)
     {
         var principals = request.Creations.Select(requested => requested.Principal).ToHashSet(StringComparer.Ordinal);
-        var known = stateMachine.Image.Security.Acls.Where(record => principals.Contains(record.Principal)).Select(AclEntry.From).ToHashSet();
+        var known = stateMachine.Image.Security.Acls.Where(record => principals.Contains(record.Principal)).Select(AclEntry.From)
+            .ToHashSet();
         var response = new CreateAclsResponse();
         foreach (var requested in request.Creations)
         {
@@ -53,7 +55,8 @@ public static class AclChanges
     }
 
     /// <summary>Deletes the ACLs that match the filters, and returns them.</summary>
-    public static DeleteAclsResponse Decide(ControllerStateMachine stateMachine, DeleteAclsRequest request, Decision<MetadataRecord> decision)
+    public static DeleteAclsResponse Decide(
+        ControllerStateMachine stateMachine, DeleteAclsRequest request, Decision<MetadataRecord> decision)
     {
         var acls = stateMachine.Image.Security.Acls.Select(record => (record.Id, Rule: AclEntry.From(record))).ToList();
         var removed = new HashSet<Uuid>();
@@ -66,7 +69,8 @@ public static class AclChanges
             {
                 if (removed.Add(id))
                 {
-                    decision.Add(new MetadataRecord(RemoveAccessControlEntryRecord.RecordType, 0, new RemoveAccessControlEntryRecord { Id = id }));
+                    decision.Add(
+                        new MetadataRecord(RemoveAccessControlEntryRecord.RecordType, 0, new RemoveAccessControlEntryRecord { Id = id }));
                 }
 
                 result.MatchingAcls.Add(new()
@@ -102,7 +106,8 @@ public static class AclChanges
     /// <summary>Creates the response for a DeleteAcls request that fails as a whole.</summary>
     public static DeleteAclsResponse CreateErrorResponse(DeleteAclsRequest request, ErrorCode error, string? message) => new()
     {
-        FilterResults = request.Filters.ConvertAll(_ => new DeleteAclsResponse.DeleteAclsFilterResult { ErrorCode = error, ErrorMessage = message }),
+        FilterResults = request.Filters.ConvertAll(
+            _ => new DeleteAclsResponse.DeleteAclsFilterResult { ErrorCode = error, ErrorMessage = message }),
     };
 
     private static readonly ApiError TooMany = new(
@@ -110,14 +115,17 @@ public static class AclChanges
 
     private static ApiError Validate(CreateAclsRequest.AclCreation requested, MetadataVersion version)
     {
-        var (kind, pattern, operation) = ((ResourceKind)requested.ResourceType, (NamePattern)requested.ResourcePatternType, (AclOperationCode)requested.Operation);
+        var (kind, pattern, operation) =
+            ((ResourceKind)requested.ResourceType, (NamePattern)requested.ResourcePatternType, (AclOperationCode)requested.Operation);
         var problem = kind == ResourceKind.Cluster && requested.ResourceName != ResourceKinds.ClusterName
                 ? $"The only valid name for the CLUSTER resource is {ResourceKinds.ClusterName}"
             : requested.ResourceName.Length == 0 ? "Invalid empty resource name"
             : kind is < ResourceKind.Topic or > ResourceKind.User ? $"Invalid resourceType {GetName(kind == ResourceKind.Any)}"
             : pattern is not (NamePattern.Literal or NamePattern.Prefixed) ? $"Invalid patternType {GetName(pattern)}"
-            : operation is < AclOperationCode.All or > AclOperationCode.TwoPhaseCommit ? $"Invalid operation {GetName(operation == AclOperationCode.Any)}"
-            : requested.PermissionType is not (AclEntry.Deny or AclEntry.Allow) ? $"Invalid permissionType {GetName(requested.PermissionType == 1)}"
+            : operation is < AclOperationCode.All or > AclOperationCode.TwoPhaseCommit
+                ? $"Invalid operation {GetName(operation == AclOperationCode.Any)}"
+            : requested.PermissionType is not (AclEntry.Deny or AclEntry.Allow)
+                ? $"Invalid permissionType {GetName(requested.PermissionType == 1)}"
             : null;
         if (problem is not null)
         {
@@ -130,12 +138,15 @@ public static class AclChanges
         }
 
         return !version.HasCidrAcls
-            ? new ApiError(ErrorCode.UnsupportedVersion, $"The host {requested.Host} is a CIDR range, which ACLs support only from metadata.version 32.")
-            : !AclHost.TryReadNetwork(requested.Host, out _, out _) ? new ApiError(ErrorCode.InvalidRequest, $"Invalid network {requested.Host}")
+            ? new ApiError(ErrorCode.UnsupportedVersion,
+                $"The host {requested.Host} is a CIDR range, which ACLs support only from metadata.version 32.")
+            : !AclHost.TryReadNetwork(requested.Host, out _, out _)
+                ? new ApiError(ErrorCode.InvalidRequest, $"Invalid network {requested.Host}")
             : ApiError.None;
     }
 
     private static string GetName(bool isAny) => isAny ? "ANY" : "UNKNOWN";
 
-    private static string GetName(NamePattern pattern) => pattern switch { NamePattern.Any => "ANY", NamePattern.Match => "MATCH", _ => "UNKNOWN" };
+    private static string GetName(NamePattern pattern) =>
+        pattern switch { NamePattern.Any => "ANY", NamePattern.Match => "MATCH", _ => "UNKNOWN" };
 }

@@ -21,7 +21,8 @@ public static class ScramChanges
         var errors = new Dictionary<string, ApiError>(StringComparer.Ordinal);
         foreach (var deletion in request.Deletions)
         {
-            ValidateUser(deletion.Name, deletion.Mechanism, () => stateMachine.Image.Security.FindScramCredential(deletion.Name, deletion.Mechanism) is null
+            ValidateUser(deletion.Name, deletion.Mechanism,
+                () => stateMachine.Image.Security.FindScramCredential(deletion.Name, deletion.Mechanism) is null
                 ? new ApiError(ErrorCode.ResourceNotFound, "Attempt to delete a user credential that does not exist") : ApiError.None);
         }
 
@@ -40,7 +41,8 @@ public static class ScramChanges
 
         foreach (var upsertion in request.Upsertions.Where(upsertion => errors[upsertion.Name].IsNone))
         {
-            decision.Add(CreateRecord(ScramHash.Find(upsertion.Mechanism)!, upsertion.Name, upsertion.Salt, upsertion.SaltedPassword, upsertion.Iterations));
+            decision.Add(CreateRecord(
+                ScramHash.Find(upsertion.Mechanism)!, upsertion.Name, upsertion.Salt, upsertion.SaltedPassword, upsertion.Iterations));
         }
 
         return new AlterUserScramCredentialsResponse
@@ -68,7 +70,8 @@ public static class ScramChanges
     }
 
     /// <summary>Creates the response for a request that fails as a whole.</summary>
-    public static AlterUserScramCredentialsResponse CreateErrorResponse(AlterUserScramCredentialsRequest request, ErrorCode error, string? message) => new()
+    public static AlterUserScramCredentialsResponse CreateErrorResponse(
+        AlterUserScramCredentialsRequest request, ErrorCode error, string? message) => new()
     {
         Results = [.. request.Deletions.Select(deletion => deletion.Name).Concat(request.Upsertions.Select(upsertion => upsertion.Name))
             .Distinct(StringComparer.Ordinal).Select(user => new UserResult { User = user, ErrorCode = error, ErrorMessage = message })],
@@ -90,6 +93,7 @@ public static class ScramChanges
     private static ApiError Validate(AlterUserScramCredentialsRequest.ScramCredentialUpsertion upsertion) =>
         upsertion.Iterations < ScramHash.MinIterations ? new ApiError(ErrorCode.UnacceptableCredential, "Too few iterations")
         : upsertion.Iterations > ScramHash.MaxIterations ? new ApiError(ErrorCode.UnacceptableCredential, "Too many iterations")
-        : CryptoLibrary.GetError("the controller cannot store SCRAM credentials: it needs") is { } problem ? new ApiError(ErrorCode.SecurityDisabled, problem)
+        : CryptoLibrary.GetError("the controller cannot store SCRAM credentials: it needs") is { } problem
+            ? new ApiError(ErrorCode.SecurityDisabled, problem)
         : ApiError.None;
 }

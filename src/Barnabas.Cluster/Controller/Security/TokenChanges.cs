@@ -30,18 +30,22 @@ public static class TokenChanges
         var owner = request.OwnerPrincipalName is { Length: > 0 } name ? new Principal(request.OwnerPrincipalType ?? "", name) : requester;
         var response = new CreateDelegationTokenResponse
         {
-            PrincipalType = owner.Type, PrincipalName = owner.Name, TokenRequesterPrincipalType = requester.Type, TokenRequesterPrincipalName = requester.Name,
+            PrincipalType = owner.Type, PrincipalName = owner.Name, TokenRequesterPrincipalType = requester.Type,
+            TokenRequesterPrincipalName = requester.Name,
             IssueTimestampMs = NoTime, ExpiryTimestampMs = NoTime, MaxTimestampMs = NoTime,
         };
         response.ErrorCode = ValidateEnabled(stateMachine)
-            ?? (request.Renewers.Exists(renewer => renewer.PrincipalType != Principal.UserType) ? ErrorCode.InvalidPrincipalType : ErrorCode.None);
+            ?? (request.Renewers.Exists(renewer => renewer.PrincipalType != Principal.UserType)
+                ? ErrorCode.InvalidPrincipalType
+                : ErrorCode.None);
         if (response.ErrorCode != ErrorCode.None)
         {
             return response;
         }
 
         var (settings, nowMs) = (stateMachine.Settings.Tokens!, stateMachine.NowWallMs);
-        var maxMs = AddSaturating(nowMs, request.MaxLifetimeMs > 0 ? Math.Min(settings.MaxLifetimeMs, request.MaxLifetimeMs) : settings.MaxLifetimeMs);
+        var maxMs = AddSaturating(
+            nowMs, request.MaxLifetimeMs > 0 ? Math.Min(settings.MaxLifetimeMs, request.MaxLifetimeMs) : settings.MaxLifetimeMs);
         var token = new DelegationTokenRecord
         {
             Owner = $"{owner}", Requester = $"{requester}",
@@ -60,14 +64,17 @@ public static class TokenChanges
         ControllerStateMachine stateMachine, RenewDelegationTokenRequest request, Principal requester, Decision<MetadataRecord> decision)
     {
         var token = Find(stateMachine, request.Hmac, requester, out var error);
-        error = error == ErrorCode.None && DelegationTokens.IsExpired(token!, stateMachine.NowWallMs) ? ErrorCode.DelegationTokenExpired : error;
+        error = error == ErrorCode.None && DelegationTokens.IsExpired(token!, stateMachine.NowWallMs)
+            ? ErrorCode.DelegationTokenExpired
+            : error;
         if (error != ErrorCode.None)
         {
             return new RenewDelegationTokenResponse { ErrorCode = error };
         }
 
         var maxPeriodMs = stateMachine.Settings.Tokens!.RenewalMs;
-        var renewed = WithExpiry(token!, AddSaturating(stateMachine.NowWallMs, request.RenewPeriodMs > 0 ? Math.Min(maxPeriodMs, request.RenewPeriodMs) : maxPeriodMs));
+        var renewed = WithExpiry(token!,
+            AddSaturating(stateMachine.NowWallMs, request.RenewPeriodMs > 0 ? Math.Min(maxPeriodMs, request.RenewPeriodMs) : maxPeriodMs));
         decision.Add(new MetadataRecord(DelegationTokenRecord.RecordType, 0, renewed));
         return new RenewDelegationTokenResponse { ExpiryTimestampMs = renewed.ExpirationTimestamp };
     }
@@ -83,7 +90,9 @@ public static class TokenChanges
             return new ExpireDelegationTokenResponse { ExpiryTimestampMs = stateMachine.NowWallMs };
         }
 
-        error = error == ErrorCode.None && DelegationTokens.IsExpired(token!, stateMachine.NowWallMs) ? ErrorCode.DelegationTokenExpired : error;
+        error = error == ErrorCode.None && DelegationTokens.IsExpired(token!, stateMachine.NowWallMs)
+            ? ErrorCode.DelegationTokenExpired
+            : error;
         if (error != ErrorCode.None)
         {
             return new ExpireDelegationTokenResponse { ErrorCode = error };

@@ -24,7 +24,8 @@ internal sealed class ControllerMutationQuota(QuotaAccount? account, bool isStri
     public static bool AppliesTo(IMessage request) => request is CreateTopicsRequest or DeleteTopicsRequest or CreatePartitionsRequest;
 
     /// <summary>Creates the quota for a request that satisfies <see cref="AppliesTo"/>.</summary>
-    public static ControllerMutationQuota Create(QuotaAccount? account, IMessage request, short version, long nowUs) => account is null ? None : new(
+    public static ControllerMutationQuota Create(QuotaAccount? account, IMessage request, short version, long nowUs) =>
+        account is null ? None : new(
         account, version >= request switch
         {
             CreateTopicsRequest => CreateTopicsStrictVersion,

@@ -6,8 +6,8 @@ using Barnabas.Cluster.StateMachines;
 namespace Barnabas.Cluster.Controller.Topics;
 
 /// <summary>
-/// Adds the replicas that internal topics lack because they were created when the cluster had fewer brokers. Stateless. If the operator set a
-/// replication factor, only partitions with a single replica are changed: any other assignment is the operator's choice.
+/// Adds the replicas that internal topics lack because they were created when the cluster had fewer brokers. Stateless. If the operator set
+/// a replication factor, only partitions with a single replica are changed: any other assignment is the operator's choice.
 /// </summary>
 public static class InternalTopicReplicas
 {
@@ -28,7 +28,8 @@ public static class InternalTopicReplicas
         return decision;
     }
 
-    private static void AddReplicas(ControllerStateMachine stateMachine, TopicImage topic, InternalTopic settings, Decision<MetadataRecord> decision)
+    private static void AddReplicas(
+        ControllerStateMachine stateMachine, TopicImage topic, InternalTopic settings, Decision<MetadataRecord> decision)
     {
         var image = stateMachine.Image;
         var brokers = image.Brokers.Values.Where(broker => broker.IsActive && !broker.IsFullyCordoned).ToList();

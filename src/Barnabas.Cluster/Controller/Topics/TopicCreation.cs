@@ -11,7 +11,8 @@ public static class TopicCreation
     public const int MaxPartitionsPerRequest = 10_000;
 
     /// <summary>Validates and creates the requested topics.</summary>
-    public static CreateTopicsResponse Decide(ControllerStateMachine stateMachine, CreateTopicsRequest request, Decision<MetadataRecord> decision)
+    public static CreateTopicsResponse Decide(
+        ControllerStateMachine stateMachine, CreateTopicsRequest request, Decision<MetadataRecord> decision)
     {
         var response = new CreateTopicsResponse();
         var image = stateMachine.Image;

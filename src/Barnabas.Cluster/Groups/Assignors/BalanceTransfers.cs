@@ -36,7 +36,8 @@ internal sealed class BalanceTransfers
         (Balance.Member From, Balance.Topic Topic)? most = null;
         foreach (var topic in member.Topics)
         {
-            if (FindMostLoaded(topic) is { } owner && owner.Load >= member.Load + 2 && (most is not { } best || owner.Load > best.From.Load))
+            if (FindMostLoaded(topic) is { } owner && owner.Load >= member.Load + 2
+                && (most is not { } best || owner.Load > best.From.Load))
             {
                 most = (owner, topic);
             }

@@ -129,7 +129,8 @@ public sealed class JoinGroupOperation(JoinGroupRequest request, GroupCaller cal
     /// <inheritdoc/>
     protected override void OnWriteFailed(ErrorCode error) => _rejoin?.Undo();
 
-    private ErrorCode Validate(GroupConfig config, Group? group) => Precheck(config) is var precheckError and not ErrorCode.None ? precheckError
+    private ErrorCode Validate(GroupConfig config, Group? group) =>
+        Precheck(config) is var precheckError and not ErrorCode.None ? precheckError
         : group switch
         {
             null or ConsumerGroup { IsEmpty: true } => request.MemberId.Length == 0 ? ErrorCode.None : ErrorCode.UnknownMemberId,

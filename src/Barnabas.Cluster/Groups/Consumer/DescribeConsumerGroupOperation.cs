@@ -60,7 +60,8 @@ public sealed class DescribeConsumerGroupOperation(string groupId, Action<Descri
                 ClientHost = member.ClientHost,
                 SubscribedTopicNames = [.. member.Topics],
                 SubscribedTopicRegex = member.Pattern,
-                Assignment = ToAssignment([.. member.Assigned.Concat(member.Revoking).Select(held => held.Partition).Order()], coordinator.Image),
+                Assignment = ToAssignment(
+                    [.. member.Assigned.Concat(member.Revoking).Select(held => held.Partition).Order()], coordinator.Image),
                 TargetAssignment = ToAssignment(group.GetTarget(member.Id) ?? [], coordinator.Image),
                 MemberType = member.Classic is null ? ConsumerMemberType : ClassicMember,
             });
@@ -72,7 +73,8 @@ public sealed class DescribeConsumerGroupOperation(string groupId, Action<Descri
     // Deleted topics have no name and are omitted.
     private static Assignment ToAssignment(ImmutableArray<TopicIdPartition> partitions, MetadataImage image)
     {
-        var topics = PartitionLists.ByTopic(partitions, partition => partition, (id, list) => new ConsumerGroupDescribeResponse.TopicPartitions
+        var topics =
+            PartitionLists.ByTopic(partitions, partition => partition, (id, list) => new ConsumerGroupDescribeResponse.TopicPartitions
         {
             TopicId = id, TopicName = image.Topics.Find(id)?.Name ?? "", Partitions = list,
         });

@@ -41,7 +41,8 @@ internal readonly record struct MemberLookup(ConsumerMember? Member, string? Rep
             : Failed(GroupError.UnknownMember(group.Id, memberId));
     }
 
-    private static MemberLookup FindStatic(ConsumerGroup group, ConsumerGroupHeartbeatRequest request, string memberId, in GroupContext turn)
+    private static MemberLookup FindStatic(
+        ConsumerGroup group, ConsumerGroupHeartbeatRequest request, string memberId, in GroupContext turn)
     {
         var instanceId = request.InstanceId!;
         var known = group.FindStatic(instanceId);

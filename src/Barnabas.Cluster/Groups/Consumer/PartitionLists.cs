@@ -103,7 +103,8 @@ internal static class PartitionLists
     }
 
     /// <summary>Whether the sorted array contains the partition.</summary>
-    public static bool ContainsPartition(this ImmutableArray<TopicIdPartition> partitions, TopicIdPartition partition) => partitions.BinarySearch(partition) >= 0;
+    public static bool ContainsPartition(this ImmutableArray<TopicIdPartition> partitions, TopicIdPartition partition) =>
+        partitions.BinarySearch(partition) >= 0;
 
     /// <summary>Returns the partition with its assignment epoch, or null.</summary>
     public static HeldPartition? Find(this ImmutableArray<HeldPartition> partitions, TopicIdPartition partition)

@@ -18,8 +18,10 @@ internal readonly record struct Reconciliation(
     /// <param name="isSubscribed">Returns whether the member still subscribes to a partition's topic.</param>
     public ConsumerMember Next(ConsumerMember member, Func<TopicIdPartition, bool> isSubscribed) => member.Progress switch
     {
-        MemberProgress.Stable when member.Epoch == TargetEpoch => HasUnsubscribedPartitions(member, isSubscribed) ? AdvanceToTarget(member) : member,
-        MemberProgress.Unrevoked when !HasRevoked(member.Revoking) => HasUnsubscribedPartitions(member, isSubscribed) ? RevokeMore(member, isSubscribed) : member,
+        MemberProgress.Stable when member.Epoch == TargetEpoch =>
+            HasUnsubscribedPartitions(member, isSubscribed) ? AdvanceToTarget(member) : member,
+        MemberProgress.Unrevoked when !HasRevoked(member.Revoking) =>
+            HasUnsubscribedPartitions(member, isSubscribed) ? RevokeMore(member, isSubscribed) : member,
         _ => AdvanceToTarget(member),
     };
 

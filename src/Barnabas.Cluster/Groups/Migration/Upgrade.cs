@@ -68,7 +68,10 @@ internal static class Upgrade
             {
                 SessionTimeoutMs = member.SessionTimeoutMs,
                 SupportedProtocols = member.Protocols.ConvertAll(
-                    protocol => new ConsumerGroupMemberMetadataValue.ClassicProtocol { Name = protocol.Name, Metadata = protocol.Metadata }),
+                    protocol => new ConsumerGroupMemberMetadataValue.ClassicProtocol
+                    {
+                        Name = protocol.Name, Metadata = protocol.Metadata,
+                    }),
             },
             Epoch = epoch,
             PreviousEpoch = epoch,

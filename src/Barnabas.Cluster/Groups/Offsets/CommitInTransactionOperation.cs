@@ -78,7 +78,8 @@ public sealed class CommitInTransactionOperation(
             ConsumerGroup group => isAnonymous ? ErrorCode.None : Validate(group),
             null when request.GenerationIdOrMemberEpoch < 0 => ErrorCode.None,
             null => version >= FirstVersionWithTopicIds ? ErrorCode.GroupIdNotFound : ErrorCode.IllegalGeneration,
-            var foreign => isAnonymous || (request.GenerationIdOrMemberEpoch < 0 && foreign.IsEmpty) ? ErrorCode.None : ErrorCode.UnknownMemberId,
+            var foreign =>
+                isAnonymous || (request.GenerationIdOrMemberEpoch < 0 && foreign.IsEmpty) ? ErrorCode.None : ErrorCode.UnknownMemberId,
         };
     }
 

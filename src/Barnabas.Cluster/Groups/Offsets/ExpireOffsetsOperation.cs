@@ -5,7 +5,8 @@ using Barnabas.Cluster.StateMachines;
 namespace Barnabas.Cluster.Groups.Offsets;
 
 /// <summary>Deletes expired offsets and groups, a limited number of groups per turn. Owned by the coordinator's loop.</summary>
-internal sealed class ExpireOffsetsOperation(GroupCoordinator coordinator, IReadOnlyList<string>? groups = null, int next = 0) : InternalGroupOperation
+internal sealed class ExpireOffsetsOperation(GroupCoordinator coordinator, IReadOnlyList<string>? groups = null, int next = 0)
+    : InternalGroupOperation
 {
     private const int GroupsPerDecision = 500;
 

@@ -45,7 +45,8 @@ public sealed class FetchOffsetsOperation(RequestGroup request, bool requireStab
                 foreach (var partition in topic.PartitionIndexes)
                 {
                     var offset = offsets?.Find(topic.Name, partition);
-                    responseTopic.Partitions.Add(Read(stateMachine.Offsets.Pending, topic.Name, partition, FilterByTopicId(offset, topic.TopicId)));
+                    responseTopic.Partitions.Add(
+                        Read(stateMachine.Offsets.Pending, topic.Name, partition, FilterByTopicId(offset, topic.TopicId)));
                 }
 
                 response.Topics.Add(responseTopic);

@@ -49,7 +49,9 @@ internal static class OffsetExpiry
 
     private static bool HasExpired(Group group, string topic, CommittedOffset offset, long nowMs, long retentionMs)
     {
-        var unusedSinceMs = group is ClassicGroup classic ? GetUnusedSinceMs(classic, topic, offset) : GetUnusedSinceMs(group, topic, offset);
+        var unusedSinceMs = group is ClassicGroup classic
+            ? GetUnusedSinceMs(classic, topic, offset)
+            : GetUnusedSinceMs(group, topic, offset);
         if (unusedSinceMs is not { } unusedMs)
         {
             return false;

@@ -64,7 +64,8 @@ internal static class ConsumerRecordCodec
         switch (type)
         {
             case ConsumerGroupMetadataKey.RecordType:
-                return new ConsumerEpochRecord(ReadKey<ConsumerGroupMetadataKey>(ref key).GroupId, Value<ConsumerGroupMetadataValue>(value));
+                return new ConsumerEpochRecord(
+                    ReadKey<ConsumerGroupMetadataKey>(ref key).GroupId, Value<ConsumerGroupMetadataValue>(value));
             case ConsumerGroupPartitionMetadataKey.RecordType:
                 return new ConsumerTopicsRecord(ReadKey<ConsumerGroupPartitionMetadataKey>(ref key).GroupId, !value.HasValue);
             case ConsumerGroupMemberMetadataKey.RecordType:

@@ -224,7 +224,8 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
 
         if (!isValid)
         {
-            dependencies.Report($"cannot move {move.Source.Partition} out of {move.From.Files.Path}: the log contains a batch that cannot be copied");
+            dependencies.Report(
+                $"cannot move {move.Source.Partition} out of {move.From.Files.Path}: the log contains a batch that cannot be copied");
         }
 
         return false;
@@ -251,7 +252,8 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
 
             move.FirstDirtyOffset = source().FirstDirtyOffset;
             move.Copy = new LogCopy(move.To.Files.CreateFuture(
-                move.Source.Partition, move.Source.TopicId, dependencies.Randomness.NextUuid(), config, start, dependencies.Loop.NowWallMs).Log);
+                move.Source.Partition, move.Source.TopicId, dependencies.Randomness.NextUuid(), config, start,
+                dependencies.Loop.NowWallMs).Log);
         });
     }
 

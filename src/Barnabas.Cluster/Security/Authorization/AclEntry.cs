@@ -45,7 +45,8 @@ public sealed record AclEntry(
         (AclOperationCode)record.Operation, record.PermissionType == Deny);
 
     /// <summary>Whether the ACL's resource pattern matches the name.</summary>
-    public bool MatchesName(string name) => Pattern == NamePattern.Prefixed ? name.StartsWith(Name, StringComparison.Ordinal) : Name == name || Name == Wildcard;
+    public bool MatchesName(string name) =>
+        Pattern == NamePattern.Prefixed ? name.StartsWith(Name, StringComparison.Ordinal) : Name == name || Name == Wildcard;
 
     /// <summary>
     /// The bit mask of operations that the ACL covers. Allowing a change implies allowing Describe or DescribeConfigs; a deny ACL covers
@@ -61,7 +62,8 @@ public sealed record AclEntry(
                 : IsDenial ? named
                 : Operation switch
                 {
-                    AclOperationCode.Read or AclOperationCode.Write or AclOperationCode.Delete or AclOperationCode.Alter => named | Describe,
+                    AclOperationCode.Read or AclOperationCode.Write or AclOperationCode.Delete or AclOperationCode.Alter =>
+                        named | Describe,
                     AclOperationCode.AlterConfigs => named | DescribeConfigs,
                     _ => named,
                 };
@@ -70,5 +72,6 @@ public sealed record AclEntry(
 
     /// <summary>Formats the ACL for display: <c>deny User:alice Read on Topic orders from *</c>.</summary>
     public override string ToString() =>
-        $"{(IsDenial ? "deny" : "allow")} {Principal} {Operation} on {Kind} {Name}{(Pattern == NamePattern.Prefixed ? "*" : "")} from {Host}";
+        $"{(IsDenial ? "deny" : "allow")} {Principal} {Operation} on {Kind} "
+            + $"{Name}{(Pattern == NamePattern.Prefixed ? "*" : "")} from {Host}";
 }

@@ -16,11 +16,13 @@ public sealed record AclFilter(
     private const sbyte AnyPermission = 1;
 
     public static AclFilter From(DescribeAclsRequest request) => new(
-        (ResourceKind)request.ResourceTypeFilter, request.ResourceNameFilter, (NamePattern)request.PatternTypeFilter, request.PrincipalFilter, request.HostFilter,
+        (ResourceKind)request.ResourceTypeFilter, request.ResourceNameFilter, (NamePattern)request.PatternTypeFilter,
+        request.PrincipalFilter, request.HostFilter,
         (AclOperationCode)request.Operation, request.PermissionType);
 
     public static AclFilter From(DeleteAclsRequest.DeleteAclsFilter request) => new(
-        (ResourceKind)request.ResourceTypeFilter, request.ResourceNameFilter, (NamePattern)request.PatternTypeFilter, request.PrincipalFilter, request.HostFilter,
+        (ResourceKind)request.ResourceTypeFilter, request.ResourceNameFilter, (NamePattern)request.PatternTypeFilter,
+        request.PrincipalFilter, request.HostFilter,
         (AclOperationCode)request.Operation, request.PermissionType);
 
     public bool Matches(AclEntry acl) =>

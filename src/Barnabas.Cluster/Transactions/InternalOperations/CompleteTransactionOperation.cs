@@ -5,7 +5,8 @@ using Barnabas.Cluster.Transactions.Records;
 namespace Barnabas.Cluster.Transactions.InternalOperations;
 
 /// <summary>Records that a transaction is complete, once every partition has its marker. Owned by the coordinator's loop.</summary>
-internal sealed class CompleteTransactionOperation(TransactionCoordinator coordinator, string id, TransactionValue prepared, MarkerRound round)
+internal sealed class CompleteTransactionOperation(
+    TransactionCoordinator coordinator, string id, TransactionValue prepared, MarkerRound round)
     : InternalTransactionOperation
 {
     /// <inheritdoc/>

@@ -15,7 +15,8 @@ internal sealed class ResumeTransactionsOperation(TransactionCoordinator coordin
     /// <inheritdoc/>
     public override void Decide(TransactionCoordinator stateMachine, Decision<TransactionRecord> decision, long nowMs) => _found =
     [
-        .. stateMachine.All.Where(transaction => transaction.Value.State.IsPreparing()).OrderBy(transaction => transaction.Id, StringComparer.Ordinal)
+        .. stateMachine.All.Where(transaction => transaction.Value.State.IsPreparing())
+            .OrderBy(transaction => transaction.Id, StringComparer.Ordinal)
             .Select(transaction => (transaction, transaction.Value)),
     ];
 

@@ -41,7 +41,8 @@ public sealed class InitProducerIdOperation(InitProducerIdRequest request, Actio
     }
 
     /// <inheritdoc/>
-    protected override InitProducerIdResponse CreateErrorResponse(ErrorCode error) => new() { ErrorCode = error, ProducerId = -1, ProducerEpoch = -1 };
+    protected override InitProducerIdResponse CreateErrorResponse(ErrorCode error) =>
+        new() { ErrorCode = error, ProducerId = -1, ProducerEpoch = -1 };
 
     /// <inheritdoc/>
     protected override void OnCommitted()
@@ -64,7 +65,8 @@ public sealed class InitProducerIdOperation(InitProducerIdRequest request, Actio
         }
         else if (value.State == TransactionState.Ongoing)
         {
-            decision.Add(stateMachine.CreateRecord(TransactionalId, Transitions.Fenced(value, stateMachine.Dependencies.TransactionVersion(), nowMs)));
+            decision.Add(stateMachine.CreateRecord(
+                TransactionalId, Transitions.Fenced(value, stateMachine.Dependencies.TransactionVersion(), nowMs)));
             _abortingCoordinator = stateMachine;
             Reject(ErrorCode.ConcurrentTransactions);
         }

@@ -22,7 +22,8 @@ public sealed class ListTransactionsOperation(
         var response = new ListTransactionsResponse();
         if (states.Count > 0 || request.StateFilters.Count == 0)
         {
-            foreach (var transaction in stateMachine.All.Where(transaction => MatchesFilters(transaction, states, nowMs)).OrderBy(e => e.Id, StringComparer.Ordinal))
+            foreach (var transaction in stateMachine.All.Where(transaction => MatchesFilters(transaction, states, nowMs))
+                .OrderBy(e => e.Id, StringComparer.Ordinal))
             {
                 response.TransactionStates.Add(new ListTransactionsResponse.TransactionStateData
                 {

@@ -4,8 +4,9 @@ using Barnabas.Base;
 namespace Barnabas.Protocol.Records.Compression;
 
 /// <summary>
-/// Supplies pinned memory to a <see cref="DeflateStream"/>, which reads only when it cannot continue without more input. A read past the end
-/// therefore means that the data is truncated, and throws <see cref="MalformedException"/>. Owned by its <see cref="GzipDecompressor"/>.
+/// Supplies pinned memory to a <see cref="DeflateStream"/>, which reads only when it cannot continue without more input. A read past the
+/// end therefore means that the data is truncated, and throws <see cref="MalformedException"/>. Owned by its
+/// <see cref="GzipDecompressor"/>.
 /// </summary>
 internal sealed unsafe class DeflateInput : Stream
 {

@@ -35,7 +35,9 @@ internal sealed unsafe class GzipDecompressor : Decompressor
         var decompressor = s_spare ?? new GzipDecompressor();
         s_spare = null;
         decompressor._end = input + length;
-        return decompressor.TryBeginMember(input) ? decompressor : throw new MalformedException("gzip: the body does not start with a valid header");
+        return decompressor.TryBeginMember(input)
+            ? decompressor
+            : throw new MalformedException("gzip: the body does not start with a valid header");
     }
 
     public override bool Read(ByteWriter output)
@@ -108,8 +110,8 @@ internal sealed unsafe class GzipDecompressor : Decompressor
 
     /// <summary>
     /// Returns the position after the deflate stream that has just ended. <see cref="DeflateStream"/> does not report how much input it
-    /// consumed, but the stream ended within its last read. If that read was longer than one byte, the member is decompressed a second time,
-    /// with the bytes of that read supplied one at a time.
+    /// consumed, but the stream ended within its last read. If that read was longer than one byte, the member is decompressed a second
+    /// time, with the bytes of that read supplied one at a time.
     /// </summary>
     private byte* FindTrailer()
     {

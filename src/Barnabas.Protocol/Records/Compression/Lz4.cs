@@ -79,7 +79,8 @@ internal sealed unsafe class Lz4Decompressor : Decompressor
         int flags = input[DescriptorAt], blockSize = input[DescriptorAt + 1];
         if ((flags & FlagsMask) != ExpectedFlags)
         {
-            throw new MalformedException($"lz4: unsupported flags {flags:X2}: linked blocks, dictionaries and unknown versions are not supported");
+            throw new MalformedException(
+                $"lz4: unsupported flags {flags:X2}: linked blocks, dictionaries and unknown versions are not supported");
         }
 
         if ((blockSize & ~BlockSizeMask) != 0 || blockSize >> 4 < MinBlockSizeId)
@@ -91,7 +92,9 @@ internal sealed unsafe class Lz4Decompressor : Decompressor
         _hasBlockChecksums = (flags & BlockChecksumsFlag) != 0;
         _maxBlockBytes = MinBlockBytes << (2 * ((blockSize >> 4) - MinBlockSizeId));
         _position = DescriptorAt + 2 + ((flags & SizeFlag) != 0 ? SizeBytes : 0);
-        var descriptor = Remaining.Length > 0 ? new ReadOnlySpan<byte>(input + DescriptorAt, _position - DescriptorAt) : throw CreateTruncatedException();
+        var descriptor = Remaining.Length > 0
+            ? new ReadOnlySpan<byte>(input + DescriptorAt, _position - DescriptorAt)
+            : throw CreateTruncatedException();
         if (input[_position++] != (byte)(XxHash32.HashToUInt32(descriptor) >> 8))
         {
             throw new MalformedException("lz4: invalid header checksum");

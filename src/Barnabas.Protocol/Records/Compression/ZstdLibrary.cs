@@ -91,7 +91,8 @@ internal sealed unsafe class NativeZstd : ZstdLibrary
         _createDCtx = (delegate* unmanaged<nint>)Find(library, "ZSTD_createDCtx", ref isComplete);
         _freeDCtx = (delegate* unmanaged<nint, nuint>)Find(library, "ZSTD_freeDCtx", ref isComplete);
         _resetDCtx = (delegate* unmanaged<nint, int, nuint>)Find(library, "ZSTD_DCtx_reset", ref isComplete);
-        _decompressStream = (delegate* unmanaged<nint, ZstdBuffer*, ZstdBuffer*, nuint>)Find(library, "ZSTD_decompressStream", ref isComplete);
+        _decompressStream =
+            (delegate* unmanaged<nint, ZstdBuffer*, ZstdBuffer*, nuint>)Find(library, "ZSTD_decompressStream", ref isComplete);
         _createCCtx = (delegate* unmanaged<nint>)Find(library, "ZSTD_createCCtx", ref isComplete);
         _freeCCtx = (delegate* unmanaged<nint, nuint>)Find(library, "ZSTD_freeCCtx", ref isComplete);
         _setParameter = (delegate* unmanaged<nint, int, int, nuint>)Find(library, "ZSTD_CCtx_setParameter", ref isComplete);

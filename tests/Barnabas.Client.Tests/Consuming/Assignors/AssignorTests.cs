@@ -45,10 +45,12 @@ public sealed class AssignorTests
         [.. members.Select(member => new GroupMember(member.Id, null, null, member.Topics, [], -1))],
         topics.ToDictionary(
             topic => topic.Name,
-            topic => (IReadOnlyList<IReadOnlyCollection<string>>)[.. Enumerable.Repeat<IReadOnlyCollection<string>>([], topic.Partitions)]));
+            topic =>
+                (IReadOnlyList<IReadOnlyCollection<string>>)[.. Enumerable.Repeat<IReadOnlyCollection<string>>([], topic.Partitions)]));
 
     private static IEnumerable<string> Assign(Assignor assignor, AssignorInput group) =>
-        assignor.Assign(group).Select(partitions => string.Join(' ', partitions.Select(partition => partition.Topic + partition.Partition)));
+        assignor.Assign(group)
+            .Select(partitions => string.Join(' ', partitions.Select(partition => partition.Topic + partition.Partition)));
 
     private static void AssertSame(Assignor assignor, int field)
     {

@@ -17,7 +17,8 @@ internal sealed class RecordedGroup
         foreach (var topic in Fields[0].Split(' ').Select(text => text.Split('=')))
         {
             _names.Add(topic[0]);
-            topics.Add(topic[0], [.. topic[1].Split('.').Select(racks => racks.Replace("-", "").Select(rack => rack.ToString()).ToArray())]);
+            topics.Add(topic[0],
+                [.. topic[1].Split('.').Select(racks => racks.Replace("-", "").Select(rack => rack.ToString()).ToArray())]);
         }
 
         Group = new AssignorInput([.. Fields[1].Split(' ').Select(ParseMember)], topics);

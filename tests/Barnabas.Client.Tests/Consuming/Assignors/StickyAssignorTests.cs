@@ -46,10 +46,12 @@ public sealed class StickyAssignorTests
             var first = assignor.Assign(group);
             for (var member = 0; member < first.Length; member++)
             {
-                Assert.DoesNotContain(first[member], at => group.Members.Where((other, i) => i != member && other.Owned.Contains(at)).Any());
+                Assert.DoesNotContain(
+                    first[member], at => group.Members.Where((other, i) => i != member && other.Owned.Contains(at)).Any());
             }
 
-            var next = new AssignorInput([.. group.Members.Zip(first, (member, owned) => member with { Owned = owned, Generation = 8 })], group.Topics);
+            var next = new AssignorInput(
+                [.. group.Members.Zip(first, (member, owned) => member with { Owned = owned, Generation = 8 })], group.Topics);
             var second = assignor.Assign(next);
             Assert.All(first.Zip(second), pair => Assert.Empty(pair.First.Except(pair.Second)));
             Assert.Equal(Score(group, new StickyAssignor().Assign(group)).Squares, Score(group, second).Squares);
@@ -87,7 +89,8 @@ public sealed class StickyAssignorTests
         {
             var member = group.Members[i];
             moved += assigned[i].Count(at => group.Members.Any(other => other.Owned.Contains(at))
-                && !(member.Owned.Contains(at) && !group.Members.Any(other => other.Generation > member.Generation && other.Owned.Contains(at))));
+                && !(member.Owned.Contains(at)
+                    && !group.Members.Any(other => other.Generation > member.Generation && other.Owned.Contains(at))));
         }
 
         return (assigned.Sum(partitions => partitions.Count * partitions.Count), moved);

@@ -91,7 +91,8 @@ internal sealed class MixedGroup
         var topics = _members.Values.SelectMany(topics => topics).ToHashSet();
         string[] expected = [.. All().Where(at => topics.Contains(at.Topic)).Select(at => at.ToString()).Order()];
         Until(() => _members.Keys.Select(Owned).ToList() is var owned && owned.All(partitions => partitions.Any())
-            && owned.SelectMany(partitions => partitions).Order().SequenceEqual(expected) && !topics.SelectMany(topic => _writtenTo[topic]).Except(Read()).Any());
+            && owned.SelectMany(partitions => partitions).Order().SequenceEqual(expected)
+            && !topics.SelectMany(topic => _writtenTo[topic]).Except(Read()).Any());
 
         // If Kafka downgrades the group before a member has seen the last change, that member loses its partitions and rereads them.
         Until(() => _admin.Groups.DescribeAsync(_name).GetAwaiter().GetResult().State == GroupState.Stable);
@@ -134,9 +135,11 @@ internal sealed class MixedGroup
         _ => new CooperativeStickyAssignor(),
     };
 
-    private IEnumerable<TopicPartition> All() => _topics.SelectMany(topic => Enumerable.Range(0, Partitions).Select(p => new TopicPartition(topic, p)));
+    private IEnumerable<TopicPartition> All() =>
+        _topics.SelectMany(topic => Enumerable.Range(0, Partitions).Select(p => new TopicPartition(topic, p)));
 
-    private IEnumerable<string> Read() => _readers.SelectMany(reader => reader.Handled).Concat(_javaMembers.SelectMany(member => member.Read));
+    private IEnumerable<string> Read() =>
+        _readers.SelectMany(reader => reader.Handled).Concat(_javaMembers.SelectMany(member => member.Read));
 
     private string[] GetTopicNames(string[] topics) => [.. topics.Select(topic => $"{_name}-{topic}")];
 

@@ -204,15 +204,18 @@ public sealed class ClassicMembershipTests
     private static JoinGroupResponse Joined(string leader, string protocol, params (string Id, byte[] Metadata)[] members) => new()
     {
         GenerationId = 7, Leader = leader, MemberId = "m1", ProtocolName = protocol,
-        Members = [.. members.Select(member => new JoinGroupResponse.JoinGroupResponseMember { MemberId = member.Id, Metadata = member.Metadata })],
+        Members = [.. members.Select(
+            member => new JoinGroupResponse.JoinGroupResponseMember { MemberId = member.Id, Metadata = member.Metadata })],
     };
 
     private static SyncGroupResponse Synced(params string[] partitions) => new()
     {
-        Assignment = ConsumerProtocol.WriteAssignment(partitions.Select(at => new TopicPartition(at.Split('-')[0], int.Parse(at.Split('-')[1])))),
+        Assignment = ConsumerProtocol.WriteAssignment(
+            partitions.Select(at => new TopicPartition(at.Split('-')[0], int.Parse(at.Split('-')[1])))),
     };
 
-    private ClassicMembership CreateMember(Assignor[] assignors) => new(new MemberSettings { GroupId = "g", Assignors = assignors }, _host, _host);
+    private ClassicMembership CreateMember(Assignor[] assignors) =>
+        new(new MemberSettings { GroupId = "g", Assignors = assignors }, _host, _host);
 
     private ClassicMembership JoinWith(Assignor[] assignors, params string[] partitions)
     {

@@ -126,7 +126,8 @@ public sealed class ConsumerMembershipTests
         MemberEpoch = epoch, HeartbeatIntervalMs = 5000,
         Assignment = assigned is null ? null : new()
         {
-            TopicPartitions = [.. assigned.Split(' ').GroupBy(at => at[..1]).Select(topic => new ConsumerGroupHeartbeatResponse.TopicPartitions
+            TopicPartitions = [.. assigned.Split(' ').GroupBy(at => at[..1])
+                .Select(topic => new ConsumerGroupHeartbeatResponse.TopicPartitions
             {
                 TopicId = ScriptedHost.GetTopicId(topic.Key), Partitions = [.. topic.Select(at => int.Parse(at[2..]))],
             })],

@@ -52,7 +52,8 @@ internal sealed class ScriptedHost : IMemberHost, IAssignmentListener
     void IMemberHost.DescribeTopics(
         IReadOnlyCollection<string> topics, Action<IReadOnlyDictionary<string, IReadOnlyList<IReadOnlyCollection<string>>>> callback) =>
         callback(topics.Where(Topics.ContainsKey).ToDictionary(
-            topic => topic, topic => (IReadOnlyList<IReadOnlyCollection<string>>)[.. Enumerable.Repeat<IReadOnlyCollection<string>>([], Topics[topic])]));
+            topic => topic,
+            topic => (IReadOnlyList<IReadOnlyCollection<string>>)[.. Enumerable.Repeat<IReadOnlyCollection<string>>([], Topics[topic])]));
 
     void IMemberHost.ResolveTopicNames(IReadOnlyCollection<Uuid> ids, Action<IReadOnlyDictionary<Uuid, string>> callback) =>
         callback(Topics.Keys.Where(topic => ids.Contains(GetTopicId(topic))).ToDictionary(GetTopicId));

@@ -65,7 +65,8 @@ public sealed class PositionTests(BrokersFixture brokers)
         }
 
         TopicPartition[] both = [new(topic, 0), new(topic, 1)];
-        await using var consumer = new Consumer<string, string>(brokers.Connect(kind), new ConsumerSettings { Reset = OffsetReset.Earliest });
+        await using var consumer =
+            new Consumer<string, string>(brokers.Connect(kind), new ConsumerSettings { Reset = OffsetReset.Earliest });
         consumer.Assign(both);
         var read = new List<string>();
         var paused = -1;
@@ -104,7 +105,8 @@ public sealed class PositionTests(BrokersFixture brokers)
         WrittenRecords.Write(broker.Port, "t", 0, "a", "b", "c");
         var warnings = new List<string>();
         await using var consumer = new Consumer<string, string>(
-            new(BrokersFixture.CreateSettings(broker.Port) with { OnWarning = warnings.Add }), new ConsumerSettings { Reset = OffsetReset.Earliest });
+            new(BrokersFixture.CreateSettings(broker.Port) with { OnWarning = warnings.Add }),
+            new ConsumerSettings { Reset = OffsetReset.Earliest });
         consumer.Assign(new TopicPartition("t", 0));
         await using var reader = new Reader(consumer);
         Polling.Until(() => reader.Handled.Count == 3);
@@ -123,19 +125,22 @@ public sealed class PositionTests(BrokersFixture brokers)
         using (var client = new WireClient(brokers.Port(kind)))
         {
             var deleted = client.Call<DeleteRecordsResponse>(
-                new DeleteRecordsRequest { TimeoutMs = 30_000, Topics = [new() { Name = topic, Partitions = [new() { PartitionIndex = 0, Offset = 7 }] }] }, 2);
+                new DeleteRecordsRequest { TimeoutMs = 30_000,
+                    Topics = [new() { Name = topic, Partitions = [new() { PartitionIndex = 0, Offset = 7 }] }] }, 2);
             Assert.Equal(7, deleted.Topics[0].Partitions[0].LowWatermark);
         }
 
         var warnings = new List<string>();
         await using var consumer = new Consumer<string, string>(
-            new(BrokersFixture.CreateSettings(brokers.Port(kind)) with { OnWarning = warnings.Add }), new ConsumerSettings { Reset = OffsetReset.Earliest });
+            new(BrokersFixture.CreateSettings(brokers.Port(kind)) with { OnWarning = warnings.Add }),
+            new ConsumerSettings { Reset = OffsetReset.Earliest });
         consumer.Assign(topicPartition);
         Polling.Until(() => consumer.GetPosition(topicPartition) is not null);
         consumer.Seek(topicPartition, 3);
         Assert.Equal(["7", "8"], await Reader.Take(consumer, 2));
         Assert.Contains(warnings, warning => warning.Contains(
-            $"{topicPartition}: offset 3 is out of range (the log has offsets 7 to 10). Reading continues at offset 7", StringComparison.Ordinal));
+            $"{topicPartition}: offset 3 is out of range (the log has offsets 7 to 10). Reading continues at offset 7",
+            StringComparison.Ordinal));
     }
 
     [Theory, OnBarnabas, OnKafka]
@@ -148,7 +153,11 @@ public sealed class PositionTests(BrokersFixture brokers)
             var commit = new OffsetCommitRequest
             {
                 GroupId = "g-" + topic,
-                Topics = [new() { Name = topic, Partitions = [new() { PartitionIndex = 0, CommittedOffset = 100, CommittedLeaderEpoch = 0, CommittedMetadata = "" }] }],
+                Topics = [new()
+                {
+                    Name = topic,
+                    Partitions = [new() { PartitionIndex = 0, CommittedOffset = 100, CommittedLeaderEpoch = 0, CommittedMetadata = "" }],
+                }],
             };
             Polling.Until(() => client.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { CoordinatorKeys = [commit.GroupId] }, 4)
                 .Coordinators[0].ErrorCode == ErrorCode.None);
@@ -191,7 +200,8 @@ public sealed class PositionTests(BrokersFixture brokers)
     public async Task Missing_offset_without_a_reset_policy_fails_and_names_the_setting()
     {
         var (topic, topicPartition) = CreateTopicWithRecords(BrokerKind.Barnabas, 1);
-        await using var consumer = new Consumer<string, string>(brokers.Connect(BrokerKind.Barnabas), new ConsumerSettings { Reset = OffsetReset.None });
+        await using var consumer =
+            new Consumer<string, string>(brokers.Connect(BrokerKind.Barnabas), new ConsumerSettings { Reset = OffsetReset.None });
         consumer.Assign(topicPartition);
         var error = await Assert.ThrowsAsync<BarnabasException>(() => Reader.Take(consumer, 1));
         Assert.Contains("auto.offset.reset", error.Message);
@@ -222,7 +232,8 @@ public sealed class PositionTests(BrokersFixture brokers)
             }
             catch (RecordException unreadable)
             {
-                Assert.Equal((topicPartition, 1, "x"), (unreadable.Partition, unreadable.Offset, System.Text.Encoding.UTF8.GetString(unreadable.Value!)));
+                Assert.Equal((topicPartition, 1, "x"),
+                    (unreadable.Partition, unreadable.Offset, System.Text.Encoding.UTF8.GetString(unreadable.Value!)));
                 consumer.Seek(topicPartition, unreadable.NextOffset);
             }
         }
@@ -241,7 +252,8 @@ public sealed class PositionTests(BrokersFixture brokers)
             await using var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions { DataDirectory = folder.FullName });
             BrokersFixture.CreateTopic(broker.Port, "t");
             WrittenRecords.Write(broker.Port, "t", 0, "a");
-            using (var log = File.Open(Path.Join(folder.FullName, "t-0", "00000000000000000000.log"), FileMode.Open, FileAccess.Write, FileShare.ReadWrite))
+            using (var log = File.Open(
+                Path.Join(folder.FullName, "t-0", "00000000000000000000.log"), FileMode.Open, FileAccess.Write, FileShare.ReadWrite))
             {
                 var frame = log.Length + RecordBatchHeader.HeaderBytes;
                 WrittenRecords.Write(broker.Port, "t", 0, new BatchOptions { Compression = CompressionType.Lz4 }, ["b", "c"]);
@@ -252,7 +264,8 @@ public sealed class PositionTests(BrokersFixture brokers)
             WrittenRecords.Write(broker.Port, "t", 0, "d");
             var topicPartition = new TopicPartition("t", 0);
             await using var consumer = new Consumer<string, string>(
-                new(BrokersFixture.CreateSettings(broker.Port)), new ConsumerSettings { Reset = OffsetReset.Earliest, CheckCrcs = checksCrcs });
+                new(BrokersFixture.CreateSettings(broker.Port)),
+                new ConsumerSettings { Reset = OffsetReset.Earliest, CheckCrcs = checksCrcs });
             consumer.Assign(topicPartition);
             var error = await Assert.ThrowsAsync<RecordException>(() => Reader.Take(consumer, 2));
             Assert.Equal((topicPartition, 1, 3), (error.Partition, error.Offset, error.NextOffset));
@@ -282,7 +295,10 @@ public sealed class PositionTests(BrokersFixture brokers)
         }
 
         await using var consumer = new Consumer<string, string>(
-            new ConsumerOptions { BootstrapServers = server, GroupId = topic, OffsetReset = OffsetReset.Duration, ResetDuration = TimeSpan.FromHours(1) });
+            new ConsumerOptions
+            {
+                BootstrapServers = server, GroupId = topic, OffsetReset = OffsetReset.Duration, ResetDuration = TimeSpan.FromHours(1),
+            });
         consumer.Subscribe(topic);
         await foreach (var record in consumer.ReadAsync())
         {

@@ -82,7 +82,8 @@ public sealed class TransactionTests(BrokersFixture brokers)
             Polling.Until(() => _client.Call<FindCoordinatorResponse>(
                 new FindCoordinatorRequest { KeyType = 1, CoordinatorKeys = [id] }, 4).Coordinators[0].ErrorCode == ErrorCode.None);
             _producer = Polling.Retry(
-                () => _client.Call<InitProducerIdResponse>(new InitProducerIdRequest { TransactionalId = id, TransactionTimeoutMs = 60_000 }, 4),
+                () => _client.Call<InitProducerIdResponse>(
+                    new InitProducerIdRequest { TransactionalId = id, TransactionTimeoutMs = 60_000 }, 4),
                 response => response.ErrorCode.IsRetriable());
             Assert.Equal(ErrorCode.None, _producer.ErrorCode);
         }
@@ -93,7 +94,8 @@ public sealed class TransactionTests(BrokersFixture brokers)
                 () => _client.Call<AddPartitionsToTxnResponse>(
                     new AddPartitionsToTxnRequest
                     {
-                        V3AndBelowTransactionalId = _id, V3AndBelowProducerId = _producer.ProducerId, V3AndBelowProducerEpoch = _producer.ProducerEpoch,
+                        V3AndBelowTransactionalId = _id, V3AndBelowProducerId = _producer.ProducerId,
+                        V3AndBelowProducerEpoch = _producer.ProducerEpoch,
                         V3AndBelowTopics = [new() { Name = topic, Partitions = [0] }],
                     },
                     3).ResultsByTopicV3AndBelow[0].ResultsByPartition[0].PartitionErrorCode,
@@ -103,14 +105,18 @@ public sealed class TransactionTests(BrokersFixture brokers)
                 _port, topic, 0,
                 new BatchOptions
                 {
-                    ProducerId = _producer.ProducerId, ProducerEpoch = _producer.ProducerEpoch, BaseSequence = _sequence++, IsTransactional = true,
+                    ProducerId = _producer.ProducerId, ProducerEpoch = _producer.ProducerEpoch, BaseSequence = _sequence++,
+                    IsTransactional = true,
                 },
                 [value], _id);
         }
 
         public void End(bool commits) => Assert.Equal(ErrorCode.None, Polling.Retry(
             () => _client.Call<EndTxnResponse>(
-                new EndTxnRequest { TransactionalId = _id, ProducerId = _producer.ProducerId, ProducerEpoch = _producer.ProducerEpoch, Committed = commits },
+                new EndTxnRequest
+                {
+                    TransactionalId = _id, ProducerId = _producer.ProducerId, ProducerEpoch = _producer.ProducerEpoch, Committed = commits,
+                },
                 3).ErrorCode,
             error => error.IsRetriable()));
 

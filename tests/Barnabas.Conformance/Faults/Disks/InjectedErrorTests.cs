@@ -29,10 +29,13 @@ public sealed class InjectedErrorTests : IDisposable
         var failing = partitions.FindAll(p => Directory.Exists(folder.At($"b/{Topic}-{p.Index}")));
         var healthy = partitions.Except(failing).ToList();
         Assert.Equal(Partitions / 2, failing.Count);
-        using (new SyscallFaultInjector(broker.Process.Id, calls, errno, Path.GetFullPath(folder.At($"b/{Topic}-{failing[0].Index}/{file}"))))
+        using (new SyscallFaultInjector(
+            broker.Process.Id, calls, errno, Path.GetFullPath(folder.At($"b/{Topic}-{failing[0].Index}/{file}"))))
         {
-            Assert.True(SpinWait.SpinUntil(() => failing[0].Produce() == ErrorCode.KafkaStorageError, Polling.Limit), "produce never failed");
-            Assert.True(SpinWait.SpinUntil(() => failing.All(p => p.GetLeader() == -1), Polling.Limit), "the offline partitions still have leaders");
+            Assert.True(
+                SpinWait.SpinUntil(() => failing[0].Produce() == ErrorCode.KafkaStorageError, Polling.Limit), "produce never failed");
+            Assert.True(SpinWait.SpinUntil(() => failing.All(p => p.GetLeader() == -1), Polling.Limit),
+                "the offline partitions still have leaders");
             Assert.All(failing, p => Assert.Equal(ErrorCode.KafkaStorageError, p.Produce()));
             Assert.All(failing, p => Assert.Equal(ErrorCode.KafkaStorageError, p.Fetch(0).ErrorCode));
             Array.ForEach([.. healthy], ProduceRecords);
@@ -62,7 +65,8 @@ public sealed class InjectedErrorTests : IDisposable
         using var partition = new PartitionProbe(broker, Topic, 0);
         ProduceRecords(partition);
         var logDirectory = Directory.Exists(folder.At($"a/{Topic}-0")) ? "a" : "b";
-        using (new SyscallFaultInjector(broker.Process.Id, "pwritev", "ENOSPC", folder.At($"{logDirectory}/{Topic}-0/00000000000000000000.log")))
+        using (new SyscallFaultInjector(
+            broker.Process.Id, "pwritev", "ENOSPC", folder.At($"{logDirectory}/{Topic}-0/00000000000000000000.log")))
         {
             for (var i = 0; i < 5; i++)
             {

@@ -41,7 +41,8 @@ internal sealed class KeyedModel(string topic, int keys)
     {
         var durableEndOffset = promise.GetDurableEndOffset(topic, 0, _end);
         var (start, end) = WaitForBounds(connection, durableEndOffset);
-        DataLossException.ThrowUnless(end >= durableEndOffset, $"{topic}: the log ends at {end}, but offsets below {durableEndOffset} were durable");
+        DataLossException.ThrowUnless(
+            end >= durableEndOffset, $"{topic}: the log ends at {end}, but offsets below {durableEndOffset} were durable");
         if (promise.MayLose)
         {
             MarkUncertain(durableEndOffset);
@@ -49,7 +50,8 @@ internal sealed class KeyedModel(string topic, int keys)
         }
 
         var (seen, stable) = KeyedReader.Read(connection, topic, start, promise.MayLose);
-        DataLossException.ThrowUnless(stable >= end || hasOpenTransaction, $"{topic}: the last stable offset is {stable} and the log ends at {end}, but no transaction is open");
+        DataLossException.ThrowUnless(stable >= end || hasOpenTransaction,
+            $"{topic}: the last stable offset is {stable} and the log ends at {end}, but no transaction is open");
         if (promise.MayLose && stable < durableEndOffset)
         {
             // The power loss removed a transaction marker. That transaction is open again, so consumers cannot read past its first record.
@@ -112,7 +114,8 @@ internal sealed class KeyedModel(string topic, int keys)
                     sent.Key == record.Key && (record.Number < 0 ? sent.IsTombstone : record.Number == sent.Number),
                     $"{topic}: record {sent.Number} with key {sent.Key} was acknowledged at the offset of {record}");
                 DataLossException.ThrowUnless(
-                    !record.IsAborted || sent.Transaction is { IsCommitted: false }, $"{topic}: {record} is incorrectly reported as aborted");
+                    !record.IsAborted || sent.Transaction is { IsCommitted: false },
+                    $"{topic}: {record} is incorrectly reported as aborted");
             }
         }
     }

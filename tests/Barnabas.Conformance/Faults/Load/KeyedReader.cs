@@ -51,7 +51,8 @@ internal static class KeyedReader
         for (var position = 0; position < bytes.Length && RecordBatchHeader.TryRead(bytes.AsSpan(position), out var header)
             && position + header.SizeBytes <= bytes.Length; position += (int)header.SizeBytes)
         {
-            DataLossException.ThrowUnless(header.LastOffset >= next, $"the batch at {header.BaseOffset} is repeated, expected offset {next}");
+            DataLossException.ThrowUnless(
+                header.LastOffset >= next, $"the batch at {header.BaseOffset} is repeated, expected offset {next}");
             while (pendingAborts.TryPeek(out var first) && first.FirstOffset <= header.LastOffset)
             {
                 aborted.Add(pendingAborts.Dequeue().ProducerId);

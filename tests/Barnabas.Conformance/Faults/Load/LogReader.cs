@@ -71,11 +71,13 @@ internal static class LogReader
             {
                 var parts = Encoding.ASCII.GetString(record.Value.Span).Split(':');
                 var (writer, number) = (int.Parse(parts[0]), long.Parse(parts[1]));
-                DataLossException.ThrowUnless(CreateValue(writer, number).EndsWith(parts[2], StringComparison.Ordinal), $"record {number} is corrupt");
+                DataLossException.ThrowUnless(
+                    CreateValue(writer, number).EndsWith(parts[2], StringComparison.Ordinal), $"record {number} is corrupt");
                 records.Add(new FetchedLoadRecord(header.BaseOffset + record.OffsetDelta, writer, number));
             }
 
-            DataLossException.ThrowUnless(records.Count == header.LastOffsetDelta + 1, $"the batch at {header.BaseOffset} is missing records");
+            DataLossException.ThrowUnless(
+                records.Count == header.LastOffsetDelta + 1, $"the batch at {header.BaseOffset} is missing records");
         }
 
         return records;

@@ -103,7 +103,8 @@ internal sealed class MixedLoad
     }
 
     /// <summary>Notifies the writers that a clean shutdown has started.</summary>
-    public void OnCleanShutdownStarted() => _partitions.ForEach(partition => partition.Writers.ForEach(writer => writer.OnCleanShutdownStarted()));
+    public void OnCleanShutdownStarted() =>
+        _partitions.ForEach(partition => partition.Writers.ForEach(writer => writer.OnCleanShutdownStarted()));
 
     /// <summary>Starts all actors.</summary>
     public void Start(int port)

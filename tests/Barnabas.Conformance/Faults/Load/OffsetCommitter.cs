@@ -23,7 +23,8 @@ internal sealed class OffsetCommitter(string group, string topic, Randomness ran
         }
 
         var request = new OffsetFetchRequest { GroupId = group, Topics = [new() { Name = topic, PartitionIndexes = [0] }] };
-        var response = Polling.Retry(() => connection.Call<OffsetFetchResponse>(request, 7), response => IsCoordinatorUnavailable(response.ErrorCode));
+        var response =
+            Polling.Retry(() => connection.Call<OffsetFetchResponse>(request, 7), response => IsCoordinatorUnavailable(response.ErrorCode));
         var partition = response.Topics[0].Partitions[0];
         CheckSuccess(partition.ErrorCode, "offset fetch");
         DataLossException.ThrowUnless(
@@ -59,10 +60,12 @@ internal sealed class OffsetCommitter(string group, string topic, Randomness ran
     private void FindCoordinator(MessageConnection connection)
     {
         var error = Polling.Retry(
-            () => connection.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { Key = group }, 3).ErrorCode, IsCoordinatorUnavailable);
+            () => connection.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { Key = group }, 3).ErrorCode,
+            IsCoordinatorUnavailable);
         CheckSuccess(error, "coordinator lookup");
         error = Polling.Retry(
-            () => connection.Call<OffsetCommitResponse>(CreateRequest(_lastSent), Version).Topics[0].Partitions[0].ErrorCode, IsCoordinatorUnavailable);
+            () => connection.Call<OffsetCommitResponse>(CreateRequest(_lastSent), Version).Topics[0].Partitions[0].ErrorCode,
+            IsCoordinatorUnavailable);
         CheckSuccess(error, "first commit");
     }
 

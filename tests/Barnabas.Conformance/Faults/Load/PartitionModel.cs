@@ -44,9 +44,12 @@ internal sealed class PartitionModel(string topic, int number, RetentionLimits r
     /// </summary>
     public void Verify(MessageConnection connection, DurabilityGuarantee promise, bool readAll)
     {
-        var durableEndOffset = promise.GetDurableEndOffset(topic, number, Math.Max(_seenEnd, Writers.Max(writer => writer.AcknowledgedEnd)));
-        var (start, from, end, seen) = Read(connection, (durableEndOffset, promise.MayLose ? durableEndOffset : long.MaxValue), readAll || promise.MayLose);
-        DataLossException.ThrowUnless(end >= durableEndOffset, $"{this}: the log ends at {end}, but offsets below {durableEndOffset} were durable");
+        var durableEndOffset =
+            promise.GetDurableEndOffset(topic, number, Math.Max(_seenEnd, Writers.Max(writer => writer.AcknowledgedEnd)));
+        var (start, from, end, seen) =
+            Read(connection, (durableEndOffset, promise.MayLose ? durableEndOffset : long.MaxValue), readAll || promise.MayLose);
+        DataLossException.ThrowUnless(
+            end >= durableEndOffset, $"{this}: the log ends at {end}, but offsets below {durableEndOffset} were durable");
         if (end < _seenEnd || promise.MayLose)
         {
             LostBatchCount += Writers.Sum(writer => writer.DiscardLostBatches(end, _holes));
@@ -61,7 +64,8 @@ internal sealed class PartitionModel(string topic, int number, RetentionLimits r
         foreach (var record in seen)
         {
             var writer = Writers.Find(w => w.Id == record.Writer);
-            DataLossException.ThrowUnless(writer is not null, $"{this}: record {record.Number} at {record.Offset} is from unknown writer {record.Writer}");
+            DataLossException.ThrowUnless(
+                writer is not null, $"{this}: record {record.Number} at {record.Offset} is from unknown writer {record.Writer}");
             writer!.OnRecordFetched(record.Number, record.Offset, from == start && first.Add(record.Writer));
         }
 
@@ -82,7 +86,8 @@ internal sealed class PartitionModel(string topic, int number, RetentionLimits r
             var from = readAll || end < _seenEnd ? start : Math.Max(start, _seenEnd);
             try
             {
-                var seen = LogReader.Read(connection, topic, number, (from, end), (position, to) => RecordGap(position, to, promised.HolesFrom));
+                var seen = LogReader.Read(
+                    connection, topic, number, (from, end), (position, to) => RecordGap(position, to, promised.HolesFrom));
                 return (start, from, end, seen.ToArray());
             }
             catch (RecordsDeletedException) when (HasRetention)
@@ -101,7 +106,8 @@ internal sealed class PartitionModel(string topic, int number, RetentionLimits r
             position = known.To;
         }
 
-        DataLossException.ThrowUnless(position >= Math.Min(to, safeFrom), $"{this}: gap from {from} to {to}, but offsets below {safeFrom} were durable");
+        DataLossException.ThrowUnless(
+            position >= Math.Min(to, safeFrom), $"{this}: gap from {from} to {to}, but offsets below {safeFrom} were durable");
         if (position < to)
         {
             _holes.Add((from, to));
@@ -142,7 +148,8 @@ internal sealed class PartitionModel(string topic, int number, RetentionLimits r
                     var position = Array.BinarySearch(seen, new FetchedLoadRecord(offset, 0, 0), ByOffset.Instance);
                     DataLossException.ThrowUnless(
                         position >= 0 && seen[position].Writer == writer.Id && seen[position].Number == batch.First + i,
-                        $"{writer.Name}: record {batch.First + i} was acknowledged at {offset}, but found {(position < 0 ? "nothing" : seen[position])}");
+                        $"{writer.Name}: record {batch.First + i} was acknowledged at {offset}, "
+                            + $"but found {(position < 0 ? "nothing" : seen[position])}");
                 }
             }
         }

@@ -33,7 +33,8 @@ internal sealed class RecordDeleter(PartitionModel partition, Randomness random)
             var response = connection.Call<DeleteRecordsResponse>(request, 2).Topics[0].Partitions[0];
             CheckSuccess(response.ErrorCode, $"deleting below {offset}");
             OnResponseReceived();
-            DataLossException.ThrowUnless(response.LowWatermark >= offset, $"{Name}: starts at {response.LowWatermark} after deleting below {offset}");
+            DataLossException.ThrowUnless(
+                response.LowWatermark >= offset, $"{Name}: starts at {response.LowWatermark} after deleting below {offset}");
         }
     }
 }

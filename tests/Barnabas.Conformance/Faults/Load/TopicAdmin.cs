@@ -28,7 +28,8 @@ internal sealed class TopicAdmin(Randomness random) : LoadActor("admin", random)
             {
                 DataLossException.ThrowUnless(
                     actual is not null == topic.Exists && (actual is null || actual.TopicId == topic.Id),
-                    $"{name} is {(actual is null ? "missing" : $"{actual.TopicId}")}, expected {(topic.Exists ? $"{topic.Id}" : "deleted")}");
+                    $"{name} is {(actual is null ? "missing" : $"{actual.TopicId}")}, "
+                        + $"expected {(topic.Exists ? $"{topic.Id}" : "deleted")}");
             }
         }
 

@@ -142,7 +142,8 @@ public sealed class BadInputTests : IAsyncLifetime
             if (result is not { Code: 0 or 1 } || result.Errors.Contains("   at ") || result.Errors.Contains("(Parameter '"))
             {
                 var shown = string.Join(' ', args.Select(arg => $"'{arg[..Math.Min(arg.Length, 60)]}'"));
-                findings.Add($"{shown}: {exception?.ToString() ?? $"{result!.Code} {result.Errors[^Math.Min(result.Errors.Length, 200)..]}"}");
+                findings.Add(
+                    $"{shown}: {exception?.ToString() ?? $"{result!.Code} {result.Errors[^Math.Min(result.Errors.Length, 200)..]}"}");
             }
         }
 

@@ -28,14 +28,16 @@ public sealed class CanStopCommandTests
         Assert.Equal(["0", "yes"], Check("2"));
         string[] twoStopped =
         [
-            "1", "no", "  kept-0 would have 1 of the 2 in-sync replicas that it needs", "  kept-1 would have 1 of the 2 in-sync replicas that it needs",
+            "1", "no", "  kept-0 would have 1 of the 2 in-sync replicas that it needs",
+            "  kept-1 would have 1 of the 2 in-sync replicas that it needs",
             "  the controller quorum would lose its majority: of the voters 1, 2, 3, these would be down: 1, 2",
         ];
         Assert.Equal(twoStopped, Check("1", "2"));
 
         EmbeddedBrokerTests.CreateTopic(client, "alone", partitions: 1);
         using var metadataClient = new WireClient(cluster.GetPort(1));
-        var leaderId = metadataClient.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = "alone" }] }, 12).Topics[0].Partitions[0].LeaderId;
+        var leaderId = metadataClient.Call<MetadataResponse>(
+            new MetadataRequest { Topics = [new() { Name = "alone" }] }, 12).Topics[0].Partitions[0].LeaderId;
         Assert.Equal(["1", "no", "  alone-0 would lose its last in-sync replica"], Check($"{leaderId}"));
 
         // A node that is already down can be stopped, but then no second node can.
@@ -45,7 +47,8 @@ public sealed class CanStopCommandTests
         string[] afterFailure =
         [
             "1", "no", twoStopped[2], twoStopped[3],
-            $"  the controller quorum would lose its majority: of the voters 1, 2, 3, these would be down: {Math.Min(down, next)}, {Math.Max(down, next)}",
+            $"  the controller quorum would lose its majority: of the voters 1, 2, 3, these would be down: {Math.Min(down, next)}, "
+                + $"{Math.Max(down, next)}",
         ];
         Assert.Equal(afterFailure, Polling.Retry(() => Check($"{next}"), result => result.Length < afterFailure.Length));
     }

@@ -16,16 +16,21 @@ public sealed class CertCommandTests(CommandShell shell)
             barnabas cert user alice --folder certificates --replace
             stat -c '%a %n' certificates/*
             """);
-        Assert.Equal(["600 certificates/alice.pem", "600 certificates/authority.key", "644 certificates/authority.pem", "600 certificates/localhost.pem"], result.Lines);
+        Assert.Equal(["600 certificates/alice.pem", "600 certificates/authority.key", "644 certificates/authority.pem",
+            "600 certificates/localhost.pem"], result.Lines);
         Assert.Contains("alice.pem already exists; use --replace", result.Errors);
         using var authority = X509CertificateLoader.LoadCertificateFromFile(GetPath("authority.pem"));
         using var node = X509Certificate2.CreateFromPemFile(GetPath("localhost.pem"));
         using var alice = X509Certificate2.CreateFromPemFile(GetPath("alice.pem"));
-        Assert.True(node.MatchesHostname("localhost") && node.MatchesHostname("kafka.example.org") && node.MatchesHostname("10.0.0.7") && node.MatchesHostname("127.0.0.1"));
+        Assert.True(node.MatchesHostname("localhost") && node.MatchesHostname("kafka.example.org") && node.MatchesHostname("10.0.0.7")
+            && node.MatchesHostname("127.0.0.1"));
         Assert.Equal(("CN=alice", DateTime.UtcNow.AddDays(7).Date), (alice.Subject, node.NotAfter.ToUniversalTime().Date));
         foreach (var certificate in (X509Certificate2[])[node, alice])
         {
-            using var chain = new X509Chain { ChainPolicy = { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck } };
+            using var chain = new X509Chain
+            {
+                ChainPolicy = { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck },
+            };
             chain.ChainPolicy.CustomTrustStore.Add(authority);
             Assert.True(chain.Build(certificate) && certificate.HasPrivateKey);
         }

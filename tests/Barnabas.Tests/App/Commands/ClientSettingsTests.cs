@@ -115,7 +115,8 @@ public sealed class ClientSettingsTests(CommandShell shell)
         var table = typeof(AdminOptions).Assembly.GetType("Barnabas.Client.Options.ClientKeyTable")!;
         var keys = ((ClientOptions[])[new AdminOptions(), new ProducerOptions(), new ConsumerOptions()])
             .Select(options => GetFields(options.GetType()).Single(field => field.FieldType == table).GetValue(null)!)
-            .SelectMany(known => ((IDictionary)GetFields(table).Single(field => field.Name == "_keys").GetValue(known)!).Keys.Cast<string>())
+            .SelectMany(
+                known => ((IDictionary)GetFields(table).Single(field => field.Name == "_keys").GetValue(known)!).Keys.Cast<string>())
             .Append("no.such.key").Distinct().ToList();
         Assert.True(keys.Count > 100);
 

@@ -74,7 +74,8 @@ public sealed class CommandReferenceTests
     private static void AppendUsage(StringBuilder page, string path, Command command)
     {
         var options = command.Options.Where(option => !option.Hidden).ToList();
-        string[] words = ["barnabas", path, .. command.Arguments.Select(FormatArgument), .. options.Count > 0 ? ["[options]"] : (string[])[]];
+        string[] words =
+            ["barnabas", path, .. command.Arguments.Select(FormatArgument), .. options.Count > 0 ? ["[options]"] : (string[])[]];
         page.Append($"\nUsage: `{string.Join(' ', words)}`\n");
         AppendTable(page, command.Arguments, options.Where(option => !IsConnectionOption(option)));
         page.Append(options.Exists(IsConnectionOption) ? "\nAccepts the [connection options](#connection-options).\n" : "");
@@ -106,5 +107,6 @@ public sealed class CommandReferenceTests
         + (option.ValueType != typeof(bool) && option.HasDefaultValue && $"{option.GetDefaultValue()}" is { Length: > 0 } value
             ? $". Default: {Escape(value)}" : "");
 
-    private static string Escape(string? text) => string.Concat((text ?? "").Select(c => c is '\\' or '|' or '*' or '<' ? $"\\{c}" : $"{c}"));
+    private static string Escape(string? text) =>
+        string.Concat((text ?? "").Select(c => c is '\\' or '|' or '*' or '<' ? $"\\{c}" : $"{c}"));
 }

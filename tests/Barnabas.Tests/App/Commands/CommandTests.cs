@@ -32,7 +32,8 @@ public sealed class CommandTests : IAsyncLifetime
         Assert.True(code == 0, errors);
         var lines = output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.Single(lines[..3], line => line.Contains("\"lag\":1", StringComparison.Ordinal));
-        Assert.Equal(["k1=one", "k2=two", "\"lag\":0", "\"lag\":1", "\"lag\":1", "TOPIC   PARTITIONS  RECORDS", "copies           1        2"], lines[3..]);
+        Assert.Equal(["k1=one", "k2=two", "\"lag\":0", "\"lag\":1", "\"lag\":1", "TOPIC   PARTITIONS  RECORDS",
+            "copies           1        2"], lines[3..]);
         Assert.Contains("Nothing was changed. Add --execute to apply this plan.", errors);
     }
 

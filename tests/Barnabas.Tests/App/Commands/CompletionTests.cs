@@ -41,7 +41,8 @@ public sealed class CompletionTests(CommandShell shell)
             "/bin/bash");
         Assert.Equal(
             [
-                "barnabas com: completion", "barnabas topic des: describe", "barnabas consume sh: ships shoes", "barnabas consume shoes --fr: --from",
+                "barnabas com: completion", "barnabas topic des: describe", "barnabas consume sh: ships shoes",
+                "barnabas consume shoes --fr: --from",
                 "barnabas consume shoes --from ea: earliest", "barnabas produce shoes -z zs: zstd",
                 "barnabas group seek g --topic sho: shoes",
                 @"barnabas group lag $: \$\(touch\ hacked\)", "nothing was run",

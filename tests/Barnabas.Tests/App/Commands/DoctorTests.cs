@@ -25,8 +25,10 @@ public sealed class DoctorTests(CommandShell shell)
             printf 'y\nz\n' | barnabas produce left
             barnabas doctor
             """);
-        Assert.Contains("note: group leavers has no members and a lag of 2 records: start its consumers, or delete it ('barnabas group delete leavers')", result.Output);
-        Assert.Contains("there is no group 'laevers'; did you mean 'leavers'?", (await shell.RunAsync("barnabas group lag laevers")).Errors);
+        Assert.Contains("note: group leavers has no members and a lag of 2 records: start its consumers, "
+            + "or delete it ('barnabas group delete leavers')", result.Output);
+        Assert.Contains(
+            "there is no group 'laevers'; did you mean 'leavers'?", (await shell.RunAsync("barnabas group lag laevers")).Errors);
         Assert.Contains(@"'x\x1b[31m'", (await shell.RunAsync("barnabas group lag $'x\\x1b[31m'", "/bin/bash")).Errors);
         var healed = await shell.RunAsync("""
             barnabas group delete leavers --execute
@@ -94,7 +96,8 @@ public sealed class DoctorTests(CommandShell shell)
             {
                 Name = "single", NumPartitions = -1, ReplicationFactor = -1, Assignments = [new() { BrokerIds = [3] }],
             };
-            Assert.Equal(ErrorCode.None, client.Call<CreateTopicsResponse>(new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [topic] }, 7).Topics[0].ErrorCode);
+            Assert.Equal(ErrorCode.None,
+                client.Call<CreateTopicsResponse>(new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [topic] }, 7).Topics[0].ErrorCode);
             await nodes[2].Stop();
             Directory.Delete(nodes[2].At("data"), recursive: true);
             await nodes[2].Start();
@@ -102,10 +105,15 @@ public sealed class DoctorTests(CommandShell shell)
             var result = await shell.RunAsync($"barnabas doctor -b 127.0.0.1:{nodes[0].Port}");
             Assert.Equal(1, result.Code);
             Assert.Matches("controller 3 has lost its metadata directory .* and only observes", result.Output);
-            Assert.Matches("single-0 has no leader, .* on broker 3 is offline, .* --election-type unclean --topic single --partition 0'", result.Output);
+            Assert.Matches("single-0 has no leader, .* on broker 3 is offline, .* --election-type unclean --topic single --partition 0'",
+                result.Output);
 
-            var election = new ElectLeadersRequest { ElectionType = 1, TimeoutMs = 30_000, TopicPartitions = [new() { Topic = "single", Partitions = [0] }] };
-            Polling.Until(() => client.Call<ElectLeadersResponse>(election, 2).ReplicaElectionResults[0].PartitionResult[0].ErrorCode == ErrorCode.None);
+            var election = new ElectLeadersRequest
+            {
+                ElectionType = 1, TimeoutMs = 30_000, TopicPartitions = [new() { Topic = "single", Partitions = [0] }],
+            };
+            Polling.Until(() =>
+                client.Call<ElectLeadersResponse>(election, 2).ReplicaElectionResults[0].PartitionResult[0].ErrorCode == ErrorCode.None);
             using var third = nodes[2].Connect();
             Polling.Until(() => third.Produce("single", 0, LogFixture.Batch(1, new BatchOptions())).ErrorCode == ErrorCode.None);
         }
@@ -142,12 +150,14 @@ public sealed class DoctorTests(CommandShell shell)
         {
             Config = new Dictionary<string, string>
             {
-                ["listeners"] = $"PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:0", ["advertised.listeners"] = "PLAINTEXT://127.0.0.1:1",
+                ["listeners"] = $"PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:0",
+                ["advertised.listeners"] = "PLAINTEXT://127.0.0.1:1",
             },
         });
         var result = await shell.RunAsync($"barnabas doctor -b 127.0.0.1:{port}");
         Assert.Equal(1, result.Code);
-        Assert.StartsWith("broker 1 advertises an unreachable address, 127.0.0.1:1 (connection refused): set its advertised.listeners", Assert.Single(result.Output.TrimEnd().Split('\n')));
+        Assert.StartsWith("broker 1 advertises an unreachable address, 127.0.0.1:1 (connection refused): set its advertised.listeners",
+            Assert.Single(result.Output.TrimEnd().Split('\n')));
     }
 
     [PeerFact(Need.Linux)]
@@ -167,7 +177,8 @@ public sealed class DoctorTests(CommandShell shell)
         using var slow = new TcpListener(IPAddress.Loopback, 0);
         slow.Start();
         _ = DelayConnectionsAsync(slow, node.Port);
-        var result = await shell.RunAsync($"barnabas doctor -b localhost:{((IPEndPoint)slow.LocalEndpoint).Port} -o json -X security.protocol=SSL "
+        var result =
+            await shell.RunAsync($"barnabas doctor -b localhost:{((IPEndPoint)slow.LocalEndpoint).Port} -o json -X security.protocol=SSL "
             + $"-X ssl.truststore.type=PEM -X ssl.truststore.location={node.At("ca.pem")}");
         Assert.True(result.Output.StartsWith('['), result.Errors);
     }

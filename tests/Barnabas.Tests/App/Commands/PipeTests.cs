@@ -14,9 +14,11 @@ public sealed class PipeTests(CommandShell shell)
         var random = new Random(7);
         byte[]? RandomBytes() => random.Next(4) == 0 ? null : [.. Enumerable.Range(0, random.Next(20)).Select(_ => (byte)random.Next(256))];
         await shell.RunAsync("barnabas topic create source --partitions 3; barnabas topic create target --partitions 2");
-        await using (var producer = new Producer<byte[]?, byte[]?>(new ProducerOptions { BootstrapServers = shell.Broker.BootstrapServers }))
+        await using (var producer =
+            new Producer<byte[]?, byte[]?>(new ProducerOptions { BootstrapServers = shell.Broker.BootstrapServers }))
         {
-            await Task.WhenAll(Enumerable.Range(0, 1000).Select(_ => producer.SendAsync(new ProduceRecord<byte[]?, byte[]?>("source", RandomBytes(), RandomBytes())
+            await Task.WhenAll(Enumerable.Range(0, 1000)
+                .Select(_ => producer.SendAsync(new ProduceRecord<byte[]?, byte[]?>("source", RandomBytes(), RandomBytes())
             {
                 Timestamp = DateTimeOffset.UtcNow.AddMilliseconds(-random.Next(1_000_000)),
                 Headers = [.. Enumerable.Range(0, random.Next(3)).Select(i => KeyValuePair.Create($"h{i}\n", RandomBytes()))],
@@ -32,7 +34,8 @@ public sealed class PipeTests(CommandShell shell)
     public async Task Exit_stops_with_a_trailing_marker_and_empty_partitions()
     {
         await shell.RunAsync("barnabas topic create marked --partitions 3");
-        await using (var producer = new Producer<string, string>(new ProducerOptions { BootstrapServers = shell.Broker.BootstrapServers, TransactionalId = "marker" }))
+        await using (var producer = new Producer<string, string>(
+            new ProducerOptions { BootstrapServers = shell.Broker.BootstrapServers, TransactionalId = "marker" }))
         {
             await using var transaction = await producer.BeginTransactionAsync();
             await producer.SendAsync(new ProduceRecord<string, string>("marked", "k", "v") { Partition = 1 });
@@ -53,7 +56,8 @@ public sealed class PipeTests(CommandShell shell)
             barnabas produce stones -i jsonl saved.jsonl
             barnabas consume stones --from start --exit -o jsonl | sed 's/.*"key"/"key"/'
             """);
-        Assert.Equal(["\"key\":\"text\",\"value\":\"null\"}", "\"key\":\"stone\",\"value\":null}", "\"key\":\"utf-16\",\"value\":\"ä\"}"], result.Lines);
+        Assert.Equal(["\"key\":\"text\",\"value\":\"null\"}", "\"key\":\"stone\",\"value\":null}", "\"key\":\"utf-16\",\"value\":\"ä\"}"],
+            result.Lines);
     }
 
     [PeerFact(Need.Linux)]
@@ -72,7 +76,8 @@ public sealed class PipeTests(CommandShell shell)
 
     private async Task<List<string>> ReadAsync(string topic)
     {
-        await using var consumer = new Consumer<byte[]?, byte[]?>(new ConsumerOptions { BootstrapServers = shell.Broker.BootstrapServers, OffsetReset = OffsetReset.Earliest });
+        await using var consumer = new Consumer<byte[]?, byte[]?>(
+            new ConsumerOptions { BootstrapServers = shell.Broker.BootstrapServers, OffsetReset = OffsetReset.Earliest });
         consumer.Assign([.. Enumerable.Range(0, topic == "source" ? 3 : 2).Select(partition => new TopicPartition(topic, partition))]);
         var records = new List<string>();
         await foreach (var record in consumer.ReadAsync())

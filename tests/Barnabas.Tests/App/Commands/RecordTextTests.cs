@@ -22,12 +22,15 @@ public sealed class RecordTextTests
         for (var i = 0; i < 1000; i++)
         {
             var headers = Enumerable.Range(0, random.Next(3)).Select(_ => KeyValuePair.Create("n\u0000ö", RandomBytes())).ToList();
-            var record = new PlainRecord("t", i, i, random.Next(2) == 0 ? -1 : random.NextInt64(4_000_000_000_000), RandomBytes(), RandomBytes(), headers);
+            var record = new PlainRecord(
+                "t", i, i, random.Next(2) == 0 ? -1 : random.NextInt64(4_000_000_000_000), RandomBytes(), RandomBytes(), headers);
             var line = Capture(output => RecordJson.Write(record, output));
             Assert.Equal(line.Length - 1, line.IndexOf('\n'));
             var read = JsonRecordParser.Parse(Encoding.UTF8.GetBytes(line)).Record;
-            Assert.Equal((ToHex(record.Key), ToHex(record.Value), record.TimestampMs), (ToHex(read.Key), ToHex(read.Value), read.TimestampMs));
-            Assert.Equal(headers.Select(header => (header.Key, ToHex(header.Value))), read.Headers.Select(header => (header.Key, ToHex(header.Value))));
+            Assert.Equal(
+                (ToHex(record.Key), ToHex(record.Value), record.TimestampMs), (ToHex(read.Key), ToHex(read.Value), read.TimestampMs));
+            Assert.Equal(headers.Select(header => (header.Key, ToHex(header.Value))),
+                read.Headers.Select(header => (header.Key, ToHex(header.Value))));
         }
     }
 
@@ -40,7 +43,8 @@ public sealed class RecordTextTests
     {
         Assert.True(RecordTemplate.TryParse(template, out var parsed, out var problem), problem);
         Assert.True(parsed.TryRead(Encoding.UTF8.GetBytes(line), out var record, out problem), problem);
-        Assert.Equal((key, value), (record.Key is { } found ? Encoding.UTF8.GetString(found) : null, Encoding.UTF8.GetString(record.Value!)));
+        Assert.Equal(
+            (key, value), (record.Key is { } found ? Encoding.UTF8.GetString(found) : null, Encoding.UTF8.GetString(record.Value!)));
         Assert.Equal(line + "\n", Capture(output => parsed.Write(record, output)));
     }
 

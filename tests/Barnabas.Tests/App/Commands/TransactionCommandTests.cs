@@ -15,7 +15,8 @@ public sealed class TransactionCommandTests(CommandShell shell)
     public async Task Open_transaction_is_listed_and_aborted_only_with_execute()
     {
         await shell.RunAsync("barnabas topic create paid");
-        await using var producer = new Producer<string, string>(new ProducerOptions { BootstrapServers = shell.Broker.BootstrapServers, TransactionalId = "till" });
+        await using var producer = new Producer<string, string>(
+            new ProducerOptions { BootstrapServers = shell.Broker.BootstrapServers, TransactionalId = "till" });
         var transaction = await producer.BeginTransactionAsync();
         await producer.SendAsync("paid", "k", "v");
 
@@ -36,19 +37,22 @@ public sealed class TransactionCommandTests(CommandShell shell)
         var again = await shell.RunAsync("barnabas txn abort till --execute");
         Assert.Equal((1, ""), (again.Code, again.Output));
         Assert.Contains("till has no open transaction", again.Errors);
-        Assert.Contains("there is no transactional ID 'tilll'; did you mean 'till'?", (await shell.RunAsync("barnabas txn describe tilll")).Errors);
+        Assert.Contains(
+            "there is no transactional ID 'tilll'; did you mean 'till'?", (await shell.RunAsync("barnabas txn describe tilll")).Errors);
     }
 
     [PeerFact(Need.Linux)]
     public async Task Hanging_transaction_is_found_by_topic_and_aborted()
     {
         await shell.RunAsync("barnabas topic create lost");
-        await using var producer = new Producer<string, string>(new ProducerOptions { BootstrapServers = shell.Broker.BootstrapServers, TransactionalId = "known" });
+        await using var producer = new Producer<string, string>(
+            new ProducerOptions { BootstrapServers = shell.Broker.BootstrapServers, TransactionalId = "known" });
         var transaction = await producer.BeginTransactionAsync();
         await producer.SendAsync("lost", "k", "by right");
         using (var client = new WireClient(shell.Broker.Port))
         {
-            var batch = PartitionServer.Batch(new BatchOptions { ProducerId = 4711, ProducerEpoch = 3, BaseSequence = 0, IsTransactional = true }, "stray");
+            var batch = PartitionServer.Batch(
+                new BatchOptions { ProducerId = 4711, ProducerEpoch = 3, BaseSequence = 0, IsTransactional = true }, "stray");
             var response = client.Call<ProduceResponse>(
                 new ProduceRequest
                 {

@@ -31,7 +31,8 @@ public sealed class LocalClusterStarterTests : IDisposable
             foreach (var address in clients)
             {
                 using var client = new TestClient(address);
-                var topic = Polling.Retry(() => GetTopic(client), found => found.Partitions.Count == 0 || found.Partitions[0].IsrNodes.Count < 3);
+                var topic = Polling.Retry(
+                    () => GetTopic(client), found => found.Partitions.Count == 0 || found.Partitions[0].IsrNodes.Count < 3);
                 Assert.Equal((1, 3), (topic.Partitions.Count, topic.Partitions[0].ReplicaNodes.Count));
             }
 
@@ -62,7 +63,8 @@ public sealed class LocalClusterStarterTests : IDisposable
         await WaitForMessage(process, "ready");
         var victim = GetChildren(process).First(id => File.ReadAllText($"/proc/{id}/cmdline").Contains("node.id=2\0"));
         SendSignal("KILL", victim);
-        Assert.Equal("warn", (await WaitForMessage(process, "node 2 exited on signal 9; restarting it in 1 s while the other nodes keep running"))
+        Assert.Equal(
+            "warn", (await WaitForMessage(process, "node 2 exited on signal 9; restarting it in 1 s while the other nodes keep running"))
             .GetProperty("level").GetString());
         await WaitForMessage(process, "node 2 is ready again");
 
@@ -104,7 +106,8 @@ public sealed class LocalClusterStarterTests : IDisposable
         Assert.Contains("strange", Assert.Single(errors.TrimEnd('\n').Split('\n')));
     }
 
-    private Process Start(params string[] extraArguments) => ProgramTests.Start(["start", "--nodes", "3", "--listen", "0", "--data", Data, .. extraArguments]);
+    private Process Start(params string[] extraArguments) =>
+        ProgramTests.Start(["start", "--nodes", "3", "--listen", "0", "--data", Data, .. extraArguments]);
 
     // The first request creates the topic, because automatic topic creation is enabled.
     private static MetadataResponse.MetadataResponseTopic GetTopic(TestClient client) => client.Call<MetadataResponse>(

@@ -48,6 +48,7 @@ public sealed class NodeProcessTests
         };
         var node = new LocalClusterNode(2, new HostAndPort("127.0.0.1", 1), 2, new Dictionary<string, string>());
         var log = new OperatorLog(output, isJson: false, LogLevel.Info);
-        return (new NodeProcess(node, launch, log) { RestartDelay = TimeSpan.FromMilliseconds(1) }, () => System.Text.Encoding.UTF8.GetString(output.ToArray()));
+        return (new NodeProcess(node, launch, log) { RestartDelay = TimeSpan.FromMilliseconds(1) },
+            () => System.Text.Encoding.UTF8.GetString(output.ToArray()));
     }
 }

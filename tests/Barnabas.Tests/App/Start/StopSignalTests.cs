@@ -24,7 +24,8 @@ public sealed class StopSignalTests : IDisposable
     [Trait("Category", "Slow")]
     public async Task Running_broker_shuts_down_cleanly(string signals)
     {
-        using var process = Run(DefaultSignalCommand[0], [.. DefaultSignalCommand[1..], "start", "--listen", "127.0.0.1:0", "--data", Data]);
+        using var process =
+            Run(DefaultSignalCommand[0], [.. DefaultSignalCommand[1..], "start", "--listen", "127.0.0.1:0", "--data", Data]);
         while (!(await process.StandardOutput.ReadLineAsync().WaitAsync(Timeout))!.Contains("\"ready\"", StringComparison.Ordinal))
         {
         }
@@ -117,7 +118,8 @@ public sealed class StopSignalTests : IDisposable
     }
 
     private static Process Run(string program, params string[] arguments) => Programs.Start(
-        new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true, RedirectStandardInput = true })!;
+        new ProcessStartInfo(
+            program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true, RedirectStandardInput = true })!;
 
     private static bool HandlesSignal(string process, int signal)
     {

@@ -31,12 +31,14 @@ public sealed class AuthorizationConfigTests
     {
         var config = CreateConfig(Authorizer, "super.users=User:admin");
         var rules = AclAuthorizer.CreateEmpty(config.Authorization.Settings);
-        string? GetProblem(params string[] names) => NodeAuthorizationCheck.CheckClusterAction(config, rules, names.Select(name => new Principal("User", name)));
+        string? GetProblem(params string[] names) =>
+            NodeAuthorizationCheck.CheckClusterAction(config, rules, names.Select(name => new Principal("User", name)));
         Assert.Null(GetProblem("admin"));
         Assert.Contains("set super.users=User:admin;User:CN=node,O=Example;User:node", GetProblem("CN=node,O=Example", "admin", "node"));
         Assert.Contains("set super.users=User:admin;User:ANONYMOUS", GetProblem("ANONYMOUS"));
     }
 
     private static BrokerConfig CreateConfig(params string[] settings) =>
-        BrokerConfig.FromSettings(settings.Select(setting => setting.Split('=', 2)).Select(parts => KeyValuePair.Create(parts[0], parts[1])));
+        BrokerConfig.FromSettings(
+            settings.Select(setting => setting.Split('=', 2)).Select(parts => KeyValuePair.Create(parts[0], parts[1])));
 }

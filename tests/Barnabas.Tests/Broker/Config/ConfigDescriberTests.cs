@@ -40,11 +40,13 @@ public sealed class ConfigDescriberTests
     [InlineData("max.connections", "StaticBroker:max.connections=900, Default:max.connections=2147483647")]
     [InlineData("listener.name.plaintext.max.connections",
         "StaticBroker:listener.name.plaintext.max.connections=800, StaticBroker:max.connections=900, Default:max.connections=2147483647")]
-    [InlineData("listener.name.plaintext.num.network.threads", "StaticBroker:listener.name.plaintext.num.network.threads=2, Default:num.network.threads=3")]
+    [InlineData("listener.name.plaintext.num.network.threads",
+        "StaticBroker:listener.name.plaintext.num.network.threads=2, Default:num.network.threads=3")]
     public void Synonyms_list_the_fallback_values(string name, string synonyms)
     {
         var config = BrokerConfig.FromSettings(
-            Pair("log.retention.ms", "-1"), Pair("log.roll.hours", "100"), Pair("log.flush.scheduler.interval.ms", "900000"), Pair("max.connections", "900"),
+            Pair("log.retention.ms", "-1"), Pair("log.roll.hours", "100"), Pair("log.flush.scheduler.interval.ms", "900000"),
+            Pair("max.connections", "900"),
             Pair("listener.name.plaintext.max.connections", "800"), Pair("listener.name.plaintext.num.network.threads", "2"));
         var entry = Assert.Single(ConfigDescriber.Broker(config, [name]));
         Assert.Equal(synonyms, string.Join(", ", entry.Synonyms.Select(synonym => $"{synonym.Source}:{synonym.Name}={synonym.Value}")));
@@ -54,7 +56,8 @@ public sealed class ConfigDescriberTests
     public void Topic_shows_its_override_and_the_broker_synonyms()
     {
         var config = BrokerConfig.FromSettings(Pair("log.retention.hours", "48"), Pair("log.cleanup.policy", "compact"));
-        var entries = ConfigDescriber.Topic(config, config.GetTopicConfig([Pair("retention.ms", "1000"), Pair("cleanup.policy", "compact,delete")]));
+        var entries =
+            ConfigDescriber.Topic(config, config.GetTopicConfig([Pair("retention.ms", "1000"), Pair("cleanup.policy", "compact,delete")]));
         Assert.Equal(37, entries.Count);
         var retention = entries.Single(entry => entry.Name == "retention.ms");
         Assert.Equal(("1000", ConfigSource.DynamicTopic), (retention.Value, retention.Source));

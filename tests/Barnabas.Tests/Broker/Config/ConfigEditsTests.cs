@@ -40,7 +40,8 @@ public sealed class ConfigEditsTests
     [InlineData("listener.security.protocol.map", "A:PLAINTEXT",
         "Cannot update these configs dynamically: [listener.security.protocol.map]")]
     [InlineData("metric.reporters", "a.B", "Invalid value a.B for configuration metric.reporters: Class a.B could not be found.")]
-    [InlineData("listener.name.plaintext.ssl.client.auth", "required", "listener.name.plaintext.ssl.client.auth is required, but there is no TLS listener "
+    [InlineData("listener.name.plaintext.ssl.client.auth", "required",
+        "listener.name.plaintext.ssl.client.auth is required, but there is no TLS listener "
         + "with that name, so no client would be asked for a certificate")]
     [InlineData("listener.name.plaintext.ssl.client.auth", "none", null)]
     [InlineData("max.connections", "0", "max.connections is 0, which would reject all connections; set it to 1 or more")]
@@ -82,7 +83,8 @@ public sealed class ConfigEditsTests
         Assert.Equal("", Topic(None, "cleanup.policy", ConfigChangeKind.Subtract, "delete").Values!["cleanup.policy"]);
         var rejected = Topic(None, "retention.ms", ConfigChangeKind.Append, "1");
         Assert.Equal(
-            (ErrorCode.InvalidConfig, "Can't APPEND to key retention.ms because its type is not LIST."), (rejected.Error, rejected.Message));
+            (ErrorCode.InvalidConfig, "Can't APPEND to key retention.ms because its type is not LIST."),
+            (rejected.Error, rejected.Message));
     }
 
     [Fact]

@@ -19,7 +19,8 @@ public sealed class ConfigLoaderTests : IDisposable
         var config = ConfigLoader.Load(new ConfigInputs { User = user, Tls = tls });
         Assert.Equal((listeners, tls), (config.Text("listeners"), config.Text("ssl.keystore.location")));
         Assert.Equal((user is not null, user is null ? "" : $"User:{user}"), (config.Authorization.IsEnabled, config.Text("super.users")));
-        Assert.False(ConfigLoader.Load(new ConfigInputs { User = user, Tls = tls, Flags = [new("authorizer.class.name", "")] }).Authorization.IsEnabled);
+        Assert.False(ConfigLoader.Load(
+            new ConfigInputs { User = user, Tls = tls, Flags = [new("authorizer.class.name", "")] }).Authorization.IsEnabled);
     }
 
     [Fact]
@@ -91,19 +92,23 @@ public sealed class ConfigLoaderTests : IDisposable
     [Theory]
     [InlineData("# x\n\nnum.io.threads=0", "line 3: Invalid value 0 for configuration num.io.threads: Value must be at least 1")]
     [InlineData("process.roles=broker", "line 1: process.roles is 'broker'")]
-    [InlineData("process.roles=controller\nlisteners=PLAINTEXT://127.0.0.1:1,CONTROLLER://127.0.0.1:2", "line 2: listener PLAINTEXT is a client listener")]
-    [InlineData("process.roles=controller", "the defaults: listener PLAINTEXT is a client listener, but this node is a dedicated controller")]
+    [InlineData("process.roles=controller\nlisteners=PLAINTEXT://127.0.0.1:1,CONTROLLER://127.0.0.1:2",
+        "line 2: listener PLAINTEXT is a client listener")]
+    [InlineData(
+        "process.roles=controller", "the defaults: listener PLAINTEXT is a client listener, but this node is a dedicated controller")]
     [InlineData("broker.id=-1", "line 1: node.id is -1; set it to 0 or more")]
     [InlineData("cordoned.log.dirs=/elsewhere", "line 1: All entries in cordoned.log.dirs must be present in log.dirs")]
     [InlineData("process.roles=brokr", "Invalid value brokr for configuration process.roles")]
-    [InlineData("controller.quorum.voters=2@a:1,3@b:1", "line 1: this node is a controller, but controller.quorum.voters does not include it")]
+    [InlineData(
+        "controller.quorum.voters=2@a:1,3@b:1", "line 1: this node is a controller, but controller.quorum.voters does not include it")]
     [InlineData("controller.quorum.voters=1@a:1,b:1", "line 1: controller.quorum.voters: 'b:1' is not id@host:port")]
     [InlineData("listeners=PLAINTEXT", "line 1: listeners: 'PLAINTEXT' is not NAME://host:port")]
     [InlineData("listeners=PLAINTEXT://127.0.0.1:1,PLAINTEXT://127.0.0.1:2", "contains PLAINTEXT twice")]
     [InlineData("listeners=PLAINTEXT://127.0.0.1:1,CONTROLLER://127.0.0.1:1", "have the same address")]
     [InlineData("listeners=CONTROLLER://127.0.0.1:1", "has no client listener")]
     [InlineData("listeners=FOO://127.0.0.1:1", "listener FOO has no security protocol")]
-    [InlineData("listeners=PLAINTEXT://127.0.0.1:1\nssl.client.auth=required", "ssl.client.auth is required, but no listener uses the protocol SSL")]
+    [InlineData("listeners=PLAINTEXT://127.0.0.1:1\nssl.client.auth=required",
+        "ssl.client.auth is required, but no listener uses the protocol SSL")]
     [InlineData("listener.name.plaintext.ssl.client.auth=requested", "no TLS listener with that name")]
     [InlineData("listeners=SSL://0.0.0.0:1\nssl.client.auth=requested", "would be reachable from other hosts without authentication")]
     [InlineData("listeners=PLAINTEXT://0.0.0.0:1", "would be reachable from other hosts without authentication; use a loopback address, "
@@ -125,7 +130,8 @@ public sealed class ConfigLoaderTests : IDisposable
 
     [Fact]
     public void Invalid_flag_is_reported() =>
-        Assert.StartsWith("--config: Invalid value x", Assert.Throws<StartupException>(() => BrokerConfig.FromSettings(Pairs("num.partitions=x"))).Message);
+        Assert.StartsWith("--config: Invalid value x",
+            Assert.Throws<StartupException>(() => BrokerConfig.FromSettings(Pairs("num.partitions=x"))).Message);
 
     [Fact]
     public void Overridden_values_are_not_validated()
@@ -169,7 +175,8 @@ public sealed class ConfigLoaderTests : IDisposable
 
     [Theory]
     [InlineData("advertised.listeners=PLAINTEXT://kafka.example:19092", "PLAINTEXT", "kafka.example:19092")]
-    [InlineData("advertised.listeners=OUT://kafka.example:19092\nlistener.security.protocol.map=OUT:PLAINTEXT", "OUT", "kafka.example:19092")]
+    [InlineData(
+        "advertised.listeners=OUT://kafka.example:19092\nlistener.security.protocol.map=OUT:PLAINTEXT", "OUT", "kafka.example:19092")]
     [InlineData("advertised.listeners=PLAINTEXT://a.example:1,C://a.example:2\ncontroller.listener.names=C", "PLAINTEXT", "a.example:1")]
     [InlineData("inter.broker.listener.name=IN\nlistener.security.protocol.map=IN:PLAINTEXT", "IN", "127.0.0.1:20100")]
     [ConfigKey("inter.broker.listener.name")]
@@ -228,7 +235,8 @@ public sealed class ConfigLoaderTests : IDisposable
     [InlineData("log.dir=%APPDATA%/kafka", "log.dir: %APPDATA%/kafka: shell expansion")]
     [InlineData("log.dirs=C:\\data\\kafka", "log.dirs: C:datakafka: a properties file drops single backslashes; write C:/data")]
     public void Directory_with_quotes_or_shell_syntax_is_rejected(string text, string problem) =>
-        Assert.StartsWith($"{Path.Combine(_folder, "server.properties")}, line 1: {problem}", Assert.Throws<StartupException>(() => Load(text)).Message);
+        Assert.StartsWith(
+            $"{Path.Combine(_folder, "server.properties")}, line 1: {problem}", Assert.Throws<StartupException>(() => Load(text)).Message);
 
     [Fact]
     public void Missing_file_is_reported() =>
@@ -263,7 +271,8 @@ public sealed class ConfigLoaderTests : IDisposable
     [Fact]
     public void Whitespace_around_a_dynamic_value_is_ignored()
     {
-        var config = BrokerConfig.FromSettings().WithDynamic([new("compression.type", "gzip ")], [new("log.cleaner.min.cleanable.ratio", " 0.4\n")]);
+        var config = BrokerConfig.FromSettings()
+            .WithDynamic([new("compression.type", "gzip ")], [new("log.cleaner.min.cleanable.ratio", " 0.4\n")]);
         Assert.Equal(("gzip", "0.4"), (config.Text("compression.type"), config.Text("log.cleaner.min.cleanable.ratio")));
         Assert.Equal("lz4", config.GetTopicConfig([new("compression.type", "\tlz4 ")]).CompressionType);
     }

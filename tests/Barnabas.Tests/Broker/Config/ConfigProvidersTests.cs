@@ -30,7 +30,8 @@ public sealed class ConfigProvidersTests : IDisposable
             var (setup, value, expected) = row.Split('\t') is [var a, var b, var c] ? (a, b, c) : throw new FormatException(row);
             // Kafka uses an unresolved placeholder literally, for example as a directory name. Barnabas rejects it.
             expected = expected.Contains("${", StringComparison.Ordinal) ? "refused" : expected;
-            var actual = Resolve(setup, value.Replace("@", _folder, StringComparison.Ordinal).Replace("\\n", "\n", StringComparison.Ordinal));
+            var actual =
+                Resolve(setup, value.Replace("@", _folder, StringComparison.Ordinal).Replace("\\n", "\n", StringComparison.Ordinal));
             actual = actual.Replace(_folder, "@", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal);
             if (actual != expected)
             {
@@ -43,7 +44,8 @@ public sealed class ConfigProvidersTests : IDisposable
 
     [Theory]
     [InlineData("${env:NOT_SET}", "broker.rack: ${env:NOT_SET} cannot be resolved: the environment variable NOT_SET is not set")]
-    [InlineData("${vault:a:b}", "there is no provider named 'vault'; add config.providers=vault and config.providers.vault.class=" + Package)]
+    [InlineData(
+        "${vault:a:b}", "there is no provider named 'vault'; add config.providers=vault and config.providers.vault.class=" + Package)]
     [InlineData("${file:@/none:b}", "@/none does not exist")]
     [InlineData("${file:@/sub:b}", "@/sub is a directory, not a properties file")]
     [InlineData("${file:@/secrets.properties:b}", "@/secrets.properties has no key 'b'")]

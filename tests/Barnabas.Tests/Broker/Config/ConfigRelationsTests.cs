@@ -40,9 +40,11 @@ public sealed class ConfigRelationsTests
     [Fact]
     public void Invalid_stored_settings_are_ignored_and_do_not_block_other_changes()
     {
-        var config = CreateConfig("").WithDynamic([new("log.roll.ms", "0"), new("log.retention.bytes", "7")], [new("log.roll.jitter.ms", "-4")]);
+        var config = CreateConfig("")
+            .WithDynamic([new("log.roll.ms", "0"), new("log.retention.bytes", "7")], [new("log.roll.jitter.ms", "-4")]);
         Assert.Equal(("604800000", "7", "0"),
-            (config.TopicDefaults.Value("segment.ms"), config.TopicDefaults.Value("retention.bytes"), config.TopicDefaults.Value("segment.jitter.ms")));
+            (config.TopicDefaults.Value("segment.ms"), config.TopicDefaults.Value("retention.bytes"),
+                config.TopicDefaults.Value("segment.jitter.ms")));
         Assert.Equal(2, config.IgnoredConflicts.Count);
         var stored = new Dictionary<string, string> { ["log.roll.jitter.ms"] = "-4" };
         Assert.Equal(ErrorCode.None,

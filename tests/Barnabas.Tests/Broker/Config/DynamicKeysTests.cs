@@ -24,7 +24,8 @@ public sealed class DynamicKeysTests
     {
         var rows = File.ReadAllLines(Checkout.At("tests/Barnabas.Tests/Broker/Config/kafka-dynamic.tsv")).Select(line =>
             line.Split('\t')).ToList();
-        Assert.Empty(ConfigTable.Broker.Keys.Where(key => !key.IsBarnabasSpecific).Select(key => key.Name).Except(rows.Select(row => row[0])));
+        Assert.Empty(
+            ConfigTable.Broker.Keys.Where(key => !key.IsBarnabasSpecific).Select(key => key.Name).Except(rows.Select(row => row[0])));
         await using var node = await TestNode.Start();
         using var client = node.Connect();
         var differences = new List<string>();

@@ -10,8 +10,10 @@ namespace Barnabas.Tests.Broker.Config;
 /// </summary>
 public sealed class ListenerProtectionTests
 {
-    private const string Allowed = BrokerConfig.AllowPublicKey + "=true", Tokens = "listener.name.sasl_ssl.sasl.enabled.mechanisms=SCRAM-SHA-512,oauthbearer",
-        Unsigned = "listener.name.sasl_ssl.oauthbearer.sasl.jaas.config=OAuthBearerLoginModule required unsecuredLoginStringClaim_sub=node;";
+    private const string Allowed = BrokerConfig.AllowPublicKey + "=true",
+        Tokens = "listener.name.sasl_ssl.sasl.enabled.mechanisms=SCRAM-SHA-512,oauthbearer",
+        Unsigned =
+            "listener.name.sasl_ssl.oauthbearer.sasl.jaas.config=OAuthBearerLoginModule required unsecuredLoginStringClaim_sub=node;";
 
     [Theory]
     [InlineData(Unsigned)]
@@ -22,7 +24,8 @@ public sealed class ListenerProtectionTests
         Assert.Contains("it accepts unsigned tokens", Assert.Throws<StartupException>(() => CreateConfig(Public, Tokens, setting)).Message);
         Assert.True(CreateConfig("listeners=SASL_SSL://:9092", Tokens, setting).Listeners[0].IsRestrictedToLoopback);
         Assert.All(
-            [CreateConfig(Public, Tokens, setting, Allowed), CreateConfig(Public, setting), CreateConfig(Public, Tokens, setting, "sasl.oauthbearer.jwks.endpoint.url=file:///keys.json")],
+            [CreateConfig(Public, Tokens, setting, Allowed), CreateConfig(Public, setting),
+                CreateConfig(Public, Tokens, setting, "sasl.oauthbearer.jwks.endpoint.url=file:///keys.json")],
             config => Assert.Equal("0.0.0.0:9092", config.Listeners[0].Bind.ToString()));
     }
 
@@ -37,7 +40,8 @@ public sealed class ListenerProtectionTests
         Assert.Null(GetError(CreateConfig($"listeners={name}://127.0.0.1:9092", protection)));
 
         string? GetError(BrokerConfig config) => ConfigEdits.Broker(
-            config, isClusterWide: false, [], [.. Pairs(changes).Select(pair => new ConfigChange(pair.Key, ConfigChangeKind.Set, pair.Value))]).Message;
+            config, isClusterWide: false, [],
+            [.. Pairs(changes).Select(pair => new ConfigChange(pair.Key, ConfigChangeKind.Set, pair.Value))]).Message;
     }
 
     /// <summary>Such a setting was accepted by another node, or was stored while the listener was bound to loopback.</summary>
@@ -47,8 +51,10 @@ public sealed class ListenerProtectionTests
     [InlineData(Tokens, Unsigned)]
     public void Stored_settings_that_would_expose_a_listener_are_ignored_and_the_rest_apply(params string[] stored)
     {
-        string[] rest = ["listener.name.ssl.ssl.truststore.location=new.pem", "listener.name.sasl_ssl.plain.sasl.jaas.config=PlainLoginModule required user_a=b;"];
-        var config = CreateConfig("listeners=SSL://0.0.0.0:9092,SASL_SSL://0.0.0.0:9093", "ssl.client.auth=required", "sasl.enabled.mechanisms=SCRAM-SHA-512");
+        string[] rest = ["listener.name.ssl.ssl.truststore.location=new.pem",
+            "listener.name.sasl_ssl.plain.sasl.jaas.config=PlainLoginModule required user_a=b;"];
+        var config = CreateConfig(
+            "listeners=SSL://0.0.0.0:9092,SASL_SSL://0.0.0.0:9093", "ssl.client.auth=required", "sasl.enabled.mechanisms=SCRAM-SHA-512");
         Assert.Equal(Pairs(rest), config.WithDynamic([], Pairs([.. stored, .. rest])).Dynamic);
         Assert.Empty(config.WithDynamic(Pairs(stored), []).DynamicDefault);
     }
@@ -60,8 +66,10 @@ public sealed class ListenerProtectionTests
     public void Warns_if_global_client_auth_does_not_apply_to_a_listener(bool expectsWarning, params string[] settings)
     {
         var warnings = new List<string>();
-        ConfigLoader.Load(new ConfigInputs { Flags = Pairs(["listeners=SSL://127.0.0.1:0,SASL_SSL://127.0.0.1:0", .. settings]) }, warnings.Add);
-        Assert.Equal(expectsWarning, warnings.Exists(warning => warning.Contains("set listener.name.sasl_ssl.ssl.client.auth to", StringComparison.Ordinal)));
+        ConfigLoader.Load(
+            new ConfigInputs { Flags = Pairs(["listeners=SSL://127.0.0.1:0,SASL_SSL://127.0.0.1:0", .. settings]) }, warnings.Add);
+        Assert.Equal(expectsWarning,
+            warnings.Exists(warning => warning.Contains("set listener.name.sasl_ssl.ssl.client.auth to", StringComparison.Ordinal)));
     }
 
     [Fact]

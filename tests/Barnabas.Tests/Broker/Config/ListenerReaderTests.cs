@@ -21,9 +21,11 @@ public sealed class ListenerReaderTests
     [Fact]
     public void Short_host_name_is_advertised_if_no_qualified_name_resolves()
     {
-        var unknown = new HostResolver { ShortName = "box", ResolveFullName = _ => throw new SocketException((int)SocketError.HostNotFound) };
+        var unknown =
+            new HostResolver { ShortName = "box", ResolveFullName = _ => throw new SocketException((int)SocketError.HostNotFound) };
         Assert.Equal("box:9092", GetAdvertised("PLAINTEXT://:9092", unknown));
-        Assert.Equal("box:9092", GetAdvertised("PLAINTEXT://:9092", new HostResolver { ShortName = "box", ResolveFullName = _ => "localhost.localdomain" }));
+        Assert.Equal("box:9092",
+            GetAdvertised("PLAINTEXT://:9092", new HostResolver { ShortName = "box", ResolveFullName = _ => "localhost.localdomain" }));
     }
 
     [Fact]
@@ -31,7 +33,8 @@ public sealed class ListenerReaderTests
     {
         var listener = ListenerReader.Read(BrokerConfig.FromSettings([new("listeners", "PLAINTEXT://:9092")]), HostResolver.System)[0];
         Assert.Equal(
-            ("127.0.0.1:9092", "localhost:9092", true), (listener.Bind.ToString(), listener.Advertised.ToString(), listener.IsRestrictedToLoopback));
+            ("127.0.0.1:9092", "localhost:9092", true),
+            (listener.Bind.ToString(), listener.Advertised.ToString(), listener.IsRestrictedToLoopback));
     }
 
     [Theory]

@@ -33,8 +33,10 @@ public sealed class PropertiesFileTests : IDisposable
         "example.reporter.bootstrap.servers", "example.license.topic.replication.factor", "example.balancer.enable")]
     // From a Kubernetes operator that declares its providers in every file.
     [InlineData(Single + "config.providers=e,f,d\nconfig.providers.e.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n"
-        + "config.providers.e.param.allowlist.pattern=.*\nconfig.providers.f.class=org.apache.kafka.common.config.provider.FileConfigProvider\n"
-        + "config.providers.f.param.allowed.paths=/opt\nconfig.providers.d.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider\n"
+        + "config.providers.e.param.allowlist.pattern=.*\n"
+        + "config.providers.f.class=org.apache.kafka.common.config.provider.FileConfigProvider\n"
+        + "config.providers.f.param.allowed.paths=/opt\n"
+        + "config.providers.d.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider\n"
         + "sasl.enabled.mechanisms=\nbroker.rack=${e:PATH}")]
     // From a ZooKeeper-era package.
     [InlineData("broker.id=0\nlisteners=PLAINTEXT://localhost:9092\nlog.dirs=/var/lib/kafka\nzookeeper.connect=localhost:2181\n"
@@ -58,7 +60,8 @@ public sealed class PropertiesFileTests : IDisposable
         {
             Environment =
             [
-                new("KAFKA_NODE_ID", "1"), new("KAFKA_PROCESS_ROLES", "broker,controller"), new("KAFKA_CONTROLLER_LISTENER_NAMES", "CONTROLLER"),
+                new("KAFKA_NODE_ID", "1"), new("KAFKA_PROCESS_ROLES", "broker,controller"),
+                new("KAFKA_CONTROLLER_LISTENER_NAMES", "CONTROLLER"),
                 new("KAFKA_LISTENERS", "INSIDE://:19092,CONTROLLER://:29093,OUTSIDE://:9092"), new("CLUSTER_ID", "4L6g3nShT-eMCtK--X86sw"),
                 new("KAFKA_ADVERTISED_LISTENERS", "OUTSIDE://localhost:9092,INSIDE://broker:19092\n"),
                 new("KAFKA_LISTENER_SECURITY_PROTOCOL_MAP", "CONTROLLER:PLAINTEXT,INSIDE:PLAINTEXT,OUTSIDE:PLAINTEXT"),
@@ -79,7 +82,8 @@ public sealed class PropertiesFileTests : IDisposable
     {
         foreach (var hasBom in new[] { true, false })
         {
-            byte[] bytes = [.. hasBom ? Encoding.GetEncoding(encoding).GetPreamble() : [], .. Encoding.GetEncoding(encoding).GetBytes(Single)];
+            byte[] bytes =
+                [.. hasBom ? Encoding.GetEncoding(encoding).GetPreamble() : [], .. Encoding.GetEncoding(encoding).GetBytes(Single)];
             File.WriteAllBytes(_file, bytes);
             Assert.Equal(expected is null ? null : $"{_file} {expected}", LoadError());
         }

@@ -39,10 +39,12 @@ public sealed class ProtectingKeysTests
     [InlineData("super.user")]
     [InlineData("listener.name.external.ssl.client.aut")]
     [InlineData("listener.name.external.sasl.jaas.confg")]
-    public void Misspelled_protective_key_fails_startup(string key) => Assert.Contains("resembles the safety-critical key", LoadError(key, "com.example.Guard"));
+    public void Misspelled_protective_key_fails_startup(string key) =>
+        Assert.Contains("resembles the safety-critical key", LoadError(key, "com.example.Guard"));
 
     [Fact]
-    public void Misspelled_protective_variable_fails_startup() => Assert.Contains("resembles the safety-critical key authorizer.class.name", Assert.Throws<StartupException>(() =>
+    public void Misspelled_protective_variable_fails_startup() =>
+        Assert.Contains("resembles the safety-critical key authorizer.class.name", Assert.Throws<StartupException>(() =>
         ConfigLoader.Load(new ConfigInputs { Environment = [new("KAFKA_AUTHORIZER_CLAS_NAME", "a")] })).Message);
 
     [Fact]
@@ -90,7 +92,8 @@ public sealed class ProtectingKeysTests
     [InlineData("listener.name.external.ssl.client.auth", "none", false)]
     public void Unsupported_protective_setting_is_rejected_at_run_time(string key, string value, bool isRejected)
     {
-        var outcome = ConfigEdits.Broker(BrokerConfig.FromSettings(), isClusterWide: false, [], [new ConfigChange(key, ConfigChangeKind.Set, value)]);
+        var outcome =
+            ConfigEdits.Broker(BrokerConfig.FromSettings(), isClusterWide: false, [], [new ConfigChange(key, ConfigChangeKind.Set, value)]);
         Assert.Equal(isRejected, outcome.Message?.Contains($"{key} has a value that Barnabas does not support") == true);
     }
 

@@ -38,7 +38,8 @@ public sealed class QuorumServersTests
     [InlineData("kafka:9093,other:9093", "other:9093")]
     [InlineData("localhost:9093,localhost:9095,localhost:9097", "localhost:9095,localhost:9097")]
     [InlineData("nowhere1:9093,nowhere2:9093,nowhere3:9093", "nowhere1:9093,nowhere2:9093,nowhere3:9093")]
-    public void Remote_controllers_are_distinguished_from_the_local_one(string servers, string others) => Assert.Equal(others, GetOthers(servers));
+    public void Remote_controllers_are_distinguished_from_the_local_one(string servers, string others) =>
+        Assert.Equal(others, GetOthers(servers));
 
     [Fact]
     public void Unresponsive_resolver_does_not_block_startup()
@@ -67,7 +68,8 @@ public sealed class QuorumServersTests
     {
         var config = BrokerConfig.FromSettings([new("listeners", "PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0")]);
         Assert.Empty(QuorumServers.GetOtherControllers(["127.0.0.1:9093", "kafka:9093"], config, Names));
-        Assert.Equal([new HostAndPort("127.0.0.1", 9095)], QuorumServers.GetOtherControllers(["127.0.0.1:9093", "127.0.0.1:9095"], config, Names));
+        Assert.Equal(
+            [new HostAndPort("127.0.0.1", 9095)], QuorumServers.GetOtherControllers(["127.0.0.1:9093", "127.0.0.1:9095"], config, Names));
     }
 
     [Fact]

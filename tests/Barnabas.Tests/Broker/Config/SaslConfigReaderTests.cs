@@ -17,8 +17,10 @@ public sealed class SaslConfigReaderTests
     public void Most_specific_key_takes_precedence()
     {
         var login = Read(
-            "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256", Jaas + "user_a=b user_c=\"d e\" username=f password=g;", "connections.max.reauth.ms=1",
-            "listener.name.sasl_plaintext.connections.max.reauth.ms=2", "listener.name.sasl_plaintext.scram-sha-256.connections.max.reauth.ms=3");
+            "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256", Jaas + "user_a=b user_c=\"d e\" username=f password=g;",
+            "connections.max.reauth.ms=1",
+            "listener.name.sasl_plaintext.connections.max.reauth.ms=2",
+            "listener.name.sasl_plaintext.scram-sha-256.connections.max.reauth.ms=3");
         Assert.Equal([("PLAIN", 2L), ("SCRAM-SHA-256", 3L)], login.Mechanisms.Select(offered => (offered.Mechanism, offered.MaxSessionMs)));
         Assert.Equal(new Dictionary<string, string> { ["a"] = "b", ["c"] = "d e" }, login.Mechanisms[0].Passwords);
     }
@@ -27,17 +29,21 @@ public sealed class SaslConfigReaderTests
     [InlineData("SASL_PLAINTEXT uses SASL", "sasl.enabled.mechanisms=")]
     [InlineData("GSSAPI (Kerberos)", "")]
     [InlineData("no users are configured; set listener.name.sasl_plaintext.plain.sasl.jaas.config=", "sasl.enabled.mechanisms=PLAIN")]
-    [InlineData("must specify plain.PlainLoginModule", "sasl.enabled.mechanisms=PLAIN", "listener.name.sasl_plaintext.plain.sasl.jaas.config=com.example.Login required a=s3cret;")]
+    [InlineData("must specify plain.PlainLoginModule", "sasl.enabled.mechanisms=PLAIN",
+        "listener.name.sasl_plaintext.plain.sasl.jaas.config=com.example.Login required a=s3cret;")]
     [InlineData("the terminating semicolon is missing", "sasl.enabled.mechanisms=PLAIN", Jaas + "user_a=s3cret")]
-    [InlineData("a Java plugin that Barnabas cannot load", "sasl.enabled.mechanisms=SCRAM-SHA-256", "sasl.server.callback.handler.class=com.example.Users")]
+    [InlineData("a Java plugin that Barnabas cannot load", "sasl.enabled.mechanisms=SCRAM-SHA-256",
+        "sasl.server.callback.handler.class=com.example.Users")]
     [InlineData("a Java plugin that Barnabas cannot load", "sasl.enabled.mechanisms=SCRAM-SHA-256",
         "sasl.server.callback.handler.class=com.example.ScramServerCallbackHandler")]
     [InlineData("sasl.login.class is com.example.Login", "sasl.enabled.mechanisms=SCRAM-SHA-256", "sasl.login.class=com.example.Login")]
     [InlineData("must specify plain.PlainLoginModule", "sasl.enabled.mechanisms=PLAIN",
         "listener.name.sasl_plaintext.plain.sasl.jaas.config=com.example.LdapPlainLoginModule required user_a=b;")]
     [InlineData("token signatures cannot be verified", "sasl.enabled.mechanisms=OAUTHBEARER")]
-    [InlineData("expected.issuer is not set", "sasl.enabled.mechanisms=OAUTHBEARER", "sasl.oauthbearer.jwks.endpoint.url=https://id.example.org/keys")]
-    [InlineData("expected.audience is not set", "sasl.enabled.mechanisms=OAUTHBEARER", "sasl.oauthbearer.jwks.endpoint.url=https://id.example.org/keys",
+    [InlineData("expected.issuer is not set", "sasl.enabled.mechanisms=OAUTHBEARER",
+        "sasl.oauthbearer.jwks.endpoint.url=https://id.example.org/keys")]
+    [InlineData("expected.audience is not set", "sasl.enabled.mechanisms=OAUTHBEARER",
+        "sasl.oauthbearer.jwks.endpoint.url=https://id.example.org/keys",
         "sasl.oauthbearer.expected.issuer=x")]
     public void Invalid_settings_are_rejected_in_one_line_without_secrets(string reason, params string[] settings)
     {
@@ -48,16 +54,22 @@ public sealed class SaslConfigReaderTests
     }
 
     [Fact]
-    [ConfigKey("sasl.server.callback.handler.class"), ConfigKey("sasl.oauthbearer.expected.issuer"), ConfigKey("sasl.oauthbearer.expected.audience")]
-    [ConfigKey("sasl.oauthbearer.jwks.endpoint.url"), ConfigKey("sasl.oauthbearer.clock.skew.seconds"), ConfigKey("sasl.oauthbearer.sub.claim.name")]
+    [ConfigKey("sasl.server.callback.handler.class"), ConfigKey("sasl.oauthbearer.expected.issuer"), ConfigKey(
+        "sasl.oauthbearer.expected.audience")]
+    [ConfigKey("sasl.oauthbearer.jwks.endpoint.url"), ConfigKey("sasl.oauthbearer.clock.skew.seconds"), ConfigKey(
+        "sasl.oauthbearer.sub.claim.name")]
     public void Token_validation_follows_the_settings_and_unsigned_tokens_are_opt_in()
     {
-        var signed = Read("sasl.enabled.mechanisms=OAUTHBEARER", "sasl.oauthbearer.jwks.endpoint.url=file:///keys.json", "sasl.oauthbearer.expected.issuer=x",
-            "sasl.oauthbearer.expected.audience=a,b", "sasl.oauthbearer.clock.skew.seconds=7", "sasl.oauthbearer.sub.claim.name=upn").Mechanisms[0].Bearer!;
-        Assert.Equal(("x", 7000, "upn", "file:///keys.json"), (signed.Rules.Issuer, signed.Rules.SkewMs, signed.Rules.UserClaim, signed.JwksUrl!.ToString()));
+        var signed = Read("sasl.enabled.mechanisms=OAUTHBEARER", "sasl.oauthbearer.jwks.endpoint.url=file:///keys.json",
+            "sasl.oauthbearer.expected.issuer=x",
+            "sasl.oauthbearer.expected.audience=a,b", "sasl.oauthbearer.clock.skew.seconds=7",
+            "sasl.oauthbearer.sub.claim.name=upn").Mechanisms[0].Bearer!;
+        Assert.Equal(("x", 7000, "upn", "file:///keys.json"),
+            (signed.Rules.Issuer, signed.Rules.SkewMs, signed.Rules.UserClaim, signed.JwksUrl!.ToString()));
         Assert.Equal(["a", "b"], signed.Rules.Audiences);
         Assert.Null(Read("sasl.enabled.mechanisms=OAUTHBEARER",
-            $"sasl.server.callback.handler.class={Security}oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler").Mechanisms[0].Bearer!.JwksUrl);
+            $"sasl.server.callback.handler.class={Security}oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler")
+            .Mechanisms[0].Bearer!.JwksUrl);
     }
 
     [Theory]
@@ -65,7 +77,8 @@ public sealed class SaslConfigReaderTests
     [ConfigKey("sasl.oauthbearer.allow.unverified.issuer"), ConfigKey("sasl.oauthbearer.allow.unverified.audience")]
     public void Claim_is_unverified_only_if_explicitly_allowed(string claim, string other)
     {
-        string[] settings = ["sasl.enabled.mechanisms=OAUTHBEARER", "sasl.oauthbearer.jwks.endpoint.url=file:///keys.json", $"sasl.oauthbearer.expected.{other}=x"];
+        string[] settings = ["sasl.enabled.mechanisms=OAUTHBEARER", "sasl.oauthbearer.jwks.endpoint.url=file:///keys.json",
+            $"sasl.oauthbearer.expected.{other}=x"];
         Assert.Throws<StartupException>(() => Read(settings));
         Assert.NotNull(Read([.. settings, $"sasl.oauthbearer.allow.unverified.{claim}=true"]).Mechanisms[0].Bearer);
     }
@@ -75,7 +88,8 @@ public sealed class SaslConfigReaderTests
     public void JAAS_entries_are_read_from_the_file_in_KAFKA_OPTS()
     {
         using var folder = new TempFolder();
-        File.WriteAllText(folder.At("jaas.conf"), $"KafkaServer {{ {Plain}user_a=\"b\"; }}; sasl_plaintext.KafkaServer {{ {Plain}user_c=\"d\"; }};");
+        File.WriteAllText(
+            folder.At("jaas.conf"), $"KafkaServer {{ {Plain}user_a=\"b\"; }}; sasl_plaintext.KafkaServer {{ {Plain}user_c=\"d\"; }};");
         var config = Load(
             [new("KAFKA_OPTS", $"-Xmx1G -Djava.security.auth.login.config={folder.At("jaas.conf")} -Dx=y")],
             "sasl.enabled.mechanisms=PLAIN", "listeners=SASL_PLAINTEXT://127.0.0.1:0,OTHER://127.0.0.1:0",
@@ -85,7 +99,8 @@ public sealed class SaslConfigReaderTests
     }
 
     [Theory]
-    [InlineData("listener.name.plaintext.sasl.enabled.mechanisms", "PLAIN"), InlineData("listener.name.plaintext.plain.sasl.jaas.config", "x required a=s3cret;")]
+    [InlineData("listener.name.plaintext.sasl.enabled.mechanisms", "PLAIN"), InlineData(
+        "listener.name.plaintext.plain.sasl.jaas.config", "x required a=s3cret;")]
     public void SASL_key_for_a_listener_without_SASL_is_rejected(string key, string value)
     {
         var message = Assert.Throws<StartupException>(() => BrokerConfig.FromSettings([new(key, value)])).Message;
@@ -112,7 +127,8 @@ public sealed class SaslConfigReaderTests
             File.SetUnixFileMode(file, UnixFileMode.UserRead | UnixFileMode.UserWrite | (isWorldReadable ? UnixFileMode.OtherRead : 0));
             var warnings = new List<string>();
             ConfigLoader.Load(new ConfigInputs { File = file }, warnings.Add);
-            Assert.Equal(isWorldReadable, warnings.Exists(warning => warning.StartsWith($"{file} contains passwords", StringComparison.Ordinal)));
+            Assert.Equal(
+                isWorldReadable, warnings.Exists(warning => warning.StartsWith($"{file} contains passwords", StringComparison.Ordinal)));
         }
     }
 
@@ -142,11 +158,14 @@ public sealed class SaslConfigReaderTests
         1000, Read("sasl.enabled.mechanisms=SCRAM-SHA-256",
             "listener.name.sasl_plaintext.sasl.server.max.receive.size=1000").MaxFrameBytes);
 
-    private static ListenerSaslConfig Read(params string[] settings) => SaslConfigReader.Read(Load([], [.. settings, "listeners=SASL_PLAINTEXT://127.0.0.1:0"]), "SASL_PLAINTEXT");
+    private static ListenerSaslConfig Read(params string[] settings) =>
+        SaslConfigReader.Read(Load([], [.. settings, "listeners=SASL_PLAINTEXT://127.0.0.1:0"]), "SASL_PLAINTEXT");
 
-    private static BrokerConfig Load(KeyValuePair<string, string>[] environment, params string[] settings) => ConfigLoader.Load(new ConfigInputs
+    private static BrokerConfig Load(KeyValuePair<string, string>[] environment, params string[] settings) =>
+        ConfigLoader.Load(new ConfigInputs
     {
         Environment = environment,
-        Flags = settings.Where(setting => setting.Length > 0).Select(setting => setting.Split('=', 2)).Select(parts => KeyValuePair.Create(parts[0], parts[1])),
+        Flags = settings.Where(setting => setting.Length > 0).Select(setting => setting.Split('=', 2))
+            .Select(parts => KeyValuePair.Create(parts[0], parts[1])),
     });
 }

@@ -19,7 +19,8 @@ public sealed class StorePasswordTests
     public void Store_opens_only_with_its_password(string locationKey, string file, string passwordKey)
     {
         var location = KeyValuePair.Create(locationKey, Checkout.At($"tests/Barnabas.Tests/Protocol/Certificates/Stores/{file}"));
-        void Open(string password) => new TlsSource("links", null, config => TlsSettings.ForPeerConnections(config, "SSL"), OperatorLog.None)
+        void Open(string password) =>
+            new TlsSource("links", null, config => TlsSettings.ForPeerConnections(config, "SSL"), OperatorLog.None)
             .Open(BrokerConfig.FromSettings(location, KeyValuePair.Create(passwordKey, password)), DateTimeOffset.UtcNow);
 
         Open("s3cret");

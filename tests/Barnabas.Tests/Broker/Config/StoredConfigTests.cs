@@ -93,7 +93,8 @@ public sealed class StoredConfigTests
     {
         var node = TestNode.With(["data"]);
         var config = BrokerConfig.FromSettings(KeyValuePair.Create("log.dirs", node.Data)).WithBootstrapUsers(records);
-        StorageFormatter.Run(config, config.MetadataLogDir, StorageFormatter.NewId().ToString(), [StorageFormatter.CreateStandaloneVoter(config)]);
+        StorageFormatter.Run(
+            config, config.MetadataLogDir, StorageFormatter.NewId().ToString(), [StorageFormatter.CreateStandaloneVoter(config)]);
         return node;
     }
 

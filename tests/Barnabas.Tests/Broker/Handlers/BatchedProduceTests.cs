@@ -39,7 +39,8 @@ public class BatchedProduceTests
         using var client = server.Connect();
         using (await server.BlockShard(partition: 0))
         {
-            client.Send(Frames(Produce(1, (0, Batch("a"))), Produce(1, (0, Batch("b"))), Produce(1, (1, Batch("c"))), Fetch(0, (0, 0), (1, 0))));
+            client.Send(
+                Frames(Produce(1, (0, Batch("a"))), Produce(1, (0, Batch("b"))), Produce(1, (1, Batch("c"))), Fetch(0, (0, 0), (1, 0))));
             await TestServer.Until(() => server.Table.Find("t", 1)!.View.HighWatermark == 1 && server.RequestBytesHeld > 0);
             using var other = server.Connect();
             other.SendMessage(Produce(1, (2, Batch("d"))), Version);
@@ -58,17 +59,21 @@ public class BatchedProduceTests
         using var client = server.Connect();
         using (await server.BlockShard(partition: 0))
         {
-            client.Send([.. Frames(Produce(1, (0, Batch("a"))), Produce(1, (1, Batch("b")))), .. TestClient.Frame(ApiKey.Produce, 99, 1, [])]);
+            client.Send(
+                [.. Frames(Produce(1, (0, Batch("a"))), Produce(1, (1, Batch("b")))), .. TestClient.Frame(ApiKey.Produce, 99, 1, [])]);
             Assert.Null(client.Receive());
         }
 
-        await TestServer.Until(() => server.Table.Snapshot().Sum(replica => replica.View.HighWatermark) == 2 && server.RequestBytesHeld == 0);
+        await TestServer.Until(
+            () => server.Table.Snapshot().Sum(replica => replica.View.HighWatermark) == 2 && server.RequestBytesHeld == 0);
     }
 
     private static byte[] Frames(params IMessage[] requests) => TestClientMessages.Frames(Version, requests);
 
     private static List<(ErrorCode Error, long Offset)> ReceiveResults(TestClient client) =>
-        [.. client.ReceiveMessage<ProduceResponse>(Version).Responses[0].PartitionResponses.Select(part => (part.ErrorCode, part.BaseOffset))];
+        [.. client.ReceiveMessage<ProduceResponse>(Version).Responses[0].PartitionResponses.Select(
+            part => (part.ErrorCode, part.BaseOffset))];
 
-    private static List<List<string>> GetValues(FetchResponse response) => [.. response.Responses[0].Partitions.Select(part => Values(part.Records ?? []))];
+    private static List<List<string>> GetValues(FetchResponse response) =>
+        [.. response.Responses[0].Partitions.Select(part => Values(part.Records ?? []))];
 }

@@ -126,7 +126,8 @@ public sealed class ColdFetchTests
         var disk = new ColdDisk();
         await using var node = await StartColdNode(disk, TimeProvider.System);
         using var client = node.Connect();
-        Assert.Equal(Value(0), Values(client.Call<FetchResponse>(PartitionServer.Fetch(0, (0, 0)), 12).Responses[0].Partitions[0].Records!)[0]);
+        Assert.Equal(
+            Value(0), Values(client.Call<FetchResponse>(PartitionServer.Fetch(0, (0, 0)), 12).Responses[0].Partitions[0].Records!)[0]);
         Assert.NotEmpty(disk.BlockedThreads);
         Assert.Empty(disk.ReadUncached);
     }
@@ -141,12 +142,18 @@ public sealed class ColdFetchTests
         client.Call<AlterClientQuotasResponse>(
             new AlterClientQuotasRequest
             {
-                Entries = [new() { Entity = [new() { EntityType = "client-id", EntityName = "test" }], Ops = [new() { Key = "request_percentage", Value = 0.001 }] }],
+                Entries = [new()
+                {
+                    Entity = [new() { EntityType = "client-id", EntityName = "test" }],
+                    Ops = [new() { Key = "request_percentage", Value = 0.001 }],
+                }],
             },
             1);
         var clockReads = 0;
         time.Ahead = () => TimeSpan.FromMilliseconds(
-            Thread.CurrentThread.Name?.StartsWith("background", StringComparison.Ordinal) == true ? Interlocked.Increment(ref clockReads) : 0);
+            Thread.CurrentThread.Name?.StartsWith("background", StringComparison.Ordinal) == true
+                ? Interlocked.Increment(ref clockReads)
+                : 0);
         Assert.Equal(0, client.Call<FetchResponse>(PartitionServer.Fetch(0, (0, Records - 1)), 12).ThrottleTimeMs);
         Assert.NotEqual(0, client.Call<FetchResponse>(PartitionServer.Fetch(0, (0, 0)), 12).ThrottleTimeMs);
     }

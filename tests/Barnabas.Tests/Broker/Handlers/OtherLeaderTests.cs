@@ -32,8 +32,10 @@ public sealed class OtherLeaderTests
     }
 
     [Theory]
-    [InlineData(10, false, ErrorCode.NotLeaderOrFollower), InlineData(11, false), InlineData(15, false), InlineData(16, true), InlineData(18, true)]
-    public async Task Fetch_response_names_the_leader_unless_the_follower_can_serve_it(short version, bool namesLeader, ErrorCode followerError = ErrorCode.None)
+    [InlineData(10, false, ErrorCode.NotLeaderOrFollower), InlineData(11, false), InlineData(15, false), InlineData(16, true), InlineData(
+        18, true)]
+    public async Task Fetch_response_names_the_leader_unless_the_follower_can_serve_it(
+        short version, bool namesLeader, ErrorCode followerError = ErrorCode.None)
     {
         await using var server = new PartitionServer(TransportKind.Epoll);
         await server.LoseLeadership(0);

@@ -39,7 +39,8 @@ internal sealed class PartitionServer : IAsyncDisposable
     private MetadataImage _image;
 
     public PartitionServer(
-        TransportKind kind, int partitions = 3, LogConfig? config = null, bool decompresses = false, IDisk? disk = null, NetworkLimits? limits = null)
+        TransportKind kind, int partitions = 3, LogConfig? config = null, bool decompresses = false, IDisk? disk = null,
+        NetworkLimits? limits = null)
     {
         _disk = disk ?? new FileDisk();
         _group = IoLoopGroup.Acquire(kind, SystemClock.Instance, ioThreads: 2);
@@ -60,7 +61,8 @@ internal sealed class PartitionServer : IAsyncDisposable
         var finder = new PartitionFinder(Table, () => _image);
 
         var maintenanceLoop = new Loop("upkeep", _group.BackgroundLoops, SystemClock.Instance);
-        _maintenance = new LogMaintenance(maintenanceLoop, Table.Snapshot, new MaintenanceIntervals(), new MaintenanceDisk(health, () => { }, () => { }, () => { }, () => { }));
+        _maintenance = new LogMaintenance(maintenanceLoop, Table.Snapshot, new MaintenanceIntervals(),
+            new MaintenanceDisk(health, () => { }, () => { }, () => { }, () => { }));
         _shards.SetMaintenance(_maintenance);
         SlowBatchLoop = new Loop("slow", _group.BackgroundLoops, SystemClock.Instance);
         ColdReads = new ColdReads([new Loop("aside", _group.BackgroundLoops, SystemClock.Instance)], SystemClock.Instance, memoryBytes: 0);
@@ -270,7 +272,8 @@ internal static class TestClientMessages
 
     /// <summary>Returns the concatenated frames of the requests, to be sent in one write.</summary>
     public static byte[] Frames(short version, params IMessage[] requests) =>
-        [.. requests.SelectMany(request => TestClient.Frame((ApiKey)request.Schema.Key!, version, 1, MessageCodec.Encode(request, version)))];
+        [.. requests.SelectMany(
+            request => TestClient.Frame((ApiKey)request.Schema.Key!, version, 1, MessageCodec.Encode(request, version)))];
 
     public static T ReceiveMessage<T>(this TestClient client, short version)
         where T : IMessage<T>

@@ -12,7 +12,8 @@ namespace Barnabas.Tests.Broker.Handlers;
 
 public class ProduceFetchTests
 {
-    public static TheoryData<TransportKind> Transports => OperatingSystem.IsLinux() ? [TransportKind.Epoll, TransportKind.Sockets] : [TransportKind.Sockets];
+    public static TheoryData<TransportKind> Transports =>
+        OperatingSystem.IsLinux() ? [TransportKind.Epoll, TransportKind.Sockets] : [TransportKind.Sockets];
 
     public static TheoryData<TransportKind, short, short> Versions()
     {
@@ -61,7 +62,8 @@ public class ProduceFetchTests
         for (var round = 0; round < 1000; round++)
         {
             var produce = TestClientMessages.Frames(12, Produce(1, (0, Batch("a"))));
-            reader.SendMessage(Fetch(600_000, [(0, round), .. Enumerable.Range(1, Partitions - 1).Select(partition => (partition, 0L))]), 12);
+            reader.SendMessage(
+                Fetch(600_000, [(0, round), .. Enumerable.Range(1, Partitions - 1).Select(partition => (partition, 0L))]), 12);
             Thread.SpinWait(round % 100 * 50);
             writer.Send(produce);
             Assert.Equal(["a"], Values(reader.ReceiveMessage<FetchResponse>(12).Responses[0].Partitions[0].Records!));

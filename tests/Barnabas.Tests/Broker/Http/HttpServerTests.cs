@@ -42,7 +42,8 @@ public sealed class HttpServerTests : IAsyncLifetime
     [InlineData("GET /nowhere HTTP/1.1\r\n\r\n", "HTTP/1.1 404 Not Found")]
     [InlineData("DELETE /text HTTP/1.1\r\n\r\n", "HTTP/1.1 405 Method Not Allowed")]
     [InlineData("hello\r\n\r\n", "HTTP/1.1 400 Bad Request")]
-    public void Invalid_request_gets_the_matching_status_code(string request, string response) => Assert.StartsWith(response, Send(request));
+    public void Invalid_request_gets_the_matching_status_code(string request, string response) =>
+        Assert.StartsWith(response, Send(request));
 
     [Fact]
     public void Unread_body_or_oversized_head_still_gets_a_response()

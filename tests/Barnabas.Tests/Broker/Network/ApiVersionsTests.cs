@@ -68,9 +68,11 @@ public sealed class ApiVersionsTests
         await using var server = new TestServer(TransportKind.Sockets, broker);
         using var client = server.Connect();
         ErrorCode SendWithIdentity(string? cluster, int node) => client.Call<ApiVersionsResponse>(
-            new ApiVersionsRequest { ClientSoftwareName = "a", ClientSoftwareVersion = "1", ClusterId = cluster, NodeId = node }, 5).ErrorCode;
+            new ApiVersionsRequest { ClientSoftwareName = "a", ClientSoftwareVersion = "1", ClusterId = cluster, NodeId = node },
+            5).ErrorCode;
         Assert.Equal([ErrorCode.None, ErrorCode.None], [SendWithIdentity(null, -1), SendWithIdentity("here", 1)]);
-        Assert.Equal([ErrorCode.RebootstrapRequired, ErrorCode.RebootstrapRequired], [SendWithIdentity("there", 1), SendWithIdentity("here", 2)]);
+        Assert.Equal(
+            [ErrorCode.RebootstrapRequired, ErrorCode.RebootstrapRequired], [SendWithIdentity("there", 1), SendWithIdentity("here", 2)]);
         Assert.Equal([ErrorCode.InvalidRequest, ErrorCode.InvalidRequest], [SendWithIdentity("here", -1), SendWithIdentity(null, 1)]);
     }
 

@@ -25,7 +25,8 @@ public sealed class BackpressureTests
             request.Complete();
         });
         await using var server = new TestServer(kind, TestServer.Table(handler, new EchoHandler(ApiKey.Metadata)));
-        using var nonReader = server.Connect(receiveBufferBytes: 64 * 1024); // Otherwise the kernel's buffer can grow to hold a third of the data.
+        // Otherwise the kernel's buffer can grow to hold a third of the data.
+        using var nonReader = server.Connect(receiveBufferBytes: 64 * 1024);
         var frame = TestClient.Frame(ApiKey.Heartbeat, 0, 1, new byte[10_000]);
         var sender = Task.Run(() =>
         {

@@ -98,7 +98,8 @@ public sealed class ConnectionLimitTests
         await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)));
         ITransport transport = kind == TransportKind.Epoll ? new EpollTransport() : new SocketTransport();
         var admitted = new TaskCompletionSource<IPEndPoint>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var listener = transport.Listen(new IPEndPoint(IPAddress.Loopback, 0), 10, server.Loops, new RejectingAcceptor(admitted), paused: true);
+        var listener =
+            transport.Listen(new IPEndPoint(IPAddress.Loopback, 0), 10, server.Loops, new RejectingAcceptor(admitted), paused: true);
         using var client = new TcpClient(AddressFamily.InterNetwork);
         await client.ConnectAsync(listener.EndPoint);
         for (var turn = 0; turn < 10; turn++)

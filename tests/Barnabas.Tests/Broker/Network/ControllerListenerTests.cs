@@ -60,7 +60,8 @@ public sealed class ControllerListenerTests
         };
         var start = node.Start();
         using var client = new TestClient(new IPEndPoint(IPAddress.Loopback, port));
-        var versions = client.Call<ApiVersionsResponse>(new ApiVersionsRequest { ClientSoftwareName = "a", ClientSoftwareVersion = "1" }, 4);
+        var versions =
+            client.Call<ApiVersionsResponse>(new ApiVersionsRequest { ClientSoftwareName = "a", ClientSoftwareVersion = "1" }, 4);
         Assert.Equal(ErrorCode.None, versions.ErrorCode);
         Assert.Contains(versions.ApiKeys, api => api.ApiKey == (short)ApiKey.CreateTopics);
         Assert.Equal(ErrorCode.NotController, CreateTopic(client));

@@ -139,7 +139,8 @@ public sealed class SliceTests
         Assert.Empty(server.Faults);
     }
 
-    private static DelegateHandler CreateSliceHandler(IByteSource file, int length, Action<IOException>? readFailed) => new(ApiKey.Heartbeat, request =>
+    private static DelegateHandler CreateSliceHandler(IByteSource file, int length, Action<IOException>? readFailed) =>
+        new(ApiKey.Heartbeat, request =>
     {
         request.AddSlice(request.Reply.Length, file, 0, length, lease: null, readFailed);
         request.Complete();

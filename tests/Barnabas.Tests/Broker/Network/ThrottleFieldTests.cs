@@ -37,7 +37,8 @@ public sealed class ThrottleFieldTests
                 System.Buffers.Binary.BinaryPrimitives.WriteInt32BigEndian(frame.At(at, sizeof(int)), WaitMs);
                 var reader = new ByteReader(frame.Written[bodyAt..]);
                 var decoded = ApiTable.ReadResponse(api.Key, ref reader, version);
-                Assert.Equal((api.Name, version, WaitMs), (api.Name, version, decoded.GetType().GetProperty("ThrottleTimeMs")!.GetValue(decoded)));
+                Assert.Equal(
+                    (api.Name, version, WaitMs), (api.Name, version, decoded.GetType().GetProperty("ThrottleTimeMs")!.GetValue(decoded)));
             }
         }
 

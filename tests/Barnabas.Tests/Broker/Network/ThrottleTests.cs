@@ -129,7 +129,8 @@ public sealed class ThrottleTests
         var heartbeat = new DelegateHandler(ApiKey.Heartbeat, request => request.Complete(new HeartbeatResponse()));
         var join = new DelegateHandler(ApiKey.JoinGroup, request =>
         {
-            request.Connection.LimitThrottleToSession(MessageCodec.Decode<JoinGroupRequest>(request.Body, request.ApiVersion).SessionTimeoutMs);
+            request.Connection.LimitThrottleToSession(
+                MessageCodec.Decode<JoinGroupRequest>(request.Body, request.ApiVersion).SessionTimeoutMs);
             request.Complete(new JoinGroupResponse());
         });
         var server = new TestServer(kind, TestServer.Table(produce, heartbeat, join), limits, time);

@@ -47,12 +47,18 @@ public sealed class ClusterLagTests
         var commit = new OffsetCommitRequest
         {
             GroupId = "g",
-            Topics = [new() { Name = "t", Partitions = [new() { PartitionIndex = 0, CommittedOffset = 1 }, new() { PartitionIndex = 1, CommittedOffset = 2 }] }],
+            Topics = [new()
+            {
+                Name = "t",
+                Partitions = [new() { PartitionIndex = 0, CommittedOffset = 1 }, new() { PartitionIndex = 1, CommittedOffset = 2 }],
+            }],
         };
-        Polling.Until(() => coordinator.Call<OffsetCommitResponse>(commit, 9).Topics[0].Partitions.TrueForAll(p => p.ErrorCode == ErrorCode.None));
+        Polling.Until(
+            () => coordinator.Call<OffsetCommitResponse>(commit, 9).Topics[0].Partitions.TrueForAll(p => p.ErrorCode == ErrorCode.None));
 
         // A scrape omits the partitions whose leader does not respond in time.
-        double? Sample(string name, string lastLabel) => Http.GetStringAsync(new Uri($"http://127.0.0.1:{httpPort}/metrics")).Result.Split('\n')
+        double? Sample(string name, string lastLabel) =>
+            Http.GetStringAsync(new Uri($"http://127.0.0.1:{httpPort}/metrics")).Result.Split('\n')
             .Where(line => line.StartsWith($"kafka_consumergroup_{name}{{", StringComparison.Ordinal) && line.Contains($"{lastLabel}}} "))
             .Select(line => (double?)double.Parse(line.Split(' ')[^1], CultureInfo.InvariantCulture)).SingleOrDefault();
         const string Remote = "partition=\"1\"";
@@ -60,7 +66,10 @@ public sealed class ClusterLagTests
         Polling.Until(() => Sample("lag_sum", "topic=\"t\"") == 7);
         Polling.Until(() => (int?)Sample("group_lag_seconds", Remote) / 3600 == 3);
 
-        var trim = new DeleteRecordsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "t", Partitions = [new() { PartitionIndex = 1, Offset = 4 }] }] };
+        var trim = new DeleteRecordsRequest
+        {
+            TimeoutMs = 30_000, Topics = [new() { Name = "t", Partitions = [new() { PartitionIndex = 1, Offset = 4 }] }],
+        };
         Assert.Equal(ErrorCode.None, other.Call<DeleteRecordsResponse>(trim, 2).Topics[0].Partitions[0].ErrorCode);
         commit.Topics[0].Partitions[1].CommittedOffset = 3;
         coordinator.Call<OffsetCommitResponse>(commit, 9);

@@ -17,7 +17,8 @@ public sealed class CopiedDirectoryTests
         await node.Stop();
         Copy(node.At("old"), node.At("new"));
         node.SetDirectories(directories.Split(','));
-        Assert.Contains("one is a copy of the other; remove the copy from log.dirs", await node.AssertStartupFails(), StringComparison.Ordinal);
+        Assert.Contains(
+            "one is a copy of the other; remove the copy from log.dirs", await node.AssertStartupFails(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -27,7 +28,8 @@ public sealed class CopiedDirectoryTests
         for (var start = 0; start < 3; start++)
         {
             var exception = await Assert.ThrowsAsync<StartupException>(node.Start);
-            Assert.Contains("is older than this broker's last shutdown, and lacks 1 of its partitions", exception.Message, StringComparison.Ordinal);
+            Assert.Contains(
+                "is older than this broker's last shutdown, and lacks 1 of its partitions", exception.Message, StringComparison.Ordinal);
         }
 
         await AssertRecordsReturnWithNewMetadata(node);

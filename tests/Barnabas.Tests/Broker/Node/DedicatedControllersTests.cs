@@ -26,7 +26,8 @@ public sealed class DedicatedControllersTests : IAsyncLifetime
         int[] ports = [KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort()];
         var voters = string.Join(',', ports.Select((port, index) => $"{index + 11}@127.0.0.1:{port}"));
         var controllers = ports.Select((port, index) => Add(
-            "process.roles=controller", $"node.id={index + 11}", $"listeners=CONTROLLER://127.0.0.1:{port}", $"controller.quorum.voters={voters}")).ToList();
+            "process.roles=controller", $"node.id={index + 11}", $"listeners=CONTROLLER://127.0.0.1:{port}",
+            $"controller.quorum.voters={voters}")).ToList();
         var broker = Add("process.roles=broker", "node.id=1", "listeners=PLAINTEXT://127.0.0.1:0", $"controller.quorum.voters={voters}");
         await Task.WhenAll(_nodes.Select(node => node.Start()));
         foreach (var controller in controllers)
@@ -63,10 +64,12 @@ public sealed class DedicatedControllersTests : IAsyncLifetime
         KafkaServerProcess.Run("storage", "format", "--no-initial-controllers", "--cluster-id", Cluster, "--config", properties);
         using var kafka = KafkaServerProcess.Start(properties, brokerPort);
         using var client = new TestClient(new IPEndPoint(IPAddress.Loopback, brokerPort));
-        var request = new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "t", NumPartitions = 1, ReplicationFactor = 1 }] };
+        var request =
+            new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "t", NumPartitions = 1, ReplicationFactor = 1 }] };
         Assert.Equal(ErrorCode.None, client.Call<CreateTopicsResponse>(request, 7).Topics[0].ErrorCode);
         using var httpClient = new HttpClient();
-        Assert.Contains("\nkafka_brokers 1\n", await httpClient.GetStringAsync($"http://127.0.0.1:{http}/metrics"), StringComparison.Ordinal);
+        Assert.Contains(
+            "\nkafka_brokers 1\n", await httpClient.GetStringAsync($"http://127.0.0.1:{http}/metrics"), StringComparison.Ordinal);
         Assert.Equal("ready\n", await httpClient.GetStringAsync($"http://127.0.0.1:{http}/health/ready"));
         kafka.Stop();
     }

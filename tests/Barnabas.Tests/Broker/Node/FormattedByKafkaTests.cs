@@ -9,7 +9,8 @@ namespace Barnabas.Tests.Broker.Node;
 [Trait("Category", "Slow")]
 public sealed class FormattedByKafkaTests : IAsyncLifetime
 {
-    private readonly int[] _ports = [KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort()];
+    private readonly int[] _ports =
+        [KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort()];
     private readonly List<TestNode> _nodes = [];
 
     public Task InitializeAsync() => Task.CompletedTask;
@@ -37,7 +38,8 @@ public sealed class FormattedByKafkaTests : IAsyncLifetime
         var (port, votersSetting) = (KafkaServerProcess.TakeFreePort(), $"controller.quorum.voters=1@127.0.0.1:{_ports[0]}");
         var node = CreateNode(1);
         var properties = node.At("kafka.properties");
-        File.WriteAllLines(properties, node.Settings.Select(setting => setting.Replace("127.0.0.1:0", $"127.0.0.1:{port}")).Append(votersSetting));
+        File.WriteAllLines(
+            properties, node.Settings.Select(setting => setting.Replace("127.0.0.1:0", $"127.0.0.1:{port}")).Append(votersSetting));
         KafkaServerProcess.Run("storage", "format", "--cluster-id", "1P25tydhShOuY3Xde4NhoQ", "--config", properties);
         using (var kafka = KafkaServerProcess.Start(properties, port))
         {
@@ -53,7 +55,8 @@ public sealed class FormattedByKafkaTests : IAsyncLifetime
             await node.Start();
             using (var client = node.Connect())
             {
-                Assert.Contains(client.Call<MetadataResponse>(new MetadataRequest { Topics = null }, 12).Topics, topic => topic.Name == "kept");
+                Assert.Contains(
+                    client.Call<MetadataResponse>(new MetadataRequest { Topics = null }, 12).Topics, topic => topic.Name == "kept");
             }
 
             node.CreateTopic(setting.Split('=')[0]);
@@ -75,8 +78,10 @@ public sealed class FormattedByKafkaTests : IAsyncLifetime
         var node = TestNode.With(
             ["data"],
             [
-                $"node.id={id}", $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{_ports[id - 1]}", "process.roles=broker,controller",
-                "controller.listener.names=CONTROLLER", "listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT", .. settings,
+                $"node.id={id}", $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{_ports[id - 1]}",
+                "process.roles=broker,controller",
+                "controller.listener.names=CONTROLLER", "listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT",
+                .. settings,
             ]);
         node.OpensController = true;
         _nodes.Add(node);

@@ -29,7 +29,8 @@ public sealed class InternalTopicTests : IAsyncLifetime
     {
         int[] ports = [Ports.Take(), Ports.Take(), Ports.Take()];
         var voters = string.Join(',', ports.Select((port, index) => $"{index + 1}@127.0.0.1:{port}"));
-        await Task.WhenAll(ports.Select((port, index) => AddCombined(index + 1, port, $"controller.quorum.voters={voters}").Start()).ToList());
+        await Task.WhenAll(
+            ports.Select((port, index) => AddCombined(index + 1, port, $"controller.quorum.voters={voters}").Start()).ToList());
         using var client = _nodes[0].Connect();
         CreateInternalTopics(client);
 
@@ -71,7 +72,8 @@ public sealed class InternalTopicTests : IAsyncLifetime
 
     private TestNode AddCombined(int id, int controllerPort, params string[] settings)
     {
-        var node = TestNode.With(["data"], [.. Small, .. settings, $"node.id={id}", $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{controllerPort}"]);
+        var node = TestNode.With(["data"],
+            [.. Small, .. settings, $"node.id={id}", $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{controllerPort}"]);
         node.OpensController = true;
         _nodes.Add(node);
         return node;
@@ -88,13 +90,15 @@ public sealed class InternalTopicTests : IAsyncLifetime
 
     private static List<MetadataResponse.MetadataResponsePartition> Partitions(TestClient client)
     {
-        var request = new MetadataRequest { Topics = [new() { Name = Offsets }, new() { Name = Transactions }], AllowAutoTopicCreation = false };
+        var request =
+            new MetadataRequest { Topics = [new() { Name = Offsets }, new() { Name = Transactions }], AllowAutoTopicCreation = false };
         return [.. client.Call<MetadataResponse>(request, 9).Topics.SelectMany(topic => topic.Partitions)];
     }
 
     private static (string? Value, ConfigSource Source) Describe(TestClient client, sbyte type, string name, string key)
     {
-        var request = new DescribeConfigsRequest { Resources = [new() { ResourceType = type, ResourceName = name, ConfigurationKeys = [key] }] };
+        var request =
+            new DescribeConfigsRequest { Resources = [new() { ResourceType = type, ResourceName = name, ConfigurationKeys = [key] }] };
         var config = client.Call<DescribeConfigsResponse>(request, 4).Results[0].Configs.Single();
         return (config.Value, (ConfigSource)config.ConfigSource);
     }

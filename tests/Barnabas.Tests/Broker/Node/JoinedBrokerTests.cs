@@ -38,7 +38,8 @@ public sealed class JoinedBrokerTests
         {
             Name = "both", NumPartitions = 2, ReplicationFactor = 2, Configs = [new() { Name = "min.insync.replicas", Value = "2" }],
         };
-        var created = secondClient.Call<CreateTopicsResponse>(new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [topic] }, 7).Topics[0];
+        var created =
+            secondClient.Call<CreateTopicsResponse>(new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [topic] }, 7).Topics[0];
         Assert.Equal(ErrorCode.None, created.ErrorCode);
 
         // Each broker leads one partition, and acknowledges a record once the other has replicated it.
@@ -60,7 +61,8 @@ public sealed class JoinedBrokerTests
         node.OpensController = true;
         await node.Start();
         using var controller = new TestClient(new IPEndPoint(IPAddress.Loopback, _port));
-        var creation = new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "a", NumPartitions = 1, ReplicationFactor = 1 }] };
+        var creation =
+            new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "a", NumPartitions = 1, ReplicationFactor = 1 }] };
         var response = Send(controller, creation, 7);
         Assert.Equal(ErrorCode.None, response.ErrorCode);
         var created = FrameCodec.DecodeResponse<CreateTopicsResponse>(response.ResponseData, 7, out var correlationId);
@@ -86,7 +88,8 @@ public sealed class JoinedBrokerTests
         ["data"], "process.roles=broker", "node.id=2", "listeners=PLAINTEXT://127.0.0.1:0",
         $"controller.quorum.bootstrap.servers=127.0.0.1:{_port}");
 
-    private static string GetClusterId(TestClient client) => client.Call<DescribeClusterResponse>(new DescribeClusterRequest(), 0).ClusterId;
+    private static string GetClusterId(TestClient client) =>
+        client.Call<DescribeClusterResponse>(new DescribeClusterRequest(), 0).ClusterId;
 
     private static EnvelopeResponse Send(TestClient controller, IMessage request, short version, byte[]? principal = null)
     {
@@ -94,7 +97,8 @@ public sealed class JoinedBrokerTests
         FrameCodec.WriteRequest(frame, request, version, correlationId: 5, "client");
         var envelope = new EnvelopeRequest
         {
-            RequestData = frame.Written.ToArray(), RequestPrincipal = principal ?? ForwardedPrincipal.Write(Principal.Anonymous), ClientHostAddress = [127, 0, 0, 1],
+            RequestData = frame.Written.ToArray(), RequestPrincipal = principal ?? ForwardedPrincipal.Write(Principal.Anonymous),
+            ClientHostAddress = [127, 0, 0, 1],
         };
         return controller.Call<EnvelopeResponse>(envelope, 0);
     }

@@ -12,7 +12,8 @@ public sealed class JoiningControllersTests : IAsyncLifetime
 {
     private const string Cluster = "1P25tydhShOuY3Xde4NhoQ";
     private readonly List<TestNode> _nodes = [];
-    private readonly int[] _ports = [KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort()];
+    private readonly int[] _ports =
+        [KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort()];
 
     public Task InitializeAsync()
     {
@@ -74,12 +75,14 @@ public sealed class JoiningControllersTests : IAsyncLifetime
         }
 
         Task[] early = [_nodes[0].Start(), _nodes[2].Start()];
-        Polling.Until(() => _nodes[0].Log.Contains("a new cluster is bootstrapped once all controllers confirm that they are empty", StringComparison.Ordinal));
+        Polling.Until(() => _nodes[0].Log.Contains(
+            "a new cluster is bootstrapped once all controllers confirm that they are empty", StringComparison.Ordinal));
         Assert.All(early, start => Assert.False(start.IsCompleted));
         await _nodes[1].Start();
         await Task.WhenAll(early);
         Polling.Until(() => Voters().Count == 3);
-        Assert.All(_nodes, node => Assert.Contains(Cluster, File.ReadAllText(Path.Join(node.At("data"), "meta.properties")), StringComparison.Ordinal));
+        Assert.All(_nodes,
+            node => Assert.Contains(Cluster, File.ReadAllText(Path.Join(node.At("data"), "meta.properties")), StringComparison.Ordinal));
         Create("together", 3);
 
         // All addresses change, so the log lists only addresses at which nothing listens.
@@ -98,7 +101,8 @@ public sealed class JoiningControllersTests : IAsyncLifetime
     private void SetAddresses(int id, params int[] ports)
     {
         var settings = _nodes[id - 1].Settings;
-        settings.RemoveAll(setting => setting.Length == 0 || setting.StartsWith("listeners=") || setting.StartsWith("controller.quorum.bootstrap.servers="));
+        settings.RemoveAll(setting => setting.Length == 0 || setting.StartsWith("listeners=")
+            || setting.StartsWith("controller.quorum.bootstrap.servers="));
         settings.Add($"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{_ports[id - 1]}");
         settings.Add($"controller.quorum.bootstrap.servers={string.Join(',', ports.Select(port => $"127.0.0.1:{port}"))}");
     }
@@ -115,7 +119,8 @@ public sealed class JoiningControllersTests : IAsyncLifetime
             {
                 return partition.CurrentVoters.ToDictionary(
                     voter => voter.ReplicaId,
-                    voter => (voter.ReplicaDirectoryId, (int)response.Nodes.Single(entry => entry.NodeId == voter.ReplicaId).Listeners[0].Port));
+                    voter =>
+                        (voter.ReplicaDirectoryId, (int)response.Nodes.Single(entry => entry.NodeId == voter.ReplicaId).Listeners[0].Port));
             }
         }
 
@@ -125,7 +130,10 @@ public sealed class JoiningControllersTests : IAsyncLifetime
     private void Create(string topic, short replicas)
     {
         using var client = _nodes[0].Connect();
-        var request = new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = topic, NumPartitions = 1, ReplicationFactor = replicas }] };
+        var request = new CreateTopicsRequest
+        {
+            TimeoutMs = 30_000, Topics = [new() { Name = topic, NumPartitions = 1, ReplicationFactor = replicas }],
+        };
         Assert.Equal(ErrorCode.None, client.Call<CreateTopicsResponse>(request, 7).Topics[0].ErrorCode);
     }
 }

@@ -14,7 +14,8 @@ namespace Barnabas.Tests.Broker.Node;
 public sealed class RecoverQuorumTests : IAsyncLifetime
 {
     private readonly List<TestNode> _nodes = [];
-    private readonly int[] _ports = [KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort()];
+    private readonly int[] _ports =
+        [KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort(), KafkaServerProcess.TakeFreePort()];
 
     public Task InitializeAsync()
     {
@@ -41,7 +42,10 @@ public sealed class RecoverQuorumTests : IAsyncLifetime
         var survivor = _nodes[0];
         using (var client = survivor.Connect())
         {
-            var request = new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "kept", NumPartitions = 3, ReplicationFactor = 3 }] };
+            var request = new CreateTopicsRequest
+            {
+                TimeoutMs = 30_000, Topics = [new() { Name = "kept", NumPartitions = 3, ReplicationFactor = 3 }],
+            };
             Assert.Equal(ErrorCode.None, client.Call<CreateTopicsResponse>(request, 7).Topics[0].ErrorCode);
         }
 
@@ -86,10 +90,12 @@ public sealed class RecoverQuorumTests : IAsyncLifetime
 
     private static (int Code, string Text) Recover(TestNode node, string command, params string[] more)
     {
-        var result = InProcessCommands.Run(["cluster", command, .. node.Settings.SelectMany(setting => (string[])["--config", setting]), .. more]);
+        var result =
+            InProcessCommands.Run(["cluster", command, .. node.Settings.SelectMany(setting => (string[])["--config", setting]), .. more]);
         return (result.Code, result.Output);
     }
 
     private static MetadataResponse.MetadataResponsePartition DescribePartition(TestClient client) =>
-        client.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = "kept" }] }, 12).Topics[0].Partitions.Single(p => p.PartitionIndex == 0);
+        client.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = "kept" }] }, 12).Topics[0].Partitions.Single(
+            p => p.PartitionIndex == 0);
 }

@@ -38,5 +38,6 @@ public sealed class RecreatedTopicCheckpointTests
     }
 
     private static List<string> ReadCheckpointEntries(TestNode node) =>
-        [.. Directory.GetFiles(node.Data, "*-checkpoint").SelectMany(File.ReadAllLines).Where(line => line.StartsWith("t 0 ", StringComparison.Ordinal))];
+        [.. Directory.GetFiles(node.Data, "*-checkpoint").SelectMany(File.ReadAllLines)
+            .Where(line => line.StartsWith("t 0 ", StringComparison.Ordinal))];
 }

@@ -58,7 +58,8 @@ public sealed class StaticQuorumWithKafkaTests
     private TestNode CreateNode(int id)
     {
         var node = TestNode.With(
-            ["data"], $"node.id={id}", $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{_ports[id - 1]}", $"controller.quorum.voters={Voters}");
+            ["data"], $"node.id={id}", $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{_ports[id - 1]}",
+            $"controller.quorum.voters={Voters}");
         (node.OpensController, node.ClusterId) = (true, Cluster);
         return node;
     }

@@ -77,9 +77,11 @@ public sealed class ThreeControllersTests : IAsyncLifetime
         }
 
         await Task.WhenAll(_nodes.Select(node => node.Stop()));
-        _nodes.ForEach(node => node.Settings[2] = Regex.Replace(node.Settings[2].Replace("quorum.voters", "quorum.bootstrap.servers"), @"\d@", ""));
+        _nodes.ForEach(
+            node => node.Settings[2] = Regex.Replace(node.Settings[2].Replace("quorum.voters", "quorum.bootstrap.servers"), @"\d@", ""));
         await Task.WhenAll(_nodes.Select(node => node.Start()));
-        Assert.Equal([1, 2], Polling.Retry(() => _nodes.Voters(), remaining => remaining.Count == 0).Select(voter => voter.ReplicaId).Order());
+        Assert.Equal(
+            [1, 2], Polling.Retry(() => _nodes.Voters(), remaining => remaining.Count == 0).Select(voter => voter.ReplicaId).Order());
         Create(_nodes[2], "after");
     }
 
@@ -94,7 +96,8 @@ public sealed class ThreeControllersTests : IAsyncLifetime
         await Task.WhenAll(_nodes.Skip(1).Select(node => node.Stop()));
         Directory.Delete(_nodes[0].At("data"), recursive: true);
         Task[] starts = [_nodes[0].Start(), _nodes[1].Start()];
-        Polling.Until(() => _nodes[0].Log.Contains("once a majority of the controllers has the complete metadata log without it", StringComparison.Ordinal));
+        Polling.Until(() => _nodes[0].Log.Contains(
+            "once a majority of the controllers has the complete metadata log without it", StringComparison.Ordinal));
         Assert.All(starts, start => Assert.False(start.IsCompleted));
         await _nodes[2].Start();
         await Task.WhenAll(starts);
@@ -102,7 +105,8 @@ public sealed class ThreeControllersTests : IAsyncLifetime
 
         // Its replicas are restored too, on the empty disk.
         using var client = _nodes[1].Connect();
-        Polling.Until(() => client.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = "kept" }] }, 12).Topics[0].Partitions
+        Polling.Until(
+            () => client.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = "kept" }] }, 12).Topics[0].Partitions
             .TrueForAll(partition => partition.IsrNodes.Count == 2));
     }
 
@@ -115,7 +119,8 @@ public sealed class ThreeControllersTests : IAsyncLifetime
     private static void Create(TestNode node, string topic)
     {
         using var client = node.Connect();
-        var request = new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = topic, NumPartitions = 3, ReplicationFactor = 2 }] };
+        var request =
+            new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = topic, NumPartitions = 3, ReplicationFactor = 2 }] };
         Assert.Equal(ErrorCode.None, client.Call<CreateTopicsResponse>(request, 7).Topics[0].ErrorCode);
     }
 

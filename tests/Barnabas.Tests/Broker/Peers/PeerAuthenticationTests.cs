@@ -33,10 +33,12 @@ public sealed class PeerAuthenticationTests : IAsyncLifetime
             request.Complete(new HeartbeatResponse());
         });
         _server = new TestServer(IoLoopGroup.DefaultKind, TestServer.Table(
-            new SaslHandshakeHandler(), new ApiVersionsHandler(() => FeatureView.Empty), new SaslAuthenticateHandler(), heartbeat), time: _time);
+            new SaslHandshakeHandler(), new ApiVersionsHandler(() => FeatureView.Empty), new SaslAuthenticateHandler(), heartbeat),
+            time: _time);
         _loop = new Loop("links", _server.Group.Io[0], new SystemClock(_time));
         var passwords = new Dictionary<string, string> { ["node"] = "pw" };
-        _server.Listener.Sasl = new SaslListenerOptions([new ListenerMechanism("PLAIN", MaxSessionMs: 1000, () => new PlainServer(passwords))], (_, _, _, _) => { });
+        _server.Listener.Sasl = new SaslListenerOptions(
+            [new ListenerMechanism("PLAIN", MaxSessionMs: 1000, () => new PlainServer(passwords))], (_, _, _, _) => { });
     }
 
     /// <summary>Sessions last one second, so the connection re-authenticates between calls.</summary>

@@ -95,7 +95,8 @@ public sealed class PeerConnectionTests
         using var local = new LocalNode(kind);
         var connection = local.CreateConnection(server.Listener.EndPoint.Port);
         var result = new TaskCompletionSource<PeerFailure>();
-        await local.RunOnLoop(() => connection.Send(new PeerCall<VoteResponse>(new VoteRequest(), (_, fault) => result.SetResult(fault)), 10_000));
+        await local.RunOnLoop(
+            () => connection.Send(new PeerCall<VoteResponse>(new VoteRequest(), (_, fault) => result.SetResult(fault)), 10_000));
         Assert.Equal(PeerFailure.Unsupported, await result.Task);
         Assert.Equal(PeerFailure.None, (await local.Send(connection)).Fault);
     }

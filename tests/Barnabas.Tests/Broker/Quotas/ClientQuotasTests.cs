@@ -111,7 +111,8 @@ public sealed class ClientQuotasTests
         Assert.False(quotas.HasClientQuotas);
         Assert.Equal(50, quotas.GetConnectionAccount(IPAddress.Loopback, Start)!.MaxBurst);
         Assert.Equal(20, quotas.GetConnectionAccount(IPAddress.Parse("10.0.0.1"), Start)!.MaxBurst);
-        Assert.NotSame(quotas.GetConnectionAccount(IPAddress.Parse("10.0.0.1"), Start), quotas.GetConnectionAccount(IPAddress.Parse("10.0.0.2"), Start));
+        Assert.NotSame(quotas.GetConnectionAccount(IPAddress.Parse("10.0.0.1"), Start),
+            quotas.GetConnectionAccount(IPAddress.Parse("10.0.0.2"), Start));
         Assert.Null(CreateQuotas(("producer_byte_rate", 1, [("user", "a")])).GetConnectionAccount(IPAddress.Loopback, Start));
     }
 

@@ -64,7 +64,8 @@ public sealed class MetadataFetcherTests : IDisposable
 
     private Task<BrokerNode> Start(params (string Key, string Value)[] settings) => Start(_port, "leader", settings);
 
-    private Task<BrokerNode> Start(int port, string folder, params (string Key, string Value)[] settings) => BrokerNode.StartAsync(new BrokerNodeOptions
+    private Task<BrokerNode> Start(int port, string folder, params (string Key, string Value)[] settings) =>
+        BrokerNode.StartAsync(new BrokerNodeOptions
     {
         Config = BrokerConfig.FromSettings(
         [

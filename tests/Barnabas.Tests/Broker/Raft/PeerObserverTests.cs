@@ -51,7 +51,8 @@ public sealed class PeerObserverTests
             // The leader learns the observer's progress only from its next fetch.
             var withoutLag = new Regex($@"(?m)^{ObserverId}\s+\S+\s+\d+\s+0\s+\d+\s+\d+\s+Observer");
             Assert.Matches(withoutLag, Polling.Retry(
-                () => KafkaServerProcess.Run("metadata-quorum", "--bootstrap-controller", $"127.0.0.1:{controllerPort}", "describe", "--replication"),
+                () => KafkaServerProcess.Run(
+                    "metadata-quorum", "--bootstrap-controller", $"127.0.0.1:{controllerPort}", "describe", "--replication"),
                 replicas => !withoutLag.IsMatch(replicas)));
         }
     }

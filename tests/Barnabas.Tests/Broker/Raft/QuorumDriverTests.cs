@@ -32,7 +32,8 @@ public sealed class QuorumDriverTests : IDisposable
     public void Feature_levels_in_a_Kafka_4_4_bootstrap_snapshot_are_used()
     {
         File.Delete(Path.Join(_fixture.Root, "bootstrap.checkpoint"));
-        MetadataRecord[] levels = [ImageRecords.CreateFeatureLevel("metadata.version", 33), ImageRecords.CreateFeatureLevel("share.version", 2)];
+        MetadataRecord[] levels =
+            [ImageRecords.CreateFeatureLevel("metadata.version", 33), ImageRecords.CreateFeatureLevel("share.version", 2)];
         var head = new SnapshotHead(1, 1, new VoterSet([_fixture.Self]));
         SnapshotWriter.Write(_fixture.Disk, _fixture.MetadataDirectory, SnapshotId.Bootstrap, head, levels);
         for (var start = 0; start < 2; start++)

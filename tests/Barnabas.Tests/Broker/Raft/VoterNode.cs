@@ -68,7 +68,8 @@ internal sealed class VoterNode : IAsyncDisposable
         ApiHandlers.Register(apis, new AdminContext(
             id, clusterId, Driver, ControllerChannel.Local(Driver), () => live.Broker, (_, applied) => applied()));
         var loop = new Loop("network-control", _group.Control, SystemClock.Instance);
-        _server = new NetworkServer(transport, [loop], new NetworkLimits(), new NetworkLog((_, exception) => _failed.TrySetResult(exception)));
+        _server = new NetworkServer(
+            transport, [loop], new NetworkLimits(), new NetworkLog((_, exception) => _failed.TrySetResult(exception)));
         _server.Listen("CONTROLLER", new IPEndPoint(IPAddress.Loopback, self.Endpoints[0].Port), apis);
         Driver.Start(() => { });
     }

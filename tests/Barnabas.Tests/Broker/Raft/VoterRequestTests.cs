@@ -86,7 +86,8 @@ public sealed class VoterRequestTests : IDisposable
         using (await silent.AcceptTcpClientAsync())
         {
             var second = other.Call<AddRaftVoterResponse>(request, 1);
-            Assert.Equal((ErrorCode.RequestTimedOut, "Another voter change is in progress; try again"), (second.ErrorCode, second.ErrorMessage));
+            Assert.Equal(
+                (ErrorCode.RequestTimedOut, "Another voter change is in progress; try again"), (second.ErrorCode, second.ErrorMessage));
             Assert.Equal(ErrorCode.RequestTimedOut, (await first).ErrorCode);
         }
     }

@@ -125,7 +125,8 @@ public sealed class BrokerSessionTests : IDisposable
         var epoch = _brokers.GetEpoch(2);
         request.Listeners[0].Port = 7777;
         Assert.Equal(ErrorCode.None, _brokers.Register(request));
-        Assert.Equal((epoch, epoch, false, (ushort)7777), (_brokers.GetEpoch(2), _brokers.Find(2)!.Epoch, _brokers.Find(2)!.IsFenced, _brokers.Find(2)!.Endpoints[0].Port));
+        Assert.Equal((epoch, epoch, false, (ushort)7777),
+            (_brokers.GetEpoch(2), _brokers.Find(2)!.Epoch, _brokers.Find(2)!.IsFenced, _brokers.Find(2)!.Endpoints[0].Port));
     }
 
     [Fact]
@@ -158,7 +159,8 @@ public sealed class BrokerSessionTests : IDisposable
     [InlineData("share.version", 1, 2, ErrorCode.UnsupportedVersion)]
     [InlineData("unheard.of", 0, 2, ErrorCode.None)]
     [InlineData("unheard.of", 1, 2, ErrorCode.UnsupportedVersion)]
-    public void Registration_requires_support_for_every_finalized_feature_level(string feature, short lowest, short highest, ErrorCode expected)
+    public void Registration_requires_support_for_every_finalized_feature_level(
+        string feature, short lowest, short highest, ErrorCode expected)
     {
         var request = _brokers.CreateRegistration(2);
         request.Features.RemoveAll(range => range.Name == feature);

@@ -57,9 +57,11 @@ public sealed class InternalTopicReplicasTests : IDisposable
         Assert.Equal(3, _fixture.Image.Topics.Find(Topic)!.Partitions[2].Replicas.Length);
     }
 
-    private List<string> Replicas() => [.. _fixture.Image.Topics.Find(Topic)!.Partitions.Select(partition => string.Join(',', partition.Replicas))];
+    private List<string> Replicas() =>
+        [.. _fixture.Image.Topics.Find(Topic)!.Partitions.Select(partition => string.Join(',', partition.Replicas))];
 
-    private void Reassign(int partition, params int[] replicas) => _fixture.Send<AlterPartitionReassignmentsResponse>(new AlterPartitionReassignmentsRequest
+    private void Reassign(int partition, params int[] replicas) =>
+        _fixture.Send<AlterPartitionReassignmentsResponse>(new AlterPartitionReassignmentsRequest
     {
         Topics = [new() { Name = Topic, Partitions = [new() { PartitionIndex = partition, Replicas = [.. replicas] }] }],
     });

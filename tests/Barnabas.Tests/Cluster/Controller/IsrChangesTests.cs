@@ -127,7 +127,10 @@ public sealed class IsrChangesTests : IDisposable
         {
             BrokerId = 5,
             BrokerEpoch = _brokers.GetEpoch(5),
-            Directories = [new() { Id = new Uuid(5, 2), Topics = [new() { TopicId = topic, Partitions = [new() { PartitionIndex = 0 }] }] }],
+            Directories = [new()
+            {
+                Id = new Uuid(5, 2), Topics = [new() { TopicId = topic, Partitions = [new() { PartitionIndex = 0 }] }],
+            }],
         });
         _brokers.SendHeartbeat(5, heartbeat => heartbeat.OfflineLogDirs = [new Uuid(5, 2)]);
         Assert.Equal("leader 1 epoch 0 isr 1", _brokers.DescribePartition("t"));

@@ -39,7 +39,8 @@ public sealed class KafkaMetadataInteropTests : IDisposable
         var snapshot = Directory.GetFiles(fixture.MetadataDirectory, "*.checkpoint").Order(StringComparer.Ordinal).Last();
         var copy = Path.Join(_root, Path.GetFileName(snapshot));
         File.Copy(snapshot, copy);
-        Assert.Contains("\"retention.ms\"", KafkaServerProcess.Run("dump-log", "--cluster-metadata-decoder", "--files", copy), StringComparison.Ordinal);
+        Assert.Contains("\"retention.ms\"", KafkaServerProcess.Run("dump-log", "--cluster-metadata-decoder", "--files", copy),
+            StringComparison.Ordinal);
         AssertShellOutput("first", copy, "ls", "/image/topics/byName");
         AssertShellOutput("4.3-IV0", copy, "cat", "/image/features/metadataVersion");
     }
@@ -98,8 +99,10 @@ public sealed class KafkaMetadataInteropTests : IDisposable
         using (var kafka = KafkaServerProcess.Start(properties, port))
         {
             KafkaServerProcess.Run("topics", "--bootstrap-server", kafka.Address, "--create", "--topic", "kafkas", "--partitions", "4");
-            KafkaServerProcess.Run("configs", "--bootstrap-server", kafka.Address, "--alter", "--topic", "kafkas", "--add-config", "retention.ms=77");
-            KafkaServerProcess.Run("configs", "--bootstrap-server", kafka.Address, "--alter", "--add-config", "producer_byte_rate=9", "--entity-type",
+            KafkaServerProcess.Run(
+                "configs", "--bootstrap-server", kafka.Address, "--alter", "--topic", "kafkas", "--add-config", "retention.ms=77");
+            KafkaServerProcess.Run(
+                "configs", "--bootstrap-server", kafka.Address, "--alter", "--add-config", "producer_byte_rate=9", "--entity-type",
                 "users", "--entity-default");
             kafka.Stop();
         }

@@ -51,7 +51,8 @@ internal sealed class KafkaServerProcess : IDisposable
     }
 
     /// <summary>Starts a server, and waits until its log contains the given text.</summary>
-    public static KafkaServerProcess Start(string properties, int port, string readyText = "Kafka Server started", Dictionary<string, string>? environment = null)
+    public static KafkaServerProcess Start(
+        string properties, int port, string readyText = "Kafka Server started", Dictionary<string, string>? environment = null)
     {
         var server = StartProcess(["server", properties], environment);
         var log = new List<string>();

@@ -51,7 +51,10 @@ public sealed class LeaderBalanceTests : IDisposable
         _brokers.SendHeartbeat(3);
         _fixture.Send<IncrementalAlterConfigsResponse>(new IncrementalAlterConfigsRequest
         {
-            Resources = [new() { ResourceType = 2, ResourceName = "t", Configs = [new() { Name = "unclean.leader.election.enable", Value = "true" }] }],
+            Resources = [new()
+            {
+                ResourceType = 2, ResourceName = "t", Configs = [new() { Name = "unclean.leader.election.enable", Value = "true" }],
+            }],
         });
         Assert.Equal("leader -1 epoch 1 isr ", _brokers.DescribePartition("t"));
         _brokers.AdvanceSeconds(11, 3);
@@ -61,9 +64,14 @@ public sealed class LeaderBalanceTests : IDisposable
     private void Start(bool isEnabled)
     {
         var config = BrokerConfig.FromSettings(
-            KeyValuePair.Create("auto.leader.rebalance.enable", isEnabled ? "true" : "false"), KeyValuePair.Create("leader.imbalance.check.interval.seconds", "10"));
+            KeyValuePair.Create("auto.leader.rebalance.enable", isEnabled ? "true" : "false"),
+            KeyValuePair.Create("leader.imbalance.check.interval.seconds", "10"));
         var configured = ControllerSettingsFactory.Create(config, new LiveConfig(config), _fixture.Settings.Random, "", default);
-        _fixture.Settings = _fixture.Settings with { AutoLeaderRebalanceEnabled = configured.AutoLeaderRebalanceEnabled, LeaderImbalanceCheckIntervalMs = configured.LeaderImbalanceCheckIntervalMs };
+        _fixture.Settings = _fixture.Settings with
+        {
+            AutoLeaderRebalanceEnabled = configured.AutoLeaderRebalanceEnabled,
+            LeaderImbalanceCheckIntervalMs = configured.LeaderImbalanceCheckIntervalMs,
+        };
         _fixture.Format().Start();
         _brokers.Start(2, 3);
     }

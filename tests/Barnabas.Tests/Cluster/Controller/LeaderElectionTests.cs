@@ -24,7 +24,8 @@ public sealed class LeaderElectionTests : IDisposable
     }
 
     [Theory]
-    [InlineData("in-sync", 0), InlineData("eligible", 1), InlineData("minimum", 1), InlineData("unclean-in-sync", 0), InlineData("unclean-eligible", 1)]
+    [InlineData("in-sync", 0), InlineData("eligible", 1), InlineData("minimum", 1), InlineData("unclean-in-sync", 0), InlineData(
+        "unclean-eligible", 1)]
     public void Elections_match_Kafka(string events, short eligibleLevel)
     {
         _fixture.SetEligibleLeaderReplicas(eligibleLevel > 0);
@@ -69,7 +70,8 @@ public sealed class LeaderElectionTests : IDisposable
         let partition = topic.Partitions[index]
         where !ReferenceEquals(partition, before.Topics.Find(topic.Id)!.Partitions[index])
         select $"  {topic.Name}-{index} leader {partition.Leader} isr {Format(partition.Isr)} eligible "
-            + $"{Format(partition.EligibleLeaderReplicas)} known {Format(partition.LastKnownElr)}{(partition.IsRecovering ? " recovering" : "")}";
+            + $"{Format(partition.EligibleLeaderReplicas)} known "
+            + $"{Format(partition.LastKnownElr)}{(partition.IsRecovering ? " recovering" : "")}";
 
     private static string Format(IReadOnlyCollection<int> ids) => ids.Count == 0 ? "-" : string.Join(',', ids);
 
@@ -123,11 +125,14 @@ public sealed class LeaderElectionTests : IDisposable
         var response = _fixture.Send<ElectLeadersResponse>(new ElectLeadersRequest
         {
             ElectionType = (sbyte)(type == "preferred" ? 0 : 1),
-            TopicPartitions = partition == "*" ? null : [new() { Topic = partition.Split('-')[0], Partitions = ParseIds(partition.Split('-')[1]) }],
+            TopicPartitions = partition == "*"
+                ? null
+                : [new() { Topic = partition.Split('-')[0], Partitions = ParseIds(partition.Split('-')[1]) }],
         });
         var results = response.ReplicaElectionResults.SelectMany(topic =>
             topic.PartitionResult.Select(result => $"{topic.Topic}-{result.PartitionId}:{(short)result.ErrorCode}"));
-        Assert.Equal(expected.Split(' ').Order(), [.. results.Append(((short)response.ErrorCode).ToString(CultureInfo.InvariantCulture)).Order()]);
+        Assert.Equal(
+            expected.Split(' ').Order(), [.. results.Append(((short)response.ErrorCode).ToString(CultureInfo.InvariantCulture)).Order()]);
     }
 
     private void Create(string name, string minInsync, string[] partitions)
@@ -137,7 +142,8 @@ public sealed class LeaderElectionTests : IDisposable
             Name = name,
             NumPartitions = -1,
             ReplicationFactor = -1,
-            Assignments = [.. partitions.Select((ids, i) => new CreateTopicsRequest.CreatableReplicaAssignment { PartitionIndex = i, BrokerIds = ParseIds(ids) })],
+            Assignments = [.. partitions.Select(
+                (ids, i) => new CreateTopicsRequest.CreatableReplicaAssignment { PartitionIndex = i, BrokerIds = ParseIds(ids) })],
             Configs = minInsync == "-" ? [] : [new() { Name = "min.insync.replicas", Value = minInsync }],
         };
         var response = _fixture.Send<CreateTopicsResponse>(new CreateTopicsRequest { Topics = [topic] });
@@ -146,7 +152,8 @@ public sealed class LeaderElectionTests : IDisposable
 
     private void Change(string partition, PartitionChangeRecord change)
     {
-        (change.TopicId, change.PartitionId) = (_fixture.Image.Topics.Find(partition.Split('-')[0])!.Id, ParseIds(partition.Split('-')[1])[0]);
+        (change.TopicId, change.PartitionId) =
+            (_fixture.Image.Topics.Find(partition.Split('-')[0])!.Id, ParseIds(partition.Split('-')[1])[0]);
         _fixture.Change((_, decision) => decision.Add(new MetadataRecord(PartitionChangeRecord.RecordType, 2, change)));
     }
 

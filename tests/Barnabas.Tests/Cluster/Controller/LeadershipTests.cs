@@ -66,7 +66,8 @@ public sealed class LeadershipTests : IDisposable
         Fence(epoch);
 
         // Kafka writes this record when it starts after a crash, and may be killed immediately afterwards.
-        _fixture.Change((stateMachine, decision) => decision.Add(new MetadataRecord(PartitionChangeRecord.RecordType, 2, new PartitionChangeRecord
+        _fixture.Change(
+            (stateMachine, decision) => decision.Add(new MetadataRecord(PartitionChangeRecord.RecordType, 2, new PartitionChangeRecord
         {
             TopicId = stateMachine.Image.Topics.Find("t")!.Id, PartitionId = 0, EligibleLeaderReplicas = [],
         })));

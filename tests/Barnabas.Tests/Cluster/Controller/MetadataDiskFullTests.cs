@@ -126,7 +126,10 @@ public sealed class MetadataDiskFullTests
         var results = fixture.Send<CreateTopicsResponse>(request).Topics;
         Assert.Equal([ErrorCode.None, ErrorCode.PolicyViolation, ErrorCode.None], results.Select(topic => topic.ErrorCode));
         Assert.Equal("no room", results[1].ErrorMessage);
-        var more = new CreatePartitionsRequest { Topics = [new() { Name = "a", Count = 9, Assignments = null }, new() { Name = "c", Count = 4, Assignments = null }] };
+        var more = new CreatePartitionsRequest
+        {
+            Topics = [new() { Name = "a", Count = 9, Assignments = null }, new() { Name = "c", Count = 4, Assignments = null }],
+        };
         var extended = fixture.Send<CreatePartitionsResponse>(more).Results;
         Assert.Equal([ErrorCode.PolicyViolation, ErrorCode.None], extended.Select(topic => topic.ErrorCode));
         Assert.Equal([3, 4], new[] { "a", "c" }.Select(name => fixture.Image.Topics.Find(name)!.Partitions.Length));
@@ -136,7 +139,8 @@ public sealed class MetadataDiskFullTests
     {
         var (error, hasResponse) = (ErrorCode.UnknownServerError, false);
         var request = QuorumFixture.CreateTopicRequest(name);
-        fixture.BeginSend<CreateTopicsResponse>(request, (code, reply) => (error, hasResponse) = (reply?.Topics[0].ErrorCode ?? code, true));
+        fixture.BeginSend<CreateTopicsResponse>(
+            request, (code, reply) => (error, hasResponse) = (reply?.Topics[0].ErrorCode ?? code, true));
         fixture.Host.Pump();
         return (error, hasResponse);
     }
@@ -146,7 +150,9 @@ public sealed class MetadataDiskFullTests
         var fixture = new QuorumFixture(log: log) { Disk = _disk };
         fixture.Settings = fixture.Settings with
         {
-            ValidateCapacity = partitions => partitions > maxPartitions ? new ApiError(ErrorCode.PolicyViolation, "no room") : ApiError.None,
+            ValidateCapacity = partitions => partitions > maxPartitions
+                ? new ApiError(ErrorCode.PolicyViolation, "no room")
+                : ApiError.None,
         };
         fixture.Format().Start();
         fixture.Register();

@@ -27,7 +27,8 @@ internal sealed class QuorumFixture : IScriptedController, IDisposable
         Self = new Voter(new ReplicaKey(NodeId, DirectoryId), [new VoterEndpoint("CONTROLLER", "127.0.0.1", port)], 0, 1);
         Settings = new ControllerSettings
         {
-            NodeId = NodeId, IncarnationId = Uuid.Zero, ClusterId = ClusterId, ValidateConfig = ValidateConfig, Features = SupportedFeatures.All, Random = new Randomness(seed),
+            NodeId = NodeId, IncarnationId = Uuid.Zero, ClusterId = ClusterId, ValidateConfig = ValidateConfig,
+            Features = SupportedFeatures.All, Random = new Randomness(seed),
         };
     }
 
@@ -140,7 +141,8 @@ internal sealed class QuorumFixture : IScriptedController, IDisposable
     {
         var level = new UpdateFeaturesRequest.FeatureUpdateKey
         {
-            Feature = SupportedFeatures.EligibleLeaderReplicas, MaxVersionLevel = (short)(isEnabled ? 1 : 0), UpgradeType = (sbyte)(isEnabled ? 1 : 2),
+            Feature = SupportedFeatures.EligibleLeaderReplicas, MaxVersionLevel = (short)(isEnabled ? 1 : 0),
+            UpgradeType = (sbyte)(isEnabled ? 1 : 2),
         };
         Assert.Equal(ErrorCode.None, Send<UpdateFeaturesResponse>(new UpdateFeaturesRequest { FeatureUpdates = [level] }).ErrorCode);
     }
@@ -171,7 +173,8 @@ internal sealed class QuorumFixture : IScriptedController, IDisposable
         })],
     };
 
-    public static CreateTopicsRequest CreateTopicRequest(string name, int partitions = 1, params (string Key, string Value)[] configs) => new()
+    public static CreateTopicsRequest CreateTopicRequest(string name, int partitions = 1, params (string Key, string Value)[] configs) =>
+        new()
     {
         Topics =
         [
@@ -194,7 +197,8 @@ internal sealed class QuorumFixture : IScriptedController, IDisposable
         System.IO.Directory.Delete(Root, recursive: true);
     }
 
-    private static ConfigOutcome ValidateConfig(ConfigResource resource, PersistentMap<string, string> current, IReadOnlyList<ConfigChange> changes)
+    private static ConfigOutcome ValidateConfig(
+        ConfigResource resource, PersistentMap<string, string> current, IReadOnlyList<ConfigChange> changes)
     {
         var values = current.Entries.ToDictionary(entry => entry.Key, entry => entry.Value);
         foreach (var change in changes)

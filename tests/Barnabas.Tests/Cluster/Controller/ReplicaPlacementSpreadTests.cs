@@ -100,7 +100,10 @@ public sealed class ReplicaPlacementSpreadTests : IDisposable
     private List<List<int>> Create(int partitions, short replicationFactor)
     {
         var name = $"t{_fixture.Image.Topics.All.Count()}";
-        var topic = new CreateTopicsRequest.CreatableTopic { Name = name, NumPartitions = partitions, ReplicationFactor = replicationFactor };
+        var topic = new CreateTopicsRequest.CreatableTopic
+        {
+            Name = name, NumPartitions = partitions, ReplicationFactor = replicationFactor,
+        };
         Assert.Equal(ErrorCode.None, _fixture.Send<CreateTopicsResponse>(new CreateTopicsRequest { Topics = [topic] }).Topics[0].ErrorCode);
         return [.. _fixture.Image.Topics.Find(name)!.Partitions.Select(partition => partition.Replicas.ToList())];
     }

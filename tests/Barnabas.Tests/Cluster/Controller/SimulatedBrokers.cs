@@ -80,7 +80,8 @@ internal sealed class SimulatedBrokers(QuorumFixture fixture)
             Name = name,
             NumPartitions = -1,
             ReplicationFactor = -1,
-            Assignments = [.. partitions.Select((ids, i) => new CreateTopicsRequest.CreatableReplicaAssignment { PartitionIndex = i, BrokerIds = [.. ids] })],
+            Assignments = [.. partitions.Select(
+                (ids, i) => new CreateTopicsRequest.CreatableReplicaAssignment { PartitionIndex = i, BrokerIds = [.. ids] })],
         };
         Assert.Equal(ErrorCode.None, fixture.Send<CreateTopicsResponse>(new CreateTopicsRequest { Topics = [topic] }).Topics[0].ErrorCode);
     }
@@ -97,7 +98,8 @@ internal sealed class SimulatedBrokers(QuorumFixture fixture)
         };
         var response = fixture.Send<AlterPartitionResponse>(new AlterPartitionRequest
         {
-            BrokerId = partition.Leader, BrokerEpoch = _epochs[partition.Leader], Topics = [new() { TopicId = image.Id, Partitions = [proposal] }],
+            BrokerId = partition.Leader, BrokerEpoch = _epochs[partition.Leader],
+            Topics = [new() { TopicId = image.Id, Partitions = [proposal] }],
         });
         Assert.Equal(ErrorCode.None, response.Topics[0].Partitions[0].ErrorCode);
     }

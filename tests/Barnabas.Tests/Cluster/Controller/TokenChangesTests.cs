@@ -17,7 +17,8 @@ public sealed class TokenChangesTests : IDisposable
 
     public TokenChangesTests()
     {
-        _fixture.Settings = _fixture.Settings with { Tokens = new TokenSettings(new TokenKeys("k"), 100_000, 10_000) { ExpiryCheckIntervalMs = 7000 } };
+        _fixture.Settings =
+            _fixture.Settings with { Tokens = new TokenSettings(new TokenKeys("k"), 100_000, 10_000) { ExpiryCheckIntervalMs = 7000 } };
         _fixture.Format().Start();
     }
 
@@ -62,19 +63,23 @@ public sealed class TokenChangesTests : IDisposable
     public void Renewer_must_be_a_user_principal()
     {
         var request = new CreateDelegationTokenRequest { Renewers = [new() { PrincipalType = "Group", PrincipalName = "x" }] };
-        Assert.Equal(ErrorCode.InvalidPrincipalType, Decide((stateMachine, decision) => TokenChanges.Decide(stateMachine, request, Alice, decision)).ErrorCode);
+        Assert.Equal(ErrorCode.InvalidPrincipalType,
+            Decide((stateMachine, decision) => TokenChanges.Decide(stateMachine, request, Alice, decision)).ErrorCode);
     }
 
     public void Dispose() => _fixture.Dispose();
 
-    private CreateDelegationTokenResponse Create(Principal principal, long lifetimeMs = -1) => Decide((stateMachine, decision) => TokenChanges.Decide(
-        stateMachine, new CreateDelegationTokenRequest { Renewers = [new() { PrincipalType = "User", PrincipalName = "bob" }], MaxLifetimeMs = lifetimeMs }, principal, decision));
+    private CreateDelegationTokenResponse Create(Principal principal, long lifetimeMs = -1) =>
+        Decide((stateMachine, decision) => TokenChanges.Decide(
+        stateMachine, new CreateDelegationTokenRequest { Renewers = [new() { PrincipalType = "User", PrincipalName = "bob" }],
+            MaxLifetimeMs = lifetimeMs }, principal, decision));
 
     private RenewDelegationTokenResponse Renew(Principal principal, byte[] key, long periodMs = -1) => Decide((stateMachine, decision) =>
         TokenChanges.Decide(stateMachine, new RenewDelegationTokenRequest { Hmac = key, RenewPeriodMs = periodMs }, principal, decision));
 
     private ExpireDelegationTokenResponse Expire(Principal principal, byte[] key, long periodMs) => Decide((stateMachine, decision) =>
-        TokenChanges.Decide(stateMachine, new ExpireDelegationTokenRequest { Hmac = key, ExpiryTimePeriodMs = periodMs }, principal, decision));
+        TokenChanges.Decide(
+            stateMachine, new ExpireDelegationTokenRequest { Hmac = key, ExpiryTimePeriodMs = periodMs }, principal, decision));
 
     private T Decide<T>(Func<ControllerStateMachine, Decision<MetadataRecord>, T> decide)
     {

@@ -54,7 +54,8 @@ internal static class ConsumerFixture
             GroupId = group, MemberId = member, MemberEpoch = epoch, TopicPartitions = owned is null ? null : Owned(owned),
         });
 
-    public static ConsumerGroupHeartbeatResponse ConsumerHeartbeat(this GroupFixture fixture, ConsumerGroupHeartbeatRequest request, short version = 1) =>
+    public static ConsumerGroupHeartbeatResponse ConsumerHeartbeat(
+        this GroupFixture fixture, ConsumerGroupHeartbeatRequest request, short version = 1) =>
         fixture.Send<ConsumerGroupHeartbeatResponse>(
             reply => new ConsumerHeartbeatOperation(request, new GroupCaller("cl", "/127.0.0.1", version), reply)).Result;
 

@@ -45,8 +45,10 @@ public sealed class ConsumerGroupTests
 
         // The last response was lost. The previous epoch is accepted if the member owns only partitions that are still assigned to it.
         Assert.Equal("3", _fixture.ConsumerHeartbeat("g", "m1", 2, ("a", [0, 1])).Summarize());
-        Assert.StartsWith("FencedMemberEpoch: The consumer group member has a smaller", _fixture.ConsumerHeartbeat("g", "m1", 2, ("a", [2])).Summarize());
-        Assert.StartsWith("FencedMemberEpoch: The consumer group member has a greater", _fixture.ConsumerHeartbeat("g", "m1", 4, null).Summarize());
+        Assert.StartsWith(
+            "FencedMemberEpoch: The consumer group member has a smaller", _fixture.ConsumerHeartbeat("g", "m1", 2, ("a", [2])).Summarize());
+        Assert.StartsWith(
+            "FencedMemberEpoch: The consumer group member has a greater", _fixture.ConsumerHeartbeat("g", "m1", 4, null).Summarize());
     }
 
     [Fact]
@@ -66,7 +68,8 @@ public sealed class ConsumerGroupTests
         _fixture.Advance(44_999);
         Assert.Single(_fixture.DescribeConsumerGroup("g").Members);
         _fixture.Advance(1);
-        Assert.Equal(("Empty", 5, 4), (_fixture.DescribeConsumerGroup("g").GroupState, _fixture.DescribeConsumerGroup("g").GroupEpoch, _fixture.DescribeConsumerGroup("g").AssignmentEpoch));
+        Assert.Equal(("Empty", 5, 4), (_fixture.DescribeConsumerGroup("g").GroupState, _fixture.DescribeConsumerGroup("g").GroupEpoch,
+            _fixture.DescribeConsumerGroup("g").AssignmentEpoch));
     }
 
     [Fact]
@@ -100,7 +103,8 @@ public sealed class ConsumerGroupTests
         Assert.Equal("2 [a 0 1 2 3]", StaticHeartbeat("m1", 0).Summarize("a"));
         Assert.StartsWith("UnreleasedInstanceId: Static member m2 with instance id i1 cannot join", StaticHeartbeat("m2", 0).Summarize());
         Assert.Equal("UnknownMemberId: Instance id i2 is unknown.", StaticHeartbeat("m1", 2, "i2").Summarize());
-        Assert.Equal("FencedInstanceId: Static member mX with instance id i1 was fenced by member m1.", StaticHeartbeat("mX", 2).Summarize());
+        Assert.Equal(
+            "FencedInstanceId: Static member mX with instance id i1 was fenced by member m1.", StaticHeartbeat("mX", 2).Summarize());
         Assert.Equal("-2", StaticHeartbeat("m1", -2).Summarize());
         Assert.StartsWith("FencedMemberEpoch", StaticHeartbeat("m1", 2).Summarize());
         Assert.Equal("2 [a 0 1 2 3]", StaticHeartbeat("m2", 0).Summarize("a"));

@@ -134,7 +134,8 @@ public sealed class ConsumerGuardTests
         StaticHeartbeat("m1", 0);
         var before = _fixture.Log.Records.OfType<ConsumerMemberRecord>().Single();
         ReloadWith(before with { MemberId = "m2" }, new ConsumerMemberRecord("g", "m1", null));
-        Assert.StartsWith("FencedInstanceId: Static member m3 with instance id i1 was fenced by member m2", StaticHeartbeat("m3", -1).Summarize());
+        Assert.StartsWith(
+            "FencedInstanceId: Static member m3 with instance id i1 was fenced by member m2", StaticHeartbeat("m3", -1).Summarize());
     }
 
     [Fact]
@@ -171,7 +172,8 @@ public sealed class ConsumerGuardTests
     {
         Assert.Equal("InvalidRequest: TopicPartitions must be empty when (re-)joining.", Join(["a"], owned: 1).Summarize());
         Assert.Equal(
-            "InvalidRequest: Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.", Join(null).Summarize());
+            "InvalidRequest: Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.",
+            Join(null).Summarize());
         Assert.Equal(
             "UnsupportedAssignor: ServerAssignor mine is not supported. Supported assignors: uniform, range.",
             Join(["a"], assignor: "mine").Summarize());

@@ -138,7 +138,9 @@ public sealed class ConsumerModelTests
         {
             var name = Names[_random.Next(Names.Length)];
             var partitionCount = _fixture.Image.Topics.Find(name)?.Partitions.Length ?? 0;
-            _fixture.Image = partitionCount > 0 && _random.Chance(0.3) ? _fixture.Image.Without(name) : _fixture.Image.With(name, partitionCount + 1);
+            _fixture.Image = partitionCount > 0 && _random.Chance(0.3)
+                ? _fixture.Image.Without(name)
+                : _fixture.Image.With(name, partitionCount + 1);
         }
 
         private void Leave(Consumer consumer, int epoch)

@@ -134,7 +134,8 @@ public sealed class ConversionTests
         for (var i = 0; i < 4; i++)
         {
             _fixture.Advance(1_000);
-            _fixture.ConsumerHeartbeat("g", "c1", _fixture.DescribeConsumerGroup("g").Members.Single(entry => entry.MemberId == "c1").MemberEpoch, []);
+            _fixture.ConsumerHeartbeat(
+                "g", "c1", _fixture.DescribeConsumerGroup("g").Members.Single(entry => entry.MemberId == "c1").MemberEpoch, []);
             foreach (var (member, assignors) in members)
             {
                 _fixture.Join(Subscribe(member, assignors));

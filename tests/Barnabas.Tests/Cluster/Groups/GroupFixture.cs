@@ -87,7 +87,8 @@ internal sealed class GroupFixture : StateMachineFixture<GroupCoordinator, Group
             PartitionIndex = partition, CommittedOffset = offset, CommittedMetadata = metadata,
         });
         request.Topics.Add(requestTopic);
-        return Send<OffsetCommitResponse>(reply => new CommitOffsetsOperation(request, new GroupCaller("cl", "/127.0.0.1", version), reply));
+        return Send<OffsetCommitResponse>(
+            reply => new CommitOffsetsOperation(request, new GroupCaller("cl", "/127.0.0.1", version), reply));
     }
 
     public static ErrorCode GetError(Awaited<OffsetCommitResponse> response) => response.Result.Topics[0].Partitions[0].ErrorCode;
@@ -168,7 +169,8 @@ internal sealed class GroupFixture : StateMachineFixture<GroupCoordinator, Group
         return request;
     }
 
-    public static SyncGroupRequest Assign(string group, string member, int generation, params (string Member, string Assignment)[] assignments)
+    public static SyncGroupRequest Assign(
+        string group, string member, int generation, params (string Member, string Assignment)[] assignments)
     {
         var request = new SyncGroupRequest { GroupId = group, MemberId = member, GenerationId = generation };
         foreach (var (name, text) in assignments)

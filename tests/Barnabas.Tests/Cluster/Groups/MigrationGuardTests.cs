@@ -63,7 +63,8 @@ public sealed class MigrationGuardTests
         for (var i = 0; i < 7; i++)
         {
             _fixture.Advance(5_000);
-            _fixture.ConsumerHeartbeat("g", "c1", _fixture.DescribeConsumerGroup("g").Members.Single(m => m.MemberId == "c1").MemberEpoch, null);
+            _fixture.ConsumerHeartbeat(
+                "g", "c1", _fixture.DescribeConsumerGroup("g").Members.Single(m => m.MemberId == "c1").MemberEpoch, null);
         }
 
         Assert.All(_fixture.List().Where(group => group.GroupId == "g"), group => Assert.Equal("consumer", group.GroupType));

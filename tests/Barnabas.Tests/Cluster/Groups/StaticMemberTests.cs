@@ -25,7 +25,8 @@ public sealed class StaticMemberTests
         var (a, b) = Pair();
         var rejoined = _fixture.Join(Request("g", instance: "i1")).Result;
         Assert.NotEqual(a, rejoined.MemberId);
-        Assert.Equal((2, true, rejoined.MemberId, 2), (rejoined.GenerationId, rejoined.SkipAssignment, rejoined.Leader, rejoined.Members.Count));
+        Assert.Equal(
+            (2, true, rejoined.MemberId, 2), (rejoined.GenerationId, rejoined.SkipAssignment, rejoined.Leader, rejoined.Members.Count));
         Assert.Equal("Stable", _fixture.Describe("g").GroupState);
         Assert.Equal(ErrorCode.FencedInstanceId, _fixture.Heartbeat("g", a, 2, "i1"));
         Assert.Equal(ErrorCode.UnknownMemberId, _fixture.Heartbeat("g", a, 2));

@@ -44,7 +44,8 @@ public sealed class TransactionalOffsetTests
     [InlineData("foreign", "m", -1, null, ErrorCode.UnknownMemberId)]
     [InlineData("foreign-empty", "m", -1, null, ErrorCode.None)]
     [InlineData("foreign-empty", "m", 3, null, ErrorCode.UnknownMemberId)]
-    public void Commit_that_names_a_member_validates_its_id_and_generation(string group, string member, int generation, string? instance, ErrorCode expected)
+    public void Commit_that_names_a_member_validates_its_id_and_generation(
+        string group, string member, int generation, string? instance, ErrorCode expected)
     {
         _fixture.CommitOffset("empty", "t", 0, 1);
         var (a, _) = _fixture.CreateStableGroup("g");

@@ -63,7 +63,8 @@ public sealed class UniformAssignorTests
             var members = new List<AssignedMember>();
             for (var m = 1 + random.Next(4); m > 0; m--)
             {
-                ImmutableArray<Uuid> subscriptions = [.. Enumerable.Range(0, topics.Length).Where(_ => isEqual || random.Chance(0.7)).Select(Id)];
+                ImmutableArray<Uuid> subscriptions =
+                    [.. Enumerable.Range(0, topics.Length).Where(_ => isEqual || random.Chance(0.7)).Select(Id)];
                 ImmutableArray<TopicIdPartition> owned = [.. free.Where(at => subscriptions.Contains(at.TopicId) && random.Chance(0.5))];
                 free.RemoveAll(owned.Contains);
                 members.Add(new AssignedMember($"m-{m}", null, random.Chance(0.7) ? $"r{random.Next(2)}" : null, subscriptions, owned));

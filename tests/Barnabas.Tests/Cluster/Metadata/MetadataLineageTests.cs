@@ -6,7 +6,8 @@ namespace Barnabas.Tests.Cluster.Metadata;
 /// <summary>Checks which snapshots can descend from a broker's committed metadata.</summary>
 public sealed class MetadataLineageTests
 {
-    private static readonly MetadataImage Committed = Create(Broker(epoch: 50, incarnation: 1), Topic(id: 1, partitionEpoch: 5)) with { EndOffset = 100 };
+    private static readonly MetadataImage Committed =
+        Create(Broker(epoch: 50, incarnation: 1), Topic(id: 1, partitionEpoch: 5)) with { EndOffset = 100 };
 
     [Fact]
     public void Later_state_of_the_same_cluster_is_accepted()
@@ -44,10 +45,16 @@ public sealed class MetadataLineageTests
     };
 
     private static BrokerImage Broker(long epoch, ulong incarnation) =>
-        new() { Id = 1, Epoch = epoch, IncarnationId = new Uuid(1, incarnation), Endpoints = [], Features = [], Directories = [new Uuid(7, 7)] };
+        new()
+        {
+            Id = 1, Epoch = epoch, IncarnationId = new Uuid(1, incarnation), Endpoints = [], Features = [], Directories = [new Uuid(7, 7)],
+        };
 
     private static TopicImage Topic(ulong id, int partitionEpoch) => new(
         "orders",
         new Uuid(2, id),
-        [new() { Replicas = [1], Directories = [new Uuid(7, 7)], Isr = [1], Leader = 1, LeaderEpoch = 0, PartitionEpoch = partitionEpoch }]);
+        [new()
+        {
+            Replicas = [1], Directories = [new Uuid(7, 7)], Isr = [1], Leader = 1, LeaderEpoch = 0, PartitionEpoch = partitionEpoch,
+        }]);
 }

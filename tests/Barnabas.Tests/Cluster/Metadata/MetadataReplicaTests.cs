@@ -27,7 +27,8 @@ public sealed class MetadataReplicaTests : IDisposable
         for (var epoch = 1; epoch <= 3; epoch++)
         {
             _leader.Start(pump: false);
-            _leader.Driver.Publisher.Subscribe(new CallbackSubscriber(delta => _published[delta.After.EndOffset] = QuorumFixture.Fingerprint(delta.After)));
+            _leader.Driver.Publisher.Subscribe(
+                new CallbackSubscriber(delta => _published[delta.After.EndOffset] = QuorumFixture.Fingerprint(delta.After)));
             _leader.Host.Pump();
             _leader.Register();
             _leader.Create($"a{epoch}", epoch, ("retention.ms", "5"));

@@ -15,7 +15,8 @@ public sealed class ReplicaTests
         using var fixture = new ReplicaFixture(isr: [1, 2, 3]);
         var acksAll = fixture.Append();
         var acksOne = fixture.Append(committed: false);
-        Assert.Equal((null, ErrorCode.None, 0L, 2L), (acksAll.Result, acksOne.Result, fixture.View.HighWatermark, fixture.View.LogEndOffset));
+        Assert.Equal(
+            (null, ErrorCode.None, 0L, 2L), (acksAll.Result, acksOne.Result, fixture.View.HighWatermark, fixture.View.LogEndOffset));
         fixture.Fetch(2, 2, lastEpoch: 5);
         Assert.Null(acksAll.Result);
         fixture.Fetch(3, 1, lastEpoch: 5);
@@ -57,7 +58,8 @@ public sealed class ReplicaTests
         FollowerFetchResult response = default;
         var knows = true;
         fixture.Turn(
-            () => fixture.Replica.UpdateState(fixture.Replica.State with { LeaderId = 1, IsLeader = true, LeaderEpoch = 8, PartitionEpoch = 2 }),
+            () => fixture.Replica.UpdateState(
+                fixture.Replica.State with { LeaderId = 1, IsLeader = true, LeaderEpoch = 8, PartitionEpoch = 2 }),
             () => knows = fixture.View.HasHighWatermarkInEpoch(8),
             () => response = fixture.Replica.Followers.OnFetch(2, 8, fetchOffset: 2, lastEpoch: 7, followerStartOffset: 0));
         Assert.Equal((ErrorCode.None, new EpochEntry(5, 1)), (response.Error, response.Diverging));

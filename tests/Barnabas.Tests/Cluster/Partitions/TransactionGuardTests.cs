@@ -90,7 +90,8 @@ public sealed class TransactionGuardTests : IDisposable
     {
         TransactionGuard? guard = null;
         var holds = false;
-        _fixture.Turn(() => guard = TransactionGuard.Create(_fixture.Replica, 77, 0), () => holds = guard!.Value.IsValid(_fixture.Replica, 77));
+        _fixture.Turn(
+            () => guard = TransactionGuard.Create(_fixture.Replica, 77, 0), () => holds = guard!.Value.IsValid(_fixture.Replica, 77));
         Assert.True(holds);
         Append(Marker());
         _fixture.Turn(() => holds = guard!.Value.IsValid(_fixture.Replica, 77));

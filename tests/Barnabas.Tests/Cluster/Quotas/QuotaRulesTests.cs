@@ -33,8 +33,10 @@ public sealed class QuotaRulesTests
     [InlineData(null, Any, null, "app")]
     [InlineData("alice", Any, "alice", "app")]
     [InlineData(Any, Any, "alice", "app")]
-    public void Default_quota_applies_per_entity_and_an_omitted_part_is_shared(string? user, string? clientId, string? expectedUser, string? expectedClientId) =>
-        Assert.Equal(new QuotaRule(5, expectedUser, expectedClientId), new QuotaRules([Record(user, clientId, 5)]).Find(QuotaKind.Produced, "alice", "app"));
+    public void Default_quota_applies_per_entity_and_an_omitted_part_is_shared(
+        string? user, string? clientId, string? expectedUser, string? expectedClientId) =>
+        Assert.Equal(new QuotaRule(5, expectedUser, expectedClientId),
+            new QuotaRules([Record(user, clientId, 5)]).Find(QuotaKind.Produced, "alice", "app"));
 
     [Fact]
     public void Clients_without_a_matching_quota_are_unlimited()
@@ -63,7 +65,8 @@ public sealed class QuotaRulesTests
     private static ClientQuotaRecord Record(string? user, string? clientId, double value) => new()
     {
         Entity = [.. new[] { ("user", user), ("client-id", clientId) }.Where(part => part.Item2 is not null)
-            .Select(part => new ClientQuotaRecord.EntityData { EntityType = part.Item1, EntityName = part.Item2 == Any ? null : part.Item2 })],
+            .Select(part =>
+                new ClientQuotaRecord.EntityData { EntityType = part.Item1, EntityName = part.Item2 == Any ? null : part.Item2 })],
         Key = "producer_byte_rate",
         Value = value,
     };

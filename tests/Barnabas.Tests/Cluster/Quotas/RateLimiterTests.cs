@@ -71,8 +71,10 @@ public sealed class RateLimiterTests
     [Fact]
     public void Zero_rate_always_throttles_and_infinite_rate_never_does()
     {
-        Assert.Equal(30 * Second, RateLimiter.GetWaitUs((Thousand with { PerSecond = 0 }).Charge(RateLimiter.InitialState, 1, Start), Start));
+        Assert.Equal(
+            30 * Second, RateLimiter.GetWaitUs((Thousand with { PerSecond = 0 }).Charge(RateLimiter.InitialState, 1, Start), Start));
         Assert.Equal(0, RateLimiter.GetWaitUs((Thousand with { PerSecond = 0 }).Charge(RateLimiter.InitialState, 0, Start), Start));
-        Assert.Equal(0, RateLimiter.GetWaitUs((Thousand with { PerSecond = double.PositiveInfinity }).Charge(RateLimiter.InitialState, long.MaxValue, Start), Start));
+        Assert.Equal(0, RateLimiter.GetWaitUs(
+            (Thousand with { PerSecond = double.PositiveInfinity }).Charge(RateLimiter.InitialState, long.MaxValue, Start), Start));
     }
 }

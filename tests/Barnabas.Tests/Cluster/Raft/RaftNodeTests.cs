@@ -115,7 +115,8 @@ public sealed class RaftNodeTests
         DrainEffects(node);
         node.OnStateStored(0);
         Assert.Equal(8, node.LeaderEpoch);
-        Assert.Equal([RaftEffectKind.Append, RaftEffectKind.Sync, RaftEffectKind.Lead], DrainEffects(node).ConvertAll(effect => effect.Kind));
+        Assert.Equal(
+            [RaftEffectKind.Append, RaftEffectKind.Sync, RaftEffectKind.Lead], DrainEffects(node).ConvertAll(effect => effect.Kind));
     }
 
     [Fact]
@@ -204,7 +205,8 @@ public sealed class RaftNodeTests
         Assert.Equal((12, true), (node.HighWatermark, node.IsLeader));
         DrainEffects(node);
         node.OnFetch(Other.Key, 13, 0);
-        Assert.Equal([RaftEffectKind.Commit, RaftEffectKind.Send, RaftEffectKind.StopLeading], DrainEffects(node).ConvertAll(effect => effect.Kind));
+        Assert.Equal(
+            [RaftEffectKind.Commit, RaftEffectKind.Send, RaftEffectKind.StopLeading], DrainEffects(node).ConvertAll(effect => effect.Kind));
         Assert.Equal((false, long.MaxValue), (node.IsVoter, node.NextDueMs));
     }
 
@@ -221,7 +223,8 @@ public sealed class RaftNodeTests
         Assert.Same(Three, node.Voters);
     }
 
-    private static void DeliverReplies(RaftNode node) => DrainEffects(node, RaftEffectKind.Reply).ForEach(effect => effect.Respond!(effect.Reply!));
+    private static void DeliverReplies(RaftNode node) =>
+        DrainEffects(node, RaftEffectKind.Reply).ForEach(effect => effect.Respond!(effect.Reply!));
 
     private static RaftNode Node(VoterSet voters, long votersOffset = 2)
     {
@@ -245,7 +248,8 @@ public sealed class RaftNodeTests
         node.OnStateStored(0);
     }
 
-    private static List<RaftEffect> DrainEffects(RaftNode node, RaftEffectKind kind) => DrainEffects(node).FindAll(effect => effect.Kind == kind);
+    private static List<RaftEffect> DrainEffects(RaftNode node, RaftEffectKind kind) =>
+        DrainEffects(node).FindAll(effect => effect.Kind == kind);
 
     private static List<RaftEffect> DrainEffects(RaftNode node)
     {

@@ -23,7 +23,8 @@ public sealed class SnapshotDownloadTests : IDisposable
     {
         _directory = Directory.CreateDirectory(_folder.At("ours")).FullName;
         var leader = Directory.CreateDirectory(_folder.At("leader")).FullName;
-        MetadataRecord[] records = [ImageRecords.CreateFeatureLevel("metadata.version", 30), ImageRecords.CreateFeatureLevel("group.version", 1)];
+        MetadataRecord[] records =
+            [ImageRecords.CreateFeatureLevel("metadata.version", 30), ImageRecords.CreateFeatureLevel("group.version", 1)];
         SnapshotWriter.Write(_disk, leader, Id, new SnapshotHead(1, 1, new VoterSet([Self])), records);
         _leaderBytes = File.ReadAllBytes(Path.Join(leader, Id.FileName));
     }
@@ -119,7 +120,8 @@ public sealed class SnapshotDownloadTests : IDisposable
     [Fact]
     public void Rejected_snapshot_is_never_renamed()
     {
-        using (var download = new SnapshotDownload(_disk, _directory, Id) { Validate = image => $"group.version {image.Features.GetLevel("group.version")}" })
+        using (var download =
+            new SnapshotDownload(_disk, _directory, Id) { Validate = image => $"group.version {image.Features.GetLevel("group.version")}" })
         {
             download.WriteChunk(Chunk(_leaderBytes, 0, _leaderBytes.Length));
             Assert.Equal((false, "group.version 1"), (download.IsDone, download.Conflict));

@@ -34,7 +34,8 @@ public sealed class AclAuthorizerTests
         {
             var rules = AclAuthorizer.Create(testCase.Settings, testCase.Acls, hasNetworks: false);
             var (explained, decided) = (testCase.EvaluateByExplanation(rules), testCase.Evaluate(rules));
-            Assert.True(explained.Zip(decided).All(pair => pair.First == '-' || pair.First == pair.Second), $"{testCase.Serialize()}explained {explained}\ndecided   {decided}");
+            Assert.True(explained.Zip(decided).All(pair => pair.First == '-' || pair.First == pair.Second),
+                $"{testCase.Serialize()}explained {explained}\ndecided   {decided}");
         }
     }
 
@@ -60,7 +61,8 @@ public sealed class AclAuthorizerTests
                 kept.Add(id, rule);
                 image = image with { Security = image.Security.With(Record(id, rule)) };
                 rules = rules.Update(image);
-                Assert.Equal(testCase.Evaluate(AclAuthorizer.Create(testCase.Settings, kept.Values, hasNetworks: false)), testCase.Evaluate(rules));
+                Assert.Equal(
+                    testCase.Evaluate(AclAuthorizer.Create(testCase.Settings, kept.Values, hasNetworks: false)), testCase.Evaluate(rules));
             }
         }
     }
@@ -77,7 +79,8 @@ public sealed class AclAuthorizerTests
         int CountLookups(int count)
         {
             var rules = AclAuthorizer.Create(Strict, Enumerable.Range(0, count).Select(i => new AclEntry(
-                ResourceKind.Topic, $"topic-{i:0000}", i % 7 == 0 ? NamePattern.Prefixed : NamePattern.Literal, i % 2 == 0 ? "User:alice" : AclEntry.WildcardPrincipal, "*",
+                ResourceKind.Topic, $"topic-{i:0000}", i % 7 == 0 ? NamePattern.Prefixed : NamePattern.Literal,
+                i % 2 == 0 ? "User:alice" : AclEntry.WildcardPrincipal, "*",
                 AclOperationCode.Read, IsDenial: false)), hasNetworks: true);
             return Enumerable.Range(0, 500).Sum(i => rules.Evaluate(From("User:alice"), ResourceKind.Topic, $"topic-{i:0000}").LookupCount);
         }
@@ -94,7 +97,8 @@ public sealed class AclAuthorizerTests
     [Fact]
     public void CIDR_host_matches_only_if_the_cluster_supports_it()
     {
-        AclEntry rule = new(ResourceKind.Topic, "t", NamePattern.Literal, "User:alice", "10.0.0.5/8", AclOperationCode.Read, IsDenial: false);
+        AclEntry rule =
+            new(ResourceKind.Topic, "t", NamePattern.Literal, "User:alice", "10.0.0.5/8", AclOperationCode.Read, IsDenial: false);
         bool IsAllowed(string address, bool hasNetworks) => AclAuthorizer.Create(Strict, [rule], hasNetworks).IsAllowed(
             From("User:alice", address), AclOperationCode.Read, ResourceKind.Topic, "t");
         Assert.True(IsAllowed("10.1.2.3", hasNetworks: true));

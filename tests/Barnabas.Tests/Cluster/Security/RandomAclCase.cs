@@ -19,7 +19,8 @@ public sealed class RandomAclCase
 
     private readonly string[] _superUsers;
     private readonly bool _allowsWithoutRule;
-    private readonly List<(bool IsAny, AclOperationCode Operation, ResourceKind Kind, string Host, string Principal, string Name)> _queries = [];
+    private readonly List<(bool IsAny, AclOperationCode Operation, ResourceKind Kind, string Host, string Principal,
+        string Name)> _queries = [];
 
     /// <summary>Generates the ACLs and queries.</summary>
     public RandomAclCase(Randomness random)
@@ -28,13 +29,16 @@ public sealed class RandomAclCase
         _superUsers = random.Chance(0.2) ? ["User:bob"] : [];
         _allowsWithoutRule = random.Chance(0.3);
         Acls = [.. Enumerable.Range(0, random.Next(9)).Select(_ => new AclEntry(
-            Pick(Kinds), Pick(Names), random.Chance(0.5) ? NamePattern.Literal : NamePattern.Prefixed, Pick(Users), random.Chance(0.6) ? "*" : Pick(Hosts),
+            Pick(Kinds), Pick(Names), random.Chance(0.5) ? NamePattern.Literal : NamePattern.Prefixed, Pick(Users),
+            random.Chance(0.6) ? "*" : Pick(Hosts),
             (AclOperationCode)(2 + random.Next(10)), random.Chance(0.35)))];
         for (var i = 0; i < QueryCount; i++)
         {
             // Any-resource queries use only operations that no other operation implies.
             var (isAny, operation) = (random.Chance(0.2), (AclOperationCode)(3 + random.Next(9)));
-            operation = isAny && operation is AclOperationCode.Describe or AclOperationCode.DescribeConfigs ? AclOperationCode.Write : operation;
+            operation = isAny && operation is AclOperationCode.Describe or AclOperationCode.DescribeConfigs
+                ? AclOperationCode.Write
+                : operation;
             _queries.Add((isAny, operation, Pick(Kinds), Pick(Addresses), Pick(Users[1..]), Pick(Names[1..])));
         }
     }
@@ -62,11 +66,13 @@ public sealed class RandomAclCase
     /// <summary>Serializes the case in the input format of clients/java/AccessJudge.java.</summary>
     public string Serialize()
     {
-        var text = new StringBuilder($"W {(_superUsers.Length == 0 ? "-" : string.Join(';', _superUsers))} {(_allowsWithoutRule ? "true" : "false")}\n");
+        var text = new StringBuilder(
+            $"W {(_superUsers.Length == 0 ? "-" : string.Join(';', _superUsers))} {(_allowsWithoutRule ? "true" : "false")}\n");
         foreach (var rule in Acls)
         {
             var permission = rule.IsDenial ? AclEntry.Deny : AclEntry.Allow;
-            text.Append($"R {(int)rule.Kind} {(int)rule.Pattern} {(int)rule.Operation} {permission} {rule.Host} {rule.Principal} {rule.Name}\n");
+            text.Append(
+                $"R {(int)rule.Kind} {(int)rule.Pattern} {(int)rule.Operation} {permission} {rule.Host} {rule.Principal} {rule.Name}\n");
         }
 
         foreach (var (isAny, operation, kind, host, principal, name) in _queries)
@@ -78,10 +84,12 @@ public sealed class RandomAclCase
     }
 
     private string RunQueries(
-        Func<Caller, (bool IsAny, AclOperationCode Operation, ResourceKind Kind, string Host, string Principal, string Name), bool?> evaluate) =>
+        Func<Caller, (bool IsAny, AclOperationCode Operation, ResourceKind Kind, string Host, string Principal,
+            string Name), bool?> evaluate) =>
         string.Concat(_queries.Select(query =>
         {
             var principalParts = query.Principal.Split(':', 2);
-            return evaluate(new Caller(new Principal(principalParts[0], principalParts[1]), IPAddress.Parse(query.Host)), query) switch { true => '1', false => '0', _ => '-' };
+            return evaluate(new Caller(new Principal(principalParts[0], principalParts[1]), IPAddress.Parse(query.Host)),
+                query) switch { true => '1', false => '0', _ => '-' };
         }));
 }

@@ -9,5 +9,6 @@ public sealed class CoordinatorPartitionTests
     [InlineData("st472705", 42)]
     [InlineData("", 0)]
     [InlineData("polygenelubricants", 0)] // its hash is int.MinValue, which has no absolute value
-    public void Id_maps_to_the_same_partition_as_in_Kafka(string name, int partition) => Assert.Equal(partition, CoordinatorPartition.GetPartition(name, 50));
+    public void Id_maps_to_the_same_partition_as_in_Kafka(string name, int partition) =>
+        Assert.Equal(partition, CoordinatorPartition.GetPartition(name, 50));
 }

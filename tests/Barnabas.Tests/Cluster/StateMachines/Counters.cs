@@ -65,7 +65,8 @@ internal sealed class MemoryJournal : IJournal<Add>
 }
 
 /// <summary>An operation that runs a test delegate and records how it completed.</summary>
-internal sealed class TestOperation(Action<Counters, Decision<Add>, TestOperation> decide, bool isInternal = false) : Operation<Counters, Add>
+internal sealed class TestOperation(Action<Counters, Decision<Add>, TestOperation> decide, bool isInternal = false)
+    : Operation<Counters, Add>
 {
     public List<ErrorCode> Results { get; } = [];
 

@@ -33,7 +33,8 @@ internal abstract class StateMachineFixture<TStateMachine, TRecord> : IClock, IL
 {
     private readonly Queue<Loop> _scheduled = new();
 
-    protected StateMachineFixture(MemoryLog<TRecord> log, long wallMs, Func<StateMachineFixture<TStateMachine, TRecord>, TStateMachine> create)
+    protected StateMachineFixture(
+        MemoryLog<TRecord> log, long wallMs, Func<StateMachineFixture<TStateMachine, TRecord>, TStateMachine> create)
     {
         WallMs = wallMs;
         MonotonicUs = wallMs * 1000;

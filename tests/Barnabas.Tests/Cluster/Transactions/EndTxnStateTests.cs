@@ -63,12 +63,14 @@ public sealed class EndTxnStateTests
 
     [Theory]
     [MemberData(nameof(WithEpochs))]
-    public void EndTxn_with_epoch_bump_follows_the_state_table(TransactionState state, short epoch, bool commit, ErrorCode expected, TransactionState after) =>
+    public void EndTxn_with_epoch_bump_follows_the_state_table(
+        TransactionState state, short epoch, bool commit, ErrorCode expected, TransactionState after) =>
         AssertEndTxn(state, epoch, commit, bumpsEpoch: true, expected, after);
 
     [Theory]
     [MemberData(nameof(WithoutEpochs))]
-    public void EndTxn_without_epoch_bump_follows_the_state_table(TransactionState state, short epoch, bool commit, ErrorCode expected, TransactionState after) =>
+    public void EndTxn_without_epoch_bump_follows_the_state_table(
+        TransactionState state, short epoch, bool commit, ErrorCode expected, TransactionState after) =>
         AssertEndTxn(state, epoch, commit, bumpsEpoch: false, expected, after);
 
     /// <summary>The previous epoch does not belong to the completed transaction in this case, so its producer was fenced.</summary>
@@ -204,7 +206,8 @@ public sealed class EndTxnStateTests
         Assert.Equal(expected, response.ErrorCode);
 
         // A transaction without partitions completes immediately.
-        var expectedState = after == TransactionState.PrepareAbort && state is not (TransactionState.Ongoing or TransactionState.PrepareAbort)
+        var expectedState = after == TransactionState.PrepareAbort
+            && state is not (TransactionState.Ongoing or TransactionState.PrepareAbort)
             ? TransactionState.CompleteAbort
             : after;
         Assert.Equal(expectedState.ToString(), _fixture.GetState("a"));

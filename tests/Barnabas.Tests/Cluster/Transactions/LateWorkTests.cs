@@ -36,7 +36,8 @@ public sealed class LateWorkTests
     {
         _fixture.LoadRecord("a", Value(TransactionState.Ongoing, 4, 0));
         var before = Value(TransactionState.PrepareCommit, 3, 0);
-        _fixture.Submit(new CompleteTransactionOperation(_fixture.Coordinator, "a", before, new MarkerRound(_fixture.Coordinator, "a", before)));
+        _fixture.Submit(
+            new CompleteTransactionOperation(_fixture.Coordinator, "a", before, new MarkerRound(_fixture.Coordinator, "a", before)));
         Assert.Equal("Ongoing", _fixture.GetState("a"));
     }
 

@@ -69,7 +69,8 @@ internal sealed class TransactionFixture : StateMachineFixture<TransactionCoordi
             },
             reply));
 
-    public Awaited<AddedPartitions> Add(AddPartitions request) => Execute<AddedPartitions>(reply => new AddPartitionsOperation(request, reply));
+    public Awaited<AddedPartitions> Add(AddPartitions request) =>
+        Execute<AddedPartitions>(reply => new AddPartitionsOperation(request, reply));
 
     /// <summary>Adds partitions of topic "t", as a client with the given transaction version does.</summary>
     public ErrorCode Add(string id, long producerId, short epoch, short clientVersion = 2, params int[] partitions) =>
@@ -77,7 +78,8 @@ internal sealed class TransactionFixture : StateMachineFixture<TransactionCoordi
 
     public Awaited<EndTxnResponse> End(string id, long producerId, short epoch, bool commit, bool bumpsEpoch = true) =>
         Execute<EndTxnResponse>(reply => new EndTransactionOperation(
-            new EndTxnRequest { TransactionalId = id, ProducerId = producerId, ProducerEpoch = epoch, Committed = commit }, bumpsEpoch, reply));
+            new EndTxnRequest { TransactionalId = id, ProducerId = producerId, ProducerEpoch = epoch, Committed = commit }, bumpsEpoch,
+            reply));
 
     public DescribeTransactionsResponse.TransactionStateData Describe(string id) =>
         Execute<DescribeTransactionsResponse.TransactionStateData>(reply => new DescribeTransactionOperation(id, reply)).Result;

@@ -76,10 +76,12 @@ public sealed class TransactionListTests
         _fixture.Add("a", 1000, 0, 2, 0, 5);
         _fixture.Add("b", 1001, 0, 2, 1);
         _fixture.End("b", 1001, 0, commit: true);
-        var before = new[] { _fixture.Describe("a"), _fixture.Describe("b") }.Select(state => MessageCodec.Encode(ToResponse(state), 0)).ToList();
+        var before = new[] { _fixture.Describe("a"), _fixture.Describe("b") }.Select(state => MessageCodec.Encode(ToResponse(state), 0))
+            .ToList();
         _fixture.Unload(ErrorCode.NotCoordinator);
         _fixture.Load();
-        var after = new[] { _fixture.Describe("a"), _fixture.Describe("b") }.Select(state => MessageCodec.Encode(ToResponse(state), 0)).ToList();
+        var after = new[] { _fixture.Describe("a"), _fixture.Describe("b") }.Select(state => MessageCodec.Encode(ToResponse(state), 0))
+            .ToList();
         Assert.Equal(before, after);
     }
 

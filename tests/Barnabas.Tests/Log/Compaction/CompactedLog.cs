@@ -63,7 +63,8 @@ internal sealed class CompactedLog : IDisposable
 
     public CompactionPlan? Plan() => CompactionPlan.Create(View, Fixture.Config, Fixture.NowMs);
 
-    public CompactionJob Begin(CleaningMemory? memory = null) => TryBegin(memory) ?? throw new InvalidOperationException("the log has nothing to compact");
+    public CompactionJob Begin(CleaningMemory? memory = null) =>
+        TryBegin(memory) ?? throw new InvalidOperationException("the log has nothing to compact");
 
     public CompactionJob? TryBegin(CleaningMemory? memory = null)
     {

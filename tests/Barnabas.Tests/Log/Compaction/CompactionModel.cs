@@ -96,7 +96,8 @@ internal sealed class CompactionModel
         {
             if (value is null && !read.ContainsKey(key))
             {
-                Assert.True(_horizons.TryGetValue(offset, out var horizon) && horizon <= nowMs, $"the tombstone of {key} at {offset} was removed too early");
+                Assert.True(_horizons.TryGetValue(offset, out var horizon) && horizon <= nowMs,
+                    $"the tombstone of {key} at {offset} was removed too early");
                 continue;
             }
 

@@ -60,7 +60,8 @@ public sealed class CompactionTests : IDisposable
         _log.Roll();
         _log.CleanAll();
         var first = _log.Batches()[0];
-        Assert.Equal((0L, 0, 1, false, false), (first.BaseOffset, first.RecordCount, first.PartitionLeaderEpoch, first.HasProducerId, first.IsTransactional));
+        Assert.Equal((0L, 0, 1, false, false),
+            (first.BaseOffset, first.RecordCount, first.PartitionLeaderEpoch, first.HasProducerId, first.IsTransactional));
     }
 
     [Fact]

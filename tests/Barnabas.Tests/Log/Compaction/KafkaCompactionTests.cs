@@ -159,7 +159,8 @@ public sealed class KafkaCompactionTests : IDisposable
         var files = Directory.GetFiles(_ours.Fixture.Directory).Where(f => !f.EndsWith("-checkpoint")).Order().ToList();
         var dump = Kafka.Tool(0, null, "dump-log", "--files", string.Join(',', files), "--deep-iteration");
         string[] errorMarkers = ["mismatch", "corrupt", "isvalid: false", "exception", "error", "no message", "out of order"];
-        Assert.All(dump.Split('\n'), line => Assert.DoesNotContain(errorMarkers, c => line.Contains(c, StringComparison.OrdinalIgnoreCase)));
+        Assert.All(dump.Split('\n'),
+            line => Assert.DoesNotContain(errorMarkers, c => line.Contains(c, StringComparison.OrdinalIgnoreCase)));
         var indexes = string.Join(',', files.Where(f => f.EndsWith("index")));
         var sanity = Kafka.Tool(0, null, "dump-log", "--files", indexes, "--index-sanity-check");
         Assert.DoesNotContain("mismatch", sanity, StringComparison.OrdinalIgnoreCase);

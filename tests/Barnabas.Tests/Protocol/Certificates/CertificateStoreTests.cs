@@ -109,7 +109,8 @@ public sealed class CertificateStoreTests
     {
         var root = new TestCertificateAuthority("root");
         var issuer = new TestCertificateAuthority("issuer", new TestCertificateAuthority("between", root));
-        var text = issuer.IssueKeystore(new TestCertificateOptions { Subject = "CN=leaf" }) + new TestCertificateAuthority("other").Pem + root.Pem;
+        var text = issuer.IssueKeystore(new TestCertificateOptions { Subject = "CN=leaf" }) + new TestCertificateAuthority("other").Pem
+            + root.Pem;
         Assert.Equal(["CN=leaf", "CN=issuer", "CN=between", "CN=root"], Read(text).Chain.Select(certificate => certificate.Subject));
         Assert.Equal(5, Read(text).Certificates.Count);
     }

@@ -8,7 +8,8 @@ namespace Barnabas.Tests.Protocol.Records;
 public sealed class BatchCheckTests
 {
     private const int Gzip = 1;
-    private static readonly BatchRules Rules = new() { Topic = "t", Partition = 7, NowMs = RawBatch.Now, ValidatesCompressedRecords = true };
+    private static readonly BatchRules Rules =
+        new() { Topic = "t", Partition = 7, NowMs = RawBatch.Now, ValidatesCompressedRecords = true };
 
     /// <summary>A defect of a record or batch, and Kafka's error code without compression and with gzip.</summary>
     public static TheoryData<string, ErrorCode, ErrorCode> Cases => new()
@@ -57,7 +58,8 @@ public sealed class BatchCheckTests
 
     [Theory]
     [MemberData(nameof(Cases))]
-    public void Uncompressed_batch_gets_the_Kafka_error_code(string defect, ErrorCode kafka, ErrorCode _) => Assert.Equal(kafka, Run(CreateBatch(defect), Rules).Error);
+    public void Uncompressed_batch_gets_the_Kafka_error_code(string defect, ErrorCode kafka, ErrorCode _) =>
+        Assert.Equal(kafka, Run(CreateBatch(defect), Rules).Error);
 
     [Theory]
     [MemberData(nameof(Cases))]
@@ -309,7 +311,9 @@ public sealed class BatchCheckTests
     internal static BatchCheckResult Run(ReadOnlySpan<byte> batch, in BatchRules rules)
     {
         var result = BatchCheck.Check(batch, rules);
-        return result.Error == ErrorCode.None && result.Work == BatchWork.Decompress ? BatchCheck.CheckCompressed(batch, result.Header, rules) : result;
+        return result.Error == ErrorCode.None && result.Work == BatchWork.Decompress
+            ? BatchCheck.CheckCompressed(batch, result.Header, rules)
+            : result;
     }
 
     private static BatchCheckResult Run(RawBatch raw, in BatchRules rules) => Run(raw.ToArray(), rules);

@@ -101,7 +101,8 @@ public sealed class KafkaProduceResponseTests
             Assert.True(outcome == $"{parts[3]} {parts[4]}", $"{outcome}, not {parts[3]} {parts[4]}: {parts[0]} {parts[7]}");
 
             // The limit forces decompression even if only headers are checked otherwise.
-            Assert.Equal(result.Error, BatchCheckTests.Run(batch, rules with { ValidatesCompressedRecords = false, StoredCompression = null }).Error);
+            Assert.Equal(result.Error,
+                BatchCheckTests.Run(batch, rules with { ValidatesCompressedRecords = false, StoredCompression = null }).Error);
             count++;
         }
 

@@ -17,7 +17,8 @@ public sealed class SimpleRecordRunTests
             OffsetDelta = i, TimestampDelta = i % 500, Key = i % 2 == 0 ? null : "key", Value = new string('v', 3 + (i % 200)),
         }).ToArray();
         var sizeBytes = new RawBatch { Records = records[..8192] }.PlainRecords().Length;
-        Assert.Equal(new SimpleRecordRun(sizeBytes, 8192, 499), SimpleRecordRun.Scan(new RawBatch { Records = records }.PlainRecords(), 0, 9000, keysRequired: false));
+        Assert.Equal(new SimpleRecordRun(sizeBytes, 8192, 499),
+            SimpleRecordRun.Scan(new RawBatch { Records = records }.PlainRecords(), 0, 9000, keysRequired: false));
         var result = BatchCheck.Check(new RawBatch { Records = records }.ToArray(), Rules);
         Assert.Equal((ErrorCode.None, RawBatch.Now + 499), (result.Error, result.MaxTimestamp));
     }
@@ -36,7 +37,8 @@ public sealed class SimpleRecordRunTests
             {
                 Records = [.. Enumerable.Range(first, count).Select(i => new RawRecord
                 {
-                    OffsetDelta = i, TimestampDelta = Any(0, 0, 1, 63, 64, 8191, 8192, -1), Key = Text(), Value = Text(), Headers = random.Next(9) == 0 ? [[], []] : [],
+                    OffsetDelta = i, TimestampDelta = Any(0, 0, 1, 63, 64, 8191, 8192, -1), Key = Text(), Value = Text(),
+                    Headers = random.Next(9) == 0 ? [[], []] : [],
                 })],
             }.PlainRecords();
             for (var left = random.Next(3); left > 0; left--)
@@ -53,7 +55,8 @@ public sealed class SimpleRecordRunTests
             for (var index = first; index < run.NextIndex; index++)
             {
                 Assert.Equal(RecordParseError.None, RecordFields.Read(given, record.End, SimpleRecordRun.MaxVarint, ref record));
-                Assert.True(record.OffsetDelta == index && record.TimestampDelta >= 0 && (record.KeyLength >= 0 || !keysRequired), $"turn {iteration}");
+                Assert.True(record.OffsetDelta == index && record.TimestampDelta >= 0 && (record.KeyLength >= 0 || !keysRequired),
+                    $"turn {iteration}");
                 maxTimestampDelta = Math.Max(maxTimestampDelta, record.TimestampDelta);
             }
 

@@ -16,7 +16,8 @@ public sealed class ScramTests
             Next("r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096"));
         Assert.Null(Next("v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4="));
 
-        string? Next(string challenge) => conversation.Next(Encoding.UTF8.GetBytes(challenge)) is { } message ? Encoding.UTF8.GetString(message) : null;
+        string? Next(string challenge) =>
+            conversation.Next(Encoding.UTF8.GetBytes(challenge)) is { } message ? Encoding.UTF8.GetString(message) : null;
     }
 
     [Theory]

@@ -37,11 +37,13 @@ public sealed class DescribeClusterHandler(AdminContext context) : MessageHandle
         request.Complete(response);
     }
 
-    private static DescribeClusterResponse CreateMismatchResponse(sbyte requestedType, sbyte listenerType) => requestedType is Brokers or Controllers
+    private static DescribeClusterResponse CreateMismatchResponse(sbyte requestedType, sbyte listenerType) =>
+        requestedType is Brokers or Controllers
         ? new DescribeClusterResponse
         {
             ErrorCode = ErrorCode.MismatchedEndpointType,
-            ErrorMessage = $"The request was sent to an endpoint of type {GetEndpointTypeName(listenerType)}, but we wanted an endpoint of type {GetEndpointTypeName(requestedType)}",
+            ErrorMessage = $"The request was sent to an endpoint of type {GetEndpointTypeName(listenerType)}, "
+                + $"but we wanted an endpoint of type {GetEndpointTypeName(requestedType)}",
         }
         : new DescribeClusterResponse
         {

@@ -8,5 +8,6 @@ public sealed class UnregisterBrokerHandler(AdminContext context)
     : ControllerHandler<UnregisterBrokerRequest, UnregisterBrokerResponse>(context, ApiKey.UnregisterBroker)
 {
     /// <inheritdoc/>
-    protected override UnregisterBrokerResponse CreateErrorResponse(UnregisterBrokerRequest request, ErrorCode error) => new() { ErrorCode = error };
+    protected override UnregisterBrokerResponse CreateErrorResponse(UnregisterBrokerRequest request, ErrorCode error) =>
+        new() { ErrorCode = error };
 }

@@ -8,5 +8,6 @@ public sealed class UpdateFeaturesHandler(AdminContext context)
     : ControllerHandler<UpdateFeaturesRequest, UpdateFeaturesResponse>(context, ApiKey.UpdateFeatures)
 {
     /// <inheritdoc/>
-    protected override UpdateFeaturesResponse CreateErrorResponse(UpdateFeaturesRequest request, ErrorCode error) => new() { ErrorCode = error };
+    protected override UpdateFeaturesResponse CreateErrorResponse(UpdateFeaturesRequest request, ErrorCode error) =>
+        new() { ErrorCode = error };
 }

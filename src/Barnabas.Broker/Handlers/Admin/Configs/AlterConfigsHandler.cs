@@ -17,18 +17,21 @@ public sealed class AlterConfigsHandler(AdminContext context)
     protected override (ConfigResource Resource, List<ConfigChange> Changes) ParseResource(AlterConfigsResource resource) => (
         new ConfigResource((ConfigKind)resource.ResourceType, resource.ResourceName),
         [
-            .. Context.Config().Dynamic.Keys.Where(key => !resource.Configs.Exists(config => config.Name == key)).Select(key => new ConfigChange(key, ConfigChangeKind.Delete, null)),
+            .. Context.Config().Dynamic.Keys.Where(key => !resource.Configs.Exists(config => config.Name == key))
+                .Select(key => new ConfigChange(key, ConfigChangeKind.Delete, null)),
             .. resource.Configs.Select(config => new ConfigChange(config.Name, ConfigChangeKind.Set, config.Value)),
         ]);
 
     /// <inheritdoc/>
-    protected override AlterConfigsRequest CreateValidationRequest(AlterConfigsResource resource) => new() { Resources = [resource], ValidateOnly = true };
+    protected override AlterConfigsRequest CreateValidationRequest(AlterConfigsResource resource) =>
+        new() { Resources = [resource], ValidateOnly = true };
 
     /// <inheritdoc/>
     protected override ErrorCode GetFirstError(AlterConfigsResponse response) => response.Responses[0].ErrorCode;
 
     /// <inheritdoc/>
-    protected override void AddResult(AlterConfigsResponse response, AlterConfigsResource resource, ErrorCode error, string? message) => response.Responses.Add(new()
+    protected override void AddResult(AlterConfigsResponse response, AlterConfigsResource resource, ErrorCode error, string? message) =>
+        response.Responses.Add(new()
     {
         ResourceType = resource.ResourceType, ResourceName = resource.ResourceName, ErrorCode = error, ErrorMessage = message,
     });

@@ -12,7 +12,8 @@ namespace Barnabas.Broker.Handlers.Admin.Configs;
 /// The base class for AlterConfigs and IncrementalAlterConfigs. The controller validates all values. A broker first validates its own
 /// settings against local state: its keystores, listeners, directories and thread counts.
 /// </summary>
-public abstract class ConfigsHandler<TRequest, TResource, TResponse>(AdminContext context, ApiKey key) : ControllerHandler<TRequest, TResponse>(context, key)
+public abstract class ConfigsHandler<TRequest, TResource, TResponse>(AdminContext context, ApiKey key)
+    : ControllerHandler<TRequest, TResponse>(context, key)
     where TRequest : class, IMessage<TRequest>
     where TResponse : class, IMessage<TResponse>, new()
 {

@@ -47,7 +47,8 @@ public sealed class DescribeClientQuotasHandler(AdminContext context)
         (!request.Strict || entity.Count == request.Components.Count)
         && request.Components.TrueForAll(component => entity.Exists(part => Matches(component, part)));
 
-    private static bool Matches(Component component, EntityPart part) => part.EntityType == component.EntityType && component.MatchType switch
+    private static bool Matches(Component component, EntityPart part) =>
+        part.EntityType == component.EntityType && component.MatchType switch
     {
         Exact => part.EntityName == component.Match,
         Default => part.EntityName is null,

@@ -9,7 +9,8 @@ namespace Barnabas.Broker.Handlers.Admin.Configs;
 
 /// <summary>Changes individual configuration keys. Barnabas has no broker loggers, so their levels cannot be set.</summary>
 public sealed class IncrementalAlterConfigsHandler(AdminContext context)
-    : ConfigsHandler<IncrementalAlterConfigsRequest, AlterConfigsResource, IncrementalAlterConfigsResponse>(context, ApiKey.IncrementalAlterConfigs)
+    : ConfigsHandler<IncrementalAlterConfigsRequest, AlterConfigsResource, IncrementalAlterConfigsResponse>(
+        context, ApiKey.IncrementalAlterConfigs)
 {
     /// <inheritdoc/>
     protected override List<AlterConfigsResource> GetResources(IncrementalAlterConfigsRequest message) => message.Resources;
@@ -20,13 +21,15 @@ public sealed class IncrementalAlterConfigsHandler(AdminContext context)
         resource.Configs.ConvertAll(config => new ConfigChange(config.Name, (ConfigChangeKind)config.ConfigOperation, config.Value)));
 
     /// <inheritdoc/>
-    protected override IncrementalAlterConfigsRequest CreateValidationRequest(AlterConfigsResource resource) => new() { Resources = [resource], ValidateOnly = true };
+    protected override IncrementalAlterConfigsRequest CreateValidationRequest(AlterConfigsResource resource) =>
+        new() { Resources = [resource], ValidateOnly = true };
 
     /// <inheritdoc/>
     protected override ErrorCode GetFirstError(IncrementalAlterConfigsResponse response) => response.Responses[0].ErrorCode;
 
     /// <inheritdoc/>
-    protected override void AddResult(IncrementalAlterConfigsResponse response, AlterConfigsResource resource, ErrorCode error, string? message) => response.Responses.Add(new()
+    protected override void AddResult(IncrementalAlterConfigsResponse response, AlterConfigsResource resource, ErrorCode error,
+        string? message) => response.Responses.Add(new()
     {
         ResourceType = resource.ResourceType, ResourceName = resource.ResourceName, ErrorCode = error, ErrorMessage = message,
     });
@@ -37,12 +40,14 @@ public sealed class IncrementalAlterConfigsHandler(AdminContext context)
         foreach (var result in response.Responses)
         {
             if (result.ErrorCode == ErrorCode.ClusterAuthorizationFailed
-                || message.Resources.Find(r => r.ResourceType == result.ResourceType && r.ResourceName == result.ResourceName) is not { } resource)
+                || message.Resources.Find(
+                    r => r.ResourceType == result.ResourceType && r.ResourceName == result.ResourceName) is not { } resource)
             {
                 continue;
             }
 
-            if (result.ResourceType == (sbyte)ConfigKind.Broker && resource.Configs.Find(c => c.ConfigOperation is < 0 or > 3) is { } unknown)
+            if (result.ResourceType == (sbyte)ConfigKind.Broker
+                && resource.Configs.Find(c => c.ConfigOperation is < 0 or > 3) is { } unknown)
             {
                 result.ErrorCode = ErrorCode.InvalidRequest;
                 result.ErrorMessage = $"Unknown operations type {unknown.ConfigOperation}";

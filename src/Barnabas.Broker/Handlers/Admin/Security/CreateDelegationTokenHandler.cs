@@ -19,7 +19,8 @@ public sealed class CreateDelegationTokenHandler(AdminContext context)
     /// <inheritdoc/>
     protected override IMessage CreateNotAllowedResponse(Request request, CreateDelegationTokenRequest message)
     {
-        var (response, principal) = (CreateErrorResponse(message, ErrorCode.DelegationTokenRequestNotAllowed), request.Connection.Principal);
+        var (response, principal) =
+            (CreateErrorResponse(message, ErrorCode.DelegationTokenRequestNotAllowed), request.Connection.Principal);
         (response.PrincipalType, response.PrincipalName) = (principal.Type, principal.Name);
         if (request.ApiVersion >= 3)
         {

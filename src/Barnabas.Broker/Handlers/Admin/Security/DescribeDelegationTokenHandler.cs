@@ -26,19 +26,25 @@ public sealed class DescribeDelegationTokenHandler(AdminContext context)
     }
 
     private static bool MatchesFilter(DescribeDelegationTokenRequest request, DelegationTokenRecord token) => request.Owners is null
-        || request.Owners.Exists(owner => DelegationTokens.IsOwnerOrRenewer(token, new Principal(owner.PrincipalType, owner.PrincipalName)));
+        || request.Owners.Exists(
+            owner => DelegationTokens.IsOwnerOrRenewer(token, new Principal(owner.PrincipalType, owner.PrincipalName)));
 
-    private static DescribeDelegationTokenResponse.DescribedDelegationToken Describe(DelegationTokenRecord token, TokenKeys keys, short version)
+    private static DescribeDelegationTokenResponse.DescribedDelegationToken Describe(
+        DelegationTokenRecord token, TokenKeys keys, short version)
     {
         var (owner, requester) = (DelegationTokens.ParsePrincipal(token.Owner), DelegationTokens.ParsePrincipal(token.Requester));
         return new()
         {
             PrincipalType = owner.Type, PrincipalName = owner.Name,
-            TokenRequesterPrincipalType = version >= 3 ? requester.Type : "", TokenRequesterPrincipalName = version >= 3 ? requester.Name : "",
+            TokenRequesterPrincipalType = version >= 3 ? requester.Type : "",
+            TokenRequesterPrincipalName = version >= 3 ? requester.Name : "",
             IssueTimestamp = token.IssueTimestamp, ExpiryTimestamp = token.ExpirationTimestamp, MaxTimestamp = token.MaxTimestamp,
             TokenId = token.TokenId, Hmac = keys.ComputeHmac(token.TokenId),
             Renewers = [.. token.Renewers.Select(DelegationTokens.ParsePrincipal).Select(renewer =>
-                new DescribeDelegationTokenResponse.DescribedDelegationTokenRenewer { PrincipalType = renewer.Type, PrincipalName = renewer.Name })],
+                new DescribeDelegationTokenResponse.DescribedDelegationTokenRenewer
+                {
+                    PrincipalType = renewer.Type, PrincipalName = renewer.Name,
+                })],
         };
     }
 }

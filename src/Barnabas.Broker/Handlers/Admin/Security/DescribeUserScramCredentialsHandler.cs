@@ -27,11 +27,13 @@ public sealed class DescribeUserScramCredentialsHandler(AdminContext context)
                     ? CreateErrorResult(user, ErrorCode.DuplicateResource,
                         $"Cannot describe SCRAM credentials for the same user twice in a single request: {user}")
                     : !credentials.Contains(user)
-                        ? CreateErrorResult(user, ErrorCode.ResourceNotFound, $"Attempt to describe a user credential that does not exist: {user}")
+                        ? CreateErrorResult(
+                            user, ErrorCode.ResourceNotFound, $"Attempt to describe a user credential that does not exist: {user}")
                         : new UserResult
                         {
                             User = user,
-                            CredentialInfos = [.. credentials[user].Select(credential => new DescribeUserScramCredentialsResponse.CredentialInfo
+                            CredentialInfos = [.. credentials[user].Select(
+                                credential => new DescribeUserScramCredentialsResponse.CredentialInfo
                             {
                                 Mechanism = credential.Mechanism, Iterations = credential.Iterations,
                             })],

@@ -12,6 +12,7 @@ public sealed class AlterPartitionReassignmentsHandler(AdminContext context)
     protected override long GetTimeoutMs(AlterPartitionReassignmentsRequest request) => request.TimeoutMs;
 
     /// <inheritdoc/>
-    protected override AlterPartitionReassignmentsResponse CreateErrorResponse(AlterPartitionReassignmentsRequest request, ErrorCode error) =>
+    protected override AlterPartitionReassignmentsResponse CreateErrorResponse(
+        AlterPartitionReassignmentsRequest request, ErrorCode error) =>
         new() { ErrorCode = error };
 }

@@ -46,7 +46,8 @@ public sealed class CreateTopicsHandler(AdminContext context)
             }
 
             var requestedConfigs = message.Topics.Find(topic => topic.Name == result.Name)!.Configs;
-            var entries = ConfigDescriber.Topic(config, config.GetTopicConfig(requestedConfigs.Select(c => KeyValuePair.Create(c.Name, c.Value ?? ""))));
+            var entries = ConfigDescriber.Topic(
+                config, config.GetTopicConfig(requestedConfigs.Select(c => KeyValuePair.Create(c.Name, c.Value ?? ""))));
             result.Configs = entries.ConvertAll(entry => new CreateTopicsResponse.CreatableTopicConfigs
             {
                 Name = entry.Name,

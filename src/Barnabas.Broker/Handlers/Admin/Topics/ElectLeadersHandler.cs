@@ -12,5 +12,6 @@ public sealed class ElectLeadersHandler(AdminContext context)
     protected override long GetTimeoutMs(ElectLeadersRequest request) => request.TimeoutMs;
 
     /// <inheritdoc/>
-    protected override ElectLeadersResponse CreateErrorResponse(ElectLeadersRequest request, ErrorCode error) => ManualElections.CreateErrorResponse(request, error, null);
+    protected override ElectLeadersResponse CreateErrorResponse(ElectLeadersRequest request, ErrorCode error) =>
+        ManualElections.CreateErrorResponse(request, error, null);
 }

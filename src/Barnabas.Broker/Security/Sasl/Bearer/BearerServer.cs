@@ -36,7 +36,8 @@ internal sealed class BearerServer(BearerRules rules, SigningKeys? keys) : ISasl
 
         // The format is: n,a=AUTHZID,\x01auth=Bearer TOKEN\x01name=value\x01\x01
         var parts = Encoding.UTF8.GetString(message).Split(Separator);
-        if (parts.Length < 4 || parts[0] is not ['n' or 'y', ',', .. var authorizationId, ','] || parts[^1].Length > 0 || parts[^2].Length > 0
+        if (parts.Length < 4 || parts[0] is not ['n' or 'y', ',', .. var authorizationId, ','] || parts[^1].Length > 0
+            || parts[^2].Length > 0
             || parts.Count(part => part.StartsWith("auth=", StringComparison.Ordinal)) != 1
             || Array.Find(parts, part => part.StartsWith(Prefix, StringComparison.OrdinalIgnoreCase)) is not { } bearer)
         {
@@ -58,7 +59,8 @@ internal sealed class BearerServer(BearerRules rules, SigningKeys? keys) : ISasl
             ? new SaslResult.Accepted([], new Principal(Principal.UserType, ClaimedUser)) { ExpiresAtMs = token.GetTimeMs("exp")!.Value }
             : new SaslResult.Rejected("the client requested the authorization ID of another user")
             {
-                ClientMessage = "Authentication failed: Client requested an authorization id that is different from the token's principal name",
+                ClientMessage = "Authentication failed: Client requested an authorization id that is different from the token's "
+                    + "principal name",
             };
     }
 
@@ -80,8 +82,10 @@ internal sealed class BearerServer(BearerRules rules, SigningKeys? keys) : ISasl
             : endMs is null ? "the token has no exp claim"
             : endMs + rules.SkewMs <= nowMs ? "the token has expired"
             : issuedMs is null && keys is not null ? "the token has no iat claim"
-            : Math.Max(issuedMs ?? 0, token.GetTimeMs("nbf") ?? 0) - BearerToken.RoundingMs - rules.SkewMs > nowMs ? "the token is not valid yet; check the clocks"
-            : rules.Scope.Except(token.GetStrings(rules.ScopeClaim)).FirstOrDefault() is { } missing ? $"the token lacks the scope {missing}"
+            : Math.Max(issuedMs ?? 0, token.GetTimeMs("nbf") ?? 0) - BearerToken.RoundingMs - rules.SkewMs > nowMs
+                ? "the token is not valid yet; check the clocks"
+            : rules.Scope.Except(token.GetStrings(rules.ScopeClaim)).FirstOrDefault() is { } missing
+                ? $"the token lacks the scope {missing}"
             : null;
     }
 
@@ -115,9 +119,11 @@ internal sealed class BearerServer(BearerRules rules, SigningKeys? keys) : ISasl
     {
         var parameters = new TokenValidationParameters
         {
-            RequireSignedTokens = keys is not null, IssuerSigningKeys = candidateKeys, TryAllIssuerSigningKeys = true, ValidAlgorithms = Algorithms, CryptoProviderFactory = Uncached,
+            RequireSignedTokens = keys is not null, IssuerSigningKeys = candidateKeys, TryAllIssuerSigningKeys = true,
+            ValidAlgorithms = Algorithms, CryptoProviderFactory = Uncached,
             ValidateIssuer = rules.Issuer is not null, ValidIssuer = rules.Issuer,
-            ValidateAudience = rules.Audiences.Count > 0, ValidAudiences = rules.Audiences, IgnoreTrailingSlashWhenValidatingAudience = false,
+            ValidateAudience = rules.Audiences.Count > 0, ValidAudiences = rules.Audiences,
+            IgnoreTrailingSlashWhenValidatingAudience = false,
             ValidateLifetime = false,
         };
 

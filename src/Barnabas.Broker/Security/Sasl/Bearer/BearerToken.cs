@@ -49,7 +49,8 @@ internal sealed class BearerToken(JsonWebToken jwt)
     private static bool ReadList(ref Utf8JsonReader reader, JwtSegmentType segment, string claim, out object? value)
     {
         value = reader.TokenType != JsonTokenType.StartArray ? null
-            : JsonElement.ParseValue(ref reader).EnumerateArray().Where(item => item.ValueKind == JsonValueKind.String).Select(item => item.GetString()!).ToList();
+            : JsonElement.ParseValue(ref reader).EnumerateArray().Where(item => item.ValueKind == JsonValueKind.String)
+                .Select(item => item.GetString()!).ToList();
         return value is not null;
     }
 

@@ -116,7 +116,8 @@ internal sealed class NodeToken(FetchToken fetch, NodeTokenConfig config, Loop l
         problem = token is null ? $"{config} did not return a valid token"
             : string.IsNullOrEmpty(user) ? $"the token from {config} has no principal in its claim {config.UserClaim}"
             : endMs is null ? $"the token from {config} has no exp claim"
-            : endMs <= loop.NowWallMs ? $"the token from {config} has expired; check that it is renewed and that the clocks are correct" : null;
+            : endMs <= loop.NowWallMs ? $"the token from {config} has expired; check that it is renewed and that the clocks are correct"
+            : null;
         return problem is null ? new CachedToken(text, user!, token!.GetTimeMs("iat") ?? loop.NowWallMs, endMs!.Value) : null;
     }
 
@@ -129,7 +130,8 @@ internal sealed class NodeToken(FetchToken fetch, NodeTokenConfig config, Loop l
             report(now switch
             {
                 TokenState.Fresh => "this node obtained a new token to authenticate to other nodes",
-                TokenState.Stale => $"cannot refresh the token that authenticates this node to other nodes, retrying; the current token is valid until "
+                TokenState.Stale =>
+                    $"cannot refresh the token that authenticates this node to other nodes, retrying; the current token is valid until "
                     + $"{DateTimeOffset.FromUnixTimeMilliseconds(_token!.EndMs):u}: {problem}",
                 _ => $"this node has no token to authenticate to other nodes, retrying: {problem}",
             });
@@ -147,7 +149,8 @@ internal sealed class NodeToken(FetchToken fetch, NodeTokenConfig config, Loop l
         var fraction = renewal.WindowFactor + (renewal.Jitter * randomness.Next(1000) / 1000);
         var dueMs = nowMs + renewal.MinPeriodMs + renewal.BufferMs > cached.EndMs
             ? nowMs + (long)((cached.EndMs - nowMs) * fraction)
-            : Math.Clamp(cached.StartMs + (long)((cached.EndMs - cached.StartMs) * fraction), nowMs + renewal.MinPeriodMs, cached.EndMs - renewal.BufferMs);
+            : Math.Clamp(cached.StartMs + (long)((cached.EndMs - cached.StartMs) * fraction), nowMs + renewal.MinPeriodMs,
+                cached.EndMs - renewal.BufferMs);
         return Math.Max(dueMs - nowMs, renewal.RetryMs);
     }
 

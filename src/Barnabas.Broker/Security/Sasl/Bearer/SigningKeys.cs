@@ -55,7 +55,8 @@ internal sealed class SigningKeys(FetchDocument fetch, Loop loop, IClock clock, 
             using var parsed = JsonDocument.Parse(document);
             return parsed.RootElement.ValueKind == JsonValueKind.Object && parsed.RootElement.TryGetProperty("keys", out var keys)
                 && keys.ValueKind == JsonValueKind.Array
-                ? [.. keys.EnumerateArray().Select(key => Read(key.GetRawText())).OfType<SecurityKey>()] : throw new FormatException("the document has no keys array");
+                ? [.. keys.EnumerateArray().Select(key => Read(key.GetRawText())).OfType<SecurityKey>()]
+                : throw new FormatException("the document has no keys array");
         }
         catch (Exception exception) when (exception is JsonException or InvalidOperationException)
         {

@@ -35,7 +35,10 @@ internal static class TokenSource
         {
             // Kafka does not URL-encode the scope here, and some configurations rely on that.
             var scope = config.Scope is null ? "" : $"&scope={config.Scope.Replace(' ', '+')}";
-            request = request with { Form = $"grant_type=client_credentials{scope}", Credentials = $"{config.ClientId}:{config.ClientSecret}" };
+            request = request with
+            {
+                Form = $"grant_type=client_credentials{scope}", Credentials = $"{config.ClientId}:{config.ClientSecret}",
+            };
             return done => FetchToken(request, done);
         }
 
@@ -54,14 +57,17 @@ internal static class TokenSource
     }
 
     private static void FetchFile(Uri file, Action<string?, string?> done) =>
-        WebDocument.Fetch(new WebDocumentRequest(file), (document, problem) => done(document is null ? null : Encoding.UTF8.GetString(document).Trim(), problem));
+        WebDocument.Fetch(new WebDocumentRequest(file),
+            (document, problem) => done(document is null ? null : Encoding.UTF8.GetString(document).Trim(), problem));
 
-    private static void FetchToken(WebDocumentRequest request, Action<string?, string?> done) => WebDocument.Fetch(request, (document, problem) =>
+    private static void FetchToken(WebDocumentRequest request, Action<string?, string?> done) =>
+        WebDocument.Fetch(request, (document, problem) =>
     {
         var token = document is null ? null : ExtractToken(document);
         done(token, problem ?? (token is null ? $"the response of {request.Url} contains no token" : null));
     });
 
     private static string? ExtractToken(byte[] response) =>
-        ((string[])["access_token", "id_token"]).Select(name => WebDocument.GetJsonString(response, name)?.Trim()).FirstOrDefault(token => !string.IsNullOrEmpty(token));
+        ((string[])["access_token", "id_token"]).Select(name => WebDocument.GetJsonString(response, name)?.Trim())
+            .FirstOrDefault(token => !string.IsNullOrEmpty(token));
 }

@@ -9,7 +9,8 @@ namespace Barnabas.Broker.Security.Sasl.Bearer;
 /// <summary>Creates unsigned tokens from JAAS options, as Kafka does. They are only suitable for tests. Stateless.</summary>
 internal static class UnsignedToken
 {
-    private const string Text = NodeTokenConfigReader.UnsignedPrefix + "StringClaim_", Number = NodeTokenConfigReader.UnsignedPrefix + "NumberClaim_",
+    private const string Text = NodeTokenConfigReader.UnsignedPrefix + "StringClaim_",
+        Number = NodeTokenConfigReader.UnsignedPrefix + "NumberClaim_",
         List = NodeTokenConfigReader.UnsignedPrefix + "ListClaim_";
 
     private const long DefaultLifetimeSeconds = 3600;
@@ -17,7 +18,8 @@ internal static class UnsignedToken
     /// <summary>Creates a token that is valid from the given time.</summary>
     public static string Create(IReadOnlyDictionary<string, string> options, long nowMs)
     {
-        var lifetimeSeconds = long.TryParse(options.GetValueOrDefault(NodeTokenConfigReader.UnsignedPrefix + "LifetimeSeconds"), out var set) ? set : DefaultLifetimeSeconds;
+        var lifetimeSeconds = long.TryParse(options.GetValueOrDefault(NodeTokenConfigReader.UnsignedPrefix + "LifetimeSeconds"),
+            out var set) ? set : DefaultLifetimeSeconds;
         var claims = new ArrayBufferWriter<byte>();
         using (var json = new Utf8JsonWriter(claims))
         {
@@ -41,7 +43,8 @@ internal static class UnsignedToken
         {
             json.WriteString(option[Text.Length..], value);
         }
-        else if (option.StartsWith(Number, StringComparison.Ordinal) && double.TryParse(value, NumberStyles.Float, CultureInfo.InvariantCulture, out var number))
+        else if (option.StartsWith(Number, StringComparison.Ordinal)
+            && double.TryParse(value, NumberStyles.Float, CultureInfo.InvariantCulture, out var number))
         {
             json.WriteNumber(option[Number.Length..], number);
         }

@@ -59,7 +59,8 @@ internal readonly record struct PatternClass(UInt128 Bits, bool HasOthers = fals
     public PatternClass IgnoreCase()
     {
         var bits = Bits;
-        return FromPredicate(c => Contains(bits, char.ToLowerInvariant(c)) || Contains(bits, char.ToUpperInvariant(c))) with { HasOthers = HasOthers };
+        return FromPredicate(
+            c => Contains(bits, char.ToLowerInvariant(c)) || Contains(bits, char.ToUpperInvariant(c))) with { HasOthers = HasOthers };
     }
 
     /// <summary>Returns the POSIX class with the name between <c>[:</c> and <c>:]</c>, or null.</summary>

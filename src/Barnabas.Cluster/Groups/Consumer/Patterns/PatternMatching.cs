@@ -20,8 +20,8 @@ internal sealed class PatternMatching(GroupCoordinator coordinator, Loop? backgr
     private readonly HashSet<string> _running = [];
 
     /// <summary>
-    /// Starts resolving the group's expressions, unless that is in progress. <paramref name="isAuthorized"/> limits the result to authorized
-    /// topics.
+    /// Starts resolving the group's expressions, unless that is in progress. <paramref name="isAuthorized"/> limits the result to
+    /// authorized topics.
     /// </summary>
     public void Match(string groupId, Func<string, bool>? isAuthorized)
     {
@@ -92,7 +92,8 @@ internal sealed class PatternMatching(GroupCoordinator coordinator, Loop? backgr
 }
 
 /// <summary>Records a group's resolved regular expressions, and bumps the group epoch if their topics changed.</summary>
-internal sealed class RecordResolvedPatternsOperation(string groupId, SortedDictionary<string, ResolvedPattern> resolved) : InternalGroupOperation
+internal sealed class RecordResolvedPatternsOperation(string groupId, SortedDictionary<string, ResolvedPattern> resolved)
+    : InternalGroupOperation
 {
     /// <inheritdoc/>
     public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)

@@ -110,7 +110,8 @@ internal sealed class PatternProgram
         };
     }
 
-    private static bool IsWord(string name, int position) => position >= 0 && position < name.Length && PatternClass.Words.Contains(name[position]);
+    private static bool IsWord(string name, int position) =>
+        position >= 0 && position < name.Length && PatternClass.Words.Contains(name[position]);
 
     private int Add(int kind, int next, int other)
     {

@@ -29,7 +29,8 @@ public sealed class DescribeUsersTests
             var (version, request) = (line.GetProperty("version").GetInt16(), line.GetProperty("request"));
             IMessage response = IsQuotaRequest(line)
                 ? DescribeClientQuotasHandler.CreateResponse(image, MessageJson.Decode<DescribeClientQuotasRequest>(request, version))
-                : DescribeUserScramCredentialsHandler.CreateResponse(image, MessageJson.Decode<DescribeUserScramCredentialsRequest>(request, version));
+                : DescribeUserScramCredentialsHandler.CreateResponse(
+                    image, MessageJson.Decode<DescribeUserScramCredentialsRequest>(request, version));
             var actual = JsonDocument.Parse(MessageJson.ToJson(response, version)).RootElement;
             Assert.Equal($"{request} {Sorted(line.GetProperty("response"))}", $"{request} {Sorted(actual)}");
         }
@@ -61,7 +62,8 @@ public sealed class DescribeUsersTests
     internal static string Sorted(JsonElement json) => json.ValueKind switch
     {
         JsonValueKind.Array => $"[{string.Join(',', json.EnumerateArray().Select(Sorted).Order(StringComparer.Ordinal))}]",
-        JsonValueKind.Object => $"{{{string.Join(',', json.EnumerateObject().Select(property => $"{property.Name}:{Sorted(property.Value)}"))}}}",
+        JsonValueKind.Object =>
+            $"{{{string.Join(',', json.EnumerateObject().Select(property => $"{property.Name}:{Sorted(property.Value)}"))}}}",
         JsonValueKind.Number => json.GetDouble().ToString(System.Globalization.CultureInfo.InvariantCulture),
         _ => json.GetRawText(),
     };

@@ -64,7 +64,8 @@ public sealed class NodeRequestTests
         var altered = controller.Call<AlterPartitionResponse>(
             new AlterPartitionRequest
             {
-                BrokerId = 2, BrokerEpoch = epoch, Topics = [new() { TopicId = topic, Partitions = [new() { NewIsr = [2], PartitionEpoch = 1 }] }],
+                BrokerId = 2, BrokerEpoch = epoch,
+                Topics = [new() { TopicId = topic, Partitions = [new() { NewIsr = [2], PartitionEpoch = 1 }] }],
             },
             2).Topics[0].Partitions[0];
         Assert.Equal((ErrorCode.None, 2, 2), (altered.ErrorCode, altered.Isr.Single(), altered.PartitionEpoch));

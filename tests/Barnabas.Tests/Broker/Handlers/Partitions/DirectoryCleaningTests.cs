@@ -66,7 +66,8 @@ public sealed class DirectoryCleaningTests : IAsyncLifetime
             Produce(inB, $"k={new string('v', 300)}");
         }
 
-        Polling.Until(() => _node.Log.Contains($"{_node.At("b")} is offline; the other directories remain online", StringComparison.Ordinal));
+        Polling.Until(
+            () => _node.Log.Contains($"{_node.At("b")} is offline; the other directories remain online", StringComparison.Ordinal));
         Polling.Until(() => Produce(inB, "k=v") == ErrorCode.KafkaStorageError);
         _disk.Before = null;
         _disk.Calls.Clear();

@@ -168,7 +168,8 @@ public sealed class DirectoryFailureTests : IAsyncLifetime
         _disk.Free = _ => 1_000;
         Polling.Until(() => Create().ErrorCode != ErrorCode.None);
         var rejected = Create();
-        Assert.Equal((ErrorCode.KafkaStorageError, "The disk is full: free some space, then try again."), (rejected.ErrorCode, rejected.ErrorMessage));
+        Assert.Equal((ErrorCode.KafkaStorageError, "The disk is full: free some space, then try again."),
+            (rejected.ErrorCode, rejected.ErrorMessage));
         _disk.Free = null;
         Polling.Until(() => Create().ErrorCode == ErrorCode.None);
         AssertNothingIsOffline();

@@ -13,7 +13,8 @@ public sealed class HangingDiskTests : IAsyncLifetime
 {
     private const int TimeoutMs = 4_000;
     private static readonly string[] Directories = ["a", "b", "c", "d"];
-    private readonly TestNode _node = TestNode.With(Directories, "log.segment.delete.delay.ms=0", "log.message.timestamp.type=LogAppendTime");
+    private readonly TestNode _node =
+        TestNode.With(Directories, "log.segment.delete.delay.ms=0", "log.message.timestamp.type=LogAppendTime");
     private readonly FaultyDisk _disk = new(new FileDisk());
     private readonly ManualTime _time = new();
     private int _hanging; // The number of calls that have reached the hang.
@@ -64,7 +65,8 @@ public sealed class HangingDiskTests : IAsyncLifetime
         _node.CreateTopic("old", partitions: 12);
 
         // Hang only once per partition, because opening a log creates its directory again.
-        Hang((operation, path) => operation == call && Path.GetFileName(path).Split('-')[0] is "old" or "new" && Directory.Exists(path) == (call == "rename"));
+        Hang((operation, path) => operation == call && Path.GetFileName(path).Split('-')[0] is "old" or "new"
+            && Directory.Exists(path) == (call == "rename"));
         using var client = _node.Connect();
         var creation = QuorumFixture.CreateTopicRequest("new", partitions: 12);
         creation.TimeoutMs = TimeoutMs;
@@ -105,7 +107,8 @@ public sealed class HangingDiskTests : IAsyncLifetime
         _node.CreateTopic("t", Directories.Length, "barnabas.flush.on.ack=true");
         Hang((call, path) => call == "sync" && Path.GetFileName(Path.GetDirectoryName(path))!.StartsWith("t-", StringComparison.Ordinal));
         using var client = _node.Connect();
-        client.SendMessage(PartitionServer.Produce(-1, [.. Enumerable.Range(0, Directories.Length).Select(i => (i, PartitionServer.Batch("x")))]), 9);
+        client.SendMessage(
+            PartitionServer.Produce(-1, [.. Enumerable.Range(0, Directories.Length).Select(i => (i, PartitionServer.Batch("x")))]), 9);
         Polling.Until(() => _hanging == Directories.Length);
         _node.CreateTopic("u");
         Assert.Equal(ErrorCode.None, Produce("u", 0));
@@ -135,7 +138,8 @@ public sealed class HangingDiskTests : IAsyncLifetime
         _node.CreateTopic("t", partitions);
         Hang((call, path) => call == "delete" && path.EndsWith("-delete", StringComparison.Ordinal));
         using var client = _node.Connect();
-        Assert.Equal(ErrorCode.None, client.Call<DeleteTopicsResponse>(new DeleteTopicsRequest { TimeoutMs = TimeoutMs, TopicNames = ["t"] }, 5).Responses[0].ErrorCode);
+        Assert.Equal(ErrorCode.None, client.Call<DeleteTopicsResponse>(
+            new DeleteTopicsRequest { TimeoutMs = TimeoutMs, TopicNames = ["t"] }, 5).Responses[0].ErrorCode);
         Polling.Until(() =>
         {
             _time.Advance(TimeSpan.FromMilliseconds(1));

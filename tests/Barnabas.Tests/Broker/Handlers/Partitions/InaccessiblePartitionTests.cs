@@ -71,7 +71,8 @@ public sealed class InaccessiblePartitionTests : IAsyncLifetime
 
         using (var client = _node.Connect())
         {
-            var deleted = client.Call<DeleteTopicsResponse>(new DeleteTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "t" }] }, 6);
+            var deleted =
+                client.Call<DeleteTopicsResponse>(new DeleteTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "t" }] }, 6);
             Assert.Equal(ErrorCode.None, deleted.Responses[0].ErrorCode);
         }
 

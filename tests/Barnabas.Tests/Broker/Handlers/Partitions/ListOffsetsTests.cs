@@ -73,7 +73,8 @@ public sealed class ListOffsetsTests : IAsyncLifetime
             .Select(p => (p.PartitionIndex, p.ErrorCode)));
         var duplicate = Request("t", (2, -9));
         duplicate.Topics.AddRange(Request("t", (2, -1), (1, -1)).Topics);
-        Assert.Equal([ErrorCode.InvalidRequest, ErrorCode.None], ListOffsets(duplicate, 6).Topics.Single().Partitions.Select(p => p.ErrorCode));
+        Assert.Equal(
+            [ErrorCode.InvalidRequest, ErrorCode.None], ListOffsets(duplicate, 6).Topics.Single().Partitions.Select(p => p.ErrorCode));
     }
 
     [Fact]
@@ -168,7 +169,8 @@ public sealed class ListOffsetsTests : IAsyncLifetime
         return (response.ErrorCode, response.Timestamp, response.Offset, response.LeaderEpoch);
     }
 
-    private ListOffsetsResponse ListOffsets(ListOffsetsRequest request, short version) => _client.Call<ListOffsetsResponse>(request, version);
+    private ListOffsetsResponse ListOffsets(ListOffsetsRequest request, short version) =>
+        _client.Call<ListOffsetsResponse>(request, version);
 
     private void Fill()
     {

@@ -172,7 +172,8 @@ public sealed class LogDirsTests : IAsyncLifetime
         Assert.Equal([false, true], Describe().Select(r => r.IsCordoned));
         using var client = _node.Connect();
         var moved = client.Call<AlterReplicaLogDirsResponse>(
-            new AlterReplicaLogDirsRequest { Dirs = [new() { Path = _node.At("a/"), Topics = [new() { Name = "t", Partitions = [0] }] }] }, 2);
+            new AlterReplicaLogDirsRequest { Dirs = [new() { Path = _node.At("a/"), Topics = [new() { Name = "t", Partitions = [0] }] }] },
+            2);
         Assert.Equal(ErrorCode.None, moved.Results[0].Partitions[0].ErrorCode);
     }
 
@@ -246,7 +247,8 @@ public sealed class LogDirsTests : IAsyncLifetime
         await _node.Start();
         Assert.Contains($"{name} is offline: {_node.At("a")}/{name} has a corrupt partition.metadata", _node.Log);
         Assert.All(
-            ListPartitions("a").Concat(ListPartitions("b")).Where(other => other != name), other => Assert.Equal(1, EndOffset("t", ParsePartition(other))));
+            ListPartitions("a").Concat(ListPartitions("b")).Where(other => other != name),
+            other => Assert.Equal(1, EndOffset("t", ParsePartition(other))));
         using (var client = _node.Connect())
         {
             Assert.NotEqual(ErrorCode.None, client.Produce("t", ParsePartition(name), PartitionServer.Batch("y")).ErrorCode);
@@ -311,7 +313,8 @@ public sealed class LogDirsTests : IAsyncLifetime
         Assert.Equal([ErrorCode.None, ErrorCode.None], Describe().Select(r => r.ErrorCode));
     }
 
-    private static int ParsePartition(string directory) => int.Parse(directory.Split('-')[^1], System.Globalization.CultureInfo.InvariantCulture);
+    private static int ParsePartition(string directory) =>
+        int.Parse(directory.Split('-')[^1], System.Globalization.CultureInfo.InvariantCulture);
 
     private static void CopyFolder(string from, string to)
     {
@@ -371,7 +374,10 @@ public sealed class LogDirsTests : IAsyncLifetime
                     ReplicaId = -1,
                     Topics =
                     [
-                        new() { Name = topic, Partitions = [new() { PartitionIndex = partition, CurrentLeaderEpoch = -1, Timestamp = -1 }] },
+                        new()
+                        {
+                            Name = topic, Partitions = [new() { PartitionIndex = partition, CurrentLeaderEpoch = -1, Timestamp = -1 }],
+                        },
                     ],
                 },
                 7).Topics[0].Partitions[0],

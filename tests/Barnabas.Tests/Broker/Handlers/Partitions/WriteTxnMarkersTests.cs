@@ -161,7 +161,8 @@ public sealed class WriteTxnMarkersTests : IAsyncLifetime
 
     private ProduceResponse.PartitionProduceResponse Produce(
         long producerId, int sequence, short epoch = 0, int count = 2, short version = 11) =>
-        _client.Call<ProduceResponse>(CreateProduceRequest("t", Batch(producerId, epoch, sequence, count)), version).Responses[0].PartitionResponses[0];
+        _client.Call<ProduceResponse>(
+            CreateProduceRequest("t", Batch(producerId, epoch, sequence, count)), version).Responses[0].PartitionResponses[0];
 
     private static ProduceRequest CreateProduceRequest(string topic, params byte[][] batches) => new()
     {

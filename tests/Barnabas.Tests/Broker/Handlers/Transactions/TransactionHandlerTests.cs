@@ -67,7 +67,8 @@ public sealed class TransactionHandlerTests : IAsyncLifetime
     {
         var transactional = TransactionClient.Request("a", _client.Begin("a").ProducerId, 0, 0);
         _client.Send(TestClientMessages.Frames(12, transactional, PartitionServer.Produce(-1, (0, PartitionServer.Batch("plain")))));
-        var offsets = Enumerable.Range(0, 2).Select(_ => _client.ReceiveMessage<ProduceResponse>(12).Responses[0].PartitionResponses[0].BaseOffset);
+        var offsets = Enumerable.Range(0, 2)
+            .Select(_ => _client.ReceiveMessage<ProduceResponse>(12).Responses[0].PartitionResponses[0].BaseOffset);
         Assert.Equal([0L, 1L], offsets);
     }
 

@@ -54,7 +54,8 @@ public sealed class TransactionVerifierTests
     public void Only_transaction_version_2_produces_add_partitions_implicitly(short version, bool addsPartition)
     {
         AddPartitions? request = null;
-        new TransactionVerifier((_, operation) => request = operation.Request, () => true, 100).Verify("x", new(5, 4, [Partition]), version, _ => { });
+        new TransactionVerifier((_, operation) => request = operation.Request, () => true, 100).Verify(
+            "x", new(5, 4, [Partition]), version, _ => { });
         Assert.Equal((!addsPartition, addsPartition ? 2 : 0, 100), (request!.VerifyOnly, (int)request.ClientVersion, request.WaitMs));
     }
 

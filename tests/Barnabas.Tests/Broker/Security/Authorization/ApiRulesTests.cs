@@ -12,7 +12,8 @@ public sealed class ApiRulesTests
     [Fact]
     public void Handler_without_an_authorization_rule_cannot_be_registered()
     {
-        var apiWithoutRule = Enum.GetValues<ApiKey>().First(api => ApiRules.Find(api) is null && ApiTable.Get(api).Listeners.HasFlag(ApiListeners.Broker));
+        var apiWithoutRule = Enum.GetValues<ApiKey>()
+            .First(api => ApiRules.Find(api) is null && ApiTable.Get(api).Listeners.HasFlag(ApiListeners.Broker));
         Check.OnFailure = _ => { };
         try
         {
@@ -29,10 +30,12 @@ public sealed class ApiRulesTests
     public void Every_client_API_is_covered_by_the_recorded_responses()
     {
         // These APIs need no ACL, or apply only to the caller.
-        ApiKey[] exempt = [ApiKey.ApiVersions, ApiKey.SaslHandshake, ApiKey.SaslAuthenticate, ApiKey.GetTelemetrySubscriptions, ApiKey.PushTelemetry,
+        ApiKey[] exempt =
+            [ApiKey.ApiVersions, ApiKey.SaslHandshake, ApiKey.SaslAuthenticate, ApiKey.GetTelemetrySubscriptions, ApiKey.PushTelemetry,
             ApiKey.CreateDelegationToken, ApiKey.RenewDelegationToken, ApiKey.ExpireDelegationToken, ApiKey.UnregisterController];
         var recorded = AuthorizationReplay.ReadLines().Select(line => Enum.Parse<ApiKey>((string)line["api"]!)).ToHashSet();
-        var missing = Enum.GetValues<ApiKey>().Where(api => ApiRules.Find(api) is not null && ApiTable.Get(api).Listeners.HasFlag(ApiListeners.Broker))
+        var missing = Enum.GetValues<ApiKey>()
+            .Where(api => ApiRules.Find(api) is not null && ApiTable.Get(api).Listeners.HasFlag(ApiListeners.Broker))
             .Except(recorded).Except(exempt);
         Assert.Empty(missing);
     }
@@ -40,6 +43,7 @@ public sealed class ApiRulesTests
     [Fact]
     public void Every_request_has_a_recorded_response_for_each_user()
     {
-        Assert.All(AuthorizationReplay.ReadLines(), line => Assert.True(AuthorizationReplay.Users.All(line.ContainsKey), $"{line["api"]}: record Kafka's response"));
+        Assert.All(AuthorizationReplay.ReadLines(),
+            line => Assert.True(AuthorizationReplay.Users.All(line.ContainsKey), $"{line["api"]}: record Kafka's response"));
     }
 }

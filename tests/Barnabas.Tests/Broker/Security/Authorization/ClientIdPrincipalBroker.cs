@@ -38,14 +38,17 @@ internal sealed class ClientIdPrincipalBroker : IAsyncDisposable
         var broker = new ClientIdPrincipalBroker();
         string[] all =
         [
-            "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0", "advertised.listeners=PLAINTEXT://127.0.0.1:0", $"log.dirs={broker._folder.At("data")}",
-            "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:admin", "offsets.topic.num.partitions=5",
+            "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0", "advertised.listeners=PLAINTEXT://127.0.0.1:0",
+            $"log.dirs={broker._folder.At("data")}",
+            "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:admin",
+            "offsets.topic.num.partitions=5",
             "transaction.state.log.num.partitions=5", .. settings,
         ];
         broker._node = await BrokerNode.StartAsync(new BrokerNodeOptions
         {
             Config = BrokerConfig.FromSettings(all.Select(setting => setting.Split('=', 2)).GroupBy(parts => parts[0])
-                .Select(same => KeyValuePair.Create(same.Key, same.Last()[1].Replace("AUDIT", broker.AuditFile, StringComparison.Ordinal)))),
+                .Select(same =>
+                    KeyValuePair.Create(same.Key, same.Last()[1].Replace("AUDIT", broker.AuditFile, StringComparison.Ordinal)))),
             Log = new OperatorLog(Stream.Synchronized(new LockedStream(broker._log)), isJson: true, LogLevel.Info),
             WrapHandler = handler => new PrincipalFromClientIdHandler(handler),
         });

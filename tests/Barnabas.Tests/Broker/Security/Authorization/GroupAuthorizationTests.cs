@@ -22,7 +22,8 @@ public sealed class GroupAuthorizationTests
             Assert.Equal(0, response.GetProperty("errorCode").GetInt32());
             epoch = response.GetProperty("memberEpoch").GetInt32();
             topics = response.GetProperty("assignment") is { ValueKind: JsonValueKind.Object } assignment
-                ? [.. assignment.GetProperty("topicPartitions").EnumerateArray().Select(topic => topic.GetProperty("topicId").GetString()!)] : topics;
+                ? [.. assignment.GetProperty("topicPartitions").EnumerateArray().Select(topic => topic.GetProperty("topicId").GetString()!)]
+                : topics;
             return topics.Length > 0;
         }, "an assignment");
         Assert.Equal([GetTopicId(admin, "data-seen")], topics);
@@ -60,7 +61,8 @@ public sealed class GroupAuthorizationTests
         return broker;
     }
 
-    private static string GetTopicId(JsonKafkaConnection connection, string topic) => connection.Send("Metadata", 12, Json($$"""{"topics":[{"name":"{{topic}}"}]}"""))
+    private static string GetTopicId(JsonKafkaConnection connection, string topic) =>
+        connection.Send("Metadata", 12, Json($$"""{"topics":[{"name":"{{topic}}"}]}"""))
         .GetProperty("topics")[0].GetProperty("topicId").GetString()!;
 
     private static JsonElement Json(string text) => JsonDocument.Parse(text).RootElement;

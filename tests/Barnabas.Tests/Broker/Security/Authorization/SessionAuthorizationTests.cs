@@ -5,7 +5,8 @@ namespace Barnabas.Tests.Broker.Security.Authorization;
 /// <summary>Checks that ACL changes apply immediately, including to existing fetch sessions and to forwarded requests.</summary>
 public sealed class SessionAuthorizationTests
 {
-    private const string ReadAcl = """{"creations":[{"resourceType":2,"resourceName":"t","principal":"User:alice","host":"*","operation":3,"permissionType":3}]}""";
+    private const string ReadAcl =
+        """{"creations":[{"resourceType":2,"resourceName":"t","principal":"User:alice","host":"*","operation":3,"permissionType":3}]}""";
 
     private const string Filter =
         """{"filters":[{"resourceTypeFilter":2,"resourceNameFilter":"t","patternTypeFilter":3,"principalFilter":null,"hostFilter":null,"operation":1,"permissionType":1}]}""";
@@ -35,7 +36,8 @@ public sealed class SessionAuthorizationTests
         Assert.Equal(0, GetPartitionError(first));
         var session = first.GetProperty("sessionId").GetInt32();
         Assert.NotEqual(0, session);
-        Assert.Equal(1, admin.Send("DeleteAcls", 3, Json(Filter)).GetProperty("filterResults")[0].GetProperty("matchingAcls").GetArrayLength());
+        Assert.Equal(
+            1, admin.Send("DeleteAcls", 3, Json(Filter)).GetProperty("filterResults")[0].GetProperty("matchingAcls").GetArrayLength());
         Assert.Equal(29, GetPartitionError(ContinueSession(alice, session, 1)));
         admin.Send("CreateAcls", 3, Json(ReadAcl));
         ContinueSession(alice, session, 2);
@@ -54,7 +56,8 @@ public sealed class SessionAuthorizationTests
         using var admin = broker.Connect("admin");
         using var alice = broker.Connect("alice");
         using var bob = broker.Connect("bob");
-        var id = admin.Send("CreateTopics", 7, Json("""{"timeoutMs":30000,"topics":[{"name":"t","numPartitions":1,"replicationFactor":1}]}"""))
+        var id = admin.Send(
+            "CreateTopics", 7, Json("""{"timeoutMs":30000,"topics":[{"name":"t","numPartitions":1,"replicationFactor":1}]}"""))
             .GetProperty("topics")[0].GetProperty("topicId").GetString();
         admin.Send("CreateAcls", 3, Json(ReadAcl));
         foreach (var _ in Enumerable.Range(0, 5))
@@ -81,9 +84,11 @@ public sealed class SessionAuthorizationTests
         var request = Json("""{"topics":[{"name":"t"}],"allowAutoTopicCreation":true}""");
         Assert.Equal(29, alice.Send("Metadata", 12, request).GetProperty("topics")[0].GetProperty("errorCode").GetInt32());
         Assert.Equal(0, admin.Send("Metadata", 12, Json("""{"topics":null}""")).GetProperty("topics").GetArrayLength());
-        var created = bob.Send("CreateTopics", 7, Json("""{"timeoutMs":30000,"topics":[{"name":"t","numPartitions":1,"replicationFactor":1}]}""")).GetProperty("topics")[0];
+        var created = bob.Send("CreateTopics", 7,
+            Json("""{"timeoutMs":30000,"topics":[{"name":"t","numPartitions":1,"replicationFactor":1}]}""")).GetProperty("topics")[0];
         Assert.Equal((0, 29, 0), (
-            created.GetProperty("errorCode").GetInt32(), created.GetProperty("topicConfigErrorCode").GetInt32(), created.GetProperty("configs").GetArrayLength()));
+            created.GetProperty("errorCode").GetInt32(), created.GetProperty("topicConfigErrorCode").GetInt32(),
+            created.GetProperty("configs").GetArrayLength()));
     }
 
     /// <summary>CVE-2018-1288: a client could fetch as a replica.</summary>
@@ -100,7 +105,8 @@ public sealed class SessionAuthorizationTests
             """))));
     }
 
-    private static JsonElement ContinueSession(JsonKafkaConnection connection, int session, int epoch) => connection.Send("Fetch", 12, Json($$"""
+    private static JsonElement ContinueSession(JsonKafkaConnection connection, int session, int epoch) =>
+        connection.Send("Fetch", 12, Json($$"""
         {"maxWaitMs":0,"minBytes":1,"maxBytes":1000,"sessionId":{{session}},"sessionEpoch":{{epoch}},"topics":[]}
         """));
 

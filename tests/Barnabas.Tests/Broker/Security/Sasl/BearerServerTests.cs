@@ -28,8 +28,10 @@ public sealed class BearerServerTests : IDisposable
     }
 
     [Theory]
-    [InlineData("old", "has expired"), InlineData("issuer", "issuer is not"), InlineData("audience", "audience is not kafka"), InlineData("user", "has no principal")]
-    [InlineData("none", "signature is invalid"), InlineData("HS256", "signature is invalid"), InlineData("changed", "signature is invalid"), InlineData("crit", "unsupported crit header")]
+    [InlineData("old", "has expired"), InlineData("issuer", "issuer is not"), InlineData("audience", "audience is not kafka"), InlineData(
+        "user", "has no principal")]
+    [InlineData("none", "signature is invalid"), InlineData("HS256", "signature is invalid"), InlineData(
+        "changed", "signature is invalid"), InlineData("crit", "unsupported crit header")]
     [InlineData("confused", "signature is invalid"), InlineData("garbage", "is malformed"), InlineData("unsigned", "signature is invalid")]
     [InlineData("endless", "no exp claim"), InlineData("ageless", "no iat claim"), InlineData("early", "is not valid yet")]
     [InlineData("later", "is not valid yet"), InlineData("enc", "an unknown key"), InlineData("slash", "audience is not kafka")]
@@ -72,13 +74,15 @@ public sealed class BearerServerTests : IDisposable
         var message = Encoding.UTF8.GetString(new BearerMechanism(() => _issuer.Token()).Begin().Next([])!);
         SaslResult AuthenticateAs(string user)
         {
-            var (server, input) = (new BearerServer(Rules, CreateKeys()), Encoding.UTF8.GetBytes($"n,a={user},{message[message.IndexOf('\u0001')..]}"));
+            var (server, input) =
+                (new BearerServer(Rules, CreateKeys()), Encoding.UTF8.GetBytes($"n,a={user},{message[message.IndexOf('\u0001')..]}"));
             ((SaslResult.Deferred)server.Evaluate(input, TestUsers.NowMs)).Work(() => { });
             return server.Evaluate(input, TestUsers.NowMs);
         }
 
         ScramServerTests.AssertAccepted(AuthenticateAs("alice"));
-        Assert.Equal("the client requested the authorization ID of another user", ScramServerTests.AssertRejected(AuthenticateAs("admin")).Reason);
+        Assert.Equal(
+            "the client requested the authorization ID of another user", ScramServerTests.AssertRejected(AuthenticateAs("admin")).Reason);
     }
 
     [Fact]
@@ -95,8 +99,10 @@ public sealed class BearerServerTests : IDisposable
     public void Short_RSA_keys_are_ignored(int bits, int count)
     {
         using var rsa = System.Security.Cryptography.RSA.Create(bits);
-        var (key, encode) = (rsa.ExportParameters(false), (Func<byte[], string>)(bytes => System.Buffers.Text.Base64Url.EncodeToString(bytes)));
-        Assert.Equal(count, SigningKeys.ReadAll(Encoding.UTF8.GetBytes($$"""{"keys":[{"kty":"RSA","n":"{{encode(key.Modulus!)}}","e":"{{encode(key.Exponent!)}}"}]}""")).Count);
+        var (key, encode) =
+            (rsa.ExportParameters(false), (Func<byte[], string>)(bytes => System.Buffers.Text.Base64Url.EncodeToString(bytes)));
+        Assert.Equal(count, SigningKeys.ReadAll(
+            Encoding.UTF8.GetBytes($$"""{"keys":[{"kty":"RSA","n":"{{encode(key.Modulus!)}}","e":"{{encode(key.Exponent!)}}"}]}""")).Count);
     }
 
     [Fact]
@@ -183,7 +189,8 @@ public sealed class BearerServerTests : IDisposable
     {
         var nowMs = (NowS * 1000) + 600;
         var token = UnsignedToken.Create(new Dictionary<string, string> { ["unsecuredLoginStringClaim_sub"] = "dave" }, nowMs);
-        ScramServerTests.AssertAccepted(new BearerServer(new BearerRules { SkewMs = 0 }, keys: null).Evaluate(new BearerMechanism(() => token).Begin().Next([])!, nowMs));
+        ScramServerTests.AssertAccepted(new BearerServer(new BearerRules { SkewMs = 0 }, keys: null).Evaluate(
+            new BearerMechanism(() => token).Begin().Next([])!, nowMs));
     }
 
     public void Dispose() => _issuer.Dispose();
@@ -191,7 +198,8 @@ public sealed class BearerServerTests : IDisposable
     private static long NowS => TestUsers.NowMs / 1000;
 
     private string SignWithClaims(string times) => _issuer.Sign(
-        $$"""{"alg":"ES256","kid":"ec-{{_issuer.KeyId}}"}""", $$"""{"sub":"alice","iss":"https://id.example.org","aud":"kafka",{{times}}}""", "ES256");
+        $$"""{"alg":"ES256","kid":"ec-{{_issuer.KeyId}}"}""",
+        $$"""{"sub":"alice","iss":"https://id.example.org","aud":"kafka",{{times}}}""", "ES256");
 
     private static SaslResult Exchange(BearerServer server, string token)
     {

@@ -10,7 +10,8 @@ public sealed class PlainServerTests
     [Theory]
     [InlineData("\0alice\0s3cret", "alice"), InlineData("alice\0alice\0s3cret", "alice"), InlineData("\0ä,=\0€", "ä,=")]
     [InlineData("\0ä,=\0â\u0082¬", "ä,=")]
-    public void Correct_password_is_accepted(string message, string user) => Assert.Equal(user, ScramServerTests.AssertAccepted(Authenticate(message)).Principal.Name);
+    public void Correct_password_is_accepted(string message, string user) =>
+        Assert.Equal(user, ScramServerTests.AssertAccepted(Authenticate(message)).Principal.Name);
 
     /// <summary>CVE-2017-12610: a user could impersonate another.</summary>
     [Theory]

@@ -18,7 +18,8 @@ internal static class SaslClient
     /// <summary>Runs the handshake and the SASL exchange, and returns the last response, including any error.</summary>
     public static SaslAuthenticateResponse Authenticate(this TestClient client, ISaslMechanism mechanism, short version = 2)
     {
-        Assert.Equal(ErrorCode.None, client.Call<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = mechanism.Name }, 1).ErrorCode);
+        Assert.Equal(
+            ErrorCode.None, client.Call<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = mechanism.Name }, 1).ErrorCode);
         var (conversation, response) = (mechanism.Begin(), new SaslAuthenticateResponse());
         while (response.ErrorCode == ErrorCode.None && conversation.Next(response.AuthBytes) is { } token)
         {
@@ -34,7 +35,8 @@ internal static class SaslClient
     /// </summary>
     public static bool AuthenticateWithRawTokens(this TestClient client, ISaslMechanism mechanism)
     {
-        Assert.Equal(ErrorCode.None, client.Call<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = mechanism.Name }, 0).ErrorCode);
+        Assert.Equal(
+            ErrorCode.None, client.Call<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = mechanism.Name }, 0).ErrorCode);
         var conversation = mechanism.Begin();
         byte[]? response = [];
         while (response is not null && conversation.Next(response) is { } token)

@@ -43,7 +43,8 @@ internal sealed class TestUsers
     {
         Image = Image.With(new DelegationTokenRecord
         {
-            TokenId = id, Owner = $"User:{owner}", Requester = $"User:{owner}", Renewers = [], IssueTimestamp = 1, MaxTimestamp = endMs, ExpirationTimestamp = endMs,
+            TokenId = id, Owner = $"User:{owner}", Requester = $"User:{owner}", Renewers = [], IssueTimestamp = 1, MaxTimestamp = endMs,
+            ExpirationTimestamp = endMs,
         });
         return Convert.ToBase64String(Keys.ComputeHmac(id));
     }

@@ -28,7 +28,8 @@ internal sealed class TokenIssuer : IDisposable
                     new { kty = "oct", kid = "no", k = "AAAA" },
                     new { kty = "RSA", kid = 7, n = "?" },
                     new { kty = "RSA", use = "enc", kid = "enc", n = Encode(rsa.Modulus!), e = Encode(rsa.Exponent!) },
-                    new { kty = "RSA", use = "sig", kid = KeyId, n = Encode(rsa.Modulus!), e = Encode(rsa.Exponent!), x5c = (string[])[Certificate()] },
+                    new { kty = "RSA", use = "sig", kid = KeyId, n = Encode(rsa.Modulus!), e = Encode(rsa.Exponent!),
+                        x5c = (string[])[Certificate()] },
                     new { kty = "EC", crv = "P-256", kid = "ec-" + KeyId, x = Encode(curve.Q.X!), y = Encode(curve.Q.Y!) },
                 },
             });
@@ -36,7 +37,8 @@ internal sealed class TokenIssuer : IDisposable
     }
 
     /// <summary>Creates a token with the given claims. The expiry is in seconds from the tests' fixed time.</summary>
-    public string Token(string algorithm = "RS256", long expiresInSeconds = 600, string user = "alice", string issuer = "https://id.example.org", string audience = "kafka",
+    public string Token(string algorithm = "RS256", long expiresInSeconds = 600, string user = "alice",
+        string issuer = "https://id.example.org", string audience = "kafka",
         string? keyId = null, string extraHeader = "")
     {
         var nowS = TestUsers.NowMs / 1000;
@@ -74,7 +76,8 @@ internal sealed class TokenIssuer : IDisposable
     private string Certificate()
     {
         var now = DateTimeOffset.UtcNow;
-        using var certificate = new CertificateRequest("CN=issuer", _rsa, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1).CreateSelfSigned(now, now.AddDays(1));
+        using var certificate = new CertificateRequest(
+            "CN=issuer", _rsa, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1).CreateSelfSigned(now, now.AddDays(1));
         return Convert.ToBase64String(certificate.RawData);
     }
 

@@ -50,14 +50,16 @@ internal sealed class TokenServer : IDisposable
     /// <summary>The settings of a node that validates this server's tokens.</summary>
     public string[] ValidationSettings =>
     [
-        "sasl.enabled.mechanisms=OAUTHBEARER", $"sasl.oauthbearer.jwks.endpoint.url={JwksUrl}", $"sasl.oauthbearer.expected.issuer={Issuer}",
+        "sasl.enabled.mechanisms=OAUTHBEARER", $"sasl.oauthbearer.jwks.endpoint.url={JwksUrl}",
+        $"sasl.oauthbearer.expected.issuer={Issuer}",
         $"sasl.oauthbearer.expected.audience={Audience}",
     ];
 
     /// <summary>Returns the settings of a node that authenticates with this server's tokens.</summary>
     public string[] GetClientSettings(string client) =>
     [
-        "sasl.mechanism.inter.broker.protocol=OAUTHBEARER", "sasl.mechanism.controller.protocol=OAUTHBEARER", $"sasl.oauthbearer.token.endpoint.url={TokenUrl}",
+        "sasl.mechanism.inter.broker.protocol=OAUTHBEARER", "sasl.mechanism.controller.protocol=OAUTHBEARER",
+        $"sasl.oauthbearer.token.endpoint.url={TokenUrl}",
         $"sasl.oauthbearer.client.credentials.client.id={client}", $"sasl.oauthbearer.client.credentials.client.secret={Secret}",
     ];
 
@@ -75,7 +77,9 @@ internal sealed class TokenServer : IDisposable
             try
             {
                 var context = await _listener.GetContextAsync();
-                var (status, body) = IsUnavailable ? (503, "away"u8.ToArray()) : context.Request.Url!.AbsolutePath == "/keys" ? (200, _issuer.Keys) : IssueToken(context.Request);
+                var (status, body) = IsUnavailable
+                    ? (503, "away"u8.ToArray())
+                    : context.Request.Url!.AbsolutePath == "/keys" ? (200, _issuer.Keys) : IssueToken(context.Request);
                 context.Response.StatusCode = status;
                 context.Response.Close(body, willBlock: true);
             }
@@ -93,7 +97,9 @@ internal sealed class TokenServer : IDisposable
     {
         using var reader = new StreamReader(request.InputStream);
         var form = reader.ReadToEnd();
-        var credentials = request.Headers["Authorization"] is { } header ? Encoding.UTF8.GetString(Convert.FromBase64String(header["Basic ".Length..])) : ":";
+        var credentials = request.Headers["Authorization"] is { } header
+            ? Encoding.UTF8.GetString(Convert.FromBase64String(header["Basic ".Length..]))
+            : ":";
         lock (_requests)
         {
             _requests.Add($"{request.HttpMethod} {request.ContentType} {credentials} {form}");
@@ -110,7 +116,8 @@ internal sealed class TokenServer : IDisposable
         var nowS = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
         var token = _issuer.Sign(
             $$"""{"alg":"RS256","kid":"{{_issuer.KeyId}}"}""",
-            $$"""{"sub":"{{client}}","iss":"{{Issuer}}","aud":"{{Audience}}","scope":"nodes","iat":{{nowS}},"exp":{{nowS + 3600}}}""", "RS256");
+            $$"""{"sub":"{{client}}","iss":"{{Issuer}}","aud":"{{Audience}}","scope":"nodes","iat":{{nowS}},"exp":{{nowS + 3600}}}""",
+            "RS256");
         return (200, Encoding.UTF8.GetBytes($$"""{"token_type":"Bearer","expires_in":3600,"access_token":"{{token}}"}"""));
     }
 }

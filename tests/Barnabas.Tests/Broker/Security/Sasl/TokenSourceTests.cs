@@ -15,14 +15,19 @@ public sealed class TokenSourceTests : IDisposable
     [Fact]
     public async Task Provider_issues_a_token_only_for_valid_credentials()
     {
-        var config = new NodeTokenConfig { Endpoint = new Uri(_provider.TokenUrl), ClientId = "node", ClientSecret = TokenServer.Secret, Scope = "a b" };
+        var config = new NodeTokenConfig
+        {
+            Endpoint = new Uri(_provider.TokenUrl), ClientId = "node", ClientSecret = TokenServer.Secret, Scope = "a b",
+        };
         var (text, problem) = await Fetch(config);
         Assert.Null(problem);
         Assert.True(BearerToken.TryRead(text!, out var token));
         Assert.Equal("node", token.GetString("sub"));
         Assert.EndsWith("grant_type=client_credentials&scope=a+b", Assert.Single(_provider.Requests));
-        Assert.Equal((null, $"{_provider.TokenUrl} returned HTTP 401: invalid_client"), await Fetch(config with { ClientSecret = "wrong" }));
-        Assert.Equal((null, $"the response of {_provider.JwksUrl} contains no token"), await Fetch(config with { Endpoint = new Uri(_provider.JwksUrl) }));
+        Assert.Equal(
+            (null, $"{_provider.TokenUrl} returned HTTP 401: invalid_client"), await Fetch(config with { ClientSecret = "wrong" }));
+        Assert.Equal((null, $"the response of {_provider.JwksUrl} contains no token"),
+            await Fetch(config with { Endpoint = new Uri(_provider.JwksUrl) }));
     }
 
     /// <summary>Kubernetes rewrites token files, and editors add a trailing newline.</summary>

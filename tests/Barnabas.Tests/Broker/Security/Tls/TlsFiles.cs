@@ -13,7 +13,8 @@ internal sealed class TlsFiles : IDisposable
     private readonly Dictionary<string, string> _settings = [];
     private readonly MemoryStream _log = new();
 
-    public TlsFiles(TestCertificateAuthority authority, TestCertificateOptions? options = null, params (string Key, string Value)[] settings)
+    public TlsFiles(
+        TestCertificateAuthority authority, TestCertificateOptions? options = null, params (string Key, string Value)[] settings)
     {
         File.WriteAllText(KeyStore, authority.IssueKeystore(options));
         File.WriteAllText(TrustStore, authority.Pem);
@@ -46,5 +47,6 @@ internal sealed class TlsFiles : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    private static TlsSettings GetSettings(BrokerConfig config) => TlsSettings.ForListener(config, config.Listeners.First(listener => listener.UsesTls));
+    private static TlsSettings GetSettings(BrokerConfig config) =>
+        TlsSettings.ForListener(config, config.Listeners.First(listener => listener.UsesTls));
 }

@@ -21,7 +21,8 @@ public sealed class TlsHandshakeFuzzTests
         var fuzzer = new InputFuzzer();
         var authority = new TestCertificateAuthority();
         using var files = new TlsFiles(authority, null, ("ssl.client.auth", "required"), ("ssl.enabled.protocols", version));
-        var keystore = CertificateStore.Read(Encoding.UTF8.GetBytes(authority.IssueKeystore(new TestCertificateOptions { Subject = "CN=alice" })), null);
+        var keystore = CertificateStore.Read(
+            Encoding.UTF8.GetBytes(authority.IssueKeystore(new TestCertificateOptions { Subject = "CN=alice" })), null);
         var trusted = CertificateStore.Read(Encoding.UTF8.GetBytes(authority.Pem), null);
         using var clientContext = TlsContext.ForClient(new TlsSettings(null, null, version, ""), keystore, trusted);
         var outcomes = new Dictionary<(TlsStep Client, TlsStep Server), int>();
@@ -40,8 +41,10 @@ public sealed class TlsHandshakeFuzzTests
                 serverStep = serverStep == TlsStep.Pending ? server.Handshake() : serverStep;
             }
 
-            Assert.True(round > 0 || (clientStep, serverStep) == (TlsStep.Done, TlsStep.Done), $"{client.FailureReason} {server.FailureReason}");
-            Assert.True(serverStep != TlsStep.Done || files.Listener.GetPrincipal(SubjectName.FromCertificate(server.PeerCertificate()!)).Name == "CN=alice");
+            Assert.True(
+                round > 0 || (clientStep, serverStep) == (TlsStep.Done, TlsStep.Done), $"{client.FailureReason} {server.FailureReason}");
+            Assert.True(serverStep != TlsStep.Done
+                || files.Listener.GetPrincipal(SubjectName.FromCertificate(server.PeerCertificate()!)).Name == "CN=alice");
             Assert.True(clientStep != TlsStep.Done || SubjectName.FromCertificate(client.PeerCertificate()!) == "CN=node");
             outcomes[(clientStep, serverStep)] = outcomes.GetValueOrDefault((clientStep, serverStep)) + 1;
             client.Close(sendCloseNotify: false);
@@ -55,7 +58,8 @@ public sealed class TlsHandshakeFuzzTests
         }
 
         // At least one side detects many of the mutations.
-        var failed = outcomes.Where(outcome => outcome.Key.Client == TlsStep.Failed || outcome.Key.Server == TlsStep.Failed).Sum(outcome => outcome.Value);
+        var failed = outcomes.Where(outcome => outcome.Key.Client == TlsStep.Failed || outcome.Key.Server == TlsStep.Failed)
+            .Sum(outcome => outcome.Value);
         Assert.True(failed > InputFuzzer.Rounds(400) / 4, string.Join(", ", outcomes));
     }
 }

@@ -33,7 +33,8 @@ public sealed class TlsHandshakeTests
         var authority = new TestCertificateAuthority();
         using var files = new TlsFiles(authority, null, ("ssl.client.auth", clientAuth));
         await using var server = new TestServer(Transports.Any, TestServer.Table(new WhoAmI()), tls: files.Listener);
-        using var alice = new TlsClient(server.Listener.EndPoint, authority.Issue(new TestCertificateOptions { Subject = "CN=alice, O=Example", Usages = [ForClients] }));
+        using var alice = new TlsClient(server.Listener.EndPoint,
+            authority.Issue(new TestCertificateOptions { Subject = "CN=alice, O=Example", Usages = [ForClients] }));
         Assert.Equal(with, GetPrincipal(alice));
         if (without is not null)
         {
@@ -111,7 +112,8 @@ public sealed class TlsHandshakeTests
         var authority = new TestCertificateAuthority();
         using var files = new TlsFiles(authority, null, ("ssl.client.auth", "required"), ("ssl.principal.mapping.rules", rules));
         await using var server = new TestServer(Transports.Any, TestServer.Table(new WhoAmI()), tls: files.Listener);
-        Assert.ThrowsAny<IOException>(() => GetPrincipal(new TlsClient(server.Listener.EndPoint, authority.Issue(new TestCertificateOptions { Subject = $"CN={new string('a', 60)}!" }))));
+        Assert.ThrowsAny<IOException>(() => GetPrincipal(new TlsClient(
+            server.Listener.EndPoint, authority.Issue(new TestCertificateOptions { Subject = $"CN={new string('a', 60)}!" }))));
         await WaitForWarning(server, cause);
         using var alice = new TlsClient(server.Listener.EndPoint, authority.Issue(new TestCertificateOptions { Subject = "CN=a" }));
         Assert.Equal("User:a", GetPrincipal(alice));
@@ -124,7 +126,10 @@ public sealed class TlsHandshakeTests
         var (old, next) = (new TestCertificateAuthority("old"), new TestCertificateAuthority("next"));
         using var files = new TlsFiles(old, null, ("ssl.client.auth", "required"));
         await using var server = new TestServer(Transports.Any, TestServer.Table(new WhoAmI()), tls: files.Listener);
-        foreach (var (trusted, isOldAccepted, isNextAccepted) in new[] { (old.Pem, true, false), (old.Pem + next.Pem, true, true), (next.Pem, false, true) })
+        foreach (var (trusted, isOldAccepted, isNextAccepted) in new[]
+        {
+            (old.Pem, true, false), (old.Pem + next.Pem, true, true), (next.Pem, false, true),
+        })
         {
             File.WriteAllText(files.TrustStore, trusted);
             files.Source.Reload(files.Config, DateTimeOffset.UtcNow);
@@ -165,7 +170,8 @@ public sealed class TlsHandshakeTests
         await TestServer.Until(() => Uses().SequenceEqual([("CN=next", "CN=alice", true), ("CN=old", "CN=bob", false)]));
 
         IEnumerable<(string, string, bool)> Uses() =>
-            files.Listener.CaUsage.GetAll(long.MaxValue).Select(use => (use.Authority.Subject, use.Subject, use.LastMs == long.MaxValue)).Order();
+            files.Listener.CaUsage.GetAll(long.MaxValue).Select(use => (use.Authority.Subject, use.Subject, use.LastMs == long.MaxValue))
+                .Order();
     }
 
     /// <summary>Clients send their intermediate CAs, and a truststore may contain intermediate CAs too.</summary>
@@ -181,7 +187,8 @@ public sealed class TlsHandshakeTests
         var chain = new System.Security.Cryptography.X509Certificates.X509Certificate2Collection();
         chain.ImportFromPem(issuer.Chain);
         using var client = new TlsClient(server.Listener.EndPoint, configure: options => options.ClientCertificateContext =
-            System.Net.Security.SslStreamCertificateContext.Create(issuer.Issue(new TestCertificateOptions { Subject = "CN=bob" }), chain, offline: true));
+            System.Net.Security.SslStreamCertificateContext.Create(
+                issuer.Issue(new TestCertificateOptions { Subject = "CN=bob" }), chain, offline: true));
         Assert.Equal("User:CN=bob", GetPrincipal(client));
         Assert.Contains("CN=issuer", client.ChainSubjects);
         Assert.Contains("CN=between", client.ChainSubjects);
@@ -200,7 +207,8 @@ public sealed class TlsHandshakeTests
         using var files = new TlsFiles(root, null, ("ssl.client.auth", "required"));
         await using var server = new TestServer(Transports.Any, TestServer.Table(new WhoAmI()), tls: files.Listener);
         var at = new Uri($"http://{elsewhere.LocalEndpoint}/issuer.crt");
-        Assert.ThrowsAny<IOException>(() => GetPrincipal(new TlsClient(server.Listener.EndPoint, issuer.Issue(new TestCertificateOptions { IssuerUrl = at }))));
+        Assert.ThrowsAny<IOException>(
+            () => GetPrincipal(new TlsClient(server.Listener.EndPoint, issuer.Issue(new TestCertificateOptions { IssuerUrl = at }))));
         await WaitForWarning(server, "unable to");
         Assert.False(elsewhere.Pending());
     }
@@ -258,7 +266,8 @@ public sealed class TlsHandshakeTests
     {
         await using var server = new TestServer(Transports.Any, TestServer.Table(new WhoAmI()));
         Assert.ThrowsAny<IOException>(() => new TlsClient(server.Listener.EndPoint));
-        Assert.Equal("listener PLAINTEXT closed the connection from 127.0.0.1: the client uses TLS; set security.protocol=PLAINTEXT on the client", Assert.Single(server.Warnings));
+        Assert.Equal("listener PLAINTEXT closed the connection from 127.0.0.1: the client uses TLS; "
+            + "set security.protocol=PLAINTEXT on the client", Assert.Single(server.Warnings));
     }
 
     [Theory]
@@ -275,7 +284,8 @@ public sealed class TlsHandshakeTests
         var silent = Enumerable.Range(0, Many).Select(_ => server.Connect()).ToList();
 
         // The oldest idle connections have been evicted, and real clients can still connect.
-        await TestServer.Until(() => (server.Server.FailedHandshakeCounts.Silent, server.Server.PendingHandshakeCount) == (20, 2 * EachLoop));
+        await TestServer.Until(
+            () => (server.Server.FailedHandshakeCounts.Silent, server.Server.PendingHandshakeCount) == (20, 2 * EachLoop));
         using (var client = new TlsClient(server.Listener.EndPoint))
         {
             Assert.Equal("User:ANONYMOUS", GetPrincipal(client));
@@ -425,7 +435,8 @@ public sealed class TlsHandshakeTests
     /// <summary>
     /// Simulates one poll that finds a ClientHello on many connections. Returns the host and a function that counts the responses.
     /// </summary>
-    private static (PumpHost Host, Func<int> CountResponses) SendConcurrentClientHellos(ListenerTls tls, int count, NetworkLimits limits, ClientQuotas? quotas = null)
+    private static (PumpHost Host, Func<int> CountResponses) SendConcurrentClientHellos(
+        ListenerTls tls, int count, NetworkLimits limits, ClientQuotas? quotas = null)
     {
         var host = new PumpHost();
         var loop = new Loop("net", host, host);
@@ -448,7 +459,8 @@ public sealed class TlsHandshakeTests
         return client.Receive() is { } reply ? System.Text.Encoding.UTF8.GetString(reply.AsSpan(4)) : throw new EndOfStreamException();
     }
 
-    private static Task WaitForWarning(TestServer server, string text) => TestServer.Until(() => server.Warnings.Exists(line => line.Contains(text, StringComparison.Ordinal)));
+    private static Task WaitForWarning(TestServer server, string text) =>
+        TestServer.Until(() => server.Warnings.Exists(line => line.Contains(text, StringComparison.Ordinal)));
 
     /// <summary>A transport that never accepts connections. Stateless.</summary>
     private sealed class IdleTransport : ITransport, ITransportListener
@@ -457,9 +469,11 @@ public sealed class TlsHandshakeTests
 
         public bool Paused { get; set; }
 
-        public ITransportListener Listen(IPEndPoint endPoint, int maxBacklog, IReadOnlyList<Loop> loops, ITransportAcceptor acceptor, bool paused) => this;
+        public ITransportListener Listen(
+            IPEndPoint endPoint, int maxBacklog, IReadOnlyList<Loop> loops, ITransportAcceptor acceptor, bool paused) => this;
 
-        public ITransportSocket Connect(string host, IPEndPoint endPoint, Loop loop, ITransportEvents events) => throw new NotSupportedException();
+        public ITransportSocket Connect(string host, IPEndPoint endPoint, Loop loop, ITransportEvents events) =>
+            throw new NotSupportedException();
 
         public void Resolve(string host, Loop loop, Action<IReadOnlyList<IPAddress>> done) => throw new NotSupportedException();
 

@@ -20,7 +20,8 @@ public sealed class TlsResumptionTests
     {
         var authority = new TestCertificateAuthority();
         using var files = new TlsFiles(authority, null, ("ssl.client.auth", "required"), ("ssl.enabled.protocols", version));
-        var (keystore, trusted) = (CertificateStore.Read(Encoding.UTF8.GetBytes(authority.IssueKeystore()), null), CertificateStore.Read(Encoding.UTF8.GetBytes(authority.Pem), null));
+        var (keystore, trusted) = (CertificateStore.Read(Encoding.UTF8.GetBytes(authority.IssueKeystore()), null),
+            CertificateStore.Read(Encoding.UTF8.GetBytes(authority.Pem), null));
         using var clientContext = TlsContext.ForClient(new TlsSettings(null, null, version, ""), keystore, trusted);
         var (toServer, toClient, sent) = (new Queue<byte>(), new Queue<byte>(), new List<byte>());
         var client = new TlsSession(clientContext, new MemorySocket(toClient, toServer, null), "localhost");
@@ -37,7 +38,8 @@ public sealed class TlsResumptionTests
         // In TLS 1.3, anything that the server sends from here on would be an encrypted session ticket.
         var sentDuringHandshake = sent.Count;
         Assert.Equal(TlsStep.Done, server.Handshake());
-        Assert.True(version != "TLSv1.3" || sent.Count == sentDuringHandshake, $"{sent.Count - sentDuringHandshake} bytes after the handshake");
+        Assert.True(
+            version != "TLSv1.3" || sent.Count == sentDuringHandshake, $"{sent.Count - sentDuringHandshake} bytes after the handshake");
         if (version == "TLSv1.2")
         {
             Assert.Equal(0, sent[SessionIdAt]);

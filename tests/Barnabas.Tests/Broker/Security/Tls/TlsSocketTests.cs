@@ -78,7 +78,8 @@ public sealed class TlsSocketTests
         });
 
         // Wait until the socket buffers are full in both directions. Their size depends on the system.
-        await TestServer.Until(() => sending.IsCompleted || (client.Socket.Available > 0 && !client.Socket.Poll(0, SelectMode.SelectWrite)));
+        await TestServer.Until(
+            () => sending.IsCompleted || (client.Socket.Available > 0 && !client.Socket.Poll(0, SelectMode.SelectWrite)));
         for (var i = 0; i < Frames; i++)
         {
             var reply = client.Receive();
@@ -147,10 +148,12 @@ public sealed class TlsSocketTests
     {
         var authority = new TestCertificateAuthority();
         using var files = new TlsFiles(authority, null, ("ssl.enabled.protocols", version));
-        using var clientContext = TlsContext.ForClient(new TlsSettings(null, null, version, ""), null, CertificateStore.Read(Encoding.UTF8.GetBytes(authority.Pem), null));
+        using var clientContext = TlsContext.ForClient(
+            new TlsSettings(null, null, version, ""), null, CertificateStore.Read(Encoding.UTF8.GetBytes(authority.Pem), null));
         var (toServer, toClient) = (new Queue<byte>(), new Queue<byte>());
         var socket = new MemorySocket(toServer, toClient, change: null);
-        var (client, server) = (new TlsSession(clientContext, new MemorySocket(toClient, toServer, change: null), "localhost"), new TlsSession(files.Source.Context, socket, null));
+        var (client, server) = (new TlsSession(clientContext, new MemorySocket(toClient, toServer, change: null), "localhost"),
+            new TlsSession(files.Source.Context, socket, null));
         for (var steps = (TlsStep.Pending, TlsStep.Pending); steps != (TlsStep.Done, TlsStep.Done);)
         {
             steps = (client.Handshake(), server.Handshake());

@@ -21,10 +21,12 @@ public sealed class TlsSourceTests
 
         // Some tools write the key first and the certificate later.
         var (old, next) = (File.ReadAllText(files.KeyStore), authority.IssueKeystore(new TestCertificateOptions { Subject = "CN=new" }));
-        File.WriteAllText(files.KeyStore, next[..next.IndexOf("-----BEGIN CERT", StringComparison.Ordinal)] + old[old.IndexOf("-----BEGIN CERT", StringComparison.Ordinal)..]);
+        File.WriteAllText(files.KeyStore, next[..next.IndexOf("-----BEGIN CERT", StringComparison.Ordinal)]
+            + old[old.IndexOf("-----BEGIN CERT", StringComparison.Ordinal)..]);
         files.Source.Reload(files.Config, Now);
         files.Source.Reload(files.Config, Now);
-        Assert.Single(files.Log.Split("keeping the previous certificates"), line => line.Contains("does not match the first certificate", StringComparison.Ordinal));
+        Assert.Single(files.Log.Split("keeping the previous certificates"),
+            line => line.Contains("does not match the first certificate", StringComparison.Ordinal));
         Assert.Equal("CN=old", GetServerSubject(server));
 
         File.WriteAllText(files.KeyStore, next);
@@ -54,7 +56,8 @@ public sealed class TlsSourceTests
     [InlineData("localhost", "1.3.6.1.5.5.7.3.1", null)]
     public void Certificate_that_clients_would_reject_is_logged_at_startup(string host, string? usage, string? warning)
     {
-        using var files = new TlsFiles(new TestCertificateAuthority(), new TestCertificateOptions { Host = host, Usages = usage is null ? [] : [usage] });
+        using var files =
+            new TlsFiles(new TestCertificateAuthority(), new TestCertificateOptions { Host = host, Usages = usage is null ? [] : [usage] });
         Assert.Equal(warning is not null, files.Log.Contains("clients will reject it", StringComparison.Ordinal));
         Assert.Contains(warning ?? "", files.Log);
     }
@@ -69,7 +72,8 @@ public sealed class TlsSourceTests
     [ConfigKey("ssl.truststore.location")]
     public void Invalid_TLS_configuration_is_rejected_with_a_one_line_message(string key, string value, string problem)
     {
-        var message = Assert.Throws<StartupException>(() => new TlsFiles(new TestCertificateAuthority(), null, ("ssl.client.auth", "required"), (key, value))).Message;
+        var message = Assert.Throws<StartupException>(
+            () => new TlsFiles(new TestCertificateAuthority(), null, ("ssl.client.auth", "required"), (key, value))).Message;
         Assert.Contains(problem, message);
         Assert.DoesNotContain('\n', message);
     }
@@ -84,7 +88,8 @@ public sealed class TlsSourceTests
         var store = authority.IssueKeystore(new TestCertificateOptions { Subject = "CN=inline" });
         var at = store.IndexOf("-----BEGIN CERT", StringComparison.Ordinal);
         using var files = new TlsFiles(
-            authority, null, ("ssl.keystore.location", ""), ("ssl.keystore.key", store[..at]), ("ssl.keystore.certificate.chain", store[at..].ReplaceLineEndings(" ")),
+            authority, null, ("ssl.keystore.location", ""), ("ssl.keystore.key", store[..at]),
+            ("ssl.keystore.certificate.chain", store[at..].ReplaceLineEndings(" ")),
             ("ssl.truststore.location", ""), ("ssl.truststore.certificates", authority.Pem), ("ssl.client.auth", "required"));
         await using var server = new TestServer(Transports.Any, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)), tls: files.Listener);
         using var client = new TlsClient(server.Listener.EndPoint, authority.Issue());

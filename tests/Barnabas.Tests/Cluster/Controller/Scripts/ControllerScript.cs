@@ -111,9 +111,11 @@ internal sealed class ControllerScript(IScriptedController controller)
         var topic = new CreatePartitionsRequest.CreatePartitionsTopic
         {
             Name = name, Count = count,
-            Assignments = [.. partitions.Select(ids => new CreatePartitionsRequest.CreatePartitionsAssignment { BrokerIds = ParseNumbers(ids) })],
+            Assignments = [.. partitions.Select(
+                ids => new CreatePartitionsRequest.CreatePartitionsAssignment { BrokerIds = ParseNumbers(ids) })],
         };
-        var result = controller.Send<CreatePartitionsResponse>(new CreatePartitionsRequest { TimeoutMs = 60_000, Topics = [topic] }).Results[0];
+        var result =
+            controller.Send<CreatePartitionsResponse>(new CreatePartitionsRequest { TimeoutMs = 60_000, Topics = [topic] }).Results[0];
         return [Format(result.ErrorCode, result.ErrorMessage)];
     }
 
@@ -143,7 +145,8 @@ internal sealed class ControllerScript(IScriptedController controller)
         };
         var response = controller.Send<AlterPartitionResponse>(new AlterPartitionRequest
         {
-            BrokerId = partition.Leader, BrokerEpoch = _epochs[partition.Leader], Topics = [new() { TopicId = topic.Id, Partitions = [proposal] }],
+            BrokerId = partition.Leader, BrokerEpoch = _epochs[partition.Leader],
+            Topics = [new() { TopicId = topic.Id, Partitions = [proposal] }],
         });
         return [Format(response.Topics[0].Partitions[0].ErrorCode, null)];
     }
@@ -157,10 +160,14 @@ internal sealed class ControllerScript(IScriptedController controller)
             Topics = [.. words.Chunk(2).Select(pair => new AlterPartitionReassignmentsRequest.ReassignableTopic
             {
                 Name = pair[0].Split('-')[0],
-                Partitions = [new() { PartitionIndex = ParseNumber(pair[0].Split('-')[1]), Replicas = pair[1] == "-" ? null : ParseNumbers(pair[1]) }],
+                Partitions = [new()
+                {
+                    PartitionIndex = ParseNumber(pair[0].Split('-')[1]), Replicas = pair[1] == "-" ? null : ParseNumbers(pair[1]),
+                }],
             })],
         });
-        return [$"{Format(response.ErrorCode, response.ErrorMessage)} {response.AllowReplicationFactorChange}", .. from topic in response.Responses
+        return [$"{Format(response.ErrorCode, response.ErrorMessage)} {response.AllowReplicationFactorChange}",
+            .. from topic in response.Responses
             from partition in topic.Partitions
             select $"{topic.Name}-{partition.PartitionIndex} {Format(partition.ErrorCode, partition.ErrorMessage)}"];
     }
@@ -177,7 +184,8 @@ internal sealed class ControllerScript(IScriptedController controller)
                 + $"removing {Format(partition.RemovingReplicas)}"];
     }
 
-    private (TopicImage Topic, int Index) Find(string name) => (controller.Image.Topics.Find(name.Split('-')[0])!, ParseNumber(name.Split('-')[1]));
+    private (TopicImage Topic, int Index) Find(string name) =>
+        (controller.Image.Topics.Find(name.Split('-')[0])!, ParseNumber(name.Split('-')[1]));
 
     private static Uuid GetDirectoryId(int id) => new(77, (ulong)id);
 

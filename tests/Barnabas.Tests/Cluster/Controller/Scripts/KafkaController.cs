@@ -27,7 +27,8 @@ internal sealed class KafkaController : IScriptedController, IDisposable
             broker.session.timeout.ms=600000
             auto.leader.rebalance.enable=false
             """);
-        KafkaServerProcess.Run(["storage", "format", "--standalone", "-t", QuorumFixture.ClusterId, "-c", properties, .. features.SelectMany(level => new[] { "--feature", level })]);
+        KafkaServerProcess.Run(["storage", "format", "--standalone", "-t", QuorumFixture.ClusterId, "-c", properties,
+            .. features.SelectMany(level => new[] { "--feature", level })]);
         _server = KafkaServerProcess.Start(properties, port);
         _client = new WireClient(port);
     }
@@ -39,7 +40,8 @@ internal sealed class KafkaController : IScriptedController, IDisposable
         {
             var images = new ImageHistory(new MetadataPublisher());
             using var log = new FileStream(
-                Path.Join(_root, "data", MetadataLog.DirectoryName, "00000000000000000000.log"), FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
+                Path.Join(_root, "data", MetadataLog.DirectoryName, "00000000000000000000.log"), FileMode.Open, FileAccess.Read,
+                FileShare.ReadWrite);
             var bytes = new byte[log.Length];
             log.ReadExactly(bytes);
             new MetadataImageReader(images).Read(bytes);

@@ -111,7 +111,8 @@ internal sealed class ModelQuorum
     public void OnElected(ModelVoter voter)
     {
         var epoch = voter.Raft!.State.Epoch;
-        Require(_leaders.TryAdd(epoch, voter.Id) || _leaders[epoch] == voter.Id, $"both {_leaders[epoch]} and {voter.Id} lead epoch {epoch}");
+        Require(_leaders.TryAdd(epoch, voter.Id) || _leaders[epoch] == voter.Id,
+            $"both {_leaders[epoch]} and {voter.Id} lead epoch {epoch}");
 
         // A node that learns of its election late may already have been succeeded, so only earlier epochs count.
         var committed = _committed.Take(_committedIn.FindLastIndex(by => by < epoch) + 1).ToList();
@@ -160,7 +161,8 @@ internal sealed class ModelQuorum
         Require(leader.Leads && leader.Raft.State.Epoch == epoch, $"{other} deposed {leader.Id}, the leader of epoch {epoch}");
         Require(_committed.Count > committed, "nothing was committed although the quorum was healthy");
         Require(
-            Voters.All(voter => voter.Raft!.State == new Barnabas.Cluster.Raft.QuorumState(epoch, leader.Id, null) && voter.Raft.HighWatermark > committed),
+            Voters.All(voter => voter.Raft!.State == new Barnabas.Cluster.Raft.QuorumState(epoch, leader.Id, null)
+                && voter.Raft.HighWatermark > committed),
             "a voter does not follow the leader although the quorum was healthy");
     }
 

@@ -33,14 +33,17 @@ internal sealed class ModelVoter(ModelQuorum quorum, int id)
     public bool Leads { get; private set; }
 
     /// <summary>A description of the node's state, for failure messages.</summary>
-    public string Description => $"{id} is {Raft!.Role} in epoch {Raft.State.Epoch} with {Log.Count} entries up to epoch {LastEpoch} and knows the voters "
+    public string Description =>
+        $"{id} is {Raft!.Role} in epoch {Raft.State.Epoch} with {Log.Count} entries up to epoch {LastEpoch} and knows the voters "
         + string.Join('/', Raft.Voters.Voters.Select(voter => voter.Key.Id));
 
     public void Start()
     {
         _incarnation++;
         (_highWatermark, _dueMs, _syncing, _wantsSync, _isFetching, Leads) = (0, long.MaxValue, -1, false, false, false);
-        var fixedVoters = quorum.InitialVoters is null ? new VoterSet([.. quorum.Voters.Select(voter => CreateVoter(voter.Id))]) : VoterSet.Empty;
+        var fixedVoters = quorum.InitialVoters is null
+            ? new VoterSet([.. quorum.Voters.Select(voter => CreateVoter(voter.Id))])
+            : VoterSet.Empty;
         var setup = new RaftSettings(_self, fixedVoters) { Seed = quorum.Random.NextUInt64() };
         Raft = new RaftNode(setup, new RaftStart(_stored, Log.Count, LastEpoch, new VoterHistory(), 0));
         if (quorum.InitialVoters is { } first)
@@ -382,14 +385,16 @@ internal sealed class ModelVoter(ModelQuorum quorum, int id)
         }
 
         Drain();
-        return new ModelFetchResult(state.Epoch, id, false, -1, Raft.ReportedHighWatermark, Log.GetRange(offset, Math.Min(1 + quorum.Random.Next(4), Log.Count - offset)));
+        return new ModelFetchResult(state.Epoch, id, false, -1, Raft.ReportedHighWatermark,
+            Log.GetRange(offset, Math.Min(1 + quorum.Random.Next(4), Log.Count - offset)));
     }
 
     private void Follow(ModelFetchResult response, int offset)
     {
         _fetchId++;
         var nowMs = quorum.NowMs;
-        if (!Raft!.OnEpochSeen(response.Epoch, response.LeaderId, nowMs) || response.IsRejected || !Raft.OnLeaderResponse(response.Epoch, response.LeaderId, nowMs)
+        if (!Raft!.OnEpochSeen(response.Epoch, response.LeaderId, nowMs) || response.IsRejected
+            || !Raft.OnLeaderResponse(response.Epoch, response.LeaderId, nowMs)
             || offset != Log.Count)
         {
             ScheduleFetch(RetryMs);
@@ -455,5 +460,6 @@ internal sealed class ModelVoter(ModelQuorum quorum, int id)
         }
     }
 
-    private sealed record ModelFetchResult(int Epoch, int LeaderId, bool IsRejected, int TruncateTo, long HighWatermark, List<ModelEntry> Entries);
+    private sealed record ModelFetchResult(
+        int Epoch, int LeaderId, bool IsRejected, int TruncateTo, long HighWatermark, List<ModelEntry> Entries);
 }

@@ -27,7 +27,8 @@ public sealed unsafe class ZstdLibraryTests
     public void Missing_or_incomplete_library_is_not_loaded()
     {
         Assert.Null(NativeZstd.TryLoad("libnone-such.so.1", "none-such.dll"));
-        Assert.Null(NativeZstd.TryLoad(OperatingSystem.IsWindows() ? "kernel32.dll" : OperatingSystem.IsMacOS() ? "libSystem.dylib" : "libc.so.6"));
+        Assert.Null(
+            NativeZstd.TryLoad(OperatingSystem.IsWindows() ? "kernel32.dll" : OperatingSystem.IsMacOS() ? "libSystem.dylib" : "libc.so.6"));
     }
 
     private static void AssertWorks(ZstdLibrary writer, ZstdLibrary reader)
