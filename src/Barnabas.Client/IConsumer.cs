@@ -126,11 +126,9 @@ public interface IConsumer<TKey, TValue> : IAsyncDisposable, IDisposable
     /// <param name="cancellationToken">Ends the wait. The commit may still succeed.</param>
     /// <exception cref="ArgumentException">An offset is negative, or a partition is invalid or repeated.</exception>
     /// <exception cref="InvalidOperationException">The consumer has no <c>group.id</c>.</exception>
-    /// <exception cref="BarnabasException">
-    /// At least one offset is not known to be committed. <see cref="Base.ErrorCode.IllegalGeneration"/> means that a subscribed consumer
-    /// does
-    /// not own one of the partitions; the offsets of the other partitions are committed.
-    /// </exception>
+    /// <exception cref="BarnabasException">At least one offset is not known to be committed.
+    /// <see cref="Base.ErrorCode.IllegalGeneration"/> means that a subscribed consumer does not own one of the partitions; the offsets of
+    /// the other partitions are committed.</exception>
     Task CommitAsync(IEnumerable<KeyValuePair<TopicPartition, long>> offsets, CancellationToken cancellationToken = default);
 
     /// <summary>Returns the group's committed offset for a partition, or null if there is none.</summary>

@@ -26,8 +26,7 @@ public interface IProducer<TKey, TValue> : IAsyncDisposable, IDisposable
 
     /// <summary>
     /// Begins a transaction that also commits the offsets of the records that a consumer has delivered. After an abort, the consumer
-    /// delivers
-    /// them again. The consumer needs a group and <c>enable.auto.commit=false</c>.
+    /// delivers them again. The consumer needs a group and <c>enable.auto.commit=false</c>.
     /// </summary>
     /// <exception cref="ArgumentException">A real producer was given a substitute for a consumer.</exception>
     /// <inheritdoc cref="BeginTransactionAsync(CancellationToken)"/>

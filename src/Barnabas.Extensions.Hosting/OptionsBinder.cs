@@ -9,8 +9,7 @@ namespace Barnabas.Extensions.Hosting;
 
 /// <summary>
 /// Sets one client option from configuration, by Kafka key (<c>bootstrap.servers</c>), property name (<c>BootstrapServers</c>), or Kafka
-/// key in
-/// Pascal case (<c>AutoOffsetReset</c>). Stateless.
+/// key in Pascal case (<c>AutoOffsetReset</c>). Stateless.
 /// </summary>
 internal static partial class OptionsBinder
 {
