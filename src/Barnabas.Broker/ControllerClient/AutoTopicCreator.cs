@@ -29,8 +29,8 @@ public sealed class AutoTopicCreator(
     public Action<string, ErrorCode, string?>? OnAttempt { get; init; }
 
     /// <summary>
-    /// Runs <paramref name="done"/> on any thread once an internal topic is usable or its creation has failed; immediately if it is known
-    /// to be usable.
+    /// Creates an internal topic if it is missing. Runs <paramref name="done"/> on any thread once the topic is usable or its creation has
+    /// failed, or immediately if the topic is known to be usable.
     /// </summary>
     public void Prepare(string name, Action done)
     {

@@ -125,7 +125,7 @@ public sealed class ControllerChannel
                 if (request is UpdateFeaturesRequest features && response is UpdateFeaturesResponse { ErrorCode: ErrorCode.None }
                     && FeatureUpdates.UpgradesKRaftVersion(features))
                 {
-                    // Post it, because this callback runs inside a commit.
+                    // The upgrade is posted instead of run inline, because this callback runs inside a commit.
                     _quorum.Post(() => _quorum.VoterRequests.UpgradeToDynamicQuorum(
                         (notLeader, errorResponse) =>
                             done(notLeader, notLeader != ErrorCode.None ? null : (TResponse?)(IMessage?)errorResponse ?? response)));

@@ -120,7 +120,7 @@ internal sealed class ControllerRouter
         }
     }
 
-    // Returns the retriable error of a response to a broker's own request. Each of these APIs reports it for the whole request.
+    // Returns the error to retry for a response to a broker's own request, or NONE. These APIs report NOT_CONTROLLER for the whole request.
     private static ErrorCode GetRetriableError(IMessage? response) => response switch
     {
         null => ErrorCode.NetworkException,

@@ -12,7 +12,7 @@ internal sealed class TopicCreationWarnings(OperatorLog log, Func<BrokerConfig> 
 {
     private readonly HashSet<(string Factor, ErrorCode Error)> _logged = [];
 
-    /// <summary>Records the result of an attempt.</summary>
+    /// <summary>Logs a warning if an attempt to create a topic failed for a cause that has not been logged yet.</summary>
     public void Record(string topic, ErrorCode error, string? reason)
     {
         var definition = InternalTopics.Find(topic);

@@ -47,7 +47,9 @@ internal sealed class CoordinatorCall
         OnCompleted();
     }
 
-    /// <summary>Reports that an operation has completed; the caller keeps its result for the join. Any thread may call it.</summary>
+    /// <summary>
+    /// Reports that an operation has completed. The caller stores the result for the <c>join</c> function. Any thread may call it.
+    /// </summary>
     public void OnCompleted()
     {
         if (Interlocked.Decrement(ref _pending) == 0)

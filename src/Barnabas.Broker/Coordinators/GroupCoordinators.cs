@@ -34,7 +34,7 @@ public sealed class GroupCoordinators : PartitionCoordinators<GroupCoordinator, 
         _report = report;
     }
 
-    /// <summary>Whether the consumer group protocol is enabled, both by <c>group.version</c> and by the configuration.</summary>
+    /// <summary>Whether the KIP-848 consumer protocol is enabled, both by <c>group.version</c> and by the configuration.</summary>
     public bool IsConsumerProtocolEnabled => Config.OffersConsumerProtocol && Image.Features.GetLevel(SupportedFeatures.GroupVersion) > 0;
 
     /// <summary>The smallest session timeout that a consumer group can have.</summary>
@@ -56,7 +56,7 @@ public sealed class GroupCoordinators : PartitionCoordinators<GroupCoordinator, 
 
     private protected override PartitionStateMachine<GroupCoordinator, GroupRecord> Create(Replica replica, StateMachineErrors errors)
     {
-        // Each partition has its own random stream, so that a draw in one partition does not affect another.
+        // Each partition has its own random number generator, so that the IDs generated in one partition do not depend on another.
         var random = new Randomness(_seed + (ulong)replica.Partition.Partition);
         var coordinator = new GroupCoordinator(Config, replica.Shard.Loop, random, () => Image, _background);
         var stateMachine = new PartitionStateMachine<GroupCoordinator, GroupRecord>(

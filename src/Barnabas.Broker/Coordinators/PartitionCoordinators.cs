@@ -44,8 +44,8 @@ public abstract class PartitionCoordinators<TStateMachine, TRecord, TConfig>
     public Func<bool> IsLowOnMemory { get; init; } = static () => false;
 
     /// <summary>
-    /// Returns false once the broker's session may have expired, so that another broker may have taken over. Responses that write no
-    /// record, especially errors, could then be based on stale state. Called on any thread.
+    /// Returns false once the broker's session with the controller may have expired. Another broker may then be the coordinator, so
+    /// responses that write no record, especially errors, could be based on stale state. Called on any thread.
     /// </summary>
     public Func<bool> HasValidSession { get; init; } = static () => true;
 
@@ -117,8 +117,8 @@ public abstract class PartitionCoordinators<TStateMachine, TRecord, TConfig>
     }
 
     /// <summary>
-    /// Returns the replica whose coordinator handles this key. If the operation is invalid or there is none, fails the operation and
-    /// returns null. Any thread may call it.
+    /// Returns the replica whose coordinator handles this key. If the operation is invalid or this broker has no such replica, fails the
+    /// operation and returns null. Any thread may call it.
     /// </summary>
     internal Replica? Admit(string name, CoordinatorOperation<TStateMachine, TRecord, TConfig> operation)
     {
@@ -156,7 +156,8 @@ public abstract class PartitionCoordinators<TStateMachine, TRecord, TConfig>
         return leaders;
     }
 
-    // Rejects new keys with an error that clients retry.
+    // Used when memory is low. Rejects a group or transactional ID that the coordinator does not know yet, with an error that clients
+    // retry.
     private void SubmitIfKnown(string name, Replica replica, Operation<TStateMachine, TRecord> operation, Action? submitted)
     {
         if (FindCoordinator(replica) is { Host.State: StateMachineStatus.Active } stateMachine

@@ -35,8 +35,8 @@ internal sealed class TransactionalCommit(
 
         var producer = new TransactionVerifier.TransactionVerificationQuery(request.ProducerId, request.ProducerEpoch, [replica.Partition]);
 
-        // If a marker arrived in the meantime, usually from the previous transaction, the client must retry so that the verification is
-        // repeated. A more specific error would be fatal to the client.
+        // If a marker arrived during the verification, usually from the previous transaction, the client must retry so that the
+        // verification is repeated. COORDINATOR_LOAD_IN_PROGRESS causes that retry; a more specific error would be fatal to the client.
         verifier.VerifyOffsets(request.TransactionalId, producer, version, error => replica.Shard.Loop.Post(new ActionTask(() =>
             Commit(error == ErrorCode.None && !activeGuard.IsValid(replica, request.ProducerId)
                 ? ErrorCode.CoordinatorLoadInProgress

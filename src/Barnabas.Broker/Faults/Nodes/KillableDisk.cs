@@ -46,7 +46,7 @@ internal sealed class KillableDisk(IDisk disk, NodeLifetime lifetime) : IDisk
         change();
     }
 
-    /// <summary>An open file that writes nothing when it is closed. Owned by the owner of the wrapped file.</summary>
+    /// <summary>An open file that rejects changes after its node is killed. Owned by the owner of the wrapped file.</summary>
     private sealed class KillableFile(IDiskFile file, NodeLifetime lifetime) : IDiskFile
     {
         public string Path => file.Path;

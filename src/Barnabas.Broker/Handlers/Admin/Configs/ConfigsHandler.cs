@@ -17,7 +17,6 @@ public abstract class ConfigsHandler<TRequest, TResource, TResponse>(AdminContex
     where TRequest : class, IMessage<TRequest>
     where TResponse : class, IMessage<TResponse>, new()
 {
-    /// <summary>Returns the resources of a request.</summary>
     protected abstract List<TResource> GetResources(TRequest message);
 
     /// <summary>Returns the identity of a resource, and the changes to apply to its current configuration.</summary>
