@@ -119,7 +119,8 @@ public sealed class ApiVersionsHandler(Func<FeatureView> features, string? clust
     }
 
     /// <summary>
-    /// Like Kafka, advertises Produce from version 0, because old versions of librdkafka disable compression if version 2 is missing.
+    /// Returns the advertised version range of an API. As in Kafka, Produce is advertised from version 0, because old versions of
+    /// librdkafka disable compression if version 2 is missing.
     /// </summary>
     private static ApiVersionsResponse.ApiVersion ToVersion(ServedApi api) => new()
     {

@@ -22,7 +22,8 @@ public abstract class ControllerHandler<TRequest, TResponse>(AdminContext contex
         request.Connection.Caller.WithClientId(Encoding.UTF8.GetString(request.ClientId));
 
     /// <summary>
-    /// Sends a request to the controller. If there is no response, completes the client's request with the error. Safe for any thread.
+    /// Sends a request to the controller. If the controller does not respond, completes the client's request with an error response instead
+    /// of calling <paramref name="onResponse"/>. Safe for any thread.
     /// </summary>
     private protected void SendToController(Request request, TRequest message, Caller caller, Action<TResponse> onResponse) =>
         context.Controller.Send<TResponse>(

@@ -8,9 +8,9 @@ using Barnabas.Log.Segments;
 namespace Barnabas.Broker.Handlers.Fetching;
 
 /// <summary>
-/// Reads fetched records that are not in the page cache, on the background pool. A limited rate of such data enters the page cache, so that
-/// repeatedly read records end up there. The rest bypasses the cache, so that a consumer of an old log does not evict what other consumers
-/// read. The memory held for responses is bounded across all fetches. Safe for any thread.
+/// Reads fetched records that are not in the page cache, on the background pool. These records enter the page cache only at a limited rate,
+/// so that records that are read repeatedly still become cached. Reads above that rate bypass the cache, so that a consumer of an old log
+/// does not evict what other consumers read. The memory held for responses is bounded across all fetches. Safe for any thread.
 /// </summary>
 /// <param name="loops">Loops on the background pool. Their number limits how many fetches wait for the disk concurrently.</param>
 /// <param name="clock">The broker's clock.</param>
@@ -42,9 +42,9 @@ internal sealed class ColdReads(Loop[] loops, IClock clock, long memoryBytes)
     public void Post(LoopTask work) => loops[Interlocked.Increment(ref _next) % (uint)loops.Length].Post(work);
 
     /// <summary>
-    /// Reads a slice from disk, bypassing the page cache. Returns null if the slice can be sent directly from the page cache: it was
-    /// already there, the rate limit allowed caching it, or too much memory is held. Blocks on the disk. The caller keeps ownership of the
-    /// slice.
+    /// Reads a slice into memory, bypassing the page cache. Returns null if the slice is to be sent from the page cache instead: either it
+    /// was already cached, or this call cached it because the rate limit allowed that or too much memory is held for responses. Blocks on
+    /// the disk. The caller keeps ownership of the slice.
     /// </summary>
     /// <exception cref="IOException">The disk failed.</exception>
     public ColdBytes? Read(FileSlice slice)
@@ -99,8 +99,8 @@ internal sealed class ColdReads(Loop[] loops, IClock clock, long memoryBytes)
         return false;
     }
 
-    // Read the data instead of only advising the kernel, so that sending it does not block. The data is discarded, so use chunks that fit
-    // in the CPU cache.
+    // Reading the data, unlike a readahead hint, ensures that sending it does not block. The bytes are discarded, so the chunks are small
+    // enough to fit in the CPU cache.
     private static void LoadIntoPageCache(FileSlice slice)
     {
         var chunk = ArrayPool<byte>.Shared.Rent(ChunkBytes);

@@ -64,7 +64,8 @@ internal sealed class FetchOperation : FetchWait, ICancelListener
     public void AllowFollowerReads(ConsumerLocation? location) => (_reads.ReadsFollowers, _reads.ConsumerLocation) = (true, location);
 
     /// <summary>
-    /// Uses the partitions of a session that the caller holds or, if it is null, those added with <see cref="AddSessionlessPartition"/>.
+    /// Selects the partitions to fetch: those of a session that the caller holds or, without a session, those added with
+    /// <see cref="AddSessionlessPartition"/>.
     /// </summary>
     public void UseSession(FetchSession? session, bool isIncremental)
     {
@@ -125,8 +126,8 @@ internal sealed class FetchOperation : FetchWait, ICancelListener
     }
 
     /// <summary>
-    /// Serves a follower's fetch after the shards have recorded the follower's progress. In the common case that its position is unchanged,
-    /// no shard is involved.
+    /// Serves a follower's fetch after the shards have recorded the follower's progress. No shard is involved in the common case that the
+    /// follower's fetch positions are unchanged.
     /// </summary>
     public void Serve((int Id, long Epoch) follower, ReplicationThrottle? throttle, Action<Replica> onFollowerCaughtUp)
     {

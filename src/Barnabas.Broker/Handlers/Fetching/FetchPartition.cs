@@ -24,7 +24,7 @@ internal sealed class FetchPartition
 
     public int Partition { get; set; }
 
-    /// <summary>The node of this partition in its session's order, or null if there is no session.</summary>
+    /// <summary>This partition's node in the session's linked list, or null if there is no session.</summary>
     public LinkedListNode<FetchPartition>? SessionNode { get; set; }
 
     public long FetchOffset
@@ -53,14 +53,16 @@ internal sealed class FetchPartition
     /// <summary>The follower's log start offset, or -1.</summary>
     public long FollowerLogStartOffset { get; set; }
 
-    /// <summary>The progress that a follower reported, and the leader's result. Null for a consumer.</summary>
+    /// <summary>
+    /// The fetch position that a follower reported, and the result of the leader's validation of it. Null for a consumer.
+    /// </summary>
     public FollowerFetchState? Note { get; set; }
 
     /// <summary>The cached replica. It is looked up again after it fails.</summary>
     public Replica? Replica { get; set; }
 
     /// <summary>
-    /// The high watermark last sent in this session, or -1. The next property is the equivalent for the log start offset.
+    /// The high watermark last sent in this session, or -1. <see cref="SentLogStartOffset"/> is the equivalent for the log start offset.
     /// </summary>
     public long SentHighWatermark { get; set; } = -1;
 
@@ -90,7 +92,8 @@ internal sealed class FetchPartition
     public void OnGapFound(long offset) => _gapEndOffset = offset;
 
     /// <summary>
-    /// Removes the replica from this fetch if the client is not authorized to read it. Skips the check if the same ACLs allowed it before.
+    /// Marks the partition with TOPIC_AUTHORIZATION_FAILED if the client may not read it. Skips the check if the same ACLs allowed the read
+    /// before.
     /// </summary>
     public void Authorize(Permissions permissions, bool mayRead)
     {

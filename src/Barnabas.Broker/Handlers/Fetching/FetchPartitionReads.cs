@@ -92,7 +92,9 @@ internal sealed class FetchPartitionReads
         }
     }
 
-    /// <summary>Removes the partitions that the client may not read. A follower is authorized for all partitions or for none.</summary>
+    /// <summary>
+    /// Marks the partitions that the client may not read as unauthorized. A follower is authorized for all partitions or for none.
+    /// </summary>
     public void Validate(Permissions permissions)
     {
         var isAuthorizedFollower = IsFromReplica && permissions.Authorize(AclOperationCode.ClusterAction);

@@ -10,13 +10,16 @@ internal struct FetchPartitionResult
 {
     public ErrorCode Error;
 
-    /// <summary>The log view that was read, or null if this broker does not host the partition.</summary>
+    /// <summary>The log view that was read, or null if the partition has an error.</summary>
     public LogView? View;
 
     /// <summary>The records. The read holds a reference until the reply takes ownership.</summary>
     public FileSlice Records;
 
-    /// <summary>The records if they were read from disk, instead of <see cref="Records"/>. The same ownership applies.</summary>
+    /// <summary>
+    /// The records if they were read into memory, bypassing the page cache; <see cref="Records"/> is then empty. The read holds a reference
+    /// until the reply takes ownership.
+    /// </summary>
     public ColdBytes? Cold;
 
     /// <summary>The location of the records in the log, used to look up the aborted transactions in their range.</summary>

@@ -4,7 +4,6 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Admin.Security;
 
-/// <summary>Sets and removes SCRAM credentials.</summary>
 public sealed class AlterUserScramCredentialsHandler(AdminContext context)
     : ControllerHandler<AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse>(context, ApiKey.AlterUserScramCredentials)
 {

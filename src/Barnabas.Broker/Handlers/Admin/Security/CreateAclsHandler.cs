@@ -5,7 +5,6 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Admin.Security;
 
-/// <summary>Creates ACLs.</summary>
 public sealed class CreateAclsHandler(AdminContext context)
     : ControllerHandler<CreateAclsRequest, CreateAclsResponse>(context, ApiKey.CreateAcls)
 {

@@ -5,7 +5,6 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Admin.Security;
 
-/// <summary>Deletes ACLs.</summary>
 public sealed class DeleteAclsHandler(AdminContext context)
     : ControllerHandler<DeleteAclsRequest, DeleteAclsResponse>(context, ApiKey.DeleteAcls)
 {

@@ -6,10 +6,11 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Admin.Security;
 
-/// <summary>Lists ACLs.</summary>
 public sealed class DescribeAclsHandler(AdminContext context) : MessageHandler<DescribeAclsRequest>(ApiKey.DescribeAcls)
 {
-    /// <summary>Kafka's error message for a cluster without an authorizer. Tools such as MirrorMaker rely on it to skip ACLs.</summary>
+    /// <summary>
+    /// Kafka's error message for a cluster without an authorizer. Tools such as MirrorMaker skip ACLs when they receive this error.
+    /// </summary>
     internal const string NoAuthorizerMessage = "No Authorizer is configured.";
 
     /// <inheritdoc/>

@@ -3,7 +3,6 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Admin.Security;
 
-/// <summary>Renews a delegation token.</summary>
 public sealed class RenewDelegationTokenHandler(AdminContext context)
     : TokenHandler<RenewDelegationTokenRequest, RenewDelegationTokenResponse>(context, ApiKey.RenewDelegationToken)
 {

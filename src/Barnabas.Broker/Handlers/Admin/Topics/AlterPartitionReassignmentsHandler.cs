@@ -3,7 +3,6 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Admin.Topics;
 
-/// <summary>Starts or cancels partition reassignments.</summary>
 public sealed class AlterPartitionReassignmentsHandler(AdminContext context)
     : ControllerHandler<AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse>(
         context, ApiKey.AlterPartitionReassignments)

@@ -3,7 +3,6 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Admin.Topics;
 
-/// <summary>Deletes topics by name or by ID.</summary>
 public sealed class DeleteTopicsHandler(AdminContext context)
     : ControllerHandler<DeleteTopicsRequest, DeleteTopicsResponse>(context, ApiKey.DeleteTopics)
 {

@@ -7,7 +7,9 @@ namespace Barnabas.Broker.Handlers.Admin.Topics;
 public sealed class ListPartitionReassignmentsHandler(AdminContext context)
     : ControllerHandler<ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse>(context, ApiKey.ListPartitionReassignments)
 {
-    /// <summary>Kafka ignores this timeout, so clients send 0 and expect a response.</summary>
+    /// <summary>
+    /// Treats a timeout that is not positive as unlimited. Kafka ignores this field, so clients send 0 and expect a response.
+    /// </summary>
     protected override long GetTimeoutMs(ListPartitionReassignmentsRequest request) =>
         request.TimeoutMs > 0 ? request.TimeoutMs : base.GetTimeoutMs(request);
 
