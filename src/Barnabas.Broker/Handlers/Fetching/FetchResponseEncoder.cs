@@ -11,7 +11,7 @@ namespace Barnabas.Broker.Handlers.Fetching;
 /// </summary>
 internal static class FetchResponseEncoder
 {
-    /// <summary>The first version that identifies topics by ID.</summary>
+    /// <summary>The first Fetch version that identifies topics by ID.</summary>
     public const short FirstVersionById = 13;
 
     // The first version that returns the current leader to a client that contacted the wrong broker (KIP-951).
@@ -180,7 +180,10 @@ internal static class FetchResponseEncoder
         return index;
     }
 
-    /// <summary>Returns the index after the last consecutive response partition of the same topic.</summary>
+    /// <summary>
+    /// Returns the index after the run of partitions that share the topic of the partition at <paramref name="start"/>. Partitions that the
+    /// response omits do not end the run.
+    /// </summary>
     private static int FindTopicEnd(FetchPartitionReads reads, int start, out int partitions)
     {
         var first = reads.GetPartition(start);

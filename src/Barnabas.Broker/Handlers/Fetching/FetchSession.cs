@@ -69,8 +69,8 @@ internal sealed class FetchSession(int id, bool usesTopicIds)
     }
 
     /// <summary>
-    /// A dedicated struct instead of a tuple. Native AOT shares a tuple's code across reference types, which makes comparisons several
-    /// times slower.
+    /// Identifies a partition in the session. It is not a tuple, because Native AOT shares a tuple's code across reference types, which
+    /// makes comparisons several times slower.
     /// </summary>
     private readonly record struct Key(Uuid TopicId, string Name, int Partition)
     {

@@ -9,7 +9,7 @@ namespace Barnabas.Broker.Handlers.Groups;
 
 /// <summary>
 /// Returns the broker that leads the internal partition of a group or transactional ID. The first request creates the internal topic and
-/// waits until the coordinator is available, because a client that is sent there too early may give up.
+/// waits until the coordinator is available, because a client that reaches its coordinator too early may give up.
 /// </summary>
 /// <param name="metadata">Provides the partition leaders.</param>
 /// <param name="prepareTopic">Creates an internal topic if it is missing, and runs an action once it is usable.</param>

@@ -5,7 +5,6 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Groups;
 
-/// <summary>Handles the heartbeat of a classic group member.</summary>
 internal sealed class HeartbeatHandler(GroupCoordinators coordinators) : MessageHandler<HeartbeatRequest>(ApiKey.Heartbeat)
 {
     /// <inheritdoc/>

@@ -7,8 +7,8 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Handlers.Partitions;
 
 /// <summary>
-/// Advances log start offsets in the turns of their shards, and responds when every live replica has followed. If a partition is listed
-/// twice, the last entry wins.
+/// Advances the log start offsets of partitions, and responds when every live follower has advanced its log start offset too. If a
+/// partition is listed twice, the last entry wins.
 /// </summary>
 internal sealed class DeleteRecordsHandler(PartitionFinder partitions) : MessageHandler<DeleteRecordsRequest>(ApiKey.DeleteRecords)
 {

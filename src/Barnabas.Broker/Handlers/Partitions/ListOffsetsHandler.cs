@@ -92,7 +92,7 @@ internal sealed class ListOffsetsHandler(PartitionFinder partitions, Loop lookup
         var state = lookup.Replica.State;
         var view = lookup.Replica.View;
 
-        // A new leader cannot report the latest offset until its high watermark covers the previous epochs.
+        // A new leader cannot report the latest offset until its high watermark reaches the start of its own leader epoch.
         lookup.IsLatestUnknown = isConsumer && !view.HasHighWatermarkInEpoch(state.LeaderEpoch);
         switch (lookup.Timestamp)
         {

@@ -28,7 +28,6 @@ internal sealed class ListOffsetsLookup(
     /// <summary>Whether the leader cannot report the latest offset yet.</summary>
     public bool IsLatestUnknown { get; set; }
 
-    /// <summary>The current error code.</summary>
     public ErrorCode Error => result.ErrorCode;
 
     public void Fail(ErrorCode error) => result.ErrorCode = error;

@@ -47,7 +47,7 @@ internal sealed class PartitionFinder(ReplicaTable replicas, Func<MetadataImage>
             return GetMissingReplicaError(topic, partition);
         }
 
-        // Unlike in Fetch, any other negative epoch counts as stale.
+        // A negative epoch other than -1 counts as stale here, unlike in Fetch.
         if (leaderEpoch < AnyEpoch)
         {
             return local.Failure?.Error ?? ErrorCode.FencedLeaderEpoch;
@@ -61,8 +61,8 @@ internal sealed class PartitionFinder(ReplicaTable replicas, Func<MetadataImage>
     public string? FindTopicName(Uuid topicId) => image().Topics.Find(topicId)?.Name;
 
     /// <summary>
-    /// Returns the error for a partition that is not on this broker: UNKNOWN_TOPIC_ID without a name, NOT_LEADER_OR_FOLLOWER if the
-    /// partition exists, and otherwise UNKNOWN_TOPIC_OR_PARTITION.
+    /// Returns the error for a partition that is not on this broker: UNKNOWN_TOPIC_ID if the topic name is null, NOT_LEADER_OR_FOLLOWER if
+    /// the partition exists, and otherwise UNKNOWN_TOPIC_OR_PARTITION.
     /// </summary>
     /// <param name="topic">The topic name, or null if <see cref="FindTopicName"/> could not resolve the ID.</param>
     /// <param name="partition">The partition index.</param>
@@ -72,7 +72,7 @@ internal sealed class PartitionFinder(ReplicaTable replicas, Func<MetadataImage>
         : ErrorCode.NotLeaderOrFollower;
 
     /// <summary>
-    /// Whether a broker is a follower of the partition and its broker epoch is not stale. An epoch of -1 skips that check.
+    /// Whether a broker is a follower of the partition and its broker epoch is not stale. A negative broker epoch is never stale.
     /// </summary>
     public bool IsFollower(Uuid topicId, int partition, int brokerId, long brokerEpoch)
     {
@@ -81,7 +81,9 @@ internal sealed class PartitionFinder(ReplicaTable replicas, Func<MetadataImage>
             && (brokerEpoch < 0 || metadata.Brokers.Find(brokerId)?.Epoch <= brokerEpoch);
     }
 
-    /// <summary>Calls <see cref="NearestReplica.Find"/> with the latest metadata.</summary>
+    /// <summary>
+    /// Returns the broker from which a consumer at this location should fetch, or null if the consumer is not redirected.
+    /// </summary>
     public int? FindPreferredReadReplica(in ConsumerLocation location, Replica replica, long offset) =>
         NearestReplica.Find(location, replica, image(), offset);
 

@@ -18,7 +18,9 @@ internal static class SpecialOffsets
     /// <summary>The first offset that has not been uploaded to tiered storage.</summary>
     public const long EarliestPendingUpload = -6;
 
-    /// <summary>Returns the first ListOffsets version that supports a timestamp, or the maximum value for an unknown sentinel.</summary>
+    /// <summary>
+    /// Returns the first ListOffsets version that supports a timestamp, or <see cref="short.MaxValue"/> for an unknown sentinel.
+    /// </summary>
     public static short GetFirstVersion(long timestamp) => timestamp switch
     {
         >= Earliest => 0,

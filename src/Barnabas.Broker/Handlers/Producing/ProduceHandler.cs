@@ -64,7 +64,8 @@ internal sealed class ProduceHandler(
     }
 
     /// <summary>
-    /// Validates the compressed batches on the current loop. Returns false if some are too expensive and remain to be validated.
+    /// Validates the compressed batches on the current loop. Returns false if any batch is too expensive and must be validated on the
+    /// background pool.
     /// </summary>
     private bool TryValidateInline(ProduceOperation work)
     {
@@ -286,7 +287,7 @@ internal sealed class ProduceHandler(
                 }
             }
 
-            // Return to the connection's loop, which may run idle shards inline. The background pool may not.
+            // The append continues on the connection's loop, because only an I/O loop may run an idle shard's turn inline.
             work.Request.Loop.Post(new ActionTask(work.Append));
         }
     }
