@@ -21,7 +21,7 @@ public sealed class SaslHandshakeHandler() : MessageHandler<SaslHandshakeRequest
             return;
         }
 
-        // After version 0, the client sends raw SASL tokens without request headers.
+        // After SaslHandshake version 0, the client sends raw SASL tokens without request headers.
         var isEnabled = authenticator.TryBegin(message.Mechanism, usesRawMessages: request.ApiVersion == 0);
         if (!isEnabled)
         {

@@ -6,8 +6,8 @@ using System.Text;
 namespace Barnabas.Broker.Http;
 
 /// <summary>
-/// Serves the requests of one HTTP connection in order. A slow, idle or invalid client is disconnected, and until then holds at most
-/// <see cref="MaxHeadBytes"/> bytes and one chunk of a response. Owned by its task.
+/// Serves the requests of one HTTP connection in order. A slow, idle or invalid client is disconnected. A connection buffers at most
+/// <see cref="MaxHeadBytes"/> bytes of a request and one chunk of a response. Owned by its task.
 /// </summary>
 /// <param name="socket">The socket, which is closed at the end.</param>
 /// <param name="route">Returns the response for a path, or null if the path is unknown.</param>

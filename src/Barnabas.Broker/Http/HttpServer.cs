@@ -13,7 +13,9 @@ internal sealed class HttpServer : IAsyncDisposable
 {
     private const int MaxConnections = 64;
 
-    /// <summary>An aborted connection keeps its task until its response has been generated.</summary>
+    /// <summary>
+    /// The maximum number of aborted connections whose tasks are still running. Such a task runs until its response has been generated.
+    /// </summary>
     private const int MaxAborted = 1024;
 
     private static readonly TimeSpan AcceptPause = TimeSpan.FromMilliseconds(100);

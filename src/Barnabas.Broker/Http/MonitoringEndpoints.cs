@@ -13,7 +13,9 @@ namespace Barnabas.Broker.Http;
 /// </summary>
 internal sealed class MonitoringEndpoints : IAsyncDisposable
 {
-    /// <summary>Much longer than any turn of a loop, and shorter than the timeout of a typical probe.</summary>
+    /// <summary>
+    /// How long the liveness check waits for the loops: much longer than any turn, and shorter than the timeout of a typical probe.
+    /// </summary>
     private static readonly TimeSpan LivenessTimeout = TimeSpan.FromSeconds(5);
 
     private readonly Loop[] _loops;

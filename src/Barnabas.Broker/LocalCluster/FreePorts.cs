@@ -16,7 +16,7 @@ internal static class FreePorts
     private static int _next = Random.Shared.Next(End - First);
 
     /// <summary>Returns the first of <paramref name="count"/> consecutive ports that are free on the address and on loopback.</summary>
-    /// <exception cref="IOException">There are none, or the address cannot be bound.</exception>
+    /// <exception cref="IOException">No such range of ports is free, or the address cannot be bound.</exception>
     public static int Find(IPAddress address, int count)
     {
         for (var tried = 0; tried < End - First; tried += count)

@@ -6,8 +6,8 @@ using Barnabas.Log.Directories;
 namespace Barnabas.Broker.LocalCluster;
 
 /// <summary>
-/// The node subdirectories in the data directory of a local cluster. All are created before the first start, so that they record the
-/// cluster's size. Stateless; blocks.
+/// The node subdirectories in the data directory of a local cluster. All are created before the first start, so that their number records
+/// the cluster's size. Stateless; blocks on the disk.
 /// </summary>
 internal static class LocalClusterDirectories
 {

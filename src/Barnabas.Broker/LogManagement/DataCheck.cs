@@ -15,12 +15,12 @@ namespace Barnabas.Broker.LogManagement;
 /// <summary>A problem that <see cref="DataCheck"/> found.</summary>
 /// <param name="Path">The affected file or directory.</param>
 /// <param name="Description">What is wrong.</param>
-/// <param name="Start">What a starting broker does about it, as a predicate.</param>
+/// <param name="Start">What a starting broker does about the problem, as a verb phrase such as "rebuilds it from the records".</param>
 public sealed record DataProblem(string Path, string Description, string Start);
 
 /// <summary>
 /// Checks stored data for corruption. It runs the startup recovery on a disk that discards writes, and then also verifies the data that
-/// recovery trusts. Used by one caller; blocks.
+/// recovery trusts. Used by one caller; blocks on the disk.
 /// </summary>
 /// <param name="path">A file, a partition directory or a data directory.</param>
 public sealed class DataCheck(string path)

@@ -90,7 +90,8 @@ internal sealed class ProduceOperation(WorkPool<ProduceOperation> pool, Partitio
     public Base.Seams.BytePiece GetBatchBytes(int offset, int length) => _body.Piece(_bodyOffset + offset, length);
 
     /// <summary>
-    /// Enables transaction verification. Appends that their partition holds back are verified with the coordinator and posted again.
+    /// Enables transaction verification. If a partition holds an append back because the transaction is not open there yet, the append is
+    /// verified with the coordinator and posted again.
     /// </summary>
     public void EnableVerification(TransactionVerifier verifier) => _verifier = verifier;
 
@@ -122,7 +123,7 @@ internal sealed class ProduceOperation(WorkPool<ProduceOperation> pool, Partitio
             var task = tasks[i];
             if (mayBeHeld)
             {
-                // A held append is posted again later, and no subsequent request may overtake it.
+                // A held append is posted again later, and no subsequent request may overtake it, so it cannot use the request's queue.
                 task.Shard.Loop.PostOrRun(task);
             }
             else

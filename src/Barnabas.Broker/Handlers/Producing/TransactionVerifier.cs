@@ -17,13 +17,16 @@ internal sealed class TransactionVerifier(
     /// <summary>The first Produce versions that add partitions implicitly, and that support TRANSACTION_ABORTABLE.</summary>
     private const short FirstProduceWithImplicitAdd = 12, FirstProduceWithAbortable = 11;
 
-    /// <summary>The corresponding versions of TxnOffsetCommit.</summary>
+    /// <summary>The first TxnOffsetCommit versions that add the partition implicitly, and that support TRANSACTION_ABORTABLE.</summary>
     private const short FirstCommitWithImplicitAdd = 5, FirstCommitWithAbortable = 4;
 
-    /// <summary>Whether this Produce version needs the coordinator. Adding partitions implicitly cannot be disabled.</summary>
+    /// <summary>
+    /// Whether a Produce request of this version must be verified with the coordinator. Versions that add partitions implicitly always
+    /// must, even if verification is disabled.
+    /// </summary>
     public bool IsRequired(short produceVersion) => produceVersion >= FirstProduceWithImplicitAdd || isEnabled();
 
-    /// <summary>Whether this TxnOffsetCommit version needs the coordinator.</summary>
+    /// <summary>Whether a TxnOffsetCommit request of this version must be verified with the coordinator.</summary>
     public bool IsRequiredForOffsets(short commitVersion) => commitVersion >= FirstCommitWithImplicitAdd || isEnabled();
 
     /// <summary>Verifies the partitions of a Produce request. The callback runs on any thread.</summary>
