@@ -10,7 +10,10 @@ namespace Barnabas.Base;
 /// </summary>
 public static class Check
 {
-    /// <summary>A handler that receives the message instead of the process ending. Tests and the simulator set it once.</summary>
+    /// <summary>
+    /// If set, a failed check passes its message to this handler and throws <see cref="CheckFailedException"/> instead of ending the
+    /// process. Tests and the simulator set it once.
+    /// </summary>
     public static Action<string>? OnFailure { get; set; }
 
     /// <summary>Ends the process if <paramref name="condition"/> is false. Allocates nothing if it is true.</summary>

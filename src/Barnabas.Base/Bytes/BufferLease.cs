@@ -23,8 +23,8 @@ public sealed unsafe class BufferLease
         _pool = pool;
         CapacityBytes = capacityBytes;
 
-        // Kernel buffers start at a page boundary, and large C library allocations start a few bytes after one. An AMD EPYC copies much
-        // more slowly between buffers with that alignment, so large blocks start in the middle of a page.
+        // Kernel buffers start at a page boundary, and large C library allocations start a few bytes after a page boundary. An AMD EPYC
+        // copies much more slowly between two such buffers, so large blocks start in the middle of a page.
         var slackBytes = capacityBytes >= 16 * PageBytes ? PageBytes - 1 : 0;
         var memory = (byte*)NativeMemory.Alloc((nuint)capacityBytes + (nuint)slackBytes);
         _leadBytes = ((PageBytes / 2) - (int)memory) & slackBytes;

@@ -156,7 +156,10 @@ public sealed class ByteWriter(int capacityBytes = 512) : IBufferWriter<byte>, I
     /// <summary>Returns the encoded size of an unsigned varint: 1 to 5 bytes.</summary>
     public static int UVarIntSize(uint value) => (38 - BitOperations.LeadingZeroCount(value | 1)) / 7;
 
-    /// <summary>Like <see cref="Dispose"/>, but keeps a buffer of at most <paramref name="maxRetainedBytes"/> for reuse.</summary>
+    /// <summary>
+    /// Discards the written bytes. Keeps the buffer for reuse if its size is at most <paramref name="maxRetainedBytes"/>, and otherwise
+    /// returns it to the pool.
+    /// </summary>
     public void Release(int maxRetainedBytes)
     {
         Length = 0;

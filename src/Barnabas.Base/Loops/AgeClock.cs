@@ -2,7 +2,7 @@ namespace Barnabas.Base.Loops;
 
 /// <summary>
 /// The clock for age-based deletion, protected against wall-clock jumps. A forward jump is accepted only after it has persisted for an hour
-/// of monotonic time. A backward jump is accepted immediately, because it only retains data longer. Owned by the loop that supplies its
+/// of monotonic time. A backward jump is accepted immediately, because it can only delay deletion. Owned by the loop that supplies its
 /// time.
 /// </summary>
 public sealed class AgeClock

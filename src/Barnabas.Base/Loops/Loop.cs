@@ -21,8 +21,8 @@ public interface ILoopHost
 }
 
 /// <summary>
-/// A task queue and a token that is idle, scheduled or running. The loop and all its state are owned by the thread that holds the token.
-/// The token's memory barrier passes the state from one holder to the next, so the state needs no lock.
+/// An event loop: a task queue, and an execution token that is idle, scheduled or running. The loop and all its state are owned by the
+/// thread that holds the token. The token's memory barrier passes the state from one holder to the next, so the state needs no lock.
 /// </summary>
 public sealed class Loop
 {
@@ -250,7 +250,7 @@ public sealed class Loop
             }
         }
 
-        // The turn has already advanced the timers.
+        // The task only triggers a turn. That turn has already fired the due timers.
         public override void Run() => Volatile.Write(ref _queued, 0);
     }
 }

@@ -142,8 +142,8 @@ public sealed class TimerWheel
     }
 
     /// <summary>
-    /// Returns the earliest due time. The search visits slots in tick order and stops at the first timer of the current rotation, so
-    /// distant timers are all examined only if there is no near one.
+    /// Returns the earliest due time. The search visits slots in tick order, and stops at the first slot with a timer that is due in the
+    /// current rotation. It examines all timers only if there is no such slot.
     /// </summary>
     private long Earliest()
     {

@@ -25,8 +25,8 @@ public sealed record DiskEntry(string Name, bool IsDirectory, long Length, long 
 
 /// <summary>
 /// The disk seam: <c>FileDisk</c> in production, and <c>SimDisk</c> in the simulator, where a crash can lose unsynced bytes. Every member
-/// reports failure with an <see cref="IOException"/>, which only the owner of the log directory catches. Calls may block, so an I/O loop
-/// may only append to the page cache.
+/// reports failure with an <see cref="IOException"/>, which only the owner of the log directory catches. Calls may block, so the only call
+/// allowed on an I/O loop is an append, which goes to the page cache.
 /// </summary>
 public interface IDisk
 {
@@ -97,8 +97,8 @@ public interface IByteSource
 
 /// <summary>
 /// Thrown when the system temporarily runs out of file descriptors, memory or disk space (<see cref="DiskFullException"/>). Existing data
-/// is intact, although a write may be partial, and the call may be retried. A failed sync never throws this, because nothing can be trusted
-/// after it.
+/// is intact, although a write may be partial, and the call may be retried. A failed sync never throws this exception, because the file's
+/// contents cannot be trusted afterwards.
 /// </summary>
 /// <param name="message">The call, the path and the system's error text.</param>
 /// <param name="errno">The system's error number.</param>
@@ -121,12 +121,12 @@ public sealed class DiskAccessException : IOException
 {
     /// <summary>Creates the exception from a message with the call, the path and the system's error text.</summary>
     public DiskAccessException(string message, Exception? cause = null)
-        : base(message, cause) => HResult = 13; // EACCES, which selects the advice for the operator.
+        : base(message, cause) => HResult = 13; // EACCES. The error number selects the advice for the operator.
 }
 
 /// <summary>
-/// Thrown when a directory cannot be renamed although its files can. Overlay file systems do this for directories from a container image.
-/// Nothing has changed.
+/// Thrown when a directory cannot be renamed although its files can, as with a directory from a container image on an overlay file system.
+/// The failed call has changed nothing.
 /// </summary>
 public sealed class CrossDeviceException : IOException
 {

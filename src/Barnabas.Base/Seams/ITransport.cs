@@ -70,8 +70,8 @@ public interface ITransportAcceptor
 public interface ITransportEvents
 {
     /// <summary>
-    /// Data or the end of the stream is available. Raised at most once per turn while that holds and <see cref="ITransportSocket.Reading"/>
-    /// is on, and possibly once more after reading is turned off.
+    /// Data or the end of the stream is available to read. Raised at most once per turn, for as long as input is available and
+    /// <see cref="ITransportSocket.Reading"/> is on. It may be raised once more after reading is turned off.
     /// </summary>
     void OnReadable();
 
@@ -112,7 +112,7 @@ public interface ITransportSocket
 
     /// <summary>
     /// Like <see cref="Send"/> for a range of a file, with zero-copy if the platform supports it. Returns
-    /// <see cref="TransportResult.FileEnded"/> if the file ends before that position.
+    /// <see cref="TransportResult.FileEnded"/> if the file has no bytes at <paramref name="position"/>.
     /// </summary>
     int SendFile(IByteSource file, long position, int length);
 

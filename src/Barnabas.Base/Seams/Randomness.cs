@@ -4,7 +4,7 @@ namespace Barnabas.Base.Seams;
 
 /// <summary>
 /// A seeded random number generator (xoshiro256**). Owned by its creator; not thread-safe. Each component has a separate stream, so that an
-/// extra draw in one does not shift the others.
+/// extra draw in one component does not change the numbers that other components get.
 /// </summary>
 public sealed class Randomness
 {

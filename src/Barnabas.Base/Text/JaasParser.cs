@@ -71,7 +71,7 @@ public static class JaasParser
         string DescribeSection() => $"section {sections.Count + 1}";
     }
 
-    // The module name is the current token.
+    // The tokenizer must be positioned at the module name.
     private static JaasEntry ReadEntry(JaasTokenizer tokens)
     {
         var module = tokens.Word ?? "";

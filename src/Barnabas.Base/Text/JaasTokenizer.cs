@@ -3,8 +3,8 @@ using System.Text;
 namespace Barnabas.Base.Text;
 
 /// <summary>
-/// Tokenizes JAAS text by Java's rules, which often surprise in passwords: a token that starts with a digit is not a word, a slash starts a
-/// comment, and only quoting preserves arbitrary text. Owned by one caller.
+/// Tokenizes JAAS text by Java's rules, which often break unquoted passwords: a token that starts with a digit is not a word, and a slash
+/// starts a comment. Only quoting preserves arbitrary text. Owned by one caller.
 /// </summary>
 internal sealed class JaasTokenizer(string text)
 {
@@ -100,7 +100,7 @@ internal sealed class JaasTokenizer(string text)
         return NumberToken;
     }
 
-    /// <summary>Reads a quoted string. The end of the line also closes it.</summary>
+    /// <summary>Reads a quoted string up to its closing quote or the end of the line.</summary>
     private string ReadQuoted(char quote)
     {
         var word = new StringBuilder();

@@ -58,7 +58,9 @@ public static class JavaProperties
         return entries;
     }
 
-    /// <summary>Returns a description and advice if the bytes are UTF-16 or binary, or null if they are readable text.</summary>
+    /// <summary>
+    /// Returns a message fragment with the problem and its fix if the bytes are UTF-16 or binary, or null if they are readable text.
+    /// </summary>
     /// <param name="bytes">The file's contents.</param>
     /// <param name="example">An example of a valid line.</param>
     public static string? DescribeUnsupportedEncoding(ReadOnlySpan<byte> bytes, string example)
