@@ -6,8 +6,8 @@ namespace Barnabas.Log.Compaction;
 
 /// <summary>The offsets and times that determine which records a compaction retains. Immutable.</summary>
 /// <param name="MapEndOffset">The first offset that the offset map does not cover. Records from this offset on are retained.</param>
-/// <param name="CleanableEndOffset">The end of the cleanable range. The last batch before it is retained, even if empty, to preserve this
-/// offset.</param>
+/// <param name="CleanableEndOffset">The end of the cleanable range. The last batch in the range is retained, even if empty, so that readers
+/// still advance to this offset.</param>
 /// <param name="NowMs">The time against which delete horizons are compared.</param>
 /// <param name="DeleteRetentionMs"><c>delete.retention.ms</c>: how far in the future a new delete horizon is set.</param>
 internal sealed record CleaningRules(long MapEndOffset, long CleanableEndOffset, long NowMs, long DeleteRetentionMs);
@@ -23,10 +23,12 @@ internal sealed class BatchCleaner(
     private readonly List<bool> _retained = [];
     private int _leaderEpoch;
 
-    /// <summary>The transaction index entry for the last batch, if that batch was a retained abort marker.</summary>
+    /// <summary>
+    /// The transaction index entry for the batch that was just cleaned, or null unless that batch is a retained abort marker.
+    /// </summary>
     internal AbortedTransaction? Aborted { get; private set; }
 
-    /// <summary>Writes the retained part of a batch, which is either one batch or nothing.</summary>
+    /// <summary>Writes the retained records of a batch to the output as one batch. Writes nothing if the whole batch is removed.</summary>
     internal void Clean(ReadOnlySpan<byte> batch, in RecordBatchHeader header, ByteWriter output)
     {
         var startsEpoch = header.PartitionLeaderEpoch > _leaderEpoch;
@@ -128,8 +130,9 @@ internal sealed class BatchCleaner(
         builder.End(header.LastOffsetDelta);
     }
 
-    // The first batch of each leader epoch is retained, because recovery and followers derive the epoch's start offset from it, and
-    // replicas truncate to that offset. A batch retained only for this reason has no producer ID, so it does not keep a marker alive.
+    // The first batch of each leader epoch is retained, because recovery and followers derive the epoch's start offset from that batch, and
+    // replicas truncate to that offset. A batch retained only for this reason has no producer ID, so it does not prevent the removal of a
+    // transaction marker.
     private void WriteEmptyIfNeeded(in RecordBatchHeader header, bool startsEpoch, ByteWriter output)
     {
         var isNeeded = producers.IsLastBatch(header) || header.NextOffset == rules.CleanableEndOffset;

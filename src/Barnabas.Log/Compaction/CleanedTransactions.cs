@@ -73,7 +73,7 @@ internal sealed class CleanedTransactions
     {
         while (_upcoming.TryPeek(out var next) && next.FirstOffset <= offset)
         {
-            _aborted[next.ProducerId] = new Aborted(_upcoming.Dequeue()); // The producer's previous transaction has ended.
+            _aborted[next.ProducerId] = new Aborted(_upcoming.Dequeue()); // Any earlier aborted transaction of this producer has ended.
         }
     }
 

@@ -32,8 +32,8 @@ internal sealed class CleanedWriter
     }
 
     /// <summary>
-    /// Adds the batch, if any, that was written to the output buffer at <paramref name="start"/>. Returns false if the file would exceed
-    /// the maximum segment size.
+    /// Adds the batch, if any, that was written to the output buffer at <paramref name="start"/>. Returns false if the file would exceed 2
+    /// GiB, the maximum segment size.
     /// </summary>
     internal bool TryAppend(int start, AbortedTransaction? aborted)
     {

@@ -73,12 +73,12 @@ public sealed class CompactionJob : IDisposable
     public long BytesProcessed { get; private set; }
 
     /// <summary>
-    /// An upper bound for the offsets of the transaction markers that the job has relied on. They can be in any segment, including the
-    /// active one. 0 if the job has seen no transaction.
+    /// An upper bound for the offsets of the transaction markers that the job has relied on, or 0 if the job has seen no transaction. The
+    /// markers can be in any segment, including the active segment.
     /// </summary>
     internal long MarkersEnd { get; private set; }
 
-    /// <summary>Markers below this offset are in the job's own source segments.</summary>
+    /// <summary>The offset at which the job's source segments end.</summary>
     internal long FirstUncleanableOffset => _plan.FirstUncleanableOffset;
 
     /// <summary>The group that the last step produced, until the log's owner takes it.</summary>
@@ -184,7 +184,10 @@ public sealed class CompactionJob : IDisposable
         return CompactionStep.Working;
     }
 
-    /// <summary>Returns false if the map is full. The end offset then follows the last record that was mapped.</summary>
+    /// <summary>
+    /// Adds the keys of the loaded batch to the offset map. Returns false if the map is full; <see cref="EndOffset"/> then follows the last
+    /// record that was mapped.
+    /// </summary>
     private bool TryMapRecords(in RecordBatchHeader header)
     {
         var reader = _body.CreateReader(header);

@@ -29,8 +29,8 @@ public sealed class LogCompaction
 
     /// <summary>
     /// Creates a job for the flushed part of the plan. Unflushed segments are excluded, because their pending flush would overwrite the new
-    /// segment's files. Returns null if nothing is flushed, a planned segment has left the log, or the log has failed. Run the job on a
-    /// background thread, pass each cleaned group to <see cref="Swap"/>, then call <see cref="Complete"/>.
+    /// segment's files. Returns null if no dirty segment is flushed, a planned segment is no longer in the log, or the log has failed. Run
+    /// the job on a background thread, call <see cref="Swap"/> after each cleaned group, then call <see cref="Complete"/>.
     /// </summary>
     public CompactionJob? Begin(CompactionPlan plan, CompactionOptions options)
     {
@@ -78,8 +78,9 @@ public sealed class LogCompaction
     }
 
     /// <summary>
-    /// Returns the segments with markers that the job relied on but that a power failure could still lose. Losing such a marker would
-    /// reopen a transaction whose records have already superseded older ones. The cleaned segments themselves were flushed earlier.
+    /// Returns the unsynced segments that may hold transaction markers on which the job relied. If a power failure lost such a marker, its
+    /// transaction would be open again, although compaction has already removed the records that the transaction superseded. The job's
+    /// source segments were flushed earlier.
     /// </summary>
     private Segment[] GetUnsyncedMarkerSegments(CompactionJob job)
     {
@@ -100,7 +101,10 @@ public sealed class LogCompaction
         }
     }
 
-    /// <summary>Completes a pending swap before files are changed by name. See <see cref="SwapJob.FinishSwap"/>. Blocks.</summary>
+    /// <summary>
+    /// Completes a pending swap, so that the segment files have their final names before a truncation. See
+    /// <see cref="SwapJob.FinishSwap"/>. Blocks.
+    /// </summary>
     internal void FinishSwap() => _swap?.FinishSwap();
 
     internal void OnTruncated(long logEnd)

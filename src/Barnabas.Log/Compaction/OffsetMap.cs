@@ -26,7 +26,8 @@ internal sealed unsafe class OffsetMap : IDisposable
         var capacity = Math.Max(1, (long)(maxSlots * Math.Clamp(memory.MapLoadFactor, 0, 1)));
         _slots = (ulong)(expectedKeys < capacity ? Math.Min(maxSlots, Math.Max(16, expectedKeys * 2)) : maxSlots);
 
-        // A search ends at a free slot. Records with repeated offset deltas can supply more keys than the offset range suggests.
+        // One slot always stays free, because a lookup of a missing key stops only at a free slot. Records with repeated offset deltas can
+        // supply more keys than the offset range suggests.
         Capacity = Math.Min(capacity, (long)_slots - 1);
         _hash = hash;
         _entries = (Entry*)NativeMemory.AllocZeroed((nuint)_slots, EntryBytes);
@@ -38,7 +39,8 @@ internal sealed unsafe class OffsetMap : IDisposable
     internal long Count { get; private set; }
 
     /// <summary>
-    /// Stores a key's offset, which must be higher than all earlier ones. Returns false, and stores nothing, if the map is full.
+    /// Stores a key's offset, which must be higher than all offsets stored earlier. Returns false, and stores nothing, if the key is new
+    /// and the map is full.
     /// </summary>
     internal bool TryPut(ReadOnlySpan<byte> key, long offset)
     {

@@ -9,7 +9,7 @@ internal ref struct SegmentGroups(LogView view, int count, LogConfig config)
     private int _next, _counted;
     private long _bytes, _indexBytes, _timeIndexBytes;
 
-    /// <summary>Groups the first segments of a view, in order. Each group has at least one segment.</summary>
+    /// <summary>Groups the first <paramref name="count"/> segments of a view, in order. Each group has at least one segment.</summary>
     internal static Queue<Segment[]> Create(LogView view, int count, LogConfig config)
     {
         var groups = new Queue<Segment[]>();

@@ -4,10 +4,10 @@ using Barnabas.Log.Segments;
 namespace Barnabas.Log.Compaction;
 
 /// <summary>
-/// Renames the files of a group that the log has already swapped in memory, and deletes the old files. It runs on a background thread, in
-/// order with the log's other jobs: <see cref="Run"/> immediately, and <see cref="Remove"/> after <c>file.delete.delay.ms</c>. A crash
-/// before the first directory sync leaves the old segments; after it, recovery completes the swap. Owned by the thread that claims it
-/// first: the background thread, or the log's owner when it must truncate and cannot wait for the job queue.
+/// Renames the files of a group that the log has already swapped in memory, and deletes the old files. The job runs on a background thread,
+/// in order with the log's other jobs: <see cref="Run"/> immediately, and <see cref="Remove"/> after <c>file.delete.delay.ms</c>. A crash
+/// before the first directory sync leaves the old segments; after a later crash, recovery completes the swap. Owned by the thread that
+/// claims the job first: the background thread, or the log's owner when it must truncate and cannot wait for the job queue.
 /// </summary>
 public sealed class SwapJob
 {
@@ -86,8 +86,8 @@ public sealed class SwapJob
     }
 
     /// <summary>
-    /// Runs the job, or waits for another thread to finish it. The log's owner calls this before it changes files by name. If the other
-    /// thread runs out of disk space, this thread retries the job and throws any resulting exception. Blocks.
+    /// Runs the job, or waits for another thread to finish it. The log's owner calls this before a truncation, which needs the final file
+    /// names. If the other thread runs out of disk space, this thread retries the job and throws any resulting exception. Blocks.
     /// </summary>
     internal void FinishSwap()
     {
@@ -127,7 +127,8 @@ public sealed class SwapJob
             }
         }
 
-        // The data file is renamed first. While it has the .swap suffix, recovery treats indexes without a suffix as the old ones.
+        // The data file is renamed first. While a data file has the .swap suffix, recovery deletes the indexes that have their final names,
+        // because it assumes that they belong to the old segments.
         foreach (var suffix in SegmentNames.SegmentSuffixes)
         {
             FaultPoint.Here("compact.before-final-name");
@@ -139,8 +140,8 @@ public sealed class SwapJob
     }
 
     /// <summary>
-    /// Deletes the leftovers of earlier swaps early, so that every later <c>.deleted</c> file belongs to this swap. Recovery restores those
-    /// files if it finds the new data corrupt.
+    /// Deletes the <c>.deleted</c> files of earlier swaps ahead of their delay, so that every <c>.deleted</c> file from this group's base
+    /// offset on belongs to this swap. Recovery restores such files if the new segment is corrupt.
     /// </summary>
     private void DeleteLeftovers()
     {

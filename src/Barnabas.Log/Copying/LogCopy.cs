@@ -51,7 +51,7 @@ public sealed class LogCopy : IDisposable
 
     /// <summary>
     /// Truncates a copy from an earlier run to the point where its leader epochs diverge from the source. Returns false if no part of the
-    /// copy is known to match, in which case it must be restarted. Blocks.
+    /// copy is known to match, in which case the caller must start a new copy. Blocks.
     /// </summary>
     public bool Reconcile(LogView source, long nowMs)
     {

@@ -33,7 +33,7 @@ internal static class CleanShutdownFile
             disk, Path.Join(directory, FileName),
             Encoding.UTF8.GetBytes($"{{\"version\":0,{EpochKey}{brokerEpoch.ToString(CultureInfo.InvariantCulture)}}}"));
 
-    /// <summary>Returns the broker epoch, or -1 for the files of old Kafka versions, which have none.</summary>
+    /// <summary>Parses the broker epoch. Returns -1 if the text has no epoch, as in files written by old Kafka versions.</summary>
     private static long ParseEpoch(string text)
     {
         var at = text.IndexOf(EpochKey, StringComparison.Ordinal);

@@ -83,7 +83,8 @@ internal static class DirectoryListing
     }
 
     /// <summary>
-    /// Returns the partition name within a future directory's name. A shortened name is misleading, so callers match by topic ID.
+    /// Returns the TOPIC-PARTITION part of a future directory's name. That part may have been shortened to fit the name length limit, so
+    /// callers match by topic ID.
     /// </summary>
     private static string StripFutureSuffix(string name) =>
         name.EndsWith(FutureSuffix, StringComparison.Ordinal) && name.LastIndexOf('.') is > 0 and var dot ? name[..dot] : name;

@@ -40,7 +40,8 @@ internal sealed class DirectoryLock : IDisposable
         {
             if (_deleteOnDispose)
             {
-                // The file is deleted while it is locked. The next process to lock it sees that it is unlinked, and creates a new one.
+                // The file is deleted while it is still locked. Another process that has already opened it sees that it is unlinked, and
+                // creates a new lock file.
                 _deleteOnDispose = false;
                 _disk.Delete(_path);
             }

@@ -95,7 +95,7 @@ public sealed class LogDirectory : IDisposable
 
     /// <summary>
     /// Classifies a path. Throws <see cref="LogDirectoryException"/> if it is neither empty nor a Kafka data directory.
-    /// <paramref name="isUnfinished"/> identifies the entries that an interrupted format leaves.
+    /// <paramref name="isUnfinished"/> identifies the leftovers of an interrupted format, which are ignored.
     /// </summary>
     public static DirectoryKind Inspect(IDisk disk, string path, Predicate<DiskEntry>? isUnfinished = null)
     {
@@ -207,8 +207,8 @@ public sealed class LogDirectory : IDisposable
             nowMs);
 
     /// <summary>
-    /// Opens a future log found at startup. This requires a clean shutdown, because a future log is synced only when it is closed. The
-    /// checkpoint entries for its partition describe a different log, and are ignored.
+    /// Opens a future log found at startup. The previous shutdown must have been clean, because a future log is fully synced only when it
+    /// is closed. The partition's checkpoint entries do not describe the future log, and are ignored.
     /// </summary>
     public OpenedLog OpenFuture(PartitionDirectory found, LogConfig config, long nowMs)
     {
@@ -255,8 +255,8 @@ public sealed class LogDirectory : IDisposable
     public long GetHighWatermark(TopicPartition partition) => _highWatermarks.GetValueOrDefault(partition);
 
     /// <summary>
-    /// Removes all other partitions from the checkpoints, so that a new log with the same name does not inherit their offsets. Call it
-    /// before writing any other checkpoint. Blocks.
+    /// Removes the checkpoint entries of partitions that are not in <paramref name="partitions"/>, so that a new log with the same name
+    /// does not inherit their offsets. Call it before writing any other checkpoint. Blocks.
     /// </summary>
     public void PruneCheckpoints(IReadOnlySet<TopicPartition> partitions)
     {
@@ -398,7 +398,7 @@ public sealed class LogDirectory : IDisposable
         }
         catch (CrossDeviceException) when (suffix == DirectoryListing.DeletedSuffix)
         {
-            // Moving the files would copy them only to delete them later. Active readers keep their open files.
+            // Moving the files one by one would copy them, only for them to be deleted later. Active readers keep their open files.
             _disk.DeleteDirectory(path);
         }
         catch (CrossDeviceException)
@@ -411,7 +411,7 @@ public sealed class LogDirectory : IDisposable
         return GetPath(name);
     }
 
-    // A directory from a container image layer cannot be renamed as a whole. The file that identifies the topic is moved last.
+    // A directory from a container image layer cannot be renamed as a whole. partition.metadata, which identifies the topic, is moved last.
     private void MoveFiles(string from, string to)
     {
         _disk.CreateDirectory(to);
