@@ -12,8 +12,8 @@ public enum CleanupPolicy
 }
 
 /// <summary>
-/// The topic configuration of one log, with Kafka's defaults. Sizes are in bytes and times in milliseconds; -1 means unlimited where it
-/// does in Kafka. Immutable; the log's owner replaces it as a whole.
+/// The topic configuration of one log, with Kafka's defaults. Sizes are in bytes and times in milliseconds. A value of -1 means unlimited
+/// for the same settings as in Kafka. Immutable; the log's owner replaces it as a whole.
 /// </summary>
 public sealed record LogConfig
 {
@@ -65,7 +65,8 @@ public sealed record LogConfig
     public long MaxCompactionLagMs { get; init; } = long.MaxValue;
 
     /// <summary>
-    /// The age at which a segment rolls. <c>max.compaction.lag.ms</c> can lower it, because the active segment is never compacted.
+    /// The age at which a segment rolls. In a compacted topic it is at most <c>max.compaction.lag.ms</c>, because the active segment is
+    /// never compacted.
     /// </summary>
     internal long RollMs => (Cleanup & CleanupPolicy.Compact) != 0 ? Math.Min(SegmentMs, MaxCompactionLagMs) : SegmentMs;
 

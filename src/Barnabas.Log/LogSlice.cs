@@ -52,7 +52,9 @@ public readonly struct LogSlice
     /// <summary>The index of the segment in its view, or -1 if no data was found.</summary>
     internal int SegmentIndex { get; }
 
-    /// <summary>The position in the segment up to which the limits allowed reading. It can be in the middle of a batch.</summary>
+    /// <summary>
+    /// The position in the segment at which the size limit or the read limit was reached. It can be in the middle of a batch.
+    /// </summary>
     internal int LimitPosition { get; }
 
     internal static LogSlice Empty(long offset) => new(ErrorCode.None, default, offset, false);

@@ -58,7 +58,8 @@ public sealed class LogView
     public long LastStableOffset { get; }
 
     /// <summary>
-    /// The offset at which compaction resumes, or -1 if unknown. No key appears twice below it. It can be outside the log's range.
+    /// The offset at which compaction resumes, or -1 if unknown. No key appears twice below this offset. The offset can be outside the
+    /// log's range.
     /// </summary>
     public long FirstDirtyOffset { get; }
 
@@ -81,15 +82,15 @@ public sealed class LogView
     }
 
     /// <summary>
-    /// Returns whether the high watermark has reached the start of the given leader epoch. Until then, it can be lower than a previous
-    /// leader's, or the view can be from an earlier epoch.
+    /// Returns whether the high watermark has reached the start of the given leader epoch. Until then, the high watermark can be lower than
+    /// the one that a previous leader reported. Also returns false for a view from an earlier epoch.
     /// </summary>
     public bool HasHighWatermarkInEpoch(int leaderEpoch) =>
         Epochs.Latest >= leaderEpoch && (Epochs.Latest < 0 || Epochs.Entries[^1].StartOffset <= HighWatermark);
 
     /// <summary>
-    /// Returns whether no segment of an earlier view has since been deleted, compacted or truncated. If so, a record that was not found in
-    /// that view was not in the log.
+    /// Returns whether this view still has every segment of an earlier view, so that none was deleted, compacted or truncated in between.
+    /// In that case, a record that was not found in the earlier view was not in the log.
     /// </summary>
     public bool ContainsAllSegments(LogView earlier) =>
         Segments.Length >= earlier.Segments.Length && Segments.AsSpan(0, earlier.Segments.Length).SequenceEqual(earlier.Segments);
@@ -103,9 +104,9 @@ public sealed class LogView
 
     /// <summary>
     /// Returns as many complete batches as fit in <paramref name="maxBytes"/>, starting with the batch that contains
-    /// <paramref name="fetchOffset"/>. To avoid reading, the slice ends at an indexed batch boundary, so it can be up to one index interval
-    /// shorter. With <paramref name="minOneBatch"/>, the first batch is returned even if it is larger. May read batch headers, and loads a
-    /// sealed segment's index on first use, which is the only allocation.
+    /// <paramref name="fetchOffset"/>. To avoid a file read, the slice ends at an indexed batch boundary, so it can fall short of the size
+    /// limit by up to one index interval. With <paramref name="minOneBatch"/>, the first batch is returned even if it exceeds the size
+    /// limit. May read batch headers. Allocates only to load a sealed segment's index on first use.
     /// </summary>
     public LogSlice Slice(long fetchOffset, int maxBytes, ReadLimit limit, bool minOneBatch)
     {
@@ -122,15 +123,16 @@ public sealed class LogView
         TryFind(fetchOffset, maxBytes, limit, minOneBatch, mayWait: false, out slice);
 
     /// <summary>
-    /// Returns whether the fetch offset is in an earlier segment than the read limit. Such a reader is catching up, and its response ends
-    /// at the segment's end at the latest.
+    /// Returns whether the fetch offset is in an earlier segment than the read limit. Such a reader is catching up, and its response never
+    /// extends past the segment that it is reading.
     /// </summary>
     public bool IsSegmentsBehind(long fetchOffset, ReadLimit limit) =>
         fetchOffset < Segments[^1].BaseOffset && FindSegmentIndex(fetchOffset) < FindSegmentIndex(GetOffset(limit));
 
     /// <summary>
     /// Returns the number of bytes between the fetch offset and the limit, for delayed fetches. The result is exact at the tail, where
-    /// readers wait. If it would require a file read, the result is <see cref="int.MaxValue"/>, so that a lagging reader does not wait.
+    /// readers wait. If the exact number would require a file read, returns <see cref="int.MaxValue"/>, so that a lagging reader does not
+    /// wait.
     /// </summary>
     public long GetAvailableBytes(long fetchOffset, ReadLimit limit)
     {
@@ -310,7 +312,10 @@ public sealed class LogView
         return new Range(index, start, end, Math.Min(upper, GetNextOffset(index)));
     }
 
-    /// <summary>Limits the range to what may be sent. A non-empty slice takes over the caller's reference to the segment.</summary>
+    /// <summary>
+    /// Creates a slice of the range that respects the size limit and ends before any corrupt range. A non-empty slice takes over the
+    /// caller's reference to the segment.
+    /// </summary>
     private LogSlice CreateSlice(in Range range, int maxBytes, bool minOneBatch)
     {
         var segment = Segments[range.Index];

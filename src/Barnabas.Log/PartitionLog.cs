@@ -15,8 +15,9 @@ namespace Barnabas.Log;
 /// <summary>
 /// The log of one partition. Owned by the loop of its partition shard; other threads only read <see cref="View"/>. A turn stages batches,
 /// writes them with one call, then publishes a view, so bytes are always in the file before they are visible. <see cref="WriteStaged"/> and
-/// <see cref="Publish"/> throw <see cref="IOException"/> if the disk fails. The log has then failed permanently, and its owner takes the
-/// directory offline. The exception is a <see cref="ResourceExhaustedException"/>, from which <see cref="Rewind"/> recovers.
+/// <see cref="Publish"/> throw <see cref="IOException"/> if the disk fails. After a <see cref="ResourceExhaustedException"/>,
+/// <see cref="Rewind"/> makes the log usable again. After any other disk error, the log has failed permanently, and its owner takes the
+/// directory offline.
 /// </summary>
 public sealed class PartitionLog
 {
@@ -119,7 +120,7 @@ public sealed class PartitionLog
         BatchStamp.SetBaseOffset(bytes, baseOffset);
         BatchStamp.SetPartitionLeaderEpoch(bytes, leaderEpoch);
         var isAppendTime = Config.TimestampType == TimestampType.LogAppendTime;
-        var isStamped = header.TimestampType == TimestampType.LogAppendTime; // Set during batch validation.
+        var isStamped = header.TimestampType == TimestampType.LogAppendTime; // Batch validation may already have set the append time.
         var maxTimestamp = isAppendTime && !isStamped ? nowMs : header.MaxTimestamp;
         if (isAppendTime != isStamped)
         {
@@ -161,8 +162,8 @@ public sealed class PartitionLog
     }
 
     /// <summary>
-    /// If this log is empty and its end offset is inside the first of these batches, returns that batch's base offset; otherwise -1. This
-    /// happens when records were deleted up to the middle of a batch, which other replicas still store whole.
+    /// Returns the base offset of the first of these batches if this log is empty and its end offset is inside that batch; otherwise -1. A
+    /// log can end inside a batch when records were deleted up to the middle of the batch, which other replicas still store whole.
     /// </summary>
     public long FindOverlappingBatchStart(BytePiece batches) =>
         _logEnd == _logStart && StoredBatch.TryRead(batches.Span, out var first) && first.BaseOffset < _logEnd
@@ -208,8 +209,8 @@ public sealed class PartitionLog
     }
 
     /// <summary>
-    /// Writes the staged batches, with one call per segment. The callers' buffers are free afterwards. If the write fails, the log fails,
-    /// and no view will include the staged batches.
+    /// Writes the staged batches, with one call per segment, and returns the number of bytes written. The callers may reuse their buffers
+    /// afterwards. If the write fails, the log fails, and no view will include the staged batches.
     /// </summary>
     public int WriteStaged()
     {
@@ -250,8 +251,8 @@ public sealed class PartitionLog
     public void StartEpoch(int leaderEpoch) => AddEpoch(leaderEpoch, _logEnd);
 
     /// <summary>
-    /// Advances the log start offset to <paramref name="offset"/>. Returns OFFSET_OUT_OF_RANGE if that exceeds the high watermark. The next
-    /// retention check deletes the segments below it.
+    /// Advances the log start offset to <paramref name="offset"/>. Returns OFFSET_OUT_OF_RANGE if the offset is negative or exceeds the
+    /// high watermark. The next retention check deletes the segments below the new log start offset.
     /// </summary>
     public ErrorCode AdvanceLogStart(long offset)
     {
@@ -304,7 +305,8 @@ public sealed class PartitionLog
     public void ReserveAhead(int bytes) => Active.ReserveAhead(bytes);
 
     /// <summary>
-    /// Seals the active segment, unless it is empty, and starts a new one. Used for time-based rolls and before retention deletes it.
+    /// Seals the active segment, unless it is empty, and starts a new one. Used for time-based rolls, and when retention must delete the
+    /// active segment.
     /// </summary>
     public void Roll(long nowMs)
     {
@@ -422,7 +424,7 @@ public sealed class PartitionLog
     public void Abandon()
     {
         IsFailed = true;
-        Volatile.Write(ref _view, _view.AsClosed()); // First, so that a reader with a stale view finds this one on retry.
+        Volatile.Write(ref _view, _view.AsClosed()); // The closed view is published first, so that a reader with a stale view finds it on retry.
         _writer.Close();
     }
 

@@ -29,12 +29,13 @@ internal sealed class FlushBacklog(IDisk disk, string directory)
     private bool _wasTruncated;
 
     /// <summary>
-    /// Whether a roll or truncation needs to be made durable. A new directory or epoch alone does not trigger a flush: recovery derives
-    /// both from the batches until the recovery point moves, which requires a flush. This saves one file write per new partition.
+    /// Whether a roll or truncation needs to be made durable. A new partition directory or leader epoch alone does not trigger a flush,
+    /// which saves one file write per new partition. This is safe because recovery rebuilds the epochs from the batches above the recovery
+    /// point, and only a flush advances the recovery point.
     /// </summary>
     internal bool HasWork => _sealed.Count > 0 || _snapshots.Count > 0 || _wasTruncated;
 
-    /// <summary>Creates the backlog of what loading the log left unflushed.</summary>
+    /// <summary>Creates a backlog with the segments and leader epochs that recovery rebuilt but has not written yet.</summary>
     internal static FlushBacklog FromLoadedLog(LoadedLog loaded)
     {
         var backlog = new FlushBacklog(loaded.Disk, loaded.DirectoryPath) { _directoryChanged = true };
@@ -75,7 +76,7 @@ internal sealed class FlushBacklog(IDisk disk, string directory)
         _wasTruncated = true;
     }
 
-    /// <summary>Drops deleted segments.</summary>
+    /// <summary>Removes deleted segments from the backlog.</summary>
     internal void Remove(ReadOnlySpan<Segment> deleted)
     {
         foreach (var segment in deleted)
@@ -86,8 +87,8 @@ internal sealed class FlushBacklog(IDisk disk, string directory)
 
     /// <summary>
     /// Creates a job for the oldest sealed segments of an open log. The job size is limited so that, after a crash left many segments
-    /// unflushed, the recovery point advances early and other logs get their turn. <paramref name="endOffset"/> is the base offset of the
-    /// active segment.
+    /// unflushed, the recovery point advances early and the flushes of other logs are not delayed. <paramref name="endOffset"/> is the base
+    /// offset of the active segment.
     /// </summary>
     internal FlushJob TakeOldest(long endOffset, int generation, LeaderEpochs epochs)
     {

@@ -79,7 +79,7 @@ public sealed class FlushJob
         }
     }
 
-    /// <summary>Releases the files. Call it only once.</summary>
+    /// <summary>Releases the job's references to the segment files. Call it only once.</summary>
     public void Abandon()
     {
         foreach (var segment in GetSegments())

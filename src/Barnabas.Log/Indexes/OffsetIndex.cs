@@ -56,8 +56,8 @@ internal sealed class OffsetIndex
     }
 
     /// <summary>
-    /// Returns the position of the first indexed batch that ends at or after the offset (-1 if none), and that of the preceding entry (0 if
-    /// none), from which a scan reaches the offset.
+    /// Returns two positions. <c>AtOrAfter</c> is that of the first indexed batch that ends at or after the offset, or -1. <c>Before</c> is
+    /// that of the preceding index entry, or 0; a scan for the offset can start there.
     /// </summary>
     internal (int AtOrAfter, int Before) Find(int relativeOffset)
     {
@@ -103,8 +103,8 @@ internal sealed class OffsetIndex
     }
 
     /// <summary>
-    /// Returns the relative last offset of the first indexed batch at or after a position, or -1. At exactly the first entry's position it
-    /// returns the second entry, as Kafka does. This determines which aborted transactions a fetch lists.
+    /// Returns the relative last offset of the first indexed batch at or after a position, or -1. For exactly the first entry's position,
+    /// the result comes from the second entry, as in Kafka. The result determines which aborted transactions a fetch response lists.
     /// </summary>
     internal int FindOffsetAtOrAfter(int position)
     {
@@ -149,8 +149,8 @@ internal sealed class OffsetIndex
     }
 
     /// <summary>
-    /// Parses an index file. Returns null if its size is not a multiple of the entry size, or its entries do not ascend. The latter
-    /// includes the trailing zeros of a preallocated file that was never trimmed.
+    /// Parses an index file. Returns null if its size is not a multiple of the entry size, or its entries do not ascend. A preallocated
+    /// file that was never trimmed ends in zeros, and is therefore rejected.
     /// </summary>
     internal static OffsetIndex? FromBytes(ReadOnlySpan<byte> bytes)
     {

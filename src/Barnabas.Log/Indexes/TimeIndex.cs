@@ -2,7 +2,10 @@ using System.Buffers.Binary;
 
 namespace Barnabas.Log.Indexes;
 
-/// <summary>A time index entry: no batch up to the offset, which is relative to the segment's base offset, has a later timestamp.</summary>
+/// <summary>
+/// A time index entry. No batch up to <c>RelativeOffset</c> has a later timestamp than <c>TimestampMs</c>. The offset is relative to the
+/// segment's base offset.
+/// </summary>
 internal readonly record struct TimeEntry(long TimestampMs, int RelativeOffset);
 
 /// <summary>
@@ -58,7 +61,10 @@ internal sealed class TimeIndex
         return new TimeIndex(entries[..count].ToArray(), count);
     }
 
-    /// <summary>Returns the last entry with a timestamp below the given one, where a search by time can start, or (-1, 0).</summary>
+    /// <summary>
+    /// Returns the last entry with a timestamp below <paramref name="timestampMs"/>, or (-1, 0) if there is none. A search by timestamp can
+    /// start at that entry.
+    /// </summary>
     internal TimeEntry Floor(long timestampMs)
     {
         var entries = Entries();

@@ -2,12 +2,14 @@ using System.Buffers.Binary;
 
 namespace Barnabas.Log.Indexes;
 
-/// <summary>An aborted transaction. Consumers with <c>read_committed</c> skip the producer's records between its offsets.</summary>
+/// <summary>
+/// An aborted transaction. Consumers with <c>read_committed</c> skip the producer's records between the first and last offset.
+/// </summary>
 /// <param name="ProducerId">The transaction's producer.</param>
 /// <param name="FirstOffset">The offset of its first record.</param>
 /// <param name="LastOffset">The offset of its abort marker.</param>
-/// <param name="LastStableOffset">The last stable offset after the marker was written. Transactions that end later start at or after
-/// it.</param>
+/// <param name="LastStableOffset">The last stable offset after the marker was written. Every transaction that ends later starts at or after
+/// this offset.</param>
 public readonly record struct AbortedTransaction(long ProducerId, long FirstOffset, long LastOffset, long LastStableOffset);
 
 /// <summary>

@@ -5,7 +5,10 @@ using Barnabas.Log.Segments;
 
 namespace Barnabas.Log.Inspection;
 
-/// <summary>Verifies the indexes of a log against its data. Startup checks only their ends. Stateless; blocks.</summary>
+/// <summary>
+/// Verifies the offset indexes of a log against its data, and the format of its time indexes. Broker startup performs only quick
+/// plausibility checks. Stateless; blocks.
+/// </summary>
 public static class IndexCheck
 {
     /// <summary>Returns the paths of the invalid index files, skipping the last <paramref name="skipLastSegments"/> segments.</summary>

@@ -27,8 +27,8 @@ public static class LogLookup
     public static TimestampedOffset Latest(LogView view, ReadLimit limit) => new(view.GetOffset(limit), -1, view.Epochs.Latest);
 
     /// <summary>
-    /// Returns the first record at or after the log start offset with this timestamp or a later one, or null. As in Kafka, only one segment
-    /// is searched: the first that contains such a timestamp, even below the log start offset.
+    /// Returns the first record at or after the log start offset with this timestamp or a later one, or null. As in Kafka, only the first
+    /// segment that contains such a timestamp is searched, even if its matching records are all below the log start offset.
     /// </summary>
     public static TimestampedOffset? ByTimestamp(LogView view, long timestampMs)
     {
@@ -94,8 +94,8 @@ public static class LogLookup
     }
 
     /// <summary>
-    /// Returns the time at which a batch's first record was written. The base timestamp has another meaning with a delete horizon or
-    /// LogAppendTime.
+    /// Returns the time at which a batch's first record was written. With a delete horizon or LogAppendTime, the base timestamp is not that
+    /// time, so the maximum timestamp is returned instead.
     /// </summary>
     public static long GetWriteTime(in RecordBatchHeader header) =>
         !header.HasDeleteHorizon && header.TimestampType == TimestampType.CreateTime ? header.BaseTimestamp : header.MaxTimestamp;
@@ -243,7 +243,10 @@ public static class LogLookup
         return null;
     }
 
-    /// <summary>Matches the first record at or after an offset with exactly this timestamp or, unless exact, a later one.</summary>
+    /// <summary>
+    /// Matches records at or after <c>FromOffset</c>. With <c>IsExact</c>, the timestamp must equal <c>TimestampMs</c>; otherwise it may
+    /// also be later.
+    /// </summary>
     private readonly record struct TimestampQuery(long TimestampMs, long FromOffset, bool IsExact)
     {
         public bool MayMatch(in StoredBatch batch) =>

@@ -46,7 +46,7 @@ internal sealed class OpenTransactions
         }
     }
 
-    // This is a separate method because its closure is allocated on method entry.
+    // This is a separate method so that the caller does not allocate the lambda's closure on every call.
     private void RemoveCompletedBelow(long offset) => _completed.RemoveAll(t => t.LastOffset < offset);
 
     /// <summary>Returns the first undecided offset, or <paramref name="highWatermark"/> if that is lower.</summary>

@@ -31,8 +31,8 @@ internal sealed class ProducerEntry(long producerId)
     internal long TransactionFirstOffset { get; set; } = -1;
 
     /// <summary>
-    /// The offset of the latest marker appended or replayed since the log was opened, or -1. Snapshots omit it, because only operations
-    /// that started after the log was opened need it.
+    /// The offset of the latest marker appended or replayed since the log was opened, or -1. Snapshots omit this offset, because only
+    /// operations that started after the log was opened use it.
     /// </summary>
     internal long MarkerOffset { get; set; } = -1;
 

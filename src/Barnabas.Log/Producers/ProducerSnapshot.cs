@@ -29,8 +29,8 @@ internal static class ProducerSnapshot
     }
 
     /// <summary>
-    /// Loads a snapshot taken at <paramref name="offset"/> into an empty state. Returns false, and loads nothing, if the bytes are invalid
-    /// or refer to records at or after that offset, which means that they belong to another log.
+    /// Loads a snapshot taken at <paramref name="offset"/> into an empty state. Returns false, and loads nothing, if the bytes are invalid.
+    /// A snapshot that refers to records at or after its own offset is also rejected, because it belongs to another log.
     /// </summary>
     internal static bool TryLoad(ReadOnlySpan<byte> bytes, long offset, ProducerStates states)
     {

@@ -10,7 +10,7 @@ namespace Barnabas.Log.Producers;
 /// </summary>
 internal sealed class ProducerStates
 {
-    /// <summary>The maximum number of producer IDs per log, which take about 20 MB.</summary>
+    /// <summary>The maximum number of producer IDs per log. This many entries take about 20 MB.</summary>
     internal const int MaxProducers = 100_000;
 
     private readonly Dictionary<long, ProducerEntry> _entries = [];
@@ -142,8 +142,8 @@ internal sealed class ProducerStates
     }
 
     /// <summary>
-    /// With transaction version 2, a marker's epoch must exceed that of the open transaction. If none is open, the marker may be a retry
-    /// with the same epoch.
+    /// Validates a marker's producer epoch and coordinator epoch. With transaction version 2, the producer epoch must exceed that of the
+    /// open transaction. If no transaction is open, the marker may be a retry with the same epoch.
     /// </summary>
     private static ErrorCode ValidateMarker(
         ProducerEntry entry, in RecordBatchHeader header, ReadOnlySpan<byte> batch, bool isVersion2)
@@ -207,7 +207,8 @@ internal sealed class ProducerStates
     }
 
     /// <summary>
-    /// Evicts the tenth of the producers that have been idle longest, so that the sort runs only once per 10,000 new producers.
+    /// Evicts the 10% of producers that have been idle longest, so that the sort runs only once per 10,000 new producers. Producers with an
+    /// open transaction are kept.
     /// </summary>
     private void EvictIdleProducers()
     {
