@@ -4,8 +4,8 @@ using Barnabas.Log.Segments;
 namespace Barnabas.Log.Recovery;
 
 /// <summary>
-/// Removes corrupt byte ranges from a data file during recovery. After a crash, the file is either unchanged or complete, and the next
-/// startup deletes the temporary copy. Stateless; blocks.
+/// Removes holes from a data file during recovery. A hole is a corrupt byte range in unflushed data. The file is replaced atomically: after
+/// a crash it is either unchanged or fully rewritten, and the next startup deletes any temporary copy. Stateless; blocks.
 /// </summary>
 internal static class HoleRemoval
 {

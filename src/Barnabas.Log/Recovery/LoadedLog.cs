@@ -5,7 +5,9 @@ using Barnabas.Log.Segments;
 
 namespace Barnabas.Log.Recovery;
 
-/// <summary>The state that loading a log produced. Owned by the loader, which passes it once to the <see cref="PartitionLog"/>.</summary>
+/// <summary>
+/// The state of a log after loading and recovery. Owned by the loader, which passes it once to the <see cref="PartitionLog"/>.
+/// </summary>
 internal sealed class LoadedLog
 {
     internal required IDisk Disk { get; init; }

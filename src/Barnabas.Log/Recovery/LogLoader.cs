@@ -191,7 +191,7 @@ internal sealed class LogLoader(LogOpenRequest request)
 
         if (!request.IsClean && !isBelowRecoveryPoint)
         {
-            // Every batch from here on is scanned for its epoch, because the checkpoint may predate a truncation.
+            // The epochs from this segment on are rebuilt from the batches, because the epoch checkpoint may predate a truncation.
             _epochs = _isEpochFileTrusted ? _epochs.TruncatedTo(baseOffset) : _epochs;
             _isEpochFileTrusted = false;
         }
@@ -235,7 +235,7 @@ internal sealed class LogLoader(LogOpenRequest request)
             _holeOffset = _logEnd;
         }
 
-        // The torn tail is the only evidence that the log ends here, so later segments are deleted before it is truncated.
+        // The torn tail is the only evidence that the log ends here, so later segments are deleted before the tail is truncated.
         DeleteLaterSegments(baseOffsets, index);
         if (isTorn)
         {
@@ -250,7 +250,7 @@ internal sealed class LogLoader(LogOpenRequest request)
             FaultPoint.Here("recover.before-cut");
             lease.Data.Truncate(scan.ValidBytes);
 
-            // The sync is needed because an idle log closes without syncing its data, and is trusted at the next startup.
+            // The truncation is synced now, because an idle log closes without syncing its data, and the next startup would trust the file.
             FaultPoint.Here("recover.before-cut-sync");
             lease.Data.Sync();
         }
@@ -296,7 +296,8 @@ internal sealed class LogLoader(LogOpenRequest request)
         return lease;
     }
 
-    // Records are lost if the file ends early at a batch boundary, even though no byte is corrupt. In a compacted log, gaps are normal.
+    // If the file ends before the next segment's base offset, records are lost even though no byte is corrupt. Compacted logs are exempt,
+    // because offset gaps are normal there.
     private void RecordMissingEnd(long nextBase)
     {
         var isRecorded = _lost.Count > 0 && _lost[^1].NextOffset == nextBase;
@@ -308,15 +309,17 @@ internal sealed class LogLoader(LogOpenRequest request)
     }
 
     /// <summary>
-    /// Returns whether the log must end here because a power failure lost the end of this unflushed segment. Continuing at the next
-    /// segment would leave a gap, which is only worth it for valid batches that no other replica has. In a compacted log, gaps are normal.
+    /// Returns whether the log must end here because a power failure lost the end of this unflushed segment. Continuing at the next segment
+    /// would leave an offset gap. A gap is accepted only to keep later valid batches that cannot be fetched from another replica. Compacted
+    /// logs are exempt, because offset gaps are normal there.
     /// </summary>
     private bool HasLostTail(List<long> baseOffsets, int index) =>
         !request.IsClean && index < baseOffsets.Count - 1 && baseOffsets[index + 1] > Math.Max(_logEnd, request.RecoveryPoint)
         && (request.Config.Cleanup & CleanupPolicy.Compact) == 0 && (TruncatesAtHole || !HasValidBatchAfter(baseOffsets, index));
 
     /// <summary>
-    /// Returns whether a later segment starts with a valid batch. If so, invalid bytes before it are corruption, not a torn tail.
+    /// Returns whether a later segment starts with a valid batch. If so, invalid bytes at the end of this segment are corruption, not a
+    /// torn tail.
     /// </summary>
     private bool HasValidBatchAfter(List<long> baseOffsets, int index)
     {
@@ -399,8 +402,8 @@ internal sealed class LogLoader(LogOpenRequest request)
     }
 
     /// <summary>
-    /// Deletes the index files of a segment that may still grow. After a roll and a crash, with the data already below the recovery point,
-    /// recovery would mistake the old files for complete indexes.
+    /// Deletes the index files of a segment that may still grow. Otherwise, if the segment grew, was flushed and rolled, and the broker
+    /// then crashed, recovery would mistake the outdated files for complete indexes.
     /// </summary>
     private void DeleteIndexes(Segment segment)
     {

@@ -4,15 +4,16 @@ using Barnabas.Log.Segments;
 namespace Barnabas.Log.Recovery;
 
 /// <summary>
-/// Recovers the epochs of batches that precede the stored epoch history. The history is trimmed to the log start offset, and is stored
-/// before that offset is. A power failure in between restores records whose epochs are unknown, and a follower with different records there
-/// would not detect the divergence. Stateless; blocks.
+/// Recovers the leader epochs of batches that precede the stored epoch history. When the log start offset advances, the trimmed history is
+/// stored before the new log start offset is checkpointed. A power failure between the two writes brings back records whose epochs are
+/// unknown, and a follower with different records at those offsets would not detect the divergence. Stateless; blocks.
 /// </summary>
 internal static class MissingEpochs
 {
     /// <summary>
-    /// Returns the history extended with the epochs in those batch headers. Returns the same instance if none is missing, or a batch
-    /// predates leader epochs. Reads one header if compaction removed the log's first batches, and nothing if the history is complete.
+    /// Returns the history extended with the epochs of the batches that precede its first entry. Returns the same instance if no epoch is
+    /// missing, or if a batch has no leader epoch. Reads nothing if the history is complete, and only one header if compaction removed the
+    /// log's first batches.
     /// </summary>
     internal static LeaderEpochs Fill(LeaderEpochs known, ReadOnlySpan<Segment> segments, long logStart)
     {

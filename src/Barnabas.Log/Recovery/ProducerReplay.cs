@@ -50,8 +50,8 @@ internal static class ProducerReplay
     }
 
     /// <summary>
-    /// Loads the latest usable snapshot. A snapshot below the first segment is unusable: the batches in between are deleted, so valid
-    /// sequences would be rejected as gaps.
+    /// Loads the latest usable snapshot, and returns its offset or 0. A snapshot older than the first segment is unusable: the batches
+    /// between the snapshot and that segment are deleted, so valid sequence numbers would be rejected as out of order.
     /// </summary>
     private static long LoadSnapshot(IDisk disk, Segment first, long maxSnapshotOffset, ProducerStates states, Action<string>? onInvalid)
     {

@@ -3,7 +3,7 @@ using Barnabas.Log.Segments;
 
 namespace Barnabas.Log.Recovery;
 
-/// <summary>Checks a sealed segment without scanning all of it.</summary>
+/// <summary>Checks a sealed segment for consistency without scanning the whole file.</summary>
 internal static class SealedSegment
 {
     /// <summary>

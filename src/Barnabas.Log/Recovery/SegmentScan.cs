@@ -85,15 +85,15 @@ internal sealed class SegmentScan(Segment segment, IDiskFile data, long fileByte
         && batch.LastOffset - segment.BaseOffset <= int.MaxValue;
 
     /// <summary>
-    /// Returns whether a batch leaves an offset gap that the next batch falls into. Its base offset, which the checksum does not cover, is
-    /// then corrupt. A gap alone is normal in a compacted log.
+    /// Returns whether a batch follows an offset gap and the next batch does not start after it. In that case the batch's base offset,
+    /// which the checksum does not cover, is corrupt. A gap alone is normal in a compacted log.
     /// </summary>
     private bool IsMisplaced(long position, in StoredBatch batch) =>
         batch.BaseOffset > _next && TryReadBatch(position + batch.SizeBytes, out var next) && next.BaseOffset <= batch.LastOffset;
 
     /// <summary>
-    /// Returns whether a batch starts a new epoch, but the next batch has a lower one. Its epoch, which the checksum does not cover, is
-    /// then corrupt.
+    /// Returns whether a batch starts a new leader epoch, but the next batch has a lower epoch. In that case the first batch's epoch, which
+    /// the checksum does not cover, is corrupt.
     /// </summary>
     private bool IsEpochContradicted(long position, in StoredBatch batch, LeaderEpochs epochs) =>
         batch.LeaderEpoch > epochs.Latest

@@ -21,7 +21,8 @@ internal static class SwapRecovery
     {
         var corrupt = new List<string>();
 
-        // Data files are swapped first, because that step deletes the indexes at their offsets and must not delete the new ones.
+        // Data files are swapped first, because that step deletes all indexes in the replaced offset range. The new indexes must still have
+        // their .swap suffix at that point.
         foreach (var suffix in SegmentNames.SegmentSuffixes)
         {
             foreach (var entry in listing)
@@ -43,7 +44,8 @@ internal static class SwapRecovery
         var target = path[..^SegmentNames.Swap.Length];
         var isData = target.EndsWith(SegmentNames.Data, StringComparison.Ordinal);
 
-        // The source segments of a discarded swap still exist. So does the index of a data file that no swap replaced.
+        // An incomplete swap can be discarded, because its source segments still exist. If an index already exists under the final name, no
+        // swap replaced its data file, so the existing index is kept.
         if (isIncomplete || (!isData && disk.FileExists(target)))
         {
             disk.Delete(path);
@@ -92,7 +94,7 @@ internal static class SwapRecovery
     {
         foreach (var entry in disk.List(directory))
         {
-            // This includes indexes whose data file was removed before the crash. They would be mistaken for the new segment's indexes.
+            // Indexes whose data file was removed before the crash are deleted too. They would be mistaken for the new segment's indexes.
             if (SegmentNames.TryParseAny(entry.Name, "", out var baseOffset) && baseOffset >= offset && baseOffset <= last)
             {
                 disk.Delete(Path.Join(directory, entry.Name));
@@ -100,7 +102,9 @@ internal static class SwapRecovery
         }
     }
 
-    /// <summary>Restores the old segments. The swap's data file is deleted last, so that a crash repeats the rollback.</summary>
+    /// <summary>
+    /// Restores the old segments. The swap's data file is deleted last, so that the next startup repeats an interrupted rollback.
+    /// </summary>
     private static void RollBack(IDisk disk, string path, long offset)
     {
         var directory = Path.GetDirectoryName(path)!;
@@ -115,7 +119,10 @@ internal static class SwapRecovery
         disk.Delete(path);
     }
 
-    /// <summary>Deletes all indexes of a segment that lost any of them, which forces a scan. A partial set would look complete.</summary>
+    /// <summary>
+    /// Deletes the remaining indexes of each segment that has a <c>.deleted</c> file, so that recovery scans the segment. A partial set of
+    /// indexes could be mistaken for a complete set.
+    /// </summary>
     private static void DeleteIncompleteIndexes(IDisk disk, string directory, long from)
     {
         foreach (var entry in disk.List(directory))
@@ -131,8 +138,8 @@ internal static class SwapRecovery
     }
 
     /// <summary>
-    /// Restores the segments that the swap renamed to <c>.deleted</c>. Barnabas first removes the leftovers of earlier swaps, but Kafka
-    /// does not, so a file is not restored if another segment contains its offsets.
+    /// Restores the segments that the swap renamed to <c>.deleted</c>. Barnabas removes the <c>.deleted</c> files of earlier swaps before
+    /// it swaps, but Kafka does not. A file is therefore not restored if another segment already contains its offsets.
     /// </summary>
     private static void RestoreDeletedSegments(IDisk disk, string directory, long from)
     {
@@ -150,7 +157,7 @@ internal static class SwapRecovery
             }
         }
 
-        // The active segment is never swapped, so only files below it are candidates.
+        // The active segment is never swapped, so only files with a lower base offset than the active segment are restored.
         foreach (var baseOffset in deleted.Where(baseOffset => baseOffset < present.Max))
         {
             var before = present.GetViewBetween(from, baseOffset);

@@ -6,8 +6,8 @@ namespace Barnabas.Log.Retention;
 
 /// <summary>
 /// Deletes the files of segments that were removed from a log. Owned by the background thread that runs a log's jobs in creation order:
-/// <see cref="Rename"/> immediately, and <see cref="Remove"/> after <c>file.delete.delay.ms</c>. Open slices stay readable until they are
-/// sent. After a crash between the two steps, the next startup deletes the files.
+/// <see cref="Rename"/> immediately, and <see cref="Remove"/> after <c>file.delete.delay.ms</c>. Slices that are being sent stay readable.
+/// After a crash between the two steps, the next startup deletes the files.
 /// </summary>
 public sealed class DeleteJob
 {

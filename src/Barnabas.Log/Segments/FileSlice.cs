@@ -5,7 +5,7 @@ namespace Barnabas.Log.Segments;
 
 /// <summary>
 /// The reference-counted open data file of a segment. The log holds one reference, and each slice being sent holds another. The last
-/// <see cref="Release"/> closes the file, so a deleted segment stays readable until it is sent. Any thread may use it.
+/// <see cref="Release"/> closes the file, so a deleted segment stays readable until all its slices are sent. Any thread may use it.
 /// </summary>
 public sealed class SegmentLease(IDiskFile data) : IFileLease
 {

@@ -22,7 +22,8 @@ internal struct RollPlan(long baseOffset, long createdMs, string directory)
     };
 
     /// <summary>
-    /// Returns whether a batch needs a new segment, because this one is too large or too old, or the relative offset would overflow.
+    /// Returns whether a batch needs a new segment, because the active segment is too large or too old, or the relative offset would
+    /// overflow.
     /// </summary>
     internal readonly bool MustRoll(LogConfig config, int sizeBytes, long lastOffset, long maxTimestampMs, long nowMs) =>
         lastOffset - baseOffset > int.MaxValue
@@ -40,7 +41,8 @@ internal struct RollPlan(long baseOffset, long createdMs, string directory)
     }
 
     /// <summary>
-    /// Returns the age by record timestamps if available, so that replaying old records does not cause rolls; otherwise by the clock.
+    /// Returns the segment's age. The age is measured by record timestamps if available, so that replaying old records does not cause
+    /// rolls, and otherwise by the wall clock.
     /// </summary>
     private readonly long AgeMs(long maxTimestampMs, long nowMs) =>
         _firstTimestampMs >= 0 ? maxTimestampMs - _firstTimestampMs : nowMs - createdMs;

@@ -77,8 +77,9 @@ internal sealed class Segment
     internal TimeIndex Times => Volatile.Read(ref _times) ?? LoadTimes();
 
     /// <summary>
-    /// The transaction index, which is always in memory. A reader can hold records of a segment whose files are deleted, and a missing file
-    /// would make aborted records appear committed. The other indexes are optional, because a lookup can scan the batches.
+    /// The transaction index, which is always in memory. A reader can still be reading a segment whose files are deleted, and without this
+    /// index, aborted records would appear committed. The other indexes can be loaded lazily, because a lookup can scan the batches if
+    /// their files are gone.
     /// </summary>
     internal TransactionIndex Transactions { get; }
 
@@ -136,7 +137,9 @@ internal sealed class Segment
         _reservedEnd = sizeBytes;
     }
 
-    /// <summary>Preallocates this many bytes after the written data, unless at least half of them already are. Owner only.</summary>
+    /// <summary>
+    /// Preallocates this many bytes after the written data, unless at least half as many are already preallocated. Owner only.
+    /// </summary>
     internal void ReserveAhead(int bytes)
     {
         if (_reservedEnd - SizeBytes < bytes / 2)
@@ -163,7 +166,9 @@ internal sealed class Segment
         Volatile.Write(ref _marks, null);
     }
 
-    /// <summary>Adds a time index entry for the largest timestamp. Kafka also forces one at roll and close. Owner only.</summary>
+    /// <summary>
+    /// Adds a time index entry for the largest timestamp. As in Kafka, this is also done when the segment is rolled or closed. Owner only.
+    /// </summary>
     internal void AddTimeEntry()
     {
         if (_maxTimestampMs >= 0)
@@ -185,8 +190,8 @@ internal sealed class Segment
         Volatile.Read(ref _offsets)?.FindOffsetAtOrAfter(position) is { } relative and >= 0 ? BaseOffset + relative : -1;
 
     /// <summary>
-    /// Returns the position of the first batch that ends at or after <paramref name="offset"/>, or <paramref name="end"/> if there is none
-    /// before it. Without <paramref name="mayRead"/>, returns -1 if the result requires a file read.
+    /// Returns the position of the first batch that ends at or after <paramref name="offset"/>, or <paramref name="end"/> if no such batch
+    /// starts before that position. Without <paramref name="mayRead"/>, returns -1 if the result requires a file read.
     /// </summary>
     internal int FindPosition(long offset, int end, bool mayRead)
     {
@@ -265,7 +270,7 @@ internal sealed class Segment
         FirstTimestampMs = scan.MoveNext(out var batch) ? batch.MaxTimestamp : -1;
     }
 
-    /// <summary>Loads all indexes into memory, before their files are replaced or deleted.</summary>
+    /// <summary>Loads all indexes into memory. Call it before their files are replaced or deleted.</summary>
     internal void LoadIndexes() => _ = (Offsets, Times);
 
     private int ScanForPosition(long offset, int end)
@@ -280,7 +285,7 @@ internal sealed class Segment
         var (atOrAfter, before) = Offsets.Find((int)relative);
         if (atOrAfter >= 0 && atOrAfter < end)
         {
-            // Slices end at index entries, so the next fetch usually starts at one.
+            // Slices end at indexed batch boundaries, so the next fetch usually starts at an indexed batch.
             var probe = new BatchScan(Data, atOrAfter, end, buffer[..StoredBatch.HeaderBytes]);
             if (probe.MoveNext(out var batch) && batch.BaseOffset <= offset && batch.LastOffset >= offset)
             {
@@ -292,8 +297,8 @@ internal sealed class Segment
     }
 
     /// <summary>
-    /// Scans from a batch boundary. Returns false if the scan hit invalid bytes or started after the offset, which means that the index is
-    /// wrong.
+    /// Scans from a batch boundary for the position of an offset. Returns false if the scan hit invalid bytes or started after the offset;
+    /// either means that the index is wrong.
     /// </summary>
     private bool TryScanTo(long offset, int from, int end, Span<byte> buffer, out int position)
     {
@@ -375,7 +380,10 @@ internal sealed class Segment
         return Interlocked.CompareExchange(ref _times, loaded, null) ?? loaded;
     }
 
-    /// <summary>Treats a missing file, such as that of a segment being deleted, as an empty index. Lookups then scan the batches.</summary>
+    /// <summary>
+    /// Reads an index file. A missing file, such as that of a segment being deleted, is treated as an empty index, so that lookups scan the
+    /// batches.
+    /// </summary>
     private byte[] ReadIfExists(string suffix)
     {
         try

@@ -13,7 +13,7 @@ internal static class SegmentNames
     private const int Digits = 20;
 
     /// <summary>
-    /// The suffixes of a segment's files, data file first. The producer snapshot with the same offset belongs to the log.
+    /// The suffixes of a segment's files, data file first. Producer snapshots are not included, because they belong to the log as a whole.
     /// </summary>
     internal static readonly string[] SegmentSuffixes = [Data, OffsetIndex, TimeIndex, TransactionIndex];
 

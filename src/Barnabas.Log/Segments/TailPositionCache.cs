@@ -2,7 +2,8 @@ namespace Barnabas.Log.Segments;
 
 /// <summary>
 /// Caches the positions of recently published log end offsets in the active segment, so that a consumer at the tail needs no file read.
-/// Owned by the log's owner, which writes. Any thread may read: an entry is valid if its offset is unchanged after its position is read.
+/// Owned by the log's owner, which writes. Any thread may read: a reader rechecks the entry's offset after reading its position, to detect
+/// a concurrent overwrite.
 /// </summary>
 internal sealed class TailPositionCache
 {

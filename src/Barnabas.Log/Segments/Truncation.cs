@@ -29,7 +29,7 @@ internal static class Truncation
         segment.LoadIndexes(); // The index files are deleted below.
         var position = segment.FindPosition(offset, segment.SizeBytes, mayRead: true);
         var (logEnd, maxTimestamp, maxTimestampOffset) = ScanRetained(segment, position, offset);
-        // This reads the indexes, so it precedes their deletion.
+        // TruncateAt reads the indexes, so it must run before their files are deleted.
         var active = segment.TruncateAt(position, logEnd, maxTimestamp, maxTimestampOffset);
         FaultPoint.Here("truncate.before-indexes");
         foreach (var suffix in SegmentNames.SegmentSuffixes[1..])
@@ -59,7 +59,7 @@ internal static class Truncation
     internal static Segment Restart(
         IDisk disk, string directory, (Segment[] Segments, long LogEnd) old, long baseOffset, long nowMs)
     {
-        DeleteSnapshotsAbove(disk, directory, -1); // They describe the old log.
+        DeleteSnapshotsAbove(disk, directory, -1); // The producer snapshots describe the old log.
         var segments = old.LogEnd > baseOffset ? Truncate(disk, old.Segments, baseOffset).Segments : old.Segments;
         FaultPoint.Here("start-over.before-create");
         var newSegment = CreateSegment(disk, directory, baseOffset, nowMs);
@@ -85,7 +85,7 @@ internal static class Truncation
     }
 
     /// <summary>
-    /// Creates an empty segment. An existing non-empty data file is never truncated, because it may contain unaccounted records.
+    /// Creates an empty segment. Throws if a non-empty data file already exists, because truncating it could destroy records.
     /// </summary>
     internal static Segment CreateSegment(IDisk disk, string directory, long baseOffset, long nowMs)
     {
