@@ -24,8 +24,8 @@ public sealed record EmbeddedClusterOptions
     public TimeProvider TimeProvider { get; init; } = TimeProvider.System;
 
     /// <summary>
-    /// Broker configuration keys, such as <c>num.partitions</c>, for every node. The defaults are a replication factor of 3,
-    /// <c>min.insync.replicas=2</c> and <c>broker.session.timeout.ms=3000</c>, even for one node.
+    /// Broker configuration keys, such as <c>num.partitions</c>, for every node. The defaults are
+    /// <c>broker.session.timeout.ms=3000</c> and, with several nodes, a replication factor of 3 and <c>min.insync.replicas=2</c>.
     /// </summary>
     public IReadOnlyDictionary<string, string> Config { get; init; } = new Dictionary<string, string>();
 

@@ -95,7 +95,7 @@ public sealed record LocalClusterPlan(string ClusterId, IReadOnlyList<LocalClust
                 settings[HttpKey] = new IPEndPoint(http.Address, http.Port == 0 ? 0 : http.Port + index).ToString();
             }
 
-            foreach (var (key, value) in Defaults)
+            foreach (var (key, value) in count == 1 ? [] : Defaults)
             {
                 if (!IsSet(config, key))
                 {

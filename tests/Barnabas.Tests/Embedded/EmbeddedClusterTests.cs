@@ -71,6 +71,14 @@ public sealed class EmbeddedClusterTests
     }
 
     [Fact]
+    public async Task Cluster_of_one_node_creates_topics_with_one_replica()
+    {
+        await using var cluster = await EmbeddedCluster.StartAsync(1);
+        Create(cluster, "kept");
+        Assert.Equal([1], GetMetadata(cluster, 1).Topics[0].Partitions[0].ReplicaNodes);
+    }
+
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Isolated_node_is_fenced_and_rejoins_after_healing()
     {
