@@ -114,7 +114,10 @@ internal static class DataDirectoryOpener
     public static Voter CreateVoter(BrokerConfig config, Uuid directoryId, ImmutableArray<VoterEndpoint> endpoints) =>
         new(new ReplicaKey(config.NodeId, directoryId), endpoints, 0, 1);
 
-    /// <summary>Returns the voters of a static quorum: those in the configuration, or this node if it was the only voter.</summary>
+    /// <summary>
+    /// Returns the voters of a static quorum: those in the configuration or, if none are configured and this node was the only voter at the
+    /// last shutdown, this node.
+    /// </summary>
     /// <param name="config">The node's configuration.</param>
     /// <param name="self">This controller's endpoint.</param>
     /// <param name="storedVoters">The voter IDs at the last shutdown; empty if unknown.</param>
@@ -177,7 +180,8 @@ internal static class DataDirectoryOpener
         }
     }
 
-    // This check runs first, because a copy also has a second metadata log, and the advice for that error would be wrong.
+    // Rejects a directory that is a copy of another. This check runs first, because a copy may also contain a second metadata log, and the
+    // advice in that error would be wrong.
     private static void CheckCopies(Dictionary<string, LogDirectory> opened)
     {
         var ids = new Dictionary<Uuid, string>();

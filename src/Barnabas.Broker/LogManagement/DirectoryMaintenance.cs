@@ -35,8 +35,9 @@ internal sealed class DirectoryMaintenance
     public void CloseLog(Replica replica) => RunIfHealthy(replica.CloseLog);
 
     /// <summary>
-    /// Writes the checkpoints after the last log has closed, and returns whether the directory is clean. Otherwise it abandons the logs and
-    /// provides the error, unless that was reported earlier. Blocks; call it after maintenance has stopped.
+    /// Writes the checkpoints after the last log has closed, and returns whether the directory closed cleanly. If it did not, abandons its
+    /// logs and sets <paramref name="error"/>, which is null if the failure was already reported. Blocks; call it after maintenance has
+    /// stopped.
     /// </summary>
     public bool TryClose(out IOException? error)
     {

@@ -122,8 +122,8 @@ internal sealed class LogManager : IMetadataSubscriber
     /// </summary>
     public void Close(Action<IReadOnlyList<LogDirectory>> closed)
     {
-        // The cleaner stops first, and may be waiting for maintenance that is waiting for disk space. The moves stop next, so that
-        // completed moves are applied before the replicas are listed.
+        // The cleaner stops first. It may be waiting for maintenance, so maintenance must stop waiting for disk space. The moves stop next,
+        // so that completed moves are applied before the replicas are listed.
         Array.ForEach(_maintenance, maintenance => maintenance.Maintenance.StopWaitingForSpace());
         AsyncSteps.RunInSequence(
             [
@@ -167,8 +167,8 @@ internal sealed class LogManager : IMetadataSubscriber
             () => config.Broker.Long("barnabas.disk.reserve.bytes"),
             message => _dependencies.Log.Warn("storage", message));
 
-        // Maintenance has a dedicated thread, because a flush can take seconds and a few directories would starve the metadata log of
-        // background threads. One task per turn lets checkpoints run however many flushes are waiting.
+        // Maintenance has a dedicated thread, because a flush can take seconds, and a few directories could occupy all the background
+        // threads that the metadata log needs. With one task per turn, checkpoints run even if many flushes are queued.
         var loop = new Loop($"upkeep {directory.Files.Path}", _dependencies.Threads.NewDiskHost(), _dependencies.Clock, maxTasksPerTurn: 1);
         return new DirectoryMaintenance(directory, Replicas.Table, loop, GetMaintenanceIntervals(config.Broker), space);
     }
@@ -214,7 +214,7 @@ internal sealed class LogManager : IMetadataSubscriber
         return false;
     }
 
-    // Called on any thread. Logs once for as long as the shortage lasts.
+    // Called on any thread. Logs once, and again only after ten minutes without such a failure.
     private void OnResourceExhausted(ResourceExhaustedException exhaustion)
     {
         var nowUs = _dependencies.Clock.MonotonicUs;

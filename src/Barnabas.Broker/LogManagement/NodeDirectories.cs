@@ -19,8 +19,8 @@ internal sealed class NodeDirectories : IDisposable
         Offline.Count == 0 && Logs.Select(d => d.PreviousBrokerEpoch).Distinct().Count() == 1 ? Logs[0].PreviousBrokerEpoch : -1;
 
     /// <summary>
-    /// Writes the clean shutdown marker to the given directories and to a separate metadata directory. A directory that fails now is passed
-    /// to <paramref name="failed"/> and recovered at the next startup; the others are still marked.
+    /// Writes the clean shutdown marker to the given directories, and to the metadata directory if it is not a log directory. If a write
+    /// fails, that directory is passed to <paramref name="failed"/> and recovered at the next startup; the others are still marked.
     /// </summary>
     public void CloseClean(IReadOnlyList<LogDirectory> clean, long brokerEpoch, Action<LogDirectory, IOException> failed)
     {

@@ -6,9 +6,9 @@ using Barnabas.Log.Directories;
 namespace Barnabas.Broker.LogManagement;
 
 /// <summary>
-/// Checks that the partitions on disk belong to the history of the cluster's metadata. The local metadata log cannot show that if it was
-/// lost or restored separately. The check runs before the broker registers and opens its logs, so a rejected startup changes none of the
-/// evidence and is rejected again the next time. Stateless.
+/// Checks that the partitions on disk were created by the cluster's current metadata history, which is not the case if the metadata was
+/// wiped or restored from an old copy. The check runs before the broker registers and opens its logs, so a rejected startup changes nothing
+/// and is rejected again the next time. Stateless.
 /// </summary>
 internal static class PartitionOwnership
 {
@@ -30,7 +30,7 @@ internal static class PartitionOwnership
                     continue;
                 }
 
-                // A topic that only the loaded metadata has was removed by a log that continues the local one.
+                // A topic that is in the loaded metadata but not in the current metadata was deleted normally while this broker was down.
                 var topic = current.Topics.Find(id) ?? loaded.Topics.Find(id);
                 hasKnown |= topic is not null;
                 if (topic?.Find(stored.Partition.Partition) is null)

@@ -11,17 +11,18 @@ using Barnabas.Log.Directories;
 namespace Barnabas.Broker.LogManagement;
 
 /// <summary>
-/// Detects that a broker starts from an old copy of its directories: the cluster has a later registration that this copy never made. The
-/// controller would otherwise elect the copy where it was the last leader, and the other replicas would truncate acknowledged records.
-/// Fetching the metadata and registering both destroy the evidence, so the file <c>pending-start</c> keeps it until the start is complete.
-/// Owned by the node's startup, one step at a time.
+/// Detects that a broker starts from an old copy of its directories: the cluster has a later registration of this broker than the
+/// directories know. Without this check, the controller could elect an outdated replica of a partition that this broker led last, and the
+/// other replicas would truncate acknowledged records. Fetching the metadata and registering both overwrite what the comparison needs, so
+/// the file <c>pending-start</c> preserves it until the startup is complete. Owned by the node's startup, one step at a time.
 /// </summary>
 internal sealed class RestoreDetector
 {
-    // Bounds the file of a node that restarts in a loop.
+    // Limits the size of the pending-start file if the node restarts in a loop.
     private const int MaxIncarnations = 1000;
 
-    // Written to every directory of a broker that has several. It holds the broker epoch of the last startup that used the directory.
+    // This file is written to every directory of a broker that has more than one. It holds the broker epoch of the last startup that used
+    // the directory.
     private const string EpochFileName = "broker-epoch";
 
     private readonly IDisk _disk;
@@ -29,11 +30,11 @@ internal sealed class RestoreDetector
     private readonly int _nodeId;
     private readonly List<Uuid> _incarnations = [];
 
-    // The broker's last registration that the directories knew before the pending starts; -1 if they knew none.
+    // The epoch of the broker's latest registration in the local metadata, from before any incomplete startup; -1 if there was none.
     private readonly long _knownEpoch;
     private readonly NodeDirectories _directories;
 
-    // The topics as the directories last knew them. Empty if the metadata on disk is newer than the partitions.
+    // The topics in the metadata that was loaded from disk. Empty if that metadata may be newer than the partitions.
     private TopicsImage _knownTopics = TopicsImage.Empty;
 
     /// <summary>Records this startup before the node contacts a controller. Blocks.</summary>
@@ -56,8 +57,9 @@ internal sealed class RestoreDetector
         }
         else
         {
-            // A log directory can also be restored without the metadata. Kafka writes only the shutdown marker, so each of the two
-            // epochs is compared with its own kind.
+            // A log directory can also be restored without the metadata directory. Its clean shutdown marker, which Kafka also writes, is
+            // compared with the registration's epoch. Without a marker, its broker-epoch file is compared with that of the metadata
+            // directory.
             var (registration, lastStart) = (loaded.Brokers.Find(nodeId), ReadEpoch(directories.Metadata));
             _knownEpoch = registration?.Epoch ?? -1;
             IsRestored = registration is not null && directories.Logs.Any(log => registration.Directories.Contains(log.Id)
@@ -72,7 +74,10 @@ internal sealed class RestoreDetector
     /// <summary>Whether the directories are an old copy.</summary>
     public bool IsRestored { get; private set; }
 
-    /// <summary>Compares with the cluster's metadata, before this start registers. Blocks.</summary>
+    /// <summary>
+    /// Sets <see cref="IsRestored"/> if the cluster's metadata has a registration of this broker that the directories do not know. Call it
+    /// before this startup registers. Blocks.
+    /// </summary>
     public void Detect(MetadataImage current)
     {
         if (!IsRestored && _knownEpoch >= 0 && current.Brokers.Find(_nodeId) is { } last && last.Epoch > _knownEpoch
@@ -98,7 +103,8 @@ internal sealed class RestoreDetector
     ];
 
     /// <summary>
-    /// Removes the file, once the local log has this start's registration and the controller knows of old replicas. Blocks.
+    /// Records the broker epoch in the directories and deletes the <c>pending-start</c> file. Call it once the local metadata log has this
+    /// startup's registration and the controller knows which replicas are outdated. Blocks.
     /// </summary>
     public void Complete(long brokerEpoch)
     {
@@ -106,7 +112,7 @@ internal sealed class RestoreDetector
         var epoch = Encoding.UTF8.GetBytes(brokerEpoch.ToString(CultureInfo.InvariantCulture));
         try
         {
-            // The metadata directory is last, so that no other directory seems older after a failure.
+            // The metadata directory is written last, so that a crash in between does not make another directory seem older.
             foreach (var directory in others.Count > 0 ? others.Append(_directories.Metadata) : [])
             {
                 SmallFile.Replace(_disk, Path.Join(directory.Path, EpochFileName), epoch);
@@ -122,7 +128,8 @@ internal sealed class RestoreDetector
         _disk.SyncDirectory(_directory);
     }
 
-    // A disk that was only unmounted also misses a registration. Its replica is still the newest if no broker has been elected since.
+    // A disk that was only unmounted also misses a registration, so it looks restored. Its replica is still the newest if no leader has
+    // been elected since.
     private bool IsUnchanged(Uuid topicId, int index, PartitionImage partition) =>
         partition.Leader == PartitionImage.NoLeader && _knownTopics.Find(topicId)?.Find(index) is { } known
         && partition.LeaderEpoch <= known.LeaderEpoch + (known.Leader == PartitionImage.NoLeader ? 0 : 1);

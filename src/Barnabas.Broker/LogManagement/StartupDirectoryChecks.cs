@@ -59,7 +59,9 @@ internal sealed class StartupDirectoryChecks
         }
     }
 
-    /// <summary>Retries until the controller can no longer elect any replica from a restored directory.</summary>
+    /// <summary>
+    /// Reports the replicas of a restored directory to the controller as outdated, and retries until none of them can be elected.
+    /// </summary>
     public void MarkOutdatedReplicas(Action done)
     {
         if (_restore?.FindElectable(_driver.Publisher.Image) is not { Count: > 0 } replicas)

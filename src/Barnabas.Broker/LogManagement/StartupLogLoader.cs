@@ -90,7 +90,7 @@ internal sealed class StartupLogLoader(
         }
         catch (ResourceExhaustedException e)
         {
-            // The directory is healthy, but a startup fails instead of waiting for resources.
+            // The directory is healthy, so it stays online. The startup fails instead of waiting for resources.
             fail(e);
             return null;
         }
@@ -101,7 +101,7 @@ internal sealed class StartupLogLoader(
         }
     }
 
-    // Replicas in the ISR and eligible leader replicas have all committed records.
+    // Returns whether another broker has all committed records, because its replica is in the ISR or is an eligible leader replica.
     private bool CanRefetch(PartitionDirectory found, MetadataImage image) =>
         found.TopicId is { } topicId && image.Topics.Find(topicId)?.Find(found.Partition.Partition) is { } partition
         && partition.Isr.Concat(partition.EligibleLeaderReplicas).Any(id => id != dependencies.Config.Broker.NodeId);

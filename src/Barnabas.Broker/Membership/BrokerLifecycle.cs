@@ -167,7 +167,7 @@ public sealed class BrokerLifecycle(
         }
     }
 
-    // Before the registration, the change is reported by the heartbeat that unfences the broker.
+    // Before the broker is registered, no heartbeat is sent; the first heartbeat reports the change.
     private void ReportDirectories()
     {
         if (BrokerEpoch >= 0)

@@ -8,11 +8,11 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Membership.Bootstrap;
 
 /// <summary>
-/// Decides whether a controller without data bootstraps a new cluster or joins an existing one. If all controllers are empty and know that
-/// of each other, the one with the lowest ID bootstraps the cluster and the others join it. If a peer already has a cluster, this node is
-/// new or has lost its disk, and joins once a majority has the whole log without it. In a dynamic quorum, the bootstrapping node starts as
-/// the only voter and the others are added. Static voters that know the cluster ID bootstrap together, and count a formatted peer with an
-/// empty log as empty. Owned by the loop of its connections.
+/// Decides whether a controller without data bootstraps a new cluster or joins an existing one. If every controller has seen that all
+/// controllers are empty, the one with the lowest ID bootstraps the cluster and the others join it. If a peer already has a cluster, this
+/// node is new or has lost its disk, and joins once a majority of the voters, not counting this node, has the whole log. In a dynamic
+/// quorum, the bootstrapping node starts as the only voter and the others are added. Static voters that know the cluster ID bootstrap
+/// together, and count a formatted peer with an empty log as empty. Owned by the loop of its connections.
 /// </summary>
 /// <param name="connections">The connections to the peers.</param>
 /// <param name="nodeId">This node's ID.</param>
@@ -126,9 +126,9 @@ internal sealed class ClusterBootstrap(
         }
     }
 
-    // A voter that was formatted in advance, as every Kafka controller is, has an empty log until a majority runs. Only such a voter grants
-    // a pre-vote for an empty log, and a pre-vote changes no state. The request must have the voter's epoch, which a first rejection
-    // reveals.
+    // Uses a pre-vote, which changes no state, to find out whether a formatted voter has an empty log: only such a voter grants a pre-vote
+    // to a candidate with an empty log. A voter that was formatted in advance, as every Kafka controller is, has an empty log until a
+    // majority runs. The request must carry the voter's epoch, which a first rejection reveals.
     private void CheckUnused(Peer peer, string cluster, int epoch = 0)
     {
         const short PreVoteVersion = 2;

@@ -17,8 +17,8 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Membership.Bootstrap;
 
 /// <summary>
-/// Discovers the cluster of a node without data by contacting the controllers. In the meantime, a controller responds on its listener that
-/// it is empty. Owned by the caller that starts and stops the node.
+/// Discovers the cluster of a node without data by contacting the controllers. In the meantime, a node that is an initial voter opens a
+/// temporary controller listener, on which it reports that it is empty. Owned by the caller that starts and stops the node.
 /// </summary>
 /// <param name="config">The node's configuration.</param>
 /// <param name="transport">The transport for the temporary listener.</param>
@@ -34,7 +34,7 @@ internal sealed class ClusterDiscovery(
     OperatorLog log,
     TlsManager? tls, SaslManager? sasl)
 {
-    // The reconnect backoff is short, because it delays a cluster's first startup after the last node listens.
+    // The reconnect backoff is short, because a new cluster's startup may wait this long after its last node starts listening.
     private const long MaxBackoffMs = 200;
 
     private readonly Loop _loop = new("join", threads.Control, clock);
@@ -43,8 +43,8 @@ internal sealed class ClusterDiscovery(
     private NetworkServer? _server;
 
     /// <summary>
-    /// Returns whether the node lacks metadata and must contact the controllers first. CLUSTER_ID does not exempt a voter: the same
-    /// variable is set at the first startup and after the disk is lost.
+    /// Returns whether the node lacks metadata and must contact the controllers first. A voter must do so even if CLUSTER_ID is set,
+    /// because that variable cannot distinguish a first startup from a restart after disk loss.
     /// </summary>
     public static bool IsNeeded(BrokerConfig config, IDisk disk)
     {

@@ -5,10 +5,15 @@ namespace Barnabas.Broker.Membership.Bootstrap;
 /// <param name="IsRequired">Whether the node must not join a cluster with another ID.</param>
 internal sealed record ExpectedCluster(string? Id, bool IsRequired)
 {
-    /// <summary>Whether the node still has partitions. It then never bootstraps a new cluster, which would not know them.</summary>
+    /// <summary>
+    /// Whether the node still has partitions. Such a node never bootstraps a new cluster, because the new metadata would lack these
+    /// partitions.
+    /// </summary>
     public bool HasPartitions { get; init; }
 
-    /// <summary>Whether only the metadata log is lost. A dynamic quorum then still counts this node as a voter.</summary>
+    /// <summary>
+    /// Whether the metadata directory is still formatted and only its log is lost. A dynamic quorum then still counts this node as a voter.
+    /// </summary>
     public bool KeepsDirectoryId { get; init; }
 
     /// <summary>Returns whether the node may join the cluster with this ID.</summary>
