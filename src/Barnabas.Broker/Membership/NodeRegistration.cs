@@ -45,7 +45,7 @@ internal sealed class NodeRegistration(
     /// <summary>Registers the broker as fenced. <paramref name="done"/> is called as in <see cref="RegisterController"/>.</summary>
     public void RegisterBroker(IReadOnlyList<NodeEndpoint> endpoints, Action<Exception?> done)
     {
-        // The node has caught up by now, and may have learned of settings that its local metadata lacked.
+        // The node has caught up with the metadata by now, and may have received unsupported settings that its local metadata lacked.
         if (StoredConfigCheck.Find(config, driver.Publisher.Image) is { } unsupported)
         {
             done(unsupported);

@@ -10,7 +10,7 @@ namespace Barnabas.Broker.Metrics;
 public sealed class RequestCounters
 {
     /// <summary>
-    /// The number of latency buckets. The first is below 1 µs, each further bucket is twice as wide, and the last is unbounded.
+    /// The number of latency buckets. The first ends at 1 µs, each further bucket doubles that upper bound, and the last is unbounded.
     /// </summary>
     public const int LatencyBuckets = 28;
 

@@ -10,8 +10,8 @@ namespace Barnabas.Broker.Network;
 
 /// <summary>
 /// A client connection. It starts requests in the order of their frames and sends the responses in the same order. A request starts once
-/// the earlier ones are applied, or are queued ahead of its own tasks. Until then, and while a limit is reached, the socket is not read,
-/// which applies backpressure. Owned by its loop, except for members that allow any thread.
+/// the earlier requests have taken effect (are applied), or their tasks are queued ahead of its own. Until then, and while a limit is
+/// reached, the socket is not read, which applies backpressure. Owned by its loop, except for members that allow any thread.
 /// </summary>
 public sealed class Connection : ITransportEvents
 {
@@ -124,7 +124,7 @@ public sealed class Connection : ITransportEvents
         }
     }
 
-    /// <summary>Starts no more requests, and closes the connection once the requests in flight have their responses.</summary>
+    /// <summary>Starts no more requests, and closes the connection once the responses to the requests in flight have been sent.</summary>
     internal void CloseAfterResponses(string reason)
     {
         _closeReason ??= reason;
@@ -187,7 +187,7 @@ public sealed class Connection : ITransportEvents
         IsDraining = true;
         for (var request = _replies.First; request is not null;)
         {
-            // The listener may complete the request immediately. The request stays in the queue until the end of the turn.
+            // A parked request may complete immediately when it is notified. It stays in the queue until the end of the turn.
             var next = request.NextInConnection;
             request.NotifyShutdown();
             request = next;
@@ -228,7 +228,7 @@ public sealed class Connection : ITransportEvents
 
     internal void OnCompleted(Request request)
     {
-        // A connection that closed during its own work still holds its requests, and returns each of them once when that work ends.
+        // A connection that closed during ProcessFrames still holds its requests, and returns each to the pool once when that call ends.
         if (IsClosed && !_working)
         {
             _network.Return(request);
@@ -308,7 +308,8 @@ public sealed class Connection : ITransportEvents
     }
 
     /// <summary>
-    /// Starts and sends as much as possible. This is never reentered: the loop below picks up requests that complete during the call.
+    /// Starts as many requests and sends as many responses as possible. This is never reentered: requests that complete during the call are
+    /// picked up by the same call.
     /// </summary>
     private void ProcessFrames()
     {
@@ -451,7 +452,7 @@ public sealed class Connection : ITransportEvents
         }
         else
         {
-            // Requests under a quota are not batched, because the cost of this request may delay the next.
+            // Only requests without a quota are batched, because the cost of a request under a quota may delay the next.
             _batchable = request;
             Run(handler, request);
             _batchable = null;
@@ -479,8 +480,8 @@ public sealed class Connection : ITransportEvents
     }
 
     /// <summary>
-    /// Retains the bodies of the requests from this one on, which outlive the turn, and counts them against the shared limits. They count
-    /// as one request; otherwise a few connections that wait for a slow disk would block all others.
+    /// Retains the bodies of <paramref name="first"/> and the later requests that outlive the turn, and counts them against the shared
+    /// limits. Together they count as one request; otherwise a few connections that wait for a slow disk would block all others.
     /// </summary>
     private void RetainRequests(Request first)
     {
@@ -495,7 +496,7 @@ public sealed class Connection : ITransportEvents
         _network.Admission.AddBytes(bytes);
     }
 
-    /// <summary>Returns whether all completed responses have been sent.</summary>
+    /// <summary>Sends completed responses, and returns whether all of them have been sent.</summary>
     private bool Send()
     {
         if (_blocked)
@@ -547,7 +548,10 @@ public sealed class Connection : ITransportEvents
         }
     }
 
-    /// <summary>Releases everything after the close. Incomplete requests stay with their owners, which are notified.</summary>
+    /// <summary>
+    /// Releases the buffers and requests of a closed connection. Incomplete requests are canceled, and stay with their owners until
+    /// completed.
+    /// </summary>
     private void ReleaseRequests()
     {
         _frames.Release();

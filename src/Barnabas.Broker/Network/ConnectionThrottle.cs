@@ -39,14 +39,16 @@ internal struct ConnectionThrottle(NetworkLoop network, Connection connection)
         _handling = null;
         request.HandledUs = allowance.RequestTime is null ? 0 : Loop.MeasureUs() - startUs;
 
-        // The handler has removed the allowance if the request came from another broker, which is exempt from quotas.
+        // The handler has removed the quotas if the request came from another broker, which is exempt from them.
         if (request is { IsDone: true, Allowance: not null })
         {
             Charge(request, allowance);
         }
     }
 
-    /// <summary>Charges a completed request, unless its handler is still running and so its time is not known yet.</summary>
+    /// <summary>
+    /// Charges a completed request. If its handler is still running, <see cref="EndHandling"/> charges it instead, once its time is known.
+    /// </summary>
     public void OnCompleted(Request request, ClientQuotaAccounts allowance)
     {
         if (_handling != request)

@@ -86,7 +86,7 @@ internal sealed class GroupLagReader(GroupCoordinators coordinators, RemoteLeade
         }
     }
 
-    // Without a response from the leader, a follower on this broker knows the high watermark nearly as well.
+    // If the leader did not respond, the high watermark of a follower on this broker is a close approximation.
     private async ValueTask<GroupSample> SampleAsync(
         string group, GroupPosition position, TopicImage topic, PartitionSample? local, long? leaderHighWatermark)
     {
@@ -105,7 +105,7 @@ internal sealed class GroupLagReader(GroupCoordinators coordinators, RemoteLeade
         {
             var (labels, lagExporterLabels) = CreateLabels(group, scope);
 
-            // Max ignores NaN unless all values are NaN.
+            // Partitions with an unknown lag (NaN) are left out. Max also ignores NaN, unless all values are NaN.
             var known = samples.FindAll(s => !double.IsNaN(s.Lag));
             sums.Add(new GroupSample(
                 labels, lagExporterLabels, samples.Sum(s => s.Offset), known.Count == 0 ? double.NaN : known.Sum(s => s.Lag),

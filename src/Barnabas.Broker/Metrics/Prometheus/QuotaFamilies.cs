@@ -9,7 +9,10 @@ namespace Barnabas.Broker.Metrics.Prometheus;
 /// </summary>
 internal sealed class QuotaFamilies(ClientQuotas quotas)
 {
-    /// <summary>Clients can choose any number of client IDs, so only the most throttled ones are reported.</summary>
+    /// <summary>
+    /// The maximum number of quota accounts to report per kind. Clients can choose any number of client IDs, so only the most throttled are
+    /// reported.
+    /// </summary>
     private const int MaxAccounts = 1_000;
 
     private const double UsPerPercent = 10_000;

@@ -97,7 +97,7 @@ internal sealed class RemoteLeaders(BrokerConnections brokers)
         return response?.Responses is [{ Partitions: [var fetched] }] ? fetched : null;
     }
 
-    // The broker's loops stop at shutdown, and then nothing would complete the request.
+    // The additional timeout is needed because the broker's loops stop at shutdown, after which nothing would complete the request.
     private async Task<TResponse?> SendAsync<TResponse>(int brokerId, IMessage request)
         where TResponse : class, IMessage<TResponse>
     {
