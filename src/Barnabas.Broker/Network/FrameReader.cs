@@ -52,8 +52,8 @@ internal sealed class FrameReader(ReadBlock block, RequestAdmission admission, i
     private int _partialFilled;
     private int _partialLength;
 
-    // The size of the previous frame if it needed several reads. The next frame's buffer is sized as if this many bytes had already
-    // arrived.
+    // The size of the previous frame if it needed several reads, otherwise 0. The next frame's buffer is sized as if this many bytes had
+    // already arrived.
     private int _previousFrameBytes;
 
     // The bytes of the length prefix that have arrived so far.

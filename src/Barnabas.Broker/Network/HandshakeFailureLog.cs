@@ -15,7 +15,7 @@ internal sealed class HandshakeFailureLog(NetworkLog log)
     private readonly Dictionary<IPAddress, long> _lastLoggedUs = [];
     private long _failed, _silent;
 
-    /// <summary>The number of peers that failed after sending data, and the number that sent nothing.</summary>
+    /// <summary>The number of failed handshakes in which the peer sent data, and the number in which it sent nothing.</summary>
     public (long Failed, long Silent) Counts => (Volatile.Read(ref _failed), Volatile.Read(ref _silent));
 
     /// <summary>Records a failed handshake.</summary>
@@ -55,7 +55,8 @@ internal sealed class HandshakeFailureLog(NetworkLog log)
 
             if (_lastLoggedUs.Count >= MaxAddresses)
             {
-                // With this many distinct addresses, a line for each would only flood the log.
+                // Expired entries are evicted. If the table is still full, nothing is logged, because a line for each address would flood
+                // the log.
                 foreach (var old in _lastLoggedUs.Where(entry => nowUs - entry.Value >= QuietUs).Select(entry => entry.Key).ToList())
                 {
                     _lastLoggedUs.Remove(old);

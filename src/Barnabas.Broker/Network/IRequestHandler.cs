@@ -9,9 +9,9 @@ public interface IRequestHandler
     ApiKey Key { get; }
 
     /// <summary>
-    /// Starts the request on the loop that read it: decodes, authorizes, and makes one call on the owner of the state. It must not block.
-    /// The request must be completed exactly once, here or later from any thread. A <see cref="Base.MalformedException"/> closes the
-    /// connection; any other exception is logged as a bug and also closes it.
+    /// Starts the request on the loop that read it: decodes it, authorizes it, and passes it to the component that owns the affected state.
+    /// It must not block. The request must be completed exactly once, here or later from any thread. A
+    /// <see cref="Base.MalformedException"/> closes the connection; any other exception is logged as a bug and also closes it.
     /// </summary>
     void Handle(Request request);
 }

@@ -22,10 +22,14 @@ public sealed record NetworkLimits
     /// </summary>
     public long MaxQueuedRequestBytes { get; init; } = -1;
 
-    /// <summary><c>queued.max.requests</c>: the requests of all connections that have started but are not applied.</summary>
+    /// <summary>
+    /// <c>queued.max.requests</c>: the maximum number of requests, across all connections, that have started but are not applied.
+    /// </summary>
     public int MaxQueuedRequests { get; init; } = 500;
 
-    /// <summary>The requests of one connection whose responses are not sent yet. Further requests wait in the socket.</summary>
+    /// <summary>
+    /// The maximum number of requests of one connection whose responses are not sent yet. Further requests wait in the socket.
+    /// </summary>
     public int MaxRequestsPerConnection { get; init; } = 128;
 
     /// <summary>The unsent response bytes, excluding file slices, at which a connection is no longer read.</summary>
@@ -41,8 +45,8 @@ public sealed record NetworkLimits
     public int MaxConnectionRate { get; init; } = int.MaxValue;
 
     /// <summary>
-    /// The burst that the connection rate allows, in microseconds of that rate. Derived from <c>quota.window.num</c> and
-    /// <c>quota.window.size.seconds</c>.
+    /// The burst that the connection rate allows, as the number of microseconds for which unused rate accumulates. Derived from
+    /// <c>quota.window.num</c> and <c>quota.window.size.seconds</c>.
     /// </summary>
     public long MaxConnectionBurstUs { get; init; } = 10_000_000;
 
@@ -62,10 +66,12 @@ public sealed record NetworkLimits
     public IReadOnlyDictionary<System.Net.IPAddress, int> MaxConnectionsPerIpOverrides { get; init; } =
         new Dictionary<System.Net.IPAddress, int>();
 
-    /// <summary>The incomplete TLS handshakes per loop. At the limit, the oldest is closed.</summary>
+    /// <summary>The maximum number of incomplete TLS handshakes per loop. At the limit, the oldest is closed.</summary>
     public int MaxPendingHandshakes { get; init; } = 10_000;
 
-    /// <summary>The incomplete TLS handshakes per loop whose ClientHello has been processed, which use far more memory.</summary>
+    /// <summary>
+    /// The maximum number of incomplete TLS handshakes per loop whose ClientHello has been processed. These use far more memory.
+    /// </summary>
     public int MaxActiveHandshakes { get; init; } = 1000;
 
     /// <summary><c>socket.listen.backlog.size</c>.</summary>
@@ -74,12 +80,14 @@ public sealed record NetworkLimits
     /// <summary>The value of <see cref="MaxQueuedRequestBytes"/> when it is not set.</summary>
     public const long DefaultMaxQueuedRequestBytes = 512L * 1024 * 1024;
 
-    /// <summary>The frames that one connection may start per turn, so that a busy connection does not delay the others.</summary>
+    /// <summary>
+    /// The maximum number of frames that one connection starts per turn, so that a busy connection does not delay the others.
+    /// </summary>
     public const int MaxFramesPerTurn = 64;
 
     /// <summary>The bytes that one connection may send per turn, so that a busy connection does not delay the others.</summary>
     public const int MaxSentBytesPerTurn = 1024 * 1024;
 
-    /// <summary>The request objects that one loop keeps for reuse.</summary>
+    /// <summary>The maximum number of request objects that one loop keeps for reuse.</summary>
     public const int MaxPooledRequests = 512;
 }

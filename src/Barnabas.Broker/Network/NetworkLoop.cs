@@ -122,7 +122,7 @@ internal sealed class NetworkLoop
         }
     }
 
-    /// <summary>Resumes a connection that has used its budget for this turn in the next turn.</summary>
+    /// <summary>Schedules a connection for the next turn, because it has used its budget for this one.</summary>
     public void DeferToNextTurn(Connection connection)
     {
         Loop.CheckOwned();
@@ -162,7 +162,7 @@ internal sealed class NetworkLoop
             _stalled.Add(connection);
         }
 
-        // Announcing first and checking afterwards ensures that a concurrent release is not missed.
+        // The limits are checked again after requesting a wake-up, so that capacity that is released concurrently is not missed.
         Admission.AnnounceWaiting();
         if (!Admission.IsAtByteLimit && !Admission.IsAtRequestLimit)
         {

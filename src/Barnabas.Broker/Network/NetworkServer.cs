@@ -181,8 +181,8 @@ public sealed class NetworkServer
     }
 
     /// <summary>
-    /// Returns whether this is the inter-broker listener and clients have another one. The broker-wide connection limits do not apply to
-    /// it.
+    /// Returns whether this is the inter-broker listener and clients have another listener. The broker-wide connection limits then do not
+    /// apply to it.
     /// </summary>
     internal bool IsProtected(Listener listener) => listener.Name == Limits.InterBrokerListener && Listeners.Count > 1;
 
@@ -194,7 +194,7 @@ public sealed class NetworkServer
             var shouldPause = ShouldPause(listener);
             listener.Pause(shouldPause);
 
-            // A connection may have closed on a thread that did not see the pause yet.
+            // Check again: another thread may have closed a connection before it could see the pause, and so did not resume the listener.
             if (shouldPause && !ShouldPause(listener))
             {
                 listener.Pause(false);

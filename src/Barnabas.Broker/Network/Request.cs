@@ -38,7 +38,9 @@ public sealed class Request : LoopTask
 
     public Connection Connection => _connection;
 
-    /// <summary>The connection's loop. Post here to end a wait at the end of a turn, after the produce responses.</summary>
+    /// <summary>
+    /// The connection's loop. A task that is posted here to end a wait runs at the end of a turn, after the produce responses.
+    /// </summary>
     public Loop Loop => _connection.Loop;
 
     public ApiKey ApiKey => (ApiKey)_header.Key;
@@ -158,9 +160,9 @@ public sealed class Request : LoopTask
     }
 
     /// <summary>
-    /// Like <see cref="Loop.PostOrRun"/>, for a request whose only effects are tasks that the handler passes here before it returns. The
-    /// next request of the same API may start before they have run, because its tasks are queued after them. Call it on the connection's
-    /// loop.
+    /// Like <see cref="Loop.PostOrRun"/>, for a request whose only effects are the tasks that the handler passes here before it returns.
+    /// The next request of the same API may start before these tasks have run, because its tasks are queued after them. Call it on the
+    /// connection's loop.
     /// </summary>
     public void Queue(Loop owner, LoopTask task) => _connection.Queue(this, owner, task);
 
@@ -251,7 +253,8 @@ public sealed class Request : LoopTask
     public bool TryPark(ICancelListener listener) => Interlocked.CompareExchange(ref _cancelListener, listener, null) is null;
 
     /// <summary>
-    /// Unregisters the listener. Returns false if the listener has been or is being notified. Any thread may call it before completion.
+    /// Unregisters the cancel listener. Returns false if the connection has closed, so that the listener has been or is being notified. Any
+    /// thread may call it before completion.
     /// </summary>
     public bool Unpark()
     {
@@ -272,8 +275,8 @@ public sealed class Request : LoopTask
     internal void ExemptFromQuotas() => Allowance = null;
 
     /// <summary>
-    /// Like <see cref="ExemptFromQuotas"/>, for a request that merely claims to come from a broker: the sender needs the ClusterAction
-    /// permission.
+    /// Like <see cref="ExemptFromQuotas"/>, for a request that any client could send with a broker's replica ID. The request is exempt only
+    /// if the sender has the ClusterAction permission.
     /// </summary>
     internal void ExemptIfBroker()
     {
@@ -285,8 +288,8 @@ public sealed class Request : LoopTask
     }
 
     /// <summary>
-    /// Writes the throttle time into the completed response, if the version has that field. Returns the time that the response reports,
-    /// which is longer if the controller has already set a longer one. Called on the connection's loop.
+    /// Writes the throttle time into the completed response, if the version has that field. If the controller has already set a longer
+    /// time, that time is kept. Returns the time that the response reports. Called on the connection's loop.
     /// </summary>
     internal int WriteThrottleTime(int throttleMs)
     {
@@ -340,7 +343,9 @@ public sealed class Request : LoopTask
         IsThrottledFetch = false;
     }
 
-    /// <summary>Switches to version 0, in which an ApiVersions request with an unknown version gets its response.</summary>
+    /// <summary>
+    /// Switches to version 0, because the response to an ApiVersions request with an unsupported version uses that version.
+    /// </summary>
     internal void FallBackToVersion0()
     {
         IsVersionServed = false;
@@ -375,7 +380,7 @@ public sealed class Request : LoopTask
         }
     }
 
-    /// <summary>Notifies the listener that the broker is shutting down. Called on the loop.</summary>
+    /// <summary>Notifies the cancel listener of a parked request that the broker is shutting down. Called on the loop.</summary>
     internal void NotifyShutdown()
     {
         if (Volatile.Read(ref _cancelListener) is ICancelListener listener)
@@ -384,7 +389,7 @@ public sealed class Request : LoopTask
         }
     }
 
-    /// <summary>Notifies the listener that the connection has closed. Called on the loop.</summary>
+    /// <summary>Notifies the cancel listener of a parked request that the connection has closed. Called on the loop.</summary>
     internal void Cancel()
     {
         if (Interlocked.Exchange(ref _cancelListener, CancelledMark) is ICancelListener listener)
@@ -466,7 +471,7 @@ public sealed class Request : LoopTask
         _connection.OnApplied(this);
     }
 
-    /// <summary>Carries an <see cref="MarkApplied"/> call from another thread to the loop. Owned by the request.</summary>
+    /// <summary>Carries a <see cref="MarkApplied"/> call from another thread to the loop. Owned by the request.</summary>
     private sealed class AppliedTask(Request request) : LoopTask
     {
         public bool IsPosted { get; set; }

@@ -31,8 +31,8 @@ internal sealed class RequestAdmission(long maxBytes, int maxRequests)
     public void AddBytes(long bytes) => Interlocked.Add(ref _bytes, bytes);
 
     /// <summary>
-    /// Reserves memory for more of a partial frame. If partial frames hold all the capacity, none could ever complete, so the first caller
-    /// may exceed the limit until it calls <see cref="ReleaseBytes"/>.
+    /// Reserves memory to grow the buffer of a partial frame. If partial frames held all the capacity, none could ever complete, so one
+    /// frame at a time may exceed the limit until its reader calls <see cref="ReleaseBytes"/>.
     /// </summary>
     public bool TryAddBytes(long bytes, object frame)
     {
@@ -46,7 +46,7 @@ internal sealed class RequestAdmission(long maxBytes, int maxRequests)
         return false;
     }
 
-    /// <summary>Releases bytes, and the frame's permission to exceed the limit if it has it.</summary>
+    /// <summary>Releases bytes. If <paramref name="frame"/> was allowed to exceed the limit, another frame may now do so.</summary>
     public void ReleaseBytes(long bytes, object? frame)
     {
         if (frame is not null)
