@@ -132,7 +132,9 @@ public sealed class BrokerNode : IAsyncDisposable
         _group.Dispose();
     }
 
-    /// <summary>Releases all resources without a clean shutdown, for a node whose disk and network have been cut off.</summary>
+    /// <summary>
+    /// Releases all resources without a clean shutdown, for a node that a test has killed, so that its disk and network fail.
+    /// </summary>
     internal async Task AbandonAsync(Exception cause)
     {
         _core!.Abandon(cause);

@@ -26,7 +26,10 @@ internal sealed class BrokerStage
     private readonly BrokerStageDependencies _dependencies;
     private readonly BrokerReplication _replication;
 
-    /// <summary>Creates the components without opening a log, so that coordinators and replication see every replica.</summary>
+    /// <summary>
+    /// Creates the components without opening a log, so that the coordinators and replication are subscribed before the first replica
+    /// appears.
+    /// </summary>
     public BrokerStage(
         NodeDependencies dependencies, NetworkStage network, MetadataStage metadata, NodeFailure failure, BrokerTraffic? traffic)
     {
@@ -70,7 +73,7 @@ internal sealed class BrokerStage
     /// <summary>Connections to other brokers for metrics, separate so that a slow read does not delay transactions.</summary>
     public BrokerConnections MetricsConnections { get; }
 
-    /// <summary>Opens the logs of the current metadata image and follows the metadata from then on.</summary>
+    /// <summary>Opens the logs of the partitions in the current metadata image, and applies all later metadata changes to them.</summary>
     public void OpenLogs(IMetadataSubscriber? watcher, Action done)
     {
         _reports.ReportCordoned();

@@ -87,7 +87,7 @@ internal sealed class MetadataStage
 
     public AdminContext Admin { get; }
 
-    /// <summary>Starts Raft. Completes when committed metadata is available, or when the node fails and so will never have any.</summary>
+    /// <summary>Starts Raft. <paramref name="done"/> runs when committed metadata is available, or when the node fails.</summary>
     public void StartQuorum(Action done)
     {
         var complete = _failure.CompleteOnFailure(done);

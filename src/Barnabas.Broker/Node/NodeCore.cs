@@ -63,7 +63,7 @@ internal sealed class NodeCore
 
     /// <summary>
     /// Discovers the cluster of a node that has no data yet, waiting for other nodes without a timeout; <paramref name="joined"/> then runs
-    /// on the controller's thread. For any other node it runs immediately.
+    /// on the control thread. If the node already has data, <paramref name="joined"/> runs immediately.
     /// </summary>
     /// <exception cref="IOException">The controller listener cannot be bound.</exception>
     public void Join(Action joined)
@@ -208,7 +208,8 @@ internal sealed class NodeCore
     /// </summary>
     public void Stop(Action stopped) => AsyncSteps.RunInSequence(
 
-        // In a cluster, clients are served until leadership has moved. On a single node, leaving first would only reject them earlier.
+        // In a cluster, clients are served until leadership has moved. A single node stops the network first, because giving up leadership
+        // would only make client requests fail.
         _config.HasPeers || _metadata?.Driver.HasOtherVoters == true
             ? [StopDiscovery, Leave, StopNetwork, CloseLogs, StopMetadata, Audit.Close]
             : [StopDiscovery, StopNetwork, Leave, CloseLogs, StopMetadata, Audit.Close],

@@ -4,9 +4,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Peers;
 
-/// <summary>
-/// Sends the coordinators' requests to other brokers, and connects to each on first use. Owned by its loop; any thread may send.
-/// </summary>
+/// <summary>Sends requests to other brokers, and connects to each broker on first use. Owned by its loop; any thread may send.</summary>
 /// <param name="shared">The state that the connections share.</param>
 /// <param name="getAddress">Returns a broker's inter-broker address, or null if it is unknown.</param>
 internal sealed class BrokerConnections(PeerConnectionPool shared, Func<int, HostAndPort?> getAddress)

@@ -18,7 +18,9 @@ internal sealed record PeerAuthentication(string? User, ISaslMechanism Mechanism
     /// <summary>The token that must be fetched before authenticating, or null for a password mechanism.</summary>
     public NodeToken? Token { get; init; }
 
-    /// <summary>This node's principal at its peers. With a token, it is available only after the first fetch.</summary>
+    /// <summary>
+    /// The principal as which this node is known to its peers. With a token, it is available only after the token has been fetched.
+    /// </summary>
     public Principal Name => new(Principal.UserType, User ?? Token!.User!);
 }
 

@@ -435,7 +435,7 @@ internal sealed class PeerConnection : ITransportEvents
     {
         if (_state == ConnectionState.Closed)
         {
-            return; // A callback for the same failure closed it.
+            return; // A callback that handled the same failure has already closed the connection.
         }
 
         var wasConnecting = _state == ConnectionState.Connecting;

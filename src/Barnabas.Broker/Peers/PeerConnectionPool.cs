@@ -37,7 +37,9 @@ internal sealed class PeerConnectionPool(ITransport transport, Loop loop, Random
 
     public ReadBlock Block { get; } = new();
 
-    /// <summary>This imposes no limit, because the requests already bound the size of the responses.</summary>
+    /// <summary>
+    /// The admission control for the frame readers. It imposes no limit, because the requests already bound the size of the responses.
+    /// </summary>
     public RequestAdmission Admission { get; } = new(long.MaxValue, int.MaxValue);
 
     /// <summary>Returns the shared connection to an address, and creates it on first use.</summary>

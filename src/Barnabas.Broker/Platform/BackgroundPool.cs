@@ -51,7 +51,8 @@ public sealed class BackgroundPool : IDisposable
     }
 
     /// <summary>
-    /// Queues a task regardless of the limit. Use it only for work that is queued at most once, such as a loop's turn or a shutdown.
+    /// Queues a task regardless of the limit. Use it only for work that cannot accumulate in the queue, such as a loop's turn or a
+    /// shutdown.
     /// </summary>
     public void Post(LoopTask work)
     {

@@ -70,8 +70,9 @@ internal static partial class DescriptorReserve
     }
 
     /// <summary>
-    /// Returns whether a new connection may be kept: the reserve is full, and the highest descriptors remain free for others, such as the
-    /// runtime. The kernel always assigns the lowest free descriptor.
+    /// Returns whether a new connection may be kept: the reserve is full, and the connection's descriptor is not in the top sixteenth of
+    /// the limit, which stays free for other uses, such as the runtime. The kernel always assigns the lowest free descriptor, so a high one
+    /// means that few remain.
     /// </summary>
     public static bool CanKeepConnection(int descriptor) => descriptor < Limit - (Limit / LimitDivisor) && TryRefill();
 

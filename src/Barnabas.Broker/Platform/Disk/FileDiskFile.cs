@@ -58,8 +58,8 @@ public sealed unsafe class FileDiskFile : IDiskFile, IKernelFile
         var offset = 0;
         while (piece < pieces.Length)
         {
-            // The writes of a large buffer end at multiples of the call size, so that each fills one large folio instead of several small
-            // ones.
+            // Each write of a large buffer ends at a file position that is a multiple of MaxWriteBytes, so that it fills one large folio
+            // instead of several small ones.
             var maxBytes = MaxWriteBytes - (pieces[piece].Length > MaxWriteBytes ? (int)(position % MaxWriteBytes) : 0);
             var count = 0;
             var bytes = 0;

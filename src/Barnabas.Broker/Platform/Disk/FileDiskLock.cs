@@ -78,7 +78,8 @@ internal sealed class FileDiskLock : IDisposable
                     return null;
                 }
 
-                // The previous holder may have deleted the file before unlocking it. Another process could then create and lock a new one.
+                // The previous holder may have deleted the file before unlocking it. Another process could then create and lock a new file
+                // at the same path, so retry if the locked file no longer has a name.
                 isAcquired = FileLocation.HasName(descriptor);
                 if (isAcquired)
                 {
