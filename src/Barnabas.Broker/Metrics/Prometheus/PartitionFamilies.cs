@@ -60,7 +60,7 @@ internal static class PartitionFamilies
         new("kafka_topic_partition_oldest_offset", MetricKind.Gauge, p => p.View.LogStartOffset, "Log start offset of the partition"),
         new("kafka_topic_partition_leader", MetricKind.Gauge, p => p.State.LeaderId, "Node ID of the leader"),
         new("kafka_topic_partition_leader_is_preferred", MetricKind.Gauge, p => p.State.LeaderId == p.PreferredLeader ? 1 : 0,
-            ""),
+            "1 if the preferred replica is the leader"),
         new("kafka_topic_partition_replicas", MetricKind.Gauge, p => p.State.ReplicaCount, "Number of replicas of the partition"),
         new("kafka_topic_partition_in_sync_replica", MetricKind.Gauge, p => p.State.Isr.Length, "Number of in-sync replicas"),
         new("kafka_topic_partition_under_replicated_partition", MetricKind.Gauge, p => p.IsUnderReplicated ? 1 : 0,
