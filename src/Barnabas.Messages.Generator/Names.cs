@@ -47,8 +47,8 @@ internal static class Names
     };
 
     /// <summary>
-    /// Returns a condition that tests whether <c>v</c> is in the range, or an empty string if that holds for all of
-    /// <paramref name="whole"/>.
+    /// Returns a C# condition that tests whether the version <c>v</c> is in the range. Returns an empty string if the range covers every
+    /// version in <paramref name="whole"/>.
     /// </summary>
     public static string Condition(VersionRange range, VersionRange whole)
     {

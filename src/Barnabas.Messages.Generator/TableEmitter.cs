@@ -58,8 +58,8 @@ internal static class TableEmitter
     }
 
     /// <summary>
-    /// Returns the remaining <c>ApiInfo</c> arguments: lowest, highest, latest stable and first flexible version, listeners, and the first
-    /// version whose response starts with the throttle time.
+    /// Returns the <c>ApiInfo</c> arguments after the key and name: lowest, highest, latest stable and first flexible version, listeners,
+    /// and the first version whose response starts with the throttle time.
     /// </summary>
     private static string GetApiArguments(SchemaFile api)
     {

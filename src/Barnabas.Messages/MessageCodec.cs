@@ -8,14 +8,14 @@ namespace Barnabas.Messages;
 public static class MessageCodec
 {
     /// <summary>
-    /// Inputs up to this size are decoded without prior validation. One byte allocates at most 45 bytes (an empty nullable list), plus 8
-    /// for each enclosing list, so a malformed input of this size costs less than 64 KiB.
+    /// Inputs up to this size are decoded without prior validation. Decoding allocates at most 45 bytes per input byte (for an empty
+    /// nullable list), plus 8 for each enclosing list, so a malformed input of this size allocates less than 64 KiB.
     /// </summary>
     internal const int MaxUnvalidatedBytes = 512;
 
     /// <summary>
-    /// Decodes a message from untrusted bytes. Larger inputs are validated before anything is allocated, so that malformed input is cheap
-    /// to reject. Trailing bytes are ignored, as in Kafka.
+    /// Decodes a message from untrusted bytes. Inputs above 512 bytes are validated before anything is allocated, so that malformed input
+    /// is cheap to reject. Trailing bytes are ignored, as in Kafka.
     /// </summary>
     /// <exception cref="MalformedException">The bytes do not match the schema, or the version does not exist.</exception>
     public static T Decode<T>(ReadOnlySpan<byte> bytes, short version)

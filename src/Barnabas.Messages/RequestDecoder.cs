@@ -6,7 +6,7 @@ namespace Barnabas.Messages;
 
 /// <summary>
 /// Decodes requests from untrusted frames, which exclude the four-byte length prefix. Except in small frames, all bytes are validated
-/// before anything is allocated, so a malformed frame costs at most 64 KiB. Stateless.
+/// before anything is allocated, so a malformed frame causes at most 64 KiB of allocations. Stateless.
 /// </summary>
 public static class RequestDecoder
 {

@@ -30,7 +30,7 @@ public readonly struct RequestHeaderView
     /// <summary>The offset of the request body.</summary>
     public int BodyOffset { get; init; }
 
-    /// <summary>Whether the frame has no header. The response then has none either.</summary>
+    /// <summary>Whether the frame has no header, as for a raw SASL token. The response is then sent without a header too.</summary>
     public bool IsMissing { get; init; }
 
     /// <summary>Returns the bytes of the client ID within the frame; empty if the ID is null.</summary>

@@ -89,7 +89,7 @@ internal static class JsonToWire
         }
     }
 
-    /// <summary>Writes a field. An undefined element means the field's default.</summary>
+    /// <summary>Writes a field. If the JSON element is undefined, writes the field's default value.</summary>
     private static void WriteField(ByteWriter w, FieldSchema field, JsonElement element, short v, bool f, bool isTagged)
     {
         f = f && !field.IsRigid;

@@ -71,7 +71,7 @@ public sealed class FieldSchema
     /// <summary>Whether the field keeps its non-compact encoding in flexible versions.</summary>
     public bool IsRigid { get; set; }
 
-    /// <summary>The preceding comment lines, joined.</summary>
+    /// <summary>The comment lines that precede the field in the schema file, joined.</summary>
     public string Doc { get; set; } = "";
 
     /// <summary>Whether the default value is null.</summary>
@@ -84,7 +84,7 @@ public sealed class StructSchema
     /// <summary>The name of the generated class.</summary>
     public string Name { get; set; } = "";
 
-    /// <summary>The preceding comment lines, joined.</summary>
+    /// <summary>The comment lines that precede the declaration in the schema file, joined.</summary>
     public string Doc { get; set; } = "";
 
     /// <summary>The fields in wire order.</summary>
@@ -135,7 +135,7 @@ public sealed class SchemaFile
     /// <summary>The listeners that serve the API: "broker", "controller" or both.</summary>
     public List<string> Listeners { get; } = new List<string>();
 
-    /// <summary>The family within which the record types are numbered, or an empty string.</summary>
+    /// <summary>The name of the record family, or an empty string. Record type numbers are unique only within a family.</summary>
     public string Family { get; set; } = "";
 
     /// <summary>The messages in file order.</summary>

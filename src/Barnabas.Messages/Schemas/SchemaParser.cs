@@ -1,8 +1,8 @@
 namespace Barnabas.Messages.Schemas;
 
 /// <summary>
-/// Parses the schema language described in docs/internals/wire.md. This source is compiled into the generator, and also into the messages,
-/// which use their schemas at run time for JSON conversion, validation before decoding, and tests.
+/// Parses the schema language described in docs/internals/wire.md. This file is compiled into both the generator and Barnabas.Messages,
+/// which uses the schemas at run time for JSON conversion, validation before decoding, and tests.
 /// </summary>
 internal sealed class SchemaParser
 {
@@ -15,7 +15,7 @@ internal sealed class SchemaParser
     {
     }
 
-    /// <summary>Parses a file, or a part of one that consists of complete messages.</summary>
+    /// <summary>Parses a schema file, or an excerpt that consists of complete messages.</summary>
     /// <exception cref="SchemaException">The text has a syntax error.</exception>
     public static SchemaFile Parse(string text)
     {
@@ -148,7 +148,7 @@ internal sealed class SchemaParser
         if (field.Kind == FieldKind.Struct)
         {
             field.StructName = type;
-            _open.Add(new StructSchema { Name = type });   // It is a declaration only if fields follow.
+            _open.Add(new StructSchema { Name = type });   // This declares the struct only if nested fields follow.
             field.Struct = _open[_open.Count - 1];
         }
     }

@@ -117,7 +117,7 @@ public ref struct ForgottenTopicsCursor
 {
     private TopicIterator _walk;
 
-    // The list does not exist before version 7.
+    // The list of forgotten topics does not exist before version 7.
     internal ForgottenTopicsCursor(ReadOnlySpan<byte> frame, int offset, short version) =>
         _walk = new TopicIterator(frame, offset, hasIds: version >= 13, isFlexible: version >= 12, isPresent: version >= 7);
 

@@ -35,25 +35,27 @@ public readonly ref struct FetchedPartition
     /// <summary>The leader's end offset for the diverging epoch.</summary>
     public long DivergingEndOffset { get; init; } = -1;
 
-    /// <summary>The current leader if it is another node, or -1. Version 12 and later.</summary>
+    /// <summary>The ID of the current leader if this broker is not the leader; otherwise -1. Version 12 and later.</summary>
     public int CurrentLeaderId { get; init; } = -1;
 
     /// <summary>The current leader's epoch, or -1.</summary>
     public int CurrentLeaderEpoch { get; init; } = -1;
 
-    /// <summary>The end offset of the snapshot to fetch instead, or -1. Version 12 and later.</summary>
+    /// <summary>The end offset of the KRaft snapshot that the replica must fetch instead of records, or -1. Version 12 and later.</summary>
     public long SnapshotEndOffset { get; init; } = -1;
 
-    /// <summary>The epoch of that snapshot.</summary>
+    /// <summary>The epoch of the snapshot that ends at <see cref="SnapshotEndOffset"/>.</summary>
     public int SnapshotEpoch { get; init; } = -1;
 
     /// <summary>The aborted transactions that overlap the records. Written only if <see cref="HasAbortedTransactions"/> is set.</summary>
     public ReadOnlySpan<AbortedTransaction> AbortedTransactions { get; init; }
 
-    /// <summary>Whether the fetch is <c>read_committed</c>. Otherwise the list is sent as null.</summary>
+    /// <summary>
+    /// Whether to write <see cref="AbortedTransactions"/>, as for a <c>read_committed</c> fetch. If false, the list is written as null.
+    /// </summary>
     public bool HasAbortedTransactions { get; init; }
 
-    /// <summary>The replica that the consumer should fetch from, or -1 for this one. Version 11 and later.</summary>
+    /// <summary>The replica that the consumer should fetch from, or -1 to keep fetching from this broker. Version 11 and later.</summary>
     public int PreferredReadReplica { get; init; } = -1;
 
     /// <summary>The size of the record batches, which are sent separately, or -1 for null.</summary>
