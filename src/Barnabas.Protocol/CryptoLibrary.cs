@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 namespace Barnabas.Protocol;
 
 /// <summary>
-/// Detects OpenSSL, which .NET's cryptography requires on Linux. Without it, the first use ends the process with no catchable exception, so
-/// check here before hashing, signing or encrypting. Stateless.
+/// Detects OpenSSL, which .NET's cryptography requires on Linux. Without OpenSSL, the first cryptographic call ends the process with no
+/// catchable exception, so check here before hashing, signing or encrypting. Stateless.
 /// </summary>
 public static class CryptoLibrary
 {

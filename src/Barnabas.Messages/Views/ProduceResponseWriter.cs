@@ -29,7 +29,7 @@ public readonly ref struct ProducedPartition
     /// <summary>Details of the error, or null. Version 8 and later.</summary>
     public string? ErrorMessage { get; init; }
 
-    /// <summary>The current leader if it is another node, or -1. Version 10 and later.</summary>
+    /// <summary>The ID of the current leader if this broker is not the leader; otherwise -1. Version 10 and later.</summary>
     public int CurrentLeaderId { get; init; } = -1;
 
     /// <summary>The current leader's epoch, or -1.</summary>

@@ -15,7 +15,10 @@ internal ref struct TopicIterator
     private int _partitionsLeft;
     private bool _inTopic;
 
-    /// <summary>Starts at the topic count. The list is empty if the version does not have it.</summary>
+    /// <summary>
+    /// Starts at the topic count. If <paramref name="isPresent"/> is false, because the version has no such list, nothing is read and there
+    /// are no topics.
+    /// </summary>
     public TopicIterator(ReadOnlySpan<byte> frame, int topicsOffset, bool hasIds, bool isFlexible, bool isPresent = true)
     {
         Reader = new ByteReader(frame);

@@ -254,7 +254,8 @@ internal static class Codec
         }
     }
 
-    // Nullable structs. A tagged struct is preceded by an unsigned varint (0 for null), and any other by an int8 (negative for null).
+    // Nullable structs. A tagged struct is preceded by an unsigned varint (0 for null), and an untagged struct by an int8 (negative for
+    // null).
 
     public static T? ReadNullableStruct<T>(ref ByteReader r, short v, bool isTagged, bool nullable)
         where T : class, IStruct<T>
@@ -368,7 +369,7 @@ internal static class Codec
     }
 
     /// <summary>
-    /// Writes the unknown tagged fields from index <paramref name="next"/> on whose tags do not exceed <paramref name="tag"/>.
+    /// Writes the unknown tagged fields that start at index <paramref name="next"/>, up to and including tag number <paramref name="tag"/>.
     /// </summary>
     public static void WriteTagsBelow(ByteWriter w, List<UnknownTag>? tags, ref int next, uint tag)
     {

@@ -20,7 +20,7 @@ public sealed class CertificateStore
         (Certificates, Key) = (certificates, key);
     }
 
-    /// <summary>All certificates, starting with that of the private key.</summary>
+    /// <summary>All certificates in the store. If there is a private key, its certificate comes first.</summary>
     public IReadOnlyList<X509Certificate2> Certificates { get; }
 
     /// <summary>The first private key as unencrypted PKCS#8, or null.</summary>

@@ -66,7 +66,7 @@ internal static class JavaKeyStore
                 var certificate = ReadCertificate(ref reader, version);
                 if (includeKey || j == 0)
                 {
-                    // The first key's certificates come first.
+                    // The certificate chain of the first key entry goes to the front of the list.
                     certificates.Insert(isFirst ? j : certificates.Count, certificate);
                 }
             }

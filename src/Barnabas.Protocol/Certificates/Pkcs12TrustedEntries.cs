@@ -29,7 +29,8 @@ internal static class Pkcs12TrustedEntries
         catch (Exception exception)
             when (string.IsNullOrEmpty(password) && exception is CryptographicException or CertificateStoreException)
         {
-            // Writers disagree on whether an empty password has a terminator.
+            // PKCS#12 implementations disagree on whether an empty password is encoded with a null terminator, so the other form is tried
+            // too.
             return ReadWith(file, null);
         }
     }
@@ -103,7 +104,7 @@ internal static class Pkcs12TrustedEntries
         return cipher.DecryptCbc(encrypted.ReadOctetString(Content), cipher.IV);
     }
 
-    /// <summary>RFC 8018: the default of current versions of keytool and OpenSSL.</summary>
+    /// <summary>Creates a PBES2 cipher (RFC 8018), which current versions of keytool and OpenSSL use by default.</summary>
     private static SymmetricAlgorithm CreatePbes2Cipher(AsnReader parameters, string password)
     {
         var derivation = parameters.ReadSequence();
@@ -112,7 +113,7 @@ internal static class Pkcs12TrustedEntries
         var (salt, iterations) = (pbkdf2.ReadOctetString(), (int)pbkdf2.ReadInteger());
         if (pbkdf2.HasData && pbkdf2.PeekTag() == Asn1Tag.Integer)
         {
-            // The optional key length follows from the cipher.
+            // The optional key length is skipped, because the cipher determines it.
             pbkdf2.ReadInteger();
         }
 
@@ -138,7 +139,9 @@ internal static class Pkcs12TrustedEntries
         return chosen.Cipher;
     }
 
-    /// <summary>RFC 7292, appendix C: the default of older versions.</summary>
+    /// <summary>
+    /// Creates a legacy PKCS#12 cipher (RFC 7292, appendix C), which older versions of keytool and OpenSSL use by default.
+    /// </summary>
     private static SymmetricAlgorithm CreateLegacyCipher(string scheme, AsnReader parameters, string? password)
     {
         const byte KeyPurpose = 1, IvPurpose = 2;
@@ -155,7 +158,7 @@ internal static class Pkcs12TrustedEntries
         return chosen.Cipher;
     }
 
-    /// <summary>RFC 7292, appendix B.2, with SHA-1.</summary>
+    /// <summary>Derives a key or IV from the password with SHA-1, as in RFC 7292, appendix B.2.</summary>
     private static byte[] DeriveLegacyKey(string? password, byte[] salt, int iterations, byte purpose, int length)
     {
         const int Block = 64;

@@ -40,7 +40,7 @@ public sealed class TrustAnchors(IReadOnlyList<X509Certificate2> certificates)
                 return false;
             }
 
-            // The signatures below this element are valid, so the certificates above it do not matter.
+            // The chain is valid from the server's certificate up to this element. If this element is trusted, its issuers do not matter.
             if (certificates.Any(anchor => anchor.RawDataMemory.Span.SequenceEqual(element.Certificate.RawDataMemory.Span)))
             {
                 return true;

@@ -142,7 +142,10 @@ public static class BatchCheck
                 : ErrorCode.None;
     }
 
-    /// <summary>Returns whether the header alone shows that the topic accepts the batch, and what its largest timestamp is.</summary>
+    /// <summary>
+    /// Returns whether the header alone is enough to accept the batch and to determine its largest timestamp, without decompressing the
+    /// records.
+    /// </summary>
     private static bool IsHeaderSufficient(in RecordBatchHeader header, in BatchRules rules)
     {
         if (rules.KeysRequired || rules.MaxDecompressedRecordBytes < BatchRules.DefaultMaxDecompressedRecordBytes)

@@ -11,7 +11,10 @@ public enum BatchWork : byte
     /// <summary>The records must be decompressed and validated with <see cref="BatchCheck.CheckCompressed"/>.</summary>
     Decompress,
 
-    /// <summary>The topic stores another codec, so <see cref="BatchRewriter.Rewrite"/> must run on a background thread.</summary>
+    /// <summary>
+    /// The topic's <c>compression.type</c> differs from the batch's codec, so <see cref="BatchRewriter.Rewrite"/> must run on a background
+    /// thread.
+    /// </summary>
     Rewrite,
 }
 

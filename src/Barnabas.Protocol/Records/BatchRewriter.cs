@@ -11,7 +11,7 @@ namespace Barnabas.Protocol.Records;
 /// </summary>
 public static class BatchRewriter
 {
-    /// <summary>The maximum decompressed size regardless of the rules, because the whole batch is held in memory.</summary>
+    /// <summary>A hard limit on the decompressed size, whatever the batch rules allow, because the whole batch is held in memory.</summary>
     private const int MaxDecompressedBytes = 128 * 1024 * 1024;
 
     /// <summary>Validates and rewrites a batch for which <see cref="BatchCheck.Check"/> returned <see cref="BatchWork.Rewrite"/>.</summary>

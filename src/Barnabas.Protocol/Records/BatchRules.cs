@@ -37,7 +37,8 @@ public readonly record struct BatchRules()
     public int StoredCompressionLevel { get; init; } = CompressionLevels.Default;
 
     /// <summary>
-    /// <c>barnabas.produce.check=records</c>: whether to decompress every batch. Otherwise only the header's consistency is checked.
+    /// <c>barnabas.produce.check=records</c>: whether to decompress and validate every compressed batch. If false, a batch is decompressed
+    /// only when its header is not enough to validate it.
     /// </summary>
     public bool ValidatesCompressedRecords { get; init; }
 

@@ -5,7 +5,7 @@ namespace Barnabas.Protocol.Records;
 
 /// <summary>
 /// Updates header fields of a batch in place. Each span must be exactly one batch with a valid <see cref="RecordBatchHeader"/>. The
-/// checksum does not cover the base offset and leader epoch; changing any other field requires recomputing it.
+/// checksum does not cover the base offset and leader epoch; changing any other field requires a new checksum.
 /// </summary>
 public static class BatchStamp
 {
