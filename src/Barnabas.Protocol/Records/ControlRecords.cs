@@ -25,7 +25,10 @@ public static class ControlRecords
 {
     private const int KeyBytes = 4, MarkerBytes = 6;
 
-    /// <summary>Reads the type from a key, or returns false if the key is invalid. Later versions may have more fields.</summary>
+    /// <summary>
+    /// Reads the type from a control record's key, or returns false if the key is invalid. Extra bytes are ignored, because later key
+    /// versions may add fields.
+    /// </summary>
     public static bool TryReadType(OptionalBytes key, out ControlRecordType type)
     {
         if (key.Length < KeyBytes || BinaryPrimitives.ReadInt16BigEndian(key.Span) < 0)

@@ -49,8 +49,8 @@ public sealed class RecordBatchBuilder(ByteWriter output) : IDisposable
         Append(_nextOffsetDelta, timestampMs, key, value, 0, default);
 
     /// <summary>
-    /// Appends a record at or after <see cref="NextOffset"/>. The headers are encoded as by <see cref="RecordHeaders"/> or
-    /// <see cref="Record.HeaderBytes"/>.
+    /// Appends a record at the given offset delta, which must not place it before <see cref="NextOffset"/>. The headers must already be
+    /// encoded, by <see cref="RecordHeaders"/> or as in <see cref="Record.HeaderBytes"/>.
     /// </summary>
     public void Append(
         int offsetDelta, long timestampMs, OptionalBytes key, OptionalBytes value, int headerCount, ReadOnlySpan<byte> headers)

@@ -144,8 +144,8 @@ public readonly struct RecordBatchHeader
     }
 
     /// <summary>
-    /// Reads the size and magic of a batch of any magic; old directories contain 0 and 1. Returns false if there are fewer than 17 bytes,
-    /// or the length is negative.
+    /// Reads the size and magic of a batch of any magic, including 0 and 1, which old log directories contain. Returns false if there are
+    /// fewer than 17 bytes, or the length is negative.
     /// </summary>
     public static bool TryReadSize(ReadOnlySpan<byte> bytes, out long sizeBytes, out sbyte magic)
     {

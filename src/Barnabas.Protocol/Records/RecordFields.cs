@@ -196,8 +196,8 @@ internal struct RecordFields
     }
 
     /// <summary>Reads a varint of any length. Its last byte must not overflow the type.</summary>
-    /// <remarks>This rare path is inlined because a call that takes the position by reference would keep it out of a register in the whole
-    /// caller.</remarks>
+    /// <remarks>This rare path is inlined because a real call would take the position by reference, which would prevent the caller from
+    /// keeping the position in a register.</remarks>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static bool TryLong(ref byte start, ref int position, int end, int maxBits, out long value)
     {

@@ -3,9 +3,9 @@ using System.Runtime.CompilerServices;
 namespace Barnabas.Protocol.Records;
 
 /// <summary>
-/// A run of simple records, for the fast path of validation: complete, with a value, without headers, with consecutive offsets, and with
-/// all varints between 0 and <see cref="MaxVarint"/>. Finding the run takes less than half the instructions of parsing it. It rejects
-/// nothing; <see cref="RecordFields"/> parses the record that ends the run. Immutable.
+/// A run of simple records, for the fast path of validation. A simple record is complete, has a value and no headers, has the next
+/// consecutive offset, and has only varints between 0 and <see cref="MaxVarint"/>. Finding the run takes less than half the instructions of
+/// a full parse. The scan rejects nothing; <see cref="RecordFields"/> parses the record that ends the run. Immutable.
 /// </summary>
 /// <param name="SizeBytes">The total size of the run, or 0 if it is empty.</param>
 /// <param name="NextIndex">The index of the first record after the run.</param>
@@ -15,14 +15,16 @@ internal readonly record struct SimpleRecordRun(int SizeBytes, int NextIndex, in
     /// <summary>The largest value of a two-byte zigzag varint.</summary>
     public const int MaxVarint = 8191;
 
-    // Varints stay zigzag-encoded: doubled, and odd if negative.
+    // Varints are compared without zigzag decoding: the encoded value is doubled, and is odd if the number is negative.
     private const nuint SimpleBits = MaxVarint << 1, NoKey = 1;
 
-    // The length, attributes, timestamp delta, offset delta and key length are read before any of them is validated.
+    // The length, attributes, timestamp delta, offset delta and key length are read without bounds checks, and take at most this many
+    // bytes.
     private const int MaxPrefixBytes = 9;
 
     /// <summary>
-    /// Returns the run at the start of <paramref name="bytes"/>, which hold record <paramref name="index"/> of <paramref name="count"/>.
+    /// Returns the run at the start of <paramref name="bytes"/>. <paramref name="index"/> is the index of the first record in those bytes,
+    /// and <paramref name="count"/> is the number of records in the batch.
     /// </summary>
     public static unsafe SimpleRecordRun Scan(ReadOnlySpan<byte> bytes, int index, int count, bool keysRequired)
     {

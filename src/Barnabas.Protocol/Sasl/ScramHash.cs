@@ -24,8 +24,8 @@ public sealed class ScramHash
     public static IReadOnlyList<ScramHash> All { get; } = [Sha512, Sha256];
 
     /// <summary>
-    /// The alphabet of the salts that Kafka's tools generate. Using another would let an unauthenticated client distinguish users by their
-    /// salts.
+    /// The alphabet of the salts that Kafka's tools generate. Using a different alphabet would let an unauthenticated client distinguish
+    /// users by their salts.
     /// </summary>
     public static ReadOnlySpan<byte> SaltDigits => "0123456789abcdefghijklmnopqrstuvwxyz"u8;
 

@@ -10,7 +10,7 @@ internal sealed class BrokerFactAttribute : FactAttribute
 
     public BrokerFactAttribute(params Need[] needs) => Skip = Target.GetSkipReason(this.needs = needs, []);
 
-    /// <summary>The APIs that the test requires.</summary>
+    /// <summary>The APIs that the broker must advertise. The test is skipped otherwise.</summary>
     public Api[] Apis
     {
         get;
@@ -26,7 +26,7 @@ internal sealed class BrokerTheoryAttribute : TheoryAttribute
 
     public BrokerTheoryAttribute(params Need[] needs) => Skip = Target.GetSkipReason(this.needs = needs, []);
 
-    /// <summary>The APIs that the test requires.</summary>
+    /// <summary>The APIs that the broker must advertise. The test is skipped otherwise.</summary>
     public Api[] Apis
     {
         get;

@@ -20,7 +20,9 @@ public class BrokerFixture : IDisposable
     internal string RunTool(string name, params string[] arguments) =>
         Tools.Run(name, ["--bootstrap-server", Broker.Bootstrap, .. arguments]);
 
-    /// <summary>Repeats a tool until its output shows a change, because brokers apply metadata slightly after the controller.</summary>
+    /// <summary>
+    /// Reruns a tool until its output is as expected, at most 20 times, because brokers apply metadata slightly after the controller.
+    /// </summary>
     internal string RunToolUntil(Func<string, bool> isExpected, string name, params string[] arguments)
     {
         for (var tries = 1; ; tries++)

@@ -89,9 +89,9 @@ internal sealed class BrokerProcess : IDisposable
         Start(Target.Kind, changes, dataFolder);
 
     /// <summary>
-    /// Starts a broker of the given kind. <paramref name="changes"/> override the default settings, except that their <c>listeners</c> are
-    /// added to the default listeners. A folder that another broker wrote needs the same <paramref name="controllerPort"/>, because the
-    /// voter set includes it; 0 selects a free port.
+    /// Starts a broker of the given kind. <paramref name="changes"/> override the default settings, except that a <c>listeners</c> entry
+    /// adds to the default listeners. To reuse another broker's data folder, pass that broker's <paramref name="controllerPort"/>, because
+    /// the stored voter set includes the port; 0 selects a free port.
     /// </summary>
     public static BrokerProcess Start(BrokerKind kind, IReadOnlyDictionary<string, string>? changes = null, string? dataFolder = null,
         int controllerPort = 0, string[]? kafkaFormatArguments = null)
@@ -205,7 +205,7 @@ internal sealed class BrokerProcess : IDisposable
 
     private void Format(string[] arguments)
     {
-        // The tools in the shared JVM are those of Kafka 4.3.1.
+        // The shared JVM has only the tools of Kafka 4.3.1, so other versions are formatted in a separate process.
         using var tools = new KafkaTools();
         (Kind == BrokerKind.Kafka ? tools.RunWithInput("", "storage", arguments)
             : Command.Run("/usr/bin/env",

@@ -7,9 +7,9 @@ using Barnabas.Base.Bytes;
 namespace Barnabas.Protocol.Records.Compression;
 
 /// <summary>
-/// Decompresses a gzip body of one or more members with the runtime's zlib. Like Kafka, it ignores reserved header flags and trailing bytes
-/// that do not start with a valid header. <see cref="GZipStream"/> rejects some of those, and accepts a truncated body unless a
-/// process-wide switch is set, so this class parses the headers and trailers. Owned by one thread at a time.
+/// Decompresses a gzip body of one or more members with the runtime's zlib. Like Kafka, this class ignores reserved header flags, and
+/// trailing bytes that do not start with a valid header. It parses the headers and trailers itself, because <see cref="GZipStream"/>
+/// rejects some of that input, and accepts a truncated body unless a process-wide switch is set. Owned by one thread at a time.
 /// </summary>
 internal sealed unsafe class GzipDecompressor : Decompressor
 {
@@ -78,7 +78,8 @@ internal sealed unsafe class GzipDecompressor : Decompressor
         _length = 0;
         _deflateStart = input + headerBytes;
 
-        // Nearly every body is a single member without trailing bytes, whose deflate stream ends exactly one trailer before the body does.
+        // Nearly every body is a single member without trailing bytes, so its deflate stream ends just before the last eight bytes. Reading
+        // single bytes from that point locates the trailer without a second decompression.
         _deflate = OpenDeflate(singleBytesFrom: _end - TrailerBytes - 1);
         return true;
     }

@@ -38,7 +38,7 @@ internal static class Snappy
 /// <summary>Decompresses snappy bodies: one or more framed streams, or a single raw block.</summary>
 internal sealed unsafe class SnappyDecompressor : Decompressor
 {
-    /// <summary>The maximum compression ratio of a block. No element expands to more than 64 bytes from 3.</summary>
+    /// <summary>The maximum compression ratio of a block. The densest snappy element expands 3 bytes to 64.</summary>
     private const int MaxExpansion = 22;
 
     private readonly byte* _input;

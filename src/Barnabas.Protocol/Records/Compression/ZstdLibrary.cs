@@ -5,8 +5,8 @@ using Managed = ZstdSharp.Unsafe.Methods;
 namespace Barnabas.Protocol.Records.Compression;
 
 /// <summary>
-/// The libzstd functions that this project uses. The system library needs a third less time than the built-in port, which is the fallback.
-/// A context is valid only with the implementation that created it. Stateless.
+/// The libzstd functions that this project uses. The system library is preferred because it takes about a third less time than the built-in
+/// port, which is the fallback. A context is valid only with the implementation that created it. Stateless.
 /// </summary>
 internal abstract unsafe class ZstdLibrary
 {
@@ -19,7 +19,10 @@ internal abstract unsafe class ZstdLibrary
 
     public abstract void ResetDecompressor(nint context);
 
-    /// <summary>Advances both buffer positions. Returns 0 at the end of a frame, an error code, or another nonzero value.</summary>
+    /// <summary>
+    /// Decompresses input, and advances both buffer positions. Returns 0 at the end of a frame, an error code on failure, or another
+    /// nonzero value if the frame is not finished.
+    /// </summary>
     public abstract nuint Decompress(nint context, ZstdBuffer* output, ZstdBuffer* input);
 
     public abstract nint CreateCompressor();
