@@ -24,11 +24,14 @@ public static class ApacheKafka
 
     internal static bool Has44 => Version44 is not null;
 
-    /// <summary>The launcher, for a caller that passes <paramref name="version"/> to it in <c>KAFKA_VERSION</c>.</summary>
+    /// <summary>
+    /// Returns the launcher script, or skips the test if <paramref name="version"/> is not installed. The caller must pass the version to
+    /// the script in <c>KAFKA_VERSION</c>.
+    /// </summary>
     public static string GetLauncher(string version) =>
         Needs.Require(Checkout.At("tests/kafka/run"), version.StartsWith("4.4", StringComparison.Ordinal) ? Need.Kafka44 : Need.Kafka);
 
-    // The tests compare exact responses, so a download of another version does not count.
+    // The tests compare exact responses, so an installation of any other Kafka version is ignored.
     private static string? Find(string homeVariable, string version, string exportedAs, params string[] sharedFolders)
     {
         string[] folders = Environment.GetEnvironmentVariable(homeVariable) is { Length: > 0 } home

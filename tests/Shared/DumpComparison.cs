@@ -77,7 +77,7 @@ public static partial class DumpComparison
         }
         else if (parts[0] == "producer" && parts[1].StartsWith("stamped", StringComparison.Ordinal))
         {
-            // Kafka stores its current time here, which may differ by a millisecond from the batch's timestamp.
+            // Kafka stores its current time as the producer's last timestamp, which may differ by a millisecond from the batch's timestamp.
             parts[4] = "?";
         }
 

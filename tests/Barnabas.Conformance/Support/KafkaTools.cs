@@ -7,7 +7,7 @@ namespace Barnabas.Conformance.Support;
 
 /// <summary>
 /// Runs Apache Kafka's command-line tools sequentially in one JVM (clients/java/ToolHost.java), because starting a JVM takes longer than
-/// most tools do. Owned by a fixture or a test, which passes the JVM on to the next one.
+/// most tools do. Owned by a fixture or a test. On disposal, the JVM is kept for reuse by the next instance.
 /// </summary>
 public sealed class KafkaTools : IDisposable
 {
@@ -15,7 +15,7 @@ public sealed class KafkaTools : IDisposable
         File.ReadLines(Checkout.At("tests/kafka/programs.properties")).Select(line => line.Split('='))
             .ToDictionary(line => line[0], line => line[1]);
 
-    /// <summary>Under parallel tests, a tool may get only a tenth of a core.</summary>
+    /// <summary>The timeout is long because, under parallel tests, a tool may get only a tenth of a core.</summary>
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(5);
 
     private static readonly ConcurrentStack<Process> Idle = new();

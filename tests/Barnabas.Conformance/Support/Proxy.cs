@@ -71,7 +71,7 @@ internal sealed class Proxy : IDisposable
             }
             catch (Exception error) when (error is SocketException or ObjectDisposedException or EndOfStreamException)
             {
-                // One side has closed its connection. The pump closes the other.
+                // The client or the broker has closed its connection. Pump closes the other socket.
             }
         })
         { IsBackground = true };

@@ -36,7 +36,7 @@ public sealed class AdminEdgeCaseTests
             var topic = client.Call<MetadataResponse>(request, version).Topics[0];
             Assert.Equal((ErrorCode.UnknownTopicOrPartition, 0), (topic.ErrorCode, topic.Partitions.Count));
 
-            // The request allowed automatic creation.
+            // The Metadata request above allowed automatic creation, so the topic is created again.
             Polling.Until(() => client.Call<MetadataResponse>(new MetadataRequest { Topics = null }, 9).Topics.Exists(t => t.Name == name));
         }
     }

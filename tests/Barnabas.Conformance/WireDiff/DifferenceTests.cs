@@ -81,8 +81,8 @@ public sealed class DifferenceTests
     }
 
     /// <summary>
-    /// Whether a difference is only in values that wire-diff does not ignore itself: directory IDs, assignments keyed by topic ID, which
-    /// unit tests cover, and the current time in messages.
+    /// Whether a difference is only in values that vary between runs, but that wire-diff does not ignore: directory IDs, assignments keyed
+    /// by topic ID (which unit tests cover), and the current time in messages.
     /// </summary>
     private static bool IsTimeOrIdentity(JsonElement line)
     {

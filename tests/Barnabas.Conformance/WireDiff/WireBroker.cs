@@ -17,7 +17,7 @@ internal sealed class WireBroker : IDisposable
 
     public WireBroker(BrokerKind kind)
     {
-        // The requests have old timestamps, so each broker would delete their records at a different time.
+        // Retention is disabled because the requests have old timestamps, and each broker would delete their records at a different time.
         Broker = BrokerProcess.Start(
             kind, new Dictionary<string, string> { ["group.min.session.timeout.ms"] = "1000", ["log.retention.ms"] = "-1" });
         SendRequests("setup.jsonl");
