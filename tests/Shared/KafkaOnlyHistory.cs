@@ -6,8 +6,8 @@ using Barnabas.Protocol.Records;
 namespace Barnabas.Shared;
 
 /// <summary>
-/// Supplements a <see cref="BrokerHistory"/> with steps that run against a single broker: transactions through the coordinator, with
-/// offsets and with one left open, and a KIP-848 consumer group. Not thread-safe.
+/// Supplements a <see cref="BrokerHistory"/> with steps that run against a single broker. The steps run transactions through the
+/// coordinator, including offset commits, leave one transaction open, and use a KIP-848 consumer group. Not thread-safe.
 /// </summary>
 public sealed class KafkaOnlyHistory(int port) : IDisposable
 {

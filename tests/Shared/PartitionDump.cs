@@ -9,7 +9,7 @@ namespace Barnabas.Shared;
 
 /// <summary>
 /// Dumps one partition as text lines: batches, records, offsets, timestamp lookups, leader epochs, producers, and the aborted transactions
-/// from every offset. Not thread-safe.
+/// that a fetch at each offset returns. Not thread-safe.
 /// </summary>
 internal sealed class PartitionDump(WireClient client, string topic, Uuid topicId, int partition, List<string> lines)
 {

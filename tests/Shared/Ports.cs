@@ -4,15 +4,15 @@ using System.Net.Sockets;
 namespace Barnabas.Shared;
 
 /// <summary>
-/// Allocates free loopback ports. They are below the ephemeral range, because a client that keeps connecting to a stopped broker's port
-/// could otherwise connect to itself. <c>start --nodes</c> uses a still lower range. A port appears free whenever its broker is down, so
-/// each test process reserves blocks of ports against other test processes. Safe for any thread.
+/// Allocates free loopback ports. The ports are below the ephemeral range, because a client that keeps connecting to a stopped broker's
+/// port could otherwise connect to itself. <c>start --nodes</c> uses a still lower range. A port appears free whenever its broker is down,
+/// so each test process reserves blocks of ports that other test processes then skip. Safe for any thread.
 /// </summary>
 public static class Ports
 {
     private const int First = 20300, BlockSize = 100, BlockCount = 117;
 
-    /// <summary>Older blocks are released, because the tests that used them have ended.</summary>
+    /// <summary>Beyond this many blocks, the oldest reservation is released, because the tests that used its ports have ended.</summary>
     private const int MaxReservedBlocks = 20;
 
     // A UDP socket on the first port of a block marks the block as reserved. The system releases it when the process ends.

@@ -5,7 +5,9 @@ namespace Barnabas.Shared;
 /// </summary>
 public static class SharedTools
 {
-    /// <summary>The folder <c>../shared</c> next to the repository, which may not exist. Only the fixtures in this folder use it.</summary>
+    /// <summary>
+    /// The folder <c>../shared</c> next to the repository, which may not exist. Only the fixtures in tests/Shared use this property.
+    /// </summary>
     internal static string Folder => Path.GetFullPath(Path.Combine(Checkout.Root, "..", "shared"));
 
     /// <summary>Resolves a path with forward slashes relative to the tools folder.</summary>
