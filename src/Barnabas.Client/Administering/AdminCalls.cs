@@ -9,8 +9,8 @@ namespace Barnabas.Client.Administering;
 internal sealed class AdminCalls(ClientCore client, int timeoutMs)
 {
     /// <summary>
-    /// The timeout that is sent to brokers. It is shorter than the request timeout, so that a response arrives before the connection is
-    /// closed.
+    /// The timeout that requests pass to the broker. It is shorter than the client's request timeout, so that the broker responds before
+    /// the client closes the connection.
     /// </summary>
     public int BrokerTimeoutMs { get; } = (int)(client.Settings.RequestTimeoutMs * 9L / 10);
 
@@ -18,7 +18,8 @@ internal sealed class AdminCalls(ClientCore client, int timeoutMs)
     public Deadline Begin(CancellationToken cancellationToken) => new(timeoutMs, cancellationToken);
 
     /// <summary>
-    /// Sends a request, and retries transient errors. Other errors are returned in the response, which contains the broker's message.
+    /// Sends a request, and retries transient errors. For any other error code, returns the response without throwing, so that the caller
+    /// can read the broker's message.
     /// </summary>
     public Task<TResponse> SendAsync<TResponse>(
         RequestTarget target, IMessage request, Func<TResponse, ErrorCode> error, Deadline deadline, short highestVersion = short.MaxValue)
@@ -51,8 +52,8 @@ internal sealed class AdminCalls(ClientCore client, int timeoutMs)
     }
 
     /// <summary>
-    /// Sends a change that is not idempotent, and reports whether an earlier attempt got no response. In that case, an error such as
-    /// "already exists" is attributed to that attempt.
+    /// Sends a change that is not idempotent, and reports whether an earlier attempt got no response. That attempt may have succeeded, so
+    /// the caller can then treat an error such as TOPIC_ALREADY_EXISTS as success.
     /// </summary>
     public async Task<(TResponse Response, bool WasRetried)> SendChangeAsync<TResponse>(
         IMessage request, Func<TResponse, ErrorCode> error, Deadline deadline)
@@ -95,8 +96,8 @@ internal sealed class AdminCalls(ClientCore client, int timeoutMs)
         ? item : throw new BarnabasException(ErrorCode.UnknownServerError, "the broker's response does not contain the requested item");
 
     /// <summary>
-    /// Returns the error that all items of a response share, if any. Only then did nothing succeed, so that the whole request can be
-    /// retried.
+    /// Returns the error code that all items of a response share, or NONE if the codes differ. The whole request may be retried only if no
+    /// item succeeded.
     /// </summary>
     public static ErrorCode GetSharedError(IEnumerable<ErrorCode> errors)
     {
@@ -180,12 +181,12 @@ internal sealed class AdminCalls(ClientCore client, int timeoutMs)
         }
         catch (BarnabasException)
         {
-            return ErrorCode.None; // The caller hits the same exception, and can throw it.
+            return ErrorCode.None; // The caller reads the same response, and throws this exception itself.
         }
     }
 
     /// <summary>
-    /// Whether to retry. Kafka marks some errors as retriable that are final for an admin operation, such as an unknown topic.
+    /// Whether an admin operation retries an error. Some errors that Kafka marks as retriable, such as an unknown topic, are not retried.
     /// </summary>
     private static bool IsTransient(ErrorCode error) => error.IsRetriable() && error is not (
         ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId or ErrorCode.ElectionNotNeeded

@@ -15,8 +15,8 @@ public sealed class ClusterAdmin
     /// <summary>Returns the cluster ID, the active controller and the registered brokers.</summary>
     public async Task<ClusterInfo> DescribeAsync(CancellationToken cancel = default)
     {
-        // KRaft brokers report an arbitrary broker as the controller, so the quorum is queried for the real one. A ZooKeeper cluster has no
-        // quorum, and reports the real controller.
+        // KRaft brokers report an arbitrary broker as the controller, so the active controller comes from DescribeQuorum. A ZooKeeper
+        // cluster has no quorum, and its brokers report the active controller.
         var deadline = _calls.Begin(cancel);
         var quorum = AdminCalls.IfSupportedAsync(QuorumRequests.DescribeAsync(_calls, deadline));
         var reply = await _calls.SendAsync<DescribeClusterResponse>(
@@ -68,7 +68,7 @@ public sealed class ClusterAdmin
     public async Task SetFeatureAsync(
         string name, int level, FeatureChange change = FeatureChange.Upgrade, CancellationToken cancel = default)
     {
-        // Version 0 has only a flag, which means a safe downgrade.
+        // Version 0 has no upgrade type. Its AllowDowngrade flag permits a safe downgrade.
         UpdateFeaturesRequest CreateRequest(short version) => new()
         {
             TimeoutMs = _calls.BrokerTimeoutMs,

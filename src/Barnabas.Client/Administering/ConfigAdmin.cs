@@ -71,7 +71,9 @@ public sealed class ConfigAdmin
         return [.. (reply.ConfigResources ?? []).Select(resource => resource.ResourceName).Order(StringComparer.Ordinal)];
     }
 
-    /// <summary>Routes a broker's configuration to that broker, the only one that knows its static settings.</summary>
+    /// <summary>
+    /// Routes a request for one broker's configuration or loggers to that broker, because no other node knows its static settings.
+    /// </summary>
     private static RequestTarget GetTarget(ConfigResource resource, RequestTarget fallback) =>
         resource.Kind is ConfigKind.Broker or ConfigKind.BrokerLogger
         && int.TryParse(resource.Name, NumberStyles.None, CultureInfo.InvariantCulture, out var id)

@@ -49,7 +49,8 @@ internal static class GroupDescriptions
             topic => topic.Partitions.Select(partition => new TopicPartition(topic.TopicName, partition)))];
 
     /// <summary>
-    /// Decodes an assignment. Other protocol types, such as Connect workers, have no partitions. Brokers do not validate these bytes.
+    /// Decodes the assignment of a classic member. Returns no partitions for other protocol types, such as <c>connect</c>, or for malformed
+    /// bytes, which brokers do not validate.
     /// </summary>
     private static IReadOnlyList<TopicPartition> Read(string protocolType, byte[] assignment)
     {

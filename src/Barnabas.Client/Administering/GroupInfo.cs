@@ -107,7 +107,8 @@ public sealed record GroupOffset(long Offset, string Metadata = "")
 public sealed record GroupLag(TopicPartition Partition, long? Committed, long? End, GroupMemberInfo? Member)
 {
     /// <summary>
-    /// The number of readable offsets after the committed offset, excluding deleted ones. Null if either bound is unknown.
+    /// The number of offsets from <see cref="Committed"/> to <see cref="End"/>, excluding offsets before the log start offset. Null if
+    /// either property is null.
     /// </summary>
     public long? Lag => (End, Committed) is ({ } end, { } committed) ? Math.Max(end - Math.Max(committed, Start), 0) : null;
 

@@ -4,7 +4,7 @@ using Barnabas.Messages;
 
 namespace Barnabas.Client.Administering;
 
-/// <summary>Sends DescribeQuorum on behalf of several admin operations. Stateless.</summary>
+/// <summary>Sends DescribeQuorum for the metadata partition. Stateless.</summary>
 internal static class QuorumRequests
 {
     public static async Task<DescribeQuorumResponse> DescribeAsync(AdminCalls calls, Deadline deadline)

@@ -1,8 +1,8 @@
 namespace Barnabas.Client.Administering;
 
 /// <summary>
-/// The subject of a quota: a user, a client ID, both, or an IP address. Null omits a component. An empty string selects the default for
-/// that component.
+/// The subject of a quota: a user, a client ID, both, or an IP address. Null omits a component. An empty string selects the default quota,
+/// such as the quota of all users without a specific one.
 /// </summary>
 /// <param name="User">The user name.</param>
 /// <param name="ClientId">The client ID.</param>

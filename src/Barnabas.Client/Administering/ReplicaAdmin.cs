@@ -86,14 +86,16 @@ public sealed class ReplicaAdmin
         failures.ThrowIfAny();
     }
 
-    /// <summary>Moves leadership to the preferred replicas that are in the ISR.</summary>
+    /// <summary>Moves the leadership of each partition to its preferred replica, which must be in the ISR.</summary>
     /// <param name="partitions">The partitions, or null for all partitions.</param>
     /// <param name="cancel">Cancels the wait.</param>
     /// <exception cref="AdminException">The election failed for some partitions.</exception>
     public Task ElectPreferredLeadersAsync(IReadOnlyCollection<TopicPartition>? partitions = null, CancellationToken cancel = default) =>
         ElectAsync(0, partitions, cancel);
 
-    /// <summary>Elects any live replica as the leader of partitions that have none. Records that this replica lacks are lost.</summary>
+    /// <summary>
+    /// Elects a leader for partitions that have none, even from outside the ISR. Records that the new leader lacks are lost.
+    /// </summary>
     /// <param name="partitions">The partitions.</param>
     /// <param name="cancel">Cancels the wait.</param>
     /// <exception cref="AdminException">The election failed for some partitions.</exception>

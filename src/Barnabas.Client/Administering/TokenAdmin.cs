@@ -96,7 +96,9 @@ public sealed class TokenAdmin
         ? (principal[..colon], principal[(colon + 1)..])
         : throw new ArgumentException($"expected a string in format principalType:principalName but got {principal}");
 
-    /// <summary>Returns null for brokers before Kafka 3.3, where only the owner can request a token.</summary>
+    /// <summary>
+    /// Returns the principal that requested a token, or null if the response has none. Before Kafka 3.3, the requester is always the owner.
+    /// </summary>
     private static string? GetRequester(string type, string name) => type.Length == 0 ? null : $"{type}:{name}";
 
     private static long ToMilliseconds(TimeSpan? period) => period is { } value ? (long)Math.Ceiling(value.TotalMilliseconds) : -1;
