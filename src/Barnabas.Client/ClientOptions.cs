@@ -171,18 +171,20 @@ public abstract class ClientOptions
     public void SetFile(string path) => PropertiesFile.Apply(path, PropertiesFile.Read(path), this);
 
     /// <summary>
-    /// The number of consecutive connections that a broker may close before its first response. After that, the client assumes a
-    /// misconfiguration and fails. Unlimited by default, because a proxy behaves the same way while its broker starts.
+    /// The number of consecutive connections that a broker may close before its first response. At this number, the client assumes wrong
+    /// security settings and stops retrying. Unlimited by default, because a proxy also closes connections while its broker starts.
     /// </summary>
     internal int MaxHandshakeDisconnects { get; set; } = int.MaxValue;
 
-    /// <summary>Receives informational events, such as a reconnect, under the same rules as <see cref="OnWarning"/>.</summary>
+    /// <summary>
+    /// Receives informational events, such as a reconnect. It runs on the client's threads and must not block. Its exceptions are ignored.
+    /// </summary>
     internal Action<string>? OnInformation { get; set; }
 
     /// <summary>False for <c>metadata.recovery.strategy=none</c>.</summary>
     internal bool AllowsRebootstrap { get; set; } = true;
 
-    /// <summary>Sets or clears the warning about a key that is reported when a client is created.</summary>
+    /// <summary>Sets or clears the warning about a configuration key. Warnings are reported when a client is created.</summary>
     internal void SetWarning(string key, string? warning) => _warnings[key] = warning;
 
     internal void Warn(string warning) => Invoke(OnWarning, warning);

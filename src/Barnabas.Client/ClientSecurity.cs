@@ -107,7 +107,9 @@ public sealed class ClientSecurity
     /// <summary>The value of <c>sasl.mechanism</c>; null when it is not set.</summary>
     internal SaslMechanism? ConfiguredMechanism { get; set; }
 
-    /// <summary>The error for each key whose value is unsupported if SASL is used, or null for a valid key.</summary>
+    /// <summary>
+    /// For each <c>sasl.*</c> key that is set, the error to throw if SASL is used, or null if the key's value is supported.
+    /// </summary>
     internal OrderedDictionary<string, string?> SaslErrors { get; } = new(StringComparer.Ordinal);
 
     internal TlsProperties Tls { get; } = new();

@@ -26,7 +26,7 @@ public sealed class TopicAdmin
     public Task CreateAsync(NewTopic topic, CancellationToken cancel = default) => CreateAsync([topic], cancel);
 
     /// <summary>Creates topics, and waits until their leaders serve them.</summary>
-    /// <exception cref="AdminException">The listed topics were not created; all others were.</exception>
+    /// <exception cref="AdminException">The topics that the exception lists were not created; all others were.</exception>
     public async Task CreateAsync(IReadOnlyCollection<NewTopic> topics, CancellationToken cancel = default)
     {
         var deadline = _calls.Begin(cancel);
@@ -48,7 +48,7 @@ public sealed class TopicAdmin
     public Task DeleteAsync(string topic, CancellationToken cancel = default) => DeleteAsync([topic], cancel);
 
     /// <summary>Deletes topics and their records.</summary>
-    /// <exception cref="AdminException">The listed topics were not deleted; all others were.</exception>
+    /// <exception cref="AdminException">The topics that the exception lists were not deleted; all others were.</exception>
     public async Task DeleteAsync(IReadOnlyCollection<string> topics, CancellationToken cancel = default)
     {
         var request = new DeleteTopicsRequest
@@ -187,7 +187,7 @@ public sealed class TopicAdmin
     }
 
     /// <summary>
-    /// Waits until the leader of each new partition responds for it, since brokers learn of partitions after the controller does.
+    /// Waits until the leader of each new partition serves ListOffsets, because brokers learn of new partitions after the controller does.
     /// </summary>
     private async Task WaitForLeadersAsync(Dictionary<string, int> counts, Deadline deadline)
     {

@@ -60,7 +60,9 @@ public sealed class UserAdmin
         return [.. reply.Results.Select(user => (user.User, GetCredentials(user))).OrderBy(user => user.User, StringComparer.Ordinal)];
     }
 
-    /// <summary>Changes a user's credentials atomically. Clusters accept only one change per user and request.</summary>
+    /// <summary>
+    /// Changes a user's credentials in one request. Brokers reject a request with more than one change for the same user.
+    /// </summary>
     /// <exception cref="PlatformNotSupportedException">The host has no cryptography library.</exception>
     internal Task ChangeAsync(string name, IReadOnlyList<ScramChange> changes, CancellationToken cancellationToken)
     {

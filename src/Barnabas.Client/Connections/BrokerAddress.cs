@@ -30,7 +30,10 @@ internal readonly record struct BrokerAddress(string Host, int Port)
         return host.Length > 0 && !host.Contains(' ', StringComparison.Ordinal);
     }
 
-    /// <summary>Parses a comma-separated list. On failure, <paramref name="invalid"/> is the invalid element.</summary>
+    /// <summary>
+    /// Parses a comma-separated list of addresses. On failure, <paramref name="invalid"/> is the invalid element, or the whole text if the
+    /// list is empty.
+    /// </summary>
     public static bool TryParseList(string text, out BrokerAddress[] addresses, [NotNullWhen(false)] out string? invalid)
     {
         var parts = text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);

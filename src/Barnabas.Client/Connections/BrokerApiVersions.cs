@@ -38,7 +38,7 @@ internal sealed class BrokerApiVersions
     {
         var missing = _ranges.TryGetValue(api, out var supported)
             ? $"the broker supports {api} versions {supported.Lowest} to {supported.Highest}, "
-                + $"and this client needs one from {minVersion} to "
+                + $"but this client needs a version from {minVersion} to "
                 + $"{maxVersion}"
             : $"the broker does not support {api}";
         return $"{missing}; this operation needs {GetRequirement(api, minVersion)}";

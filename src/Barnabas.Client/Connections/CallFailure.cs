@@ -9,7 +9,7 @@ namespace Barnabas.Client.Connections;
 internal sealed record CallFailure(ErrorCode Error, string Message, Exception? Cause = null)
 {
     /// <summary>
-    /// Whether the connection was closed on purpose, for example because it was idle. The client then reconnects without backoff.
+    /// Whether the connection was closed routinely, for example because it was idle. The client then reconnects without backoff.
     /// </summary>
     public bool IsExpected { get; init; }
 }

@@ -21,7 +21,10 @@ internal sealed class CertificateDiagnostics
         };
     }
 
-    /// <summary>Returns the handshake's exception, or one with a specific reason if the certificate was rejected.</summary>
+    /// <summary>
+    /// Returns an exception that states why the certificate was rejected, or the original exception if the handshake failed for another
+    /// reason.
+    /// </summary>
     public AuthenticationException Explain(AuthenticationException error) =>
         _rejection is null ? error : new AuthenticationException(_rejection, error);
 
@@ -44,7 +47,10 @@ internal sealed class CertificateDiagnostics
             : $"the broker's certificate was rejected: {status}";
     }
 
-    /// <summary>.NET reports no trusted root for a chain that ends at a trusted intermediate CA.</summary>
+    /// <summary>
+    /// Whether the chain contains a certificate from the configured truststore. .NET reports an untrusted root even for a chain that ends
+    /// at a trusted intermediate CA.
+    /// </summary>
     private static bool HasTrustedElement(X509Chain chain) =>
         chain.ChainElements.Any(element => chain.ChainPolicy.CustomTrustStore.Contains(element.Certificate));
 

@@ -5,8 +5,8 @@ using Barnabas.Messages;
 namespace Barnabas.Client.Connections;
 
 /// <summary>
-/// The base of a producer, consumer or admin client: one loop that owns all client state, and the connections to brokers. Created and
-/// disposed by one caller. Its members are owned by the loop, unless documented otherwise.
+/// The core that producers, consumers and admin clients are built on: one loop that owns all client state, and the connections to brokers.
+/// Created and disposed by one caller. Its members are owned by the loop, unless documented otherwise.
 /// </summary>
 internal sealed class ClientCore : IAsyncDisposable
 {
@@ -37,7 +37,7 @@ internal sealed class ClientCore : IAsyncDisposable
     /// <summary>The incomplete requests, which are failed on disposal so that no caller waits forever.</summary>
     public HashSet<IPendingRequest> PendingRequests { get; } = [];
 
-    /// <summary>The failure for all requests after disposal; null before.</summary>
+    /// <summary>The failure with which requests complete after the client is disposed, or null until then.</summary>
     public CallFailure? DisposedFailure { get; private set; }
 
     /// <summary>Returns the backoff, with jitter, after this many failed attempts.</summary>
@@ -65,7 +65,7 @@ internal sealed class ClientCore : IAsyncDisposable
         return completion.Task;
     }
 
-    /// <summary>Runs an <see cref="RetryingRequest{TResponse}"/> from any thread, and returns its response.</summary>
+    /// <summary>Sends a <see cref="RetryingRequest{TResponse}"/> from any thread, and returns its response.</summary>
     /// <exception cref="BarnabasException">The request timed out, or <paramref name="getError"/> found an error in the
     /// response.</exception>
     public async Task<TResponse> SendAsync<TResponse>(

@@ -36,14 +36,15 @@ internal sealed class ClientLoopThread : ILoopHost
             }
         }
 
-        // Connections can still return calls after the client is disposed.
+        // This thread has stopped, but connections can still post failed calls to the loop of a disposed client.
         ThreadPool.UnsafeQueueUserWorkItem(static late => late.RunTurn(), loop, preferLocal: false);
     }
 
     /// <inheritdoc/>
     public void DueChanged(Loop loop)
     {
-        // Wake the thread only for an earlier deadline. An occasional early wake-up costs less than one for each request's timer.
+        // Wake the thread only if a timer is due before the thread would wake anyway. An occasional needless wake-up costs less than waking
+        // the thread for each request's timer.
         if (loop.NextDueUs < Volatile.Read(ref _sleepsUntilUs))
         {
             lock (_lock)
@@ -97,8 +98,8 @@ internal sealed class ClientLoopThread : ILoopHost
                     return null;
                 }
 
-                // Publish before reading the due time, so that a thread that then sets an earlier timer sees this value and wakes this
-                // thread.
+                // Publish the sleep time before reading the next due time. Another thread that sets an earlier timer in between then wakes
+                // this thread.
                 Volatile.Write(ref _sleepsUntilUs, long.MaxValue);
                 Interlocked.MemoryBarrier();
                 var dueUs = Loop.NextDueUs;

@@ -44,7 +44,7 @@ internal sealed class ClientMetadataCache
     /// <summary>The number of refreshes started.</summary>
     public int Requests { get; private set; }
 
-    /// <summary>Includes a topic in future refreshes. Returns true if it is new.</summary>
+    /// <summary>Includes a topic in future refreshes. Returns false if the topic was already included.</summary>
     public bool AddTopic(string topic)
     {
         _core.Loop.CheckOwned();
@@ -195,8 +195,8 @@ internal sealed class ClientMetadataCache
 
             var view = new PartitionView(partition.LeaderId, partition.LeaderEpoch, [.. partition.ReplicaNodes ?? []]);
 
-            // A lagging broker reports former leaders. Without topic IDs, which a cluster upgraded to Kafka 2.8 may lack, a lower epoch can
-            // also belong to a recreated topic.
+            // A broker with stale metadata reports a former leader, so keep the entry with the higher leader epoch. That requires topic
+            // IDs, which a cluster upgraded to Kafka 2.8 may lack: without them, a lower epoch can belong to a recreated topic.
             var isStale = known is not null && known.Id == topic.TopicId && known.Id != default && index < known.Partitions.Length
                 && known.Partitions[index].LeaderEpoch > view.LeaderEpoch;
             partitions[index] = isStale ? known!.Partitions[index] : view;

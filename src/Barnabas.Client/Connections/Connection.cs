@@ -9,8 +9,8 @@ namespace Barnabas.Client.Connections;
 
 /// <summary>
 /// One connection to a broker, with two blocking threads: one connects and writes, the other reads. The counters are owned by the client's
-/// loop, and a lock guards the queues. The holder of <c>_isWriting</c> owns the output buffer and the stream. That is the writer thread, or
-/// the loop when it writes a small request inline.
+/// loop, and a lock guards the queues. The thread that set <c>_isWriting</c> owns the output buffer and writes to the stream: either the
+/// writer thread, or the loop when it writes a small request inline.
 /// </summary>
 internal sealed class Connection
 {
@@ -75,7 +75,7 @@ internal sealed class Connection
     /// <summary>When to replace the connection because its SASL session expires, in monotonic microseconds. Safe on any thread.</summary>
     public long RenewAtUs { get; private set; } = long.MaxValue;
 
-    /// <summary>The number of calls that have not returned. Owned by the loop.</summary>
+    /// <summary>The number of calls that were passed to this connection and have not yet returned to the loop. Owned by the loop.</summary>
     public int Outstanding { get; private set; }
 
     /// <summary>When a call was last sent or returned, in monotonic microseconds. Owned by the loop.</summary>
@@ -85,7 +85,8 @@ internal sealed class Connection
     public long ThrottledUntilUs => Math.Max(Volatile.Read(ref _throttledUntilUs), _predecessor?.ThrottledUntilUs ?? 0);
 
     /// <summary>
-    /// Whether calls are outstanding and the broker has been silent for too long without throttling them. Owned by the loop.
+    /// Whether a response is later than expected, not counting throttle time or the time for which the broker may park a request. Owned by
+    /// the loop.
     /// </summary>
     public bool IsOverdue =>
         Outstanding > 0 && (_loop.NowUs - Math.Max(_waitingSinceUs, ThrottledUntilUs)) / 1000 >= _parkMs + _settings.OverdueMs;
@@ -101,7 +102,7 @@ internal sealed class Connection
         TransportStage.TlsHandshake => $"the broker accepted the connection, but the TLS handshake did not finish within {elapsedMs} ms: "
             + "the broker or the network is slow; raise socket.connection.setup.timeout.ms",
         _ => $"the broker accepted the connection, but did not finish the {(_settings.Sasl is null ? "ApiVersions" : "SASL")} handshake "
-            + $"within {elapsedMs} ms: it is overloaded or hangs, or this is not a Kafka port",
+            + $"within {elapsedMs} ms: the broker is overloaded or hung, or this is not a Kafka port",
     };
 
     /// <summary>Queues a call, even if the connection is not established yet. Call it on the loop.</summary>
@@ -238,7 +239,8 @@ internal sealed class Connection
     }
 
     /// <summary>
-    /// Waits for all responses, then closes. Runs on the successor's thread, after the loop has stopped using this connection.
+    /// Waits for all outstanding responses, then closes the connection. Runs on the writer thread of the replacement connection, after the
+    /// loop has stopped using this one.
     /// </summary>
     private void Drain()
     {
@@ -285,7 +287,7 @@ internal sealed class Connection
         {
             ApiVersions = handshake.Run(_probeSasl);
 
-            // Renew at 85% of the session lifetime, because the broker rejects requests after it expires.
+            // Replace the connection at 85% of the SASL session lifetime, because the broker rejects requests after the session expires.
             var lifetimeMs = handshake.SessionLifetimeMs;
             RenewAtUs = lifetimeMs > 0 ? _loop.MeasureUs() + (lifetimeMs * 850) : long.MaxValue;
         }
@@ -300,7 +302,10 @@ internal sealed class Connection
         }
     }
 
-    /// <summary>Waits until calls are queued and no other thread is writing. Returns false if the connection is closed.</summary>
+    /// <summary>
+    /// Waits until calls are queued, no throttle time remains and no other thread is writing, then sets <c>_isWriting</c>. Returns false if
+    /// the connection is closed.
+    /// </summary>
     private bool BeginWriting()
     {
         lock (_lock)
@@ -314,7 +319,7 @@ internal sealed class Connection
         }
     }
 
-    /// <summary>Writes queued calls up to a size limit, then clears <c>_isWriting</c>, which the caller must hold.</summary>
+    /// <summary>Writes queued calls up to a size limit, then clears <c>_isWriting</c>, which the caller must have set.</summary>
     private void WriteWaiting()
     {
         try
