@@ -8,14 +8,14 @@ namespace Barnabas.Broker.Platform;
 public static class GcTrigger
 {
     /// <summary>
-    /// The bytes allocated between collections. Produce and fetch requests allocate almost nothing, so mainly administrative work reaches
-    /// this.
+    /// The bytes allocated between collections. Produce and fetch requests allocate almost nothing, so it is mostly administrative work
+    /// that triggers a collection.
     /// </summary>
     public const long BudgetBytes = 8 << 20;
 
     private static long _nextBytes = long.MaxValue;
 
-    /// <summary>Enables the checks on the broker's threads.</summary>
+    /// <summary>Enables the forced collections, which the broker's threads trigger.</summary>
     public static void Start() => Volatile.Write(ref _nextBytes, GC.GetTotalAllocatedBytes() + BudgetBytes);
 
     /// <summary>

@@ -180,8 +180,8 @@ public abstract class IoLoop : IDisposable
     }
 
     /// <summary>
-    /// Marks the thread as sleeping and returns the timeout. It sets the flag first and then checks again, so a concurrent task or timer
-    /// either sees the flag or is seen here.
+    /// Marks the thread as sleeping and returns the timeout. It sets the flag first and then checks for work again, so that concurrently
+    /// added work is either found here or wakes the thread.
     /// </summary>
     private int PrepareToSleep()
     {

@@ -8,7 +8,7 @@ namespace Barnabas.Broker.Platform;
 /// </summary>
 public sealed class LoopHost : ILoopHost, IDisposable
 {
-    // A shorter wait would be rounded down to zero.
+    // The minimum wait of the custom clock's timer. A shorter wait would be rounded down to zero.
     private const long MinCustomTimerWaitUs = 1000;
     private readonly SystemClock _clock;
     private readonly BackgroundPool? _pool;

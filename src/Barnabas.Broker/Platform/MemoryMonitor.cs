@@ -19,8 +19,8 @@ public static class MemoryMonitor
     public static Action<bool>? Changed { get; set; }
 
     /// <summary>
-    /// Checks the result of the last collection, and confirms low memory with a full collection. Full collections are slow and therefore
-    /// rate-limited; the state is kept in between.
+    /// Updates <see cref="IsLow"/> from the result of the last collection, and confirms low memory with a full collection. Full collections
+    /// are slow and therefore rate-limited; until the next is allowed, a low reading leaves the state unchanged.
     /// </summary>
     internal static void Update()
     {
@@ -45,7 +45,7 @@ public static class MemoryMonitor
         }
     }
 
-    // The limit applies to committed heap memory. A seventh is kept free for temporary objects, and at least two allocation budgets.
+    // The limit applies to committed heap memory. A seventh of it, but at least two allocation budgets, is kept free for temporary objects.
     private static bool IsFull()
     {
         var last = GC.GetGCMemoryInfo(GCKind.Any);

@@ -19,7 +19,7 @@ public sealed class SystemClock : IClock
     /// <summary>The system clock.</summary>
     public static SystemClock Instance { get; } = new(TimeProvider.System);
 
-    /// <summary>Whether this is the system clock. Otherwise, waiting in real time would be wrong.</summary>
+    /// <summary>Whether this is the system clock. If it is not, timers must not wait in real time.</summary>
     public bool IsSystem => ReferenceEquals(_provider, TimeProvider.System);
 
     public TimeProvider Provider => _provider;

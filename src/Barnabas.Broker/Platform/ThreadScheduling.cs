@@ -3,9 +3,9 @@ using System.Runtime.InteropServices;
 namespace Barnabas.Broker.Platform;
 
 /// <summary>
-/// Lowers a thread's scheduling priority. Linux lets a busy thread run for several milliseconds before a waking thread gets its core, which
-/// is ten times the duration of a request. A thread with a short time slice is preempted immediately, without losing total CPU time. Its
-/// nice value limits its share under contention. Stateless.
+/// Lowers a thread's scheduling priority. Linux lets a busy thread keep its core for several milliseconds after another thread wakes, which
+/// is ten times the duration of a request. A short time slice lets the busy thread be preempted immediately, without losing total CPU time.
+/// A higher nice value limits its share of a contended core. Stateless.
 /// </summary>
 internal static unsafe partial class ThreadScheduling
 {
@@ -13,8 +13,8 @@ internal static unsafe partial class ThreadScheduling
     internal const long ShortestSliceNs = 100_000;
 
     /// <summary>
-    /// This yields about a tenth of a normal thread's share of a contended core. That is enough that the garbage collector, which waits for
-    /// every thread, is not delayed for long.
+    /// The nice value of a low-priority thread. It yields about a tenth of a normal thread's share of a contended core, which is enough
+    /// that the garbage collector, which waits for every thread, is not delayed for long.
     /// </summary>
     internal const int Nice = 10;
 

@@ -4,9 +4,9 @@ using System.Runtime.InteropServices;
 namespace Barnabas.Broker.Platform.Disk;
 
 /// <summary>
-/// Queries the Linux page cache, and reads without filling it. Both system calls are recent: if the kernel or file system lacks them, all
-/// data counts as cached and is read normally. Overlay file systems, ZFS and DAX keep data elsewhere and report nothing as cached, which is
-/// detected once per device. Thread-safe.
+/// Queries the Linux page cache, and reads without filling it. The two system calls that this needs are recent: if the kernel or file
+/// system lacks them, all data counts as cached and is read normally. Overlay file systems, ZFS and DAX cache data elsewhere and report
+/// nothing as cached, which is detected once per device. Thread-safe.
 /// </summary>
 internal static unsafe partial class PageCache
 {

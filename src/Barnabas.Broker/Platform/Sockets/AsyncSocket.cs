@@ -7,9 +7,9 @@ using Barnabas.Base.Seams;
 namespace Barnabas.Broker.Platform.Sockets;
 
 /// <summary>
-/// One connection on asynchronous .NET sockets. Owned by its loop; completions arrive on the thread pool and are posted to it. It waits for
-/// data with a zero-byte receive. It waits for buffer space by sending a copied chunk asynchronously, which the next send then counts as
-/// accepted.
+/// One connection on asynchronous .NET sockets. Owned by its loop; completions arrive on the thread pool and are posted to that loop. It
+/// waits for data with a zero-byte receive. It waits for send buffer space by sending a copy of the first unsent bytes asynchronously; when
+/// the caller sends those bytes again, they are skipped and reported as accepted.
 /// </summary>
 internal sealed class AsyncSocket : ITransportSocket
 {

@@ -5,8 +5,8 @@ using Barnabas.Base.Seams;
 namespace Barnabas.Broker.Platform.Sockets;
 
 /// <summary>
-/// One connection in an epoll loop. It is level-triggered, and unsubscribes from an event the first time that it is unwanted. Owned by its
-/// loop.
+/// One connection in an epoll loop. It is level-triggered. To save system calls, it unsubscribes from read events only when one arrives
+/// while reading is off. Owned by its loop.
 /// </summary>
 internal sealed unsafe class EpollSocket(int descriptor, IPEndPoint remote, Loop loop, ITransportAcceptor? acceptor)
     : EpollItem, ITransportSocket
