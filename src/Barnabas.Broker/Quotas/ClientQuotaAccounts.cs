@@ -35,7 +35,7 @@ internal sealed class ClientQuotaAccounts(QuotaRules rules, string user, byte[] 
         }
         else if (api == ApiKey.Fetch && Fetched is { } fetched)
         {
-            // A fetch that returns data is only charged. The client's next fetch is throttled instead, and reads nothing.
+            // A fetch that returns data is charged but not throttled. The client's next fetch is throttled instead, and returns no records.
             if (bytesOut > 0)
             {
                 fetched.Charge(bytesOut, nowUs);

@@ -15,8 +15,8 @@ namespace Barnabas.Broker.Quotas;
 internal sealed class ClientQuotas(QuotaWindow window, QuotaWindow controllerWindow) : IMetadataSubscriber
 {
     /// <summary>
-    /// The maximum throttle time, which also caps a client's debt. Clients time out after 30 s without a response, and a longer wait would
-    /// expire their sessions.
+    /// The maximum throttle time, which also caps how far a client's recorded usage can exceed its quota. Clients time out after 30 s
+    /// without a response, and a longer wait would expire their sessions.
     /// </summary>
     public const long MaxThrottleUs = 30_000_000;
 
@@ -131,7 +131,7 @@ internal sealed class ClientQuotas(QuotaWindow window, QuotaWindow controllerWin
         _ => new RateLimiter(perSecond, window.BurstUs, MaxThrottleUs),
     };
 
-    // The next sweep runs when the count has doubled, so that the cost per new account is constant.
+    // Removes idle accounts. The next sweep runs when the count has doubled, so that the cost per new account is constant.
     private void Sweep(long nowUs)
     {
         foreach (var (key, account) in _accounts)

@@ -70,7 +70,7 @@ internal sealed class ControllerTimers
         }
     }
 
-    // A controller that was paused itself may have unread heartbeats, so it checks twice before it fences a broker.
+    // A controller that was itself paused may have unread heartbeats, so it checks twice before it fences a broker.
     private void CheckSessions()
     {
         StateMachine.NowUs = _context.Loop.NowUs;

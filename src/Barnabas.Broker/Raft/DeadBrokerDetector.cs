@@ -13,9 +13,9 @@ namespace Barnabas.Broker.Raft;
 
 /// <summary>
 /// Fences a broker whose process has died, before its session expires. The host of a dead process refuses connections, but so does a
-/// firewall, and Kafka does not require that controllers can reach brokers. A refused connection therefore counts only if the broker has
-/// stopped fetching metadata, and it counts immediately only at an address that this controller has reached before. Owned by the metadata
-/// loop.
+/// firewall, and Kafka does not require that controllers can reach brokers. A broker is therefore fenced only if it both refuses a
+/// connection and has stopped fetching metadata. The test is delayed unless the broker is a voter or this controller has reached its
+/// address before. Owned by the metadata loop.
 /// </summary>
 internal sealed class DeadBrokerDetector(
     QuorumContext context, QuorumPeers peers, VoterAddresses voterAddresses,
@@ -29,7 +29,7 @@ internal sealed class DeadBrokerDetector(
     private readonly PeerConnectionPool _brokers = new(peers.BrokerTransport, context.Loop, peers.Randomness, GetClientId(context));
     private readonly PeerConnectionPool _controllers = new(peers.Transport, context.Loop, peers.Randomness, GetClientId(context));
 
-    // By broker ID, since this controller became the leader.
+    // Which brokers this controller has reached since it became the leader, by broker ID.
     private readonly Dictionary<int, BrokerAddress> _addresses = [];
     private object? _verifiedBrokers;
 
@@ -107,7 +107,7 @@ internal sealed class DeadBrokerDetector(
         }
         else
         {
-            // A live broker finds the leader within this time, even if it first waits for a controller that hangs.
+            // Within this delay, a live broker fetches from this leader, even if it first waits for a controller that hangs.
             new LoopTimer(context.Loop, () => FenceIfRefused(_brokers, endpoint)).Set(2 * peers.FetchTimeoutMs);
         }
 

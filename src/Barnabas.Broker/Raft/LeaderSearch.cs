@@ -13,7 +13,7 @@ internal sealed class LeaderSearch
     private readonly QuorumPeers _peers;
     private readonly LoopTimer _failTimer;
 
-    // Bounded by the configured servers and the voters.
+    // The addresses of controllers that belong to another cluster. Bounded by the configured servers and the voters.
     private readonly HashSet<HostAndPort> _foreign = [];
     private ((int Epoch, int Id) Leader, string Message)? _conflict;
     private string? _olderEpoch;
@@ -29,7 +29,7 @@ internal sealed class LeaderSearch
     /// <summary>Whether the last leader that responded has a different metadata history.</summary>
     public bool HasConflict => _conflict is not null;
 
-    /// <summary>What the responses reveal about the missing leader, as a message suffix; empty if nothing.</summary>
+    /// <summary>A possible reason why there is no leader, as a suffix for warnings; empty if none is known.</summary>
     public string Hint => _olderEpoch ?? "";
 
     /// <summary>Returns whether the last response from the address came from another cluster.</summary>

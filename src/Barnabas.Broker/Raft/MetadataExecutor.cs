@@ -40,8 +40,8 @@ internal sealed class MetadataExecutor
     public void PostJob(Action job, Action? release = null) => _jobs.Post(new MetadataJob(job, release ?? (static () => { })));
 
     /// <summary>
-    /// Runs an action that changes the log's files on the metadata loop while no job runs. It may block, because a follower has nothing
-    /// more urgent to do on that loop.
+    /// Runs an action that changes the log's files on the metadata loop while no job runs. The action may block, because a follower has
+    /// nothing more urgent to do on that loop.
     /// </summary>
     public void PostExclusive(Action action) => _jobs.Pause(() => Post(() =>
     {

@@ -145,7 +145,7 @@ internal sealed class MetadataFetchCall
 
     public required LogFetch Request { get; init; }
 
-    /// <summary>The high watermark that the fetcher knows; the maximum value if its request version has no such field.</summary>
+    /// <summary>The high watermark that the fetcher knows; <see cref="long.MaxValue"/> if its request version has no such field.</summary>
     public required long HighWatermark { get; init; }
 
     /// <summary>How long the fetcher waits for new data.</summary>

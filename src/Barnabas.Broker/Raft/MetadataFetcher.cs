@@ -60,7 +60,7 @@ internal sealed class MetadataFetcher
     private SnapshotDownload? _download;
     private bool _isFetching, _isWaiting;
 
-    // The leader whose log was compared with this one, over the connection that is still open.
+    // The leader whose log has been compared with the local log. The comparison is valid only while the connection stays open.
     private (int Epoch, int Id)? _compared;
     private long _catchUpOffset = -1;
 
@@ -127,9 +127,9 @@ internal sealed class MetadataFetcher
         _connections.Close();
     }
 
-    // Two histories can have the same epochs at the same offsets, and a normal fetch would then join them. The first request therefore
-    // fetches this node's last batch again. It names no replica, so that the leader does not mistake the lower offset for this voter's
-    // progress.
+    // Two different metadata histories can have the same epochs at the same offsets, and a normal fetch would then append one to the other.
+    // The first request therefore fetches this node's last batch again, to compare it. It has no replica ID, so that the leader does not
+    // mistake the lower offset for this voter's progress.
     private FetchRequest CreateComparison(in RecordBatchHeader last)
     {
         var request = CreateFetchRequest();
@@ -260,7 +260,7 @@ internal sealed class MetadataFetcher
         }
     }
 
-    // A response without records reports a divergence or a snapshot, which the normal fetch reports again.
+    // A response without records indicates a divergence or a snapshot. It passes here, because the normal fetch reports the same again.
     private void Compare(in RecordBatchHeader localBatch, ReadOnlySpan<byte> records)
     {
         if (RecordBatchHeader.TryRead(records, out var leaderBatch)

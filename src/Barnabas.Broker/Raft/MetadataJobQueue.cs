@@ -24,8 +24,8 @@ internal sealed class MetadataJobQueue(Loop loop, Action<string> report, Action<
     private bool _mayWait, _isWaiting, _isPaused;
 
     /// <summary>
-    /// Sets whether jobs wait for resources instead of failing. They do not during startup and shutdown, which must finish and report the
-    /// error. Any thread may call it.
+    /// Sets whether jobs wait for resources instead of failing. Jobs do not wait during startup and shutdown, which must finish and report
+    /// the error. Any thread may call it.
     /// </summary>
     public void SetWaitForResources(bool mayWait) => loop.Post(new ActionTask(() =>
     {

@@ -17,7 +17,7 @@ namespace Barnabas.Broker.Raft;
 internal static class MetadataLogOpener
 {
     /// <summary>
-    /// Loads the metadata like <see cref="Load"/> without changing the disk. Opening a log truncates and deletes files, which must not
+    /// Loads the metadata like <see cref="Load"/>, but without changing the disk: opening a log truncates and deletes files, which must not
     /// happen to a directory that this node then rejects. Returns the addresses of the other voters.
     /// </summary>
     /// <exception cref="StartupException">This node cannot lead the quorum, or the metadata is unsupported.</exception>

@@ -415,7 +415,8 @@ public sealed class QuorumDriver
         });
     }
 
-    // Committed records are already synced. If the log cannot be closed cleanly, the next startup reads it to the end, as it always does.
+    // Committed records are already synced. A log that is not closed cleanly needs no special recovery, because every startup reads it to
+    // the end.
     private void Close()
     {
         try

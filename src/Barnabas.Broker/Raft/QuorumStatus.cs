@@ -21,7 +21,9 @@ public sealed record QuorumStatus(
     /// <summary>Whether this node is the leader.</summary>
     public bool IsLeader { get; init; }
 
-    /// <summary>Returns the error for a request to the leader of this epoch, or none if this node is that leader.</summary>
+    /// <summary>
+    /// Returns the error for a request that is addressed to the leader of this epoch, or NONE if this node is that leader.
+    /// </summary>
     public ErrorCode CheckLeader(int epoch) =>
         epoch < LeaderEpoch ? ErrorCode.FencedLeaderEpoch
         : epoch > LeaderEpoch ? ErrorCode.UnknownLeaderEpoch

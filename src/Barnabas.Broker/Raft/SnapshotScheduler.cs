@@ -89,7 +89,7 @@ internal sealed class SnapshotScheduler
         })));
     }
 
-    // The log has everything that the snapshot would have, so the only cost is a slower next startup.
+    // The log still contains everything that the snapshot would have held, so the only cost is a slower next startup.
     private void OnPostponed(ResourceExhaustedException cause)
     {
         if (!_isPostponed)
@@ -129,9 +129,9 @@ internal sealed class SnapshotScheduler
         }
     }
 
-    // Deletes the oldest snapshots, and the log below the next one, while the total size or their age exceeds the retention limit. The
-    // newest snapshot always stays. Returns false if nothing is deleted. The next snapshot waits for the deletion, so that its file list is
-    // accurate.
+    // Deletes the oldest snapshots while the total size or their age exceeds the retention limit, and deletes the log before the oldest
+    // remaining snapshot. The newest snapshot is always kept. Returns false if nothing is deleted. The next snapshot waits for the
+    // deletion, so that its file list is accurate.
     private bool Clean(IReadOnlyList<SnapshotFile> files)
     {
         var bytes = _context.Node.Replica.Log.SizeBytes + files.Sum(file => file.SizeBytes);

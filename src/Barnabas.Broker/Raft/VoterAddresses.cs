@@ -4,7 +4,8 @@ namespace Barnabas.Broker.Raft;
 
 /// <summary>
 /// Resolves the addresses of other controllers. An address that a controller announced, or at which it responded, takes precedence over the
-/// log: all hosts may have been renamed, and that cannot be recorded until a leader has followers. Owned by the metadata loop.
+/// address in the log: all hosts may have been renamed, and the new names cannot be committed until the controllers have reached each
+/// other. Owned by the metadata loop.
 /// </summary>
 internal sealed class VoterAddresses(QuorumContext context)
 {
