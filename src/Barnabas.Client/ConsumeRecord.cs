@@ -70,7 +70,8 @@ public readonly struct ConsumeRecord<TKey, TValue>
     public TValue Value { get; }
 
     /// <summary>
-    /// The headers, which are valid until the next record is requested. In batches and handlers, they are copies and stay valid.
+    /// The headers. When records are read one at a time, the headers are valid only until the next record is requested. In batches and
+    /// handlers, they are copies and stay valid.
     /// </summary>
     public ConsumeHeaders Headers { get; }
 

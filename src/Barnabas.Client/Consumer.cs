@@ -133,13 +133,15 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
     }
 
     /// <summary>
-    /// Processes records concurrently, while keeping the order of each key within a partition. A commit never passes an unprocessed record.
+    /// Processes records concurrently, while keeping the order of each key within a partition. The committed offset never advances past an
+    /// unprocessed record.
     /// </summary>
     /// <remarks>The task completes when the consumer is disposed. If a handler throws, the task waits for the running handlers and
     /// rethrows. The next read then starts at the first unprocessed record.</remarks>
     /// <param name="handle">The handler, which runs on the thread pool. Its token is canceled by <paramref name="cancel"/> or when another
-    /// handler throws. It is also canceled when the partition is lost or, in a group, after
-    /// <see cref="ConsumerOptions.MaxPollIntervalMs"/>; an exception is then not a failure, and the record is delivered again.</param>
+    /// handler throws. The token is also canceled when the partition is lost or, in a group, after
+    /// <see cref="ConsumerOptions.MaxPollIntervalMs"/>. In these two cases, an exception from the handler does not stop reading, and the
+    /// record is delivered again.</param>
     /// <param name="concurrency">The maximum number of concurrent handlers, at least 1.</param>
     /// <param name="cancel">Stops reading with an <see cref="OperationCanceledException"/>.</param>
     /// <inheritdoc cref="ReadAsync" path="/exception"/>
@@ -369,7 +371,7 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
 
     private async Task<T> CallAsync<T>(Action<Action<T>, Action<Exception>> start, CancellationToken cancellationToken)
     {
-        // The current record and the rebalance listener may still commit while the consumer is being disposed.
+        // Code that processes the current record, and the rebalance listener, may still commit while the consumer is being disposed.
         ObjectDisposedException.ThrowIf(_disposed is { IsCompleted: true }, this);
         cancellationToken.ThrowIfCancellationRequested();
         var completion = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);

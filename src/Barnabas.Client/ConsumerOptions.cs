@@ -61,8 +61,8 @@ public enum GroupAssignor
     Sticky,
 
     /// <summary>
-    /// Balances like <see cref="Sticky"/>, but members keep consuming the partitions that do not move. The rebalance is cooperative only if
-    /// this is the members' sole assignor.
+    /// Balances like <see cref="Sticky"/>, but members keep consuming the partitions that do not move. A member rebalances cooperatively
+    /// only if this is its sole assignor.
     /// </summary>
     CooperativeSticky,
 }
@@ -114,8 +114,8 @@ public sealed class ConsumerOptions : ClientOptions
     public int HeartbeatIntervalMs { get; set; } = 3000;
 
     /// <summary>
-    /// The maximum time between reads, in milliseconds (<c>max.poll.interval.ms</c>). After it, the consumer leaves its group until the
-    /// next read, and a running handler is canceled. Must be positive. The default is 300,000.
+    /// The maximum time between reads, in milliseconds (<c>max.poll.interval.ms</c>). A consumer that exceeds it leaves its group until the
+    /// next read, and a handler that runs longer is canceled. Must be positive. The default is 300,000.
     /// </summary>
     public int MaxPollIntervalMs { get; set; } = 300_000;
 
@@ -199,12 +199,12 @@ public sealed class ConsumerOptions : ClientOptions
     public int CallTimeoutMs { get; set; } = 60_000;
 
     /// <summary>
-    /// The time that disposal has to finish the current record, commit and leave the group, in milliseconds. Must not be negative. The
-    /// default is 5,000.
+    /// The time limit of disposal, which finishes the current record, commits and leaves the group, in milliseconds. Must not be negative.
+    /// The default is 5,000.
     /// </summary>
     public int DisposeTimeoutMs { get; set; } = 5000;
 
-    /// <summary>Is notified when partitions are assigned, revoked or lost. The default is null.</summary>
+    /// <summary>The listener that is notified when partitions are assigned, revoked or lost. The default is null.</summary>
     public IRebalanceListener? RebalanceListener { get; set; }
 
     /// <summary>The maximum number of records in a batch (<c>max.poll.records</c>). Must be positive. The default is unlimited.</summary>
@@ -314,7 +314,7 @@ public sealed class ConsumerOptions : ClientOptions
         {
             throw new ArgumentException(
                 $"{nameof(HeartbeatIntervalMs)} (heartbeat.interval.ms) is {HeartbeatIntervalMs}: "
-                    + $"it must be less than the {SessionTimeoutMs} of "
+                    + $"it must be less than the {SessionTimeoutMs} ms of "
                 + $"{nameof(SessionTimeoutMs)} (session.timeout.ms), preferably at most a third of it");
         }
 

@@ -53,7 +53,9 @@ internal abstract class ConnectionCall : LoopTask
 
     internal long TimeoutMs { get; set; }
 
-    /// <summary>The throttle time of a response that does not begin with it, in milliseconds. Valid after <see cref="Read"/>.</summary>
+    /// <summary>
+    /// The throttle time in milliseconds, for APIs whose response does not start with that field. Valid after <see cref="Read"/>.
+    /// </summary>
     public virtual int TrailingThrottleTimeMs => 0;
 
     /// <summary>Encodes the body in <see cref="Version"/>. Runs on the connection's writer thread or on the loop.</summary>

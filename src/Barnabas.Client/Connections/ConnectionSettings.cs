@@ -15,16 +15,24 @@ internal sealed record ConnectionSettings
 
     public int RequestTimeoutMs { get; init; } = 30_000;
 
-    /// <summary>The delay after which a request for any broker is also sent to a second broker.</summary>
+    /// <summary>
+    /// The time without a response after which a read-only request that any broker can serve is also sent to a second broker (hedging).
+    /// </summary>
     public int HedgeDelayMs { get; init; } = 2000;
 
-    /// <summary>The time without a response after which the client checks whether the broker is still the leader.</summary>
+    /// <summary>
+    /// The time without a response after which the client refreshes the metadata, in case the broker was replaced as leader or left the
+    /// cluster.
+    /// </summary>
     public int OverdueMs { get; init; } = 1000;
 
     /// <summary>Whether the client may return to the bootstrap servers after it has discovered the brokers.</summary>
     public bool AllowsRebootstrap { get; init; } = true;
 
-    /// <summary>The default is below the four minutes after which some cloud load balancers silently drop a connection.</summary>
+    /// <summary>
+    /// The idle time after which a connection is closed. The default is below the four minutes after which some cloud load balancers
+    /// silently drop a connection.
+    /// </summary>
     public int MaxIdleMs { get; init; } = 180_000;
 
     /// <summary>The initial reconnect delay, which grows to <see cref="MaxBackoffMs"/>.</summary>
@@ -54,6 +62,6 @@ internal sealed record ConnectionSettings
     /// <summary>Receives informational events, on any thread.</summary>
     public Action<string> OnInformation { get; init; } = _ => { };
 
-    /// <summary>Receives reports of lost records that no exception can carry, on any thread.</summary>
+    /// <summary>Receives reports of lost records when no exception can be thrown, as during disposal. Called on any thread.</summary>
     public Action<string> OnDataLoss { get; init; } = _ => { };
 }

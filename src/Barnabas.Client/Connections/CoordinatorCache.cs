@@ -39,7 +39,7 @@ internal sealed class CoordinatorCache(ClientCore core)
     public BrokerApiVersions? GetApiVersions(RequestTarget.Coordinator target) =>
         _known.TryGetValue(target, out var address) ? core.Endpoints.GetOrAdd(address).Connection?.ApiVersions : null;
 
-    /// <summary>Removes a coordinator from the cache, if it is still this broker.</summary>
+    /// <summary>Removes a cached coordinator, unless the cache already holds a different broker.</summary>
     public void Invalidate(RequestTarget.Coordinator target, BrokerAddress broker)
     {
         if (_known.TryGetValue(target, out var known) && known == broker)

@@ -25,7 +25,7 @@ internal sealed class DirectConnection
     public static async Task<T> RunAsync<T>(
         BrokerAddress address, ConnectionSettings settings, Func<DirectConnection, T> exchange, CancellationToken cancellationToken)
     {
-        // Disposing the transport unblocks the thread after a cancellation.
+        // Disposing the socket unblocks the thread after a cancellation.
         using var transport = new BrokerSocket();
         try
         {
@@ -45,7 +45,7 @@ internal sealed class DirectConnection
         }
         catch (SocketException error)
         {
-            // The runtime appends the resolved address to its message, and the callers already name the node.
+            // Drop the runtime's message, which includes the resolved address, because callers already name the node.
             throw new SocketException((int)error.SocketErrorCode);
         }
     }

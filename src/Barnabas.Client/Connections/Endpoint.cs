@@ -3,7 +3,9 @@ using Barnabas.Base.Loops;
 
 namespace Barnabas.Client.Connections;
 
-/// <summary>The purpose of a connection. Responses arrive in order, so requests that a broker parks need separate connections.</summary>
+/// <summary>
+/// The purpose of a connection. A broker responds in request order, so requests that it may park need separate connections.
+/// </summary>
 internal enum ConnectionUse
 {
     Shared,
@@ -78,8 +80,9 @@ internal sealed class Endpoint(BrokerAddress address, Loop loop, ConnectionSetti
             return;
         }
 
-        // A connection that worked resets the backoff, and the next one tries another address. A close at the first request suggests
-        // missing SASL. The next connection probes for that and yields a better message, so this one does not warn.
+        // A connection that received a response resets the backoff. The next connection tries the host's next IP address. A close at the
+        // first request suggests that the listener requires SASL; the next connection probes for that and reports a better message, so no
+        // warning is logged yet.
         var wasProbingSasl = _probeSasl;
         _probeSasl = connection is { ApiVersions: not null, HasResponded: false };
         ConsecutiveFailures = connection.HasResponded ? 1 : ConsecutiveFailures + 1;

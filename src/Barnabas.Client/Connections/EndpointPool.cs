@@ -54,8 +54,8 @@ internal sealed class EndpointPool
     }
 
     /// <summary>
-    /// Chooses a broker, preferring a connected one, then an unconnected one, then one with failures. The bootstrap servers are candidates
-    /// too, because all broker addresses may have changed.
+    /// Chooses a broker, in this order of preference: connected, not connected, recently failed. The bootstrap servers are candidates too,
+    /// because all broker addresses may have changed.
     /// </summary>
     public Endpoint ChooseAny(ClusterView view, IReadOnlyCollection<Endpoint> alreadyTried)
     {

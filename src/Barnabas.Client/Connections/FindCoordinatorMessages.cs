@@ -4,7 +4,8 @@ using Barnabas.Messages;
 namespace Barnabas.Client.Connections;
 
 /// <summary>
-/// FindCoordinator for one key, in both of its layouts: version 4 (Kafka 3.0) moved key and result into lists. Stateless.
+/// Creates FindCoordinator requests for one key, and reads their responses. Version 4 (Kafka 3.0) moved the key and the result into lists.
+/// Stateless.
 /// </summary>
 internal static class FindCoordinatorMessages
 {

@@ -12,8 +12,8 @@ namespace Barnabas.Client.Connections;
 internal sealed class Handshake(Stream stream, FrameReader frames, ConnectionSettings settings) : IDisposable
 {
     /// <summary>
-    /// Handshake responses are small. Without a low limit, a TLS alert on a plaintext connection would be read as the size of a large
-    /// frame.
+    /// The size limit of a handshake response. Without a low limit, a TLS alert on a plaintext connection would be read as the size of a
+    /// large frame.
     /// </summary>
     public const int MaxResponseBytes = 1 << 20;
 
@@ -54,7 +54,10 @@ internal sealed class Handshake(Stream stream, FrameReader frames, ConnectionSet
     /// <inheritdoc/>
     public void Dispose() => _output.Dispose();
 
-    /// <summary>Requests an invalid mechanism. A SASL listener responds with its list of mechanisms; any other listener does not.</summary>
+    /// <summary>
+    /// Sends a SaslHandshake with an invalid mechanism, and throws if the listener responds with a list of mechanisms. Only a SASL listener
+    /// does that.
+    /// </summary>
     private void ThrowIfSaslRequired()
     {
         var offered = Send<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = "NONE" }, SaslHandshakeVersion);
@@ -108,7 +111,8 @@ internal sealed class Handshake(Stream stream, FrameReader frames, ConnectionSet
         stream.Write(_output.Written);
         var frame = frames.ReadFrame();
 
-        // A broker that lacks this version of ApiVersions responds in version 0, where only the error code has the same position.
+        // A broker that lacks this version of ApiVersions responds with version 0. Only the error code has the same position in both
+        // versions, so check it before decoding.
         if (request is ApiVersionsRequest && frame.Length >= sizeof(int) + sizeof(short)
             && BinaryPrimitives.ReadInt32BigEndian(frame) == _correlationId
             && (ErrorCode)BinaryPrimitives.ReadInt16BigEndian(frame[sizeof(int)..]) == ErrorCode.UnsupportedVersion)

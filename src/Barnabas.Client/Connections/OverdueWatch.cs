@@ -4,15 +4,16 @@ using Barnabas.Base.Loops;
 namespace Barnabas.Client.Connections;
 
 /// <summary>
-/// Shortens the wait for a broker that hangs. While a response is overdue, it refreshes the metadata. If the broker has left the cluster,
-/// it closes the connection, so that requests move to the new leader or coordinator. Owned by the client's loop.
+/// Shortens the wait for a hung broker. While a response is overdue, this class refreshes the metadata. If the broker has left the cluster,
+/// the connection is closed, so that requests move to the new leader or coordinator. Owned by the client's loop.
 /// </summary>
 internal sealed class OverdueWatch
 {
     private readonly ClientCore _core;
     private readonly LoopTimer _check;
 
-    // A bootstrap address may be an alias that the metadata never lists, so only the departure of a listed broker is detectable.
+    // Only connections to brokers in the metadata are watched. A bootstrap address may be an alias that the metadata never lists, so its
+    // absence proves nothing.
     private readonly HashSet<Connection> _toListedBrokers = [];
 
     public OverdueWatch(ClientCore core)

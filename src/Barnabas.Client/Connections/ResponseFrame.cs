@@ -3,7 +3,8 @@ using Barnabas.Base.Bytes;
 namespace Barnabas.Client.Connections;
 
 /// <summary>
-/// A response frame without its size prefix. It is valid only during the call that receives it, unless <see cref="Retain"/> retains it.
+/// A response frame without its size prefix. It is valid only during the call that receives it; <see cref="Retain"/> keeps its bytes for
+/// longer.
 /// </summary>
 internal readonly ref struct ResponseFrame
 {

@@ -55,7 +55,9 @@ internal sealed class RetryingRequest<TResponse> : IPendingRequest
     /// <summary>The timeout of one attempt, after which its connection is closed. 0 selects the client's request timeout.</summary>
     public int AttemptTimeoutMs { get; init; }
 
-    /// <summary>Called on the loop for each attempt that may have reached a broker, with its error, before it is retried or ends.</summary>
+    /// <summary>
+    /// Called on the loop with the error code of each attempt that may have reached a broker, before the request is retried or completed.
+    /// </summary>
     public Action<ErrorCode>? OnAttempt { get; init; }
 
     public ApiInfo Api { get; } = ApiTable.Get((ApiKey)TResponse.Schema.Key);
@@ -122,7 +124,7 @@ internal sealed class RetryingRequest<TResponse> : IPendingRequest
 
         if (_outstanding > 0 && _triedEndpoints.Contains(endpoint))
         {
-            return; // No other broker is available.
+            return; // No other broker is available for a hedged attempt.
         }
 
         _attempts++;

@@ -27,7 +27,7 @@ internal sealed class CooperativeStickyAssignor : StickyAssignor
 
     public override List<TopicPartition>[] Assign(AssignorInput group)
     {
-        // Stale claims count too, because the member may still be consuming the partition.
+        // Claims from an old generation count too, because that member may still be consuming the partition.
         var owners = new Dictionary<TopicPartition, int>();
         for (var member = 0; member < group.Members.Count; member++)
         {

@@ -51,8 +51,8 @@ internal sealed class RangeAssignor : Assignor
     }
 
     /// <summary>
-    /// Assigns rack-local partitions. Topics with the same size and subscribers are assigned together: a member receives a partition number
-    /// only if it is local in all of them.
+    /// Assigns partitions to members in a rack that has a replica. Topics with the same partition count and subscribers are assigned
+    /// together: a member receives a partition number only if that partition is rack-local in every topic.
     /// </summary>
     private static void AssignRackLocal(List<RangeTopic> topics)
     {
