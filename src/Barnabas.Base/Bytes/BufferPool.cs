@@ -1,6 +1,6 @@
 namespace Barnabas.Base.Bytes;
 
-/// <summary>A pool of equally sized blocks that retains at most <paramref name="maxRetainedBlocks"/> idle blocks. Thread-safe.</summary>
+/// <summary>A pool of equally sized blocks that retains at most <c>maxRetainedBlocks</c> idle blocks. Thread-safe.</summary>
 public sealed class BufferPool(int blockBytes, int maxRetainedBlocks)
 {
     // Slots are taken and filled from the front, so that the same few blocks are reused and stay in the CPU cache after a burst.
