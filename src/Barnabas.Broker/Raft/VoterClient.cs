@@ -80,7 +80,8 @@ internal sealed class VoterClient(
     private void SendRequest<TResponse>(RaftMessage message, Voter to, IMessage request, short minVersion, Func<TResponse, RaftReply?> read)
         where TResponse : class, IMessage<TResponse>
     {
-        // EndQuorumEpoch does not name its recipient, and need not reach a voter that has moved.
+        // EndQuorumEpoch goes to the first address only: it does not name its recipient, so another controller could accept it, and it need
+        // not reach a voter that has moved.
         var remaining = new Queue<HostAndPort>(message is EndEpochMessage ? GetAddresses(to).Take(1) : GetAddresses(to));
         SendToNext();
 
@@ -93,8 +94,8 @@ internal sealed class VoterClient(
         }
     }
 
-    // All hosts may have been renamed, and the log can record that only once there is a leader. Trying other addresses is safe, because a
-    // controller rejects a message for another voter.
+    // The configured servers are tried too, because all hosts may have been renamed, and the log can record that only once there is a
+    // leader. This is safe, because a controller rejects a message for another voter.
     private IEnumerable<HostAndPort> GetAddresses(Voter voter)
     {
         var addresses = new[] { voterAddresses.Find(voter.Key.Id), voterAddresses.FindInLog(voter.Key.Id) }.OfType<HostAndPort>();

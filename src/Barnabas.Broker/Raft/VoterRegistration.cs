@@ -33,7 +33,10 @@ internal sealed class VoterRegistration
 
     private Voter Self => Raft.Settings.Self;
 
-    /// <summary>Sends the next request that is needed, after the voters or the leader may have changed.</summary>
+    /// <summary>
+    /// Sends a request to update, remove or add this controller's entry, if one is needed. Call it after the voters or the leader may have
+    /// changed.
+    /// </summary>
     public void Update()
     {
         if (_isInFlight || Raft.IsLeader || Raft.KRaftVersion == 0 || !_follower.HasCaughtUp || _follower.Leader is not { } leader)

@@ -52,6 +52,6 @@ internal sealed class FollowedPartition
     /// <summary>True once the operator was warned that the next records are only in the leader's tiered storage.</summary>
     public bool HasWarnedOfTieredStorage { get; set; }
 
-    /// <summary>Ends the backoff.</summary>
+    /// <summary>The timer that ends the partition's backoff.</summary>
     public LoopTimer? BackoffTimer { get; set; }
 }

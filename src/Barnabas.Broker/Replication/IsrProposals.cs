@@ -169,8 +169,8 @@ internal sealed class IsrProposals(
             })));
     }
 
-    // An accepted or superseded proposal ends with a metadata change. Only a definite rejection stops the wait for a joining follower,
-    // because the controller may have added it to the ISR and could elect it.
+    // An accepted or superseded proposal ends with a metadata change. After any other error, the high watermark keeps waiting for a joining
+    // follower unless the rejection is definite, because the controller may have added that follower to the ISR and could elect it.
     private void OnResponse(Replica replica, IsrProposal proposal, ErrorCode error)
     {
         if (error == ErrorCode.None)
@@ -184,7 +184,7 @@ internal sealed class IsrProposals(
             replica.Shard.Loop.Post(new ActionTask(replica.EndProposal));
         }
 
-        // This broker and the controller have different metadata. Retry later.
+        // The proposal failed, usually because this broker and the controller have different metadata. Retry later.
         new LoopTimer(loop, () => RequestCheck(replica)).Set(RetryMs);
     }
 

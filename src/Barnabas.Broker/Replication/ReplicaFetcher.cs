@@ -427,7 +427,8 @@ internal sealed class ReplicaFetcher
         _backoffEndUs = _backoffEndUs <= nowUs ? endsUs : Math.Min(_backoffEndUs, endsUs);
     }
 
-    // Otherwise, the leader would return the partition's error immediately for every request.
+    // Removes a partition from the fetch session. If a partition with an error stayed in the session, the leader would respond to every
+    // request immediately.
     private void Forget(FollowedPartition followed)
     {
         if (followed.IsInSession)

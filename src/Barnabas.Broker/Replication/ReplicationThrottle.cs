@@ -14,12 +14,12 @@ namespace Barnabas.Broker.Replication;
 /// <param name="image">Returns the latest metadata, which has each topic's throttled replicas.</param>
 internal sealed class ReplicationThrottle(string side, int nodeId, Func<string, long?> rate, Func<MetadataImage> image)
 {
-    // The allowed burst, because one response carries many bytes.
+    // The allowed burst, as a duration at the configured rate. A burst is needed because a single response carries many bytes.
     private const long BurstUs = 1_000_000;
     private readonly string _rateKey = $"{side}.replication.throttled.rate", _replicasKey = $"{side}.replication.throttled.replicas";
     private readonly string _node = nodeId.ToString(CultureInfo.InvariantCulture);
 
-    // The loop time at which the replicated bytes fit the rate.
+    // The loop time at which the bytes replicated so far are within the configured rate.
     private long _paidUs;
     private long _rate;
 

@@ -9,7 +9,7 @@ namespace Barnabas.Broker.Replication;
 /// </summary>
 internal sealed class ShutdownReplicationWait
 {
-    // Containers are killed 10 s after the stop signal, and most of the shutdown is still ahead.
+    // The wait is short, because containers are killed 10 s after the stop signal, and most of the shutdown follows it.
     private const long MaxWaitMs = 1_000;
 
     private readonly Loop _loop;

@@ -8,8 +8,8 @@ namespace Barnabas.Broker.Replication;
 /// </summary>
 public sealed class UnreachableLeaders
 {
-    // Long enough for a controller election as well. A leader that is not replaced by then may not be replaced soon, and a delayed response
-    // blocks all later requests on its connection.
+    // How long a leader counts as lost, during which Metadata responses wait for its replacement. It is long enough for a controller
+    // election as well. It is not longer, because a delayed response blocks all later requests on its connection.
     private const long MaxReplacementUs = 1_500_000;
 
     private ImmutableDictionary<int, long> _sinceUs = ImmutableDictionary<int, long>.Empty;
