@@ -25,8 +25,8 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
     private volatile ReadMode _mode;
     private (CompletedFetch Part, long ReadTo, int ReadEpoch)? _last;
 
-    // The end offsets of a batch that the last read loop delivered but did not complete. A commit completes the batch; a new loop reads it
-    // again.
+    // The end offsets of a batch that the last read loop delivered but did not mark as processed. A commit marks the batch as processed;
+    // otherwise, the next loop reads the batch again.
     private ProcessedOffset[] _lastBatch = [];
     private bool _isClosed, _isReading, _hasWarnedOfNoTopics;
 
@@ -108,7 +108,7 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
     /// </summary>
     public void FinishRecord()
     {
-        // Handlers complete their own records, because the cursor is ahead of them.
+        // ReadMode.Handlers is omitted: the cursor reads ahead of the handlers, so each handler marks its own record.
         switch (_mode)
         {
             case ReadMode.Records:
@@ -144,7 +144,7 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
             : new ProcessedOffset(new PartitionRun(each.Key, each.Value, -1), each.Value, -1))],
         Settings.CallTimeoutMs, done);
 
-    /// <summary>Returns each partition to its last commit, after a transaction was aborted.</summary>
+    /// <summary>Rewinds each partition to its last committed offset, after a transaction was aborted.</summary>
     public void RewindUncommitted()
     {
         var hasDelivered = Transactions.Unassigned is not null;
@@ -165,7 +165,9 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
     /// <summary>Signals that a handler has finished a record of a partition that is being revoked. Safe on any thread.</summary>
     public void OnHandlerFinished() => Loop.Post(new ActionTask(CompleteIdleRevocations));
 
-    /// <summary>Restarts a run at its first unprocessed record.</summary>
+    /// <summary>
+    /// Restarts reading a partition at the first unprocessed record of this run, unless the run was replaced or is being revoked.
+    /// </summary>
     public void Rewind(PartitionRun run)
     {
         if (_assigned.TryGetValue(run.TopicPartition, out var assigned) && ReferenceEquals(assigned.Run, run) && !assigned.IsRevoking)
@@ -206,12 +208,14 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
         var assigned = GetAssigned(partition);
         var before = assigned.Run;
 
-        // While fetched records remain, the offset refers to their topic ID, even if that topic has since been deleted.
+        // If fetched records remain, the application chose the offset from those records. The new run therefore keeps their topic ID, even
+        // if that topic has since been deleted.
         var isInFetched = before is not null && Buffer.Has(before);
         var run = StartRun(assigned, offset, -1, isInFetched ? before!.TopicId : FindTopicId(partition));
         assigned.Source = isInFetched ? assigned.Source : PositionSource.Seek;
 
-        // An abort must not lose the records that were delivered before a seek in the transaction, or before a skipped unreadable record.
+        // Keep the earlier rewind offset for a seek within a transaction or past an unreadable record. An abort must still redeliver the
+        // uncommitted records before the seek.
         if (before is { HasUncommittedRecords: true } && (Transactions.IsOpen || offset == before.UnreadableTo))
         {
             run.SettledTo = Math.Min(before.SettledTo, offset);
@@ -242,7 +246,7 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
         ThrowDueError();
     }
 
-    /// <summary>Revokes all partitions within the close timeout, then leaves the group.</summary>
+    /// <summary>Revokes all partitions within the disposal timeout, then leaves the group.</summary>
     public void Close(Action closed)
     {
         _isClosed = true;
@@ -387,7 +391,9 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
 
     void IFetchListener.OnFetchFailed(AssignedPartition assigned, CallFailure failure) => Fail(assigned, failure);
 
-    /// <summary>Backs off and returns true while the partition has unprocessed records, which a new position would discard.</summary>
+    /// <summary>
+    /// Backs off and returns true if the partition still has unprocessed records, which a change of position would discard.
+    /// </summary>
     private bool PostponeUntilProcessed(AssignedPartition assigned)
     {
         var isBusy = Buffer.Has(assigned.Run!) || assigned.Run!.ProcessedTo < assigned.FetchOffset;
@@ -475,7 +481,9 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
         }
     }
 
-    /// <summary>Handles the end of a read loop, which may leave a batch that is not completed.</summary>
+    /// <summary>
+    /// Handles the end of a read loop. A delivered batch is remembered for a later commit, and an undelivered batch is rewound.
+    /// </summary>
     private void EndBatch()
     {
         _isReading = false;
@@ -658,7 +666,10 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
         });
     }
 
-    /// <summary>A partition may have been lost during its revocation, and even assigned again.</summary>
+    /// <summary>
+    /// Returns the partitions of a revocation that are still assigned. A partition may have been lost during its revocation, and even
+    /// assigned again.
+    /// </summary>
     private TopicPartition[] FindRemaining(PendingRevocation revocation) =>
         [.. revocation.Partitions.Where(IsAssigned).Select(each => each.TopicPartition)];
 
@@ -690,7 +701,9 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
         ThrowDueError();
     }
 
-    /// <summary>Ends a waiting read loop with the next error. An incomplete batch is delivered first.</summary>
+    /// <summary>
+    /// Ends a waiting read loop with the next error. If the loop holds a partly filled batch, that batch is delivered first.
+    /// </summary>
     private void ThrowDueError()
     {
         if (Buffer.HasWaiter && Errors.HasPending)

@@ -12,7 +12,9 @@ internal sealed record ConsumerSettings
 
     public OffsetReset Reset { get; init; } = OffsetReset.Latest;
 
-    /// <summary>Whether the application left <see cref="Reset"/> unset, and so may not expect existing records to be skipped.</summary>
+    /// <summary>
+    /// Whether the application did not set <see cref="Reset"/>. The consumer then warns when the default skips existing records.
+    /// </summary>
     public bool IsResetDefault { get; init; }
 
     public int MaxPollRecords { get; init; } = int.MaxValue;

@@ -12,7 +12,7 @@ internal sealed class FetchWaiter(Action<FetchWaiter> onRequest) : LoopTask, IVa
 {
     private ManualResetValueTaskSourceCore<CompletedFetch?> _result = new() { RunContinuationsAsynchronously = true };
 
-    /// <summary>The data that the read loop gives back with this request, or null.</summary>
+    /// <summary>The previous fetched data, which the read loop returns to the buffer with this request, or null.</summary>
     public CompletedFetch? Returned { get; private set; }
 
     /// <summary>Whether the read loop is ending, and wants no more data.</summary>
@@ -25,8 +25,8 @@ internal sealed class FetchWaiter(Action<FetchWaiter> onRequest) : LoopTask, IVa
     public long? BatchWaitMs { get; private set; }
 
     /// <summary>
-    /// When the reader last stopped waiting for records, by <see cref="Environment.TickCount64"/>. The loop records it, because the poll
-    /// interval can be checked before the reader's continuation runs.
+    /// When the read loop last stopped waiting for records, by <see cref="Environment.TickCount64"/>. The client's loop sets it, because
+    /// <c>max.poll.interval.ms</c> can be checked before the read loop resumes.
     /// </summary>
     public long WaitEndMs { get; private set; }
 

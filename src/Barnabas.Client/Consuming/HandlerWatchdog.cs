@@ -41,7 +41,9 @@ internal sealed class HandlerWatchdog(Action<string> warn, CancellationToken sto
         }
     }
 
-    /// <summary>Warns about or cancels the running handler, if that is due.</summary>
+    /// <summary>
+    /// Warns when the running handler has used half of the time limit. Cancels the handler at the limit, or when its partition is lost.
+    /// </summary>
     public void Check(long timeoutMs)
     {
         lock (_lock)
@@ -56,7 +58,7 @@ internal sealed class HandlerWatchdog(Action<string> warn, CancellationToken sto
             {
                 _hasWarned = true;
                 warn($"{run.TopicPartition} at offset {offset}: the handler has been running for {elapsedMs} ms, "
-                    + $"and is canceled at {timeoutMs} ms");
+                    + $"and will be canceled after {timeoutMs} ms");
             }
 
             if (elapsedMs >= timeoutMs)

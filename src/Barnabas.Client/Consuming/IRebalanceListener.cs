@@ -1,6 +1,6 @@
 namespace Barnabas.Client.Consuming;
 
-/// <summary>Is notified of changes to a consumer's assignment (Kafka's <c>ConsumerRebalanceListener</c>).</summary>
+/// <summary>Receives changes to a consumer's assignment (Kafka's <c>ConsumerRebalanceListener</c>).</summary>
 /// <remarks>Methods run on the thread pool, one at a time. Reading, or the rebalance, continues when the returned task completes. An
 /// exception is reported as a warning and has no other effect.</remarks>
 public interface IRebalanceListener

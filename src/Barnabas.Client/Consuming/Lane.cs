@@ -7,16 +7,19 @@ namespace Barnabas.Client.Consuming;
 /// </summary>
 internal sealed class Lane<TKey, TValue>((TopicPartition At, uint Hash)? key, LaneRecord<TKey, TValue> head)
 {
-    /// <summary>Null for a record without a key, which gets a dedicated lane.</summary>
+    /// <summary>The partition and key hash, or null for a record without a key, which gets a dedicated lane.</summary>
     public (TopicPartition At, uint Hash)? Key => key;
 
-    /// <summary>The head record, which is ready, running or waiting for a retry. Its worker may read it.</summary>
+    /// <summary>
+    /// The first record of the lane, which is ready, running or waiting for a retry. The worker that handles the record may read this
+    /// property.
+    /// </summary>
     public LaneRecord<TKey, TValue> Head { get; set; } = head;
 
     /// <summary>The records after the head, or null if there have been none.</summary>
     public Queue<LaneRecord<TKey, TValue>>? Backlog { get; set; }
 
-    /// <summary>The number of failures of the head record. Only its worker uses this.</summary>
+    /// <summary>The number of failed attempts of the head record. Only the worker that handles the record uses this property.</summary>
     public int Failures { get; set; }
 
     /// <summary>Whether the head record is waiting for a retry.</summary>

@@ -4,8 +4,8 @@ using Barnabas.Client.Consuming.Offsets;
 namespace Barnabas.Client.Consuming;
 
 /// <summary>
-/// Schedules records for concurrent handlers: the head of each lane is ready unless it waits for a retry. Read-ahead is limited, but lanes
-/// that wait for a retry do not count against the limit of ready records. Safe on any thread.
+/// Schedules records for concurrent handlers, with one lane for each key and partition. The head of a lane is ready unless it waits for a
+/// retry. The number of ready records is limited; lanes that wait for a retry do not count against that limit. Safe on any thread.
 /// </summary>
 internal sealed class LaneScheduler<TKey, TValue>(int maxReady, int maxBytes)
 {
@@ -51,7 +51,8 @@ internal sealed class LaneScheduler<TKey, TValue>(int maxReady, int maxBytes)
 
     /// <summary>Waits until there is capacity for another record, or until the run's partition is revoked.</summary>
     /// <param name="offsets">The offset tracker of the current run.</param>
-    /// <param name="maxPending">The maximum number of records from the oldest unprocessed one on. A crash redelivers all of them.</param>
+    /// <param name="maxPending">The maximum number of records that were read since the oldest unprocessed record. After a crash, all of
+    /// them are delivered again.</param>
     /// <param name="onAllBackingOff">Called while all queued records wait for retries, which shows that no handler is stuck.</param>
     /// <param name="stop">Cancels the wait.</param>
     public async ValueTask WaitForCapacityAsync(OffsetTracker offsets, int maxPending, Action onAllBackingOff, CancellationToken stop)

@@ -6,7 +6,8 @@ namespace Barnabas.Client.Consuming.Assignors;
 /// </summary>
 internal sealed class StickyBalance
 {
-    // Members are indexed in this order. It breaks ties, so it must not depend on which member is the leader.
+    // Maps the member indexes of this class to those of the input. The order breaks ties, so it must not depend on which member is the
+    // group leader.
     private readonly int[] _order;
     private readonly TopicPartition[] _partitions;
     private readonly int[] _topicIndex, _previousOwner, _owner;
@@ -63,8 +64,9 @@ internal sealed class StickyBalance
     }
 
     /// <summary>
-    /// Shifts load between members that differ by at least two partitions, through other members if needed, along the path with the fewest
-    /// moves. For a difference of one, it shifts only if that returns more partitions to their previous owners than it takes away.
+    /// Moves partitions between members whose counts differ by at least two, through other members if needed, along the path with the
+    /// fewest moves. If the counts differ by one, a path is used only if it returns more partitions to their previous owners than it takes
+    /// from them.
     /// </summary>
     public void Rebalance()
     {
@@ -134,8 +136,8 @@ internal sealed class StickyBalance
     }
 
     /// <summary>
-    /// Returns the previous owner of each partition if it is still subscribed, or -1. The claim with the highest generation wins, and a tie
-    /// voids both claims.
+    /// Returns the previous owner of each partition, or -1 if there is none or that member no longer subscribes to the topic. The claim
+    /// with the highest generation wins, and a tie voids both claims.
     /// </summary>
     private int[] FindPreviousOwners(GroupMember[] members)
     {

@@ -1,8 +1,8 @@
 namespace Barnabas.Client.Consuming.Assignors;
 
 /// <summary>
-/// Finds the cheapest paths for shifting one partition of load from a member to each other member. Each edge transfers a partition to
-/// another subscriber. It costs 1 if it leaves the previous owner, and -1 if it returns there. Owned by one <see cref="StickyBalance"/>.
+/// Finds the cheapest chain of partition transfers from one member to each other member. A transfer costs 1 if it takes a partition from
+/// its previous owner, -1 if it returns a partition to its previous owner, and otherwise 0. Owned by one <see cref="StickyBalance"/>.
 /// </summary>
 internal sealed class StickyPathFinder
 {

@@ -23,8 +23,8 @@ internal sealed class AbortedProducers
     }
 
     /// <summary>
-    /// Returns whether a batch belongs to an aborted transaction. Call it for each batch in order, including batches before the position,
-    /// whose markers end aborted transactions.
+    /// Returns whether a batch belongs to an aborted transaction. Call it for every batch in order, including batches before the consumer's
+    /// position, which may contain abort markers.
     /// </summary>
     /// <exception cref="Base.MalformedException">A marker is corrupt.</exception>
     public bool IsAborted(in RecordBatchHeader header, ReadOnlySpan<byte> batch)

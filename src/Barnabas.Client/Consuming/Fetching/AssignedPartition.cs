@@ -56,7 +56,8 @@ internal sealed class AssignedPartition(TopicPartition partition)
     public PositionSource Source { get; set; }
 
     /// <summary>
-    /// The run of the previous topic ID. It is kept until a fetch confirms the new ID, because a lagging broker can report an old ID.
+    /// The run from before the topic was recreated. It is kept until a fetch confirms the new topic ID, because a broker with stale
+    /// metadata can report an old ID.
     /// </summary>
     public PartitionRun? Replaced { get; set; }
 

@@ -34,7 +34,7 @@ internal readonly record struct FetchedPartitionResult(
 internal sealed class FetchCall(FetchRequest request, bool hasTopicIds, Action<FetchCall> onCompleted)
     : ConnectionCall(ApiKey.Fetch, LastVersionWithTopicNames, hasTopicIds ? MaxKnownVersion : LastVersionWithTopicNames)
 {
-    /// <summary>Version 12 is the last one with topic names, and the highest one of Kafka 2.8 and 3.0.</summary>
+    /// <summary>Version 12 is the last Fetch version with topic names, and the highest that Kafka 2.8 and 3.0 support.</summary>
     private const short LastVersionWithTopicNames = 12, MaxKnownVersion = 18;
 
     public ErrorCode Error { get; private set; }
@@ -61,7 +61,8 @@ internal sealed class FetchCall(FetchRequest request, bool hasTopicIds, Action<F
             {
                 var length = GetCompleteBatchesLength(frame.Slice(topics.RecordsAt, topics.RecordsLength), out var last);
 
-                // Brokers always return a complete first batch. Anything else is corrupt, or in the format of Kafka before 0.11.
+                // Brokers always return a complete first batch. Records without one are corrupt, or use a message format from before Kafka
+                // 0.11.
                 var error = length == 0 && topics.RecordsLength > 0 ? ErrorCode.CorruptMessage : topics.Error;
                 Partitions.Add(new FetchedPartitionResult(
                     topics.TopicId, topics.Partition, error, topics.HighWatermark, topics.LastStableOffset, topics.LogStartOffset,

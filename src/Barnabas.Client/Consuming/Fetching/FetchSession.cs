@@ -22,7 +22,7 @@ internal sealed class FetchSession
     /// </summary>
     public void Write(FetchRequest request, Dictionary<TopicPartition, RequestedPartition> wanted, int maxPartitionBytes)
     {
-        // A session cannot replace a topic with another one of the same name.
+        // Start a new session if there is none, or if a topic was recreated: a session cannot change the ID of a topic.
         if (_id == 0 || wanted.Any(each => _sent.TryGetValue(each.Key, out var sent) && sent.TopicId != each.Value.TopicId))
         {
             _sent.Clear();

@@ -39,7 +39,7 @@ internal sealed class Fetcher
     private long _bufferedBytes, _expectedBytes;
     private bool _isClosed, _awaitsMetadata;
 
-    // The target's callbacks can re-enter the fetcher while it builds a request or applies a response.
+    // The listener's callbacks can re-enter the fetcher while it builds a request or applies a response.
     private bool _isBusy, _hasChanged;
 
     public Fetcher(
@@ -89,7 +89,9 @@ internal sealed class Fetcher
     private static bool IsFinal(ErrorCode error) =>
         !error.IsRetriable() && error is not (ErrorCode.UnknownServerError or ErrorCode.OffsetOutOfRange);
 
-    /// <summary>Returns false for a partition that was requested before a seek, a pause or a rebalance.</summary>
+    /// <summary>
+    /// Whether a response still applies to the partition. False if a seek, a pause or a rebalance happened after the request was sent.
+    /// </summary>
     private static bool IsCurrent(in RequestedPartition requested) =>
         ReferenceEquals(requested.Assigned.Run, requested.Run) && requested.Assigned.IsFetchable
             && requested.Offset == requested.Assigned.FetchOffset;

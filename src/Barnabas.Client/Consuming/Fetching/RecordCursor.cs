@@ -18,7 +18,7 @@ internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
     private int _nextBatchPosition, _recordsStart, _recordsEnd, _nextRecordPosition, _recordsLeft;
     private (long ReadTo, int ReadEpoch) _beforeRecord;
 
-    /// <summary>A counter that changes with each batch, which invalidates references into the previous batch.</summary>
+    /// <summary>A counter that changes with each batch, so that references into an earlier batch can be detected.</summary>
     public int BatchNumber { get; private set; }
 
     /// <summary>Whether the cursor holds fetched data.</summary>
@@ -30,7 +30,7 @@ internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
     /// <summary>The offset of the current record.</summary>
     public long Offset { get; private set; }
 
-    /// <summary>The offset before which everything has been read.</summary>
+    /// <summary>The offset after the last record that was read or skipped.</summary>
     public long ReadTo { get; private set; }
 
     /// <summary>The leader epoch of the record before <see cref="ReadTo"/>, or -1 if it is unknown.</summary>
@@ -101,8 +101,8 @@ internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
     }
 
     /// <summary>
-    /// Detaches and returns the fetched data. Unprocessed records are delivered again, unless <paramref name="advanceAll"/> indicates that
-    /// the caller tracks them.
+    /// Detaches and returns the fetched data. Records that were read but not marked as processed are delivered again, unless
+    /// <paramref name="advanceAll"/> is true because the caller tracks those records.
     /// </summary>
     public CompletedFetch? End(bool advanceAll = false)
     {
