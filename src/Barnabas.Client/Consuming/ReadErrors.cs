@@ -7,7 +7,7 @@ namespace Barnabas.Client.Consuming;
 /// The errors that end a read loop. A fatal error ends every loop. Any other error ends one loop, and the next loop retries the operation.
 /// Owned by the client's loop.
 /// </summary>
-/// <param name="buffer">Records that were fetched before an error are delivered before it.</param>
+/// <param name="buffer">The fetched records, which are delivered before a later error of their partition.</param>
 internal sealed class ReadErrors(FetchBuffer buffer)
 {
     private readonly List<AssignedPartition> _failed = [], _reported = [];
@@ -24,7 +24,7 @@ internal sealed class ReadErrors(FetchBuffer buffer)
     /// <summary>Adds an error that does not belong to one partition.</summary>
     public void Add(CallFailure failure) => _next ??= failure;
 
-    /// <summary>Stops a partition. A seek or a revocation clears its error.</summary>
+    /// <summary>Records an error that stops fetching one partition. A seek or a revocation clears the error.</summary>
     public void Add(AssignedPartition partition, CallFailure failure)
     {
         _failed.RemoveAll(other => other.Failure is null);

@@ -16,15 +16,15 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
     /// </summary>
     private readonly bool _isCooperative = settings.Assignors.All(assignor => assignor.IsCooperative);
 
-    // The partition counts of the topics that this member assigned as the leader. A missing topic has the count 0.
+    // The partition counts of the topics that this member assigned as the group leader. A topic that does not exist has the count 0.
     private readonly Dictionary<string, int> _assignedTopics = new(StringComparer.Ordinal);
     private IReadOnlyCollection<string> _topics = [];
     private List<TopicPartition> _lastAssignment = [];
     private Stage _stage = Stage.Unjoined;
     private bool _isHeartbeatInFlight, _needsRejoin;
 
-    // The number of JoinGroup requests in flight without a member ID. The coordinator allocates an ID for each, and the group then waits
-    // for that member.
+    // The number of JoinGroup requests in flight without a member ID. The coordinator allocates an ID for each and then waits for that
+    // member, so leaving must release those IDs.
     private int _joinsWithoutMemberId;
     private Action? _onMemberIdReceived;
 
@@ -145,7 +145,9 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
         LeaveTimeoutMs,
         (_, _) => onLeft());
 
-    /// <summary>Handles a JoinGroup response that arrives after the member has left, by removing the member ID that it allocated.</summary>
+    /// <summary>
+    /// Handles a stale response to a JoinGroup without a member ID, by sending LeaveGroup for the ID that the coordinator allocated.
+    /// </summary>
     private void LeaveAfterLateJoin(string? member)
     {
         Action onLeft = () => { };
@@ -211,7 +213,7 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
         var assignor = Settings.Assignors.FirstOrDefault(assignor => assignor.Name == response.ProtocolName);
         if (assignor is null)
         {
-            Fail(ErrorCode.InconsistentGroupProtocol, $"the coordinator chose the assignor {response.ProtocolName}, which was not offered");
+            Fail(ErrorCode.InconsistentGroupProtocol, $"the coordinator chose the assignor {response.ProtocolName}, which is not in this consumer's partition.assignment.strategy");
         }
         else if (response.Leader == response.MemberId && !response.SkipAssignment)
         {
@@ -233,11 +235,11 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
         }
         catch (MalformedException malformed)
         {
-            Fail(ErrorCode.InconsistentGroupProtocol, $"a member's subscription cannot be read: {malformed.Message}");
+            Fail(ErrorCode.InconsistentGroupProtocol, $"cannot compute the assignment, because a member's subscription is malformed: {malformed.Message}");
             return;
         }
 
-        // This includes topics to which only other members subscribe.
+        // The group leader needs the topics of all members, not only the topics that it subscribes to.
         var attempt = _attempt;
         Host.DescribeTopics([.. members.SelectMany(member => member.Topics).Distinct()], topics =>
         {
@@ -289,7 +291,7 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
         }
         catch (MalformedException malformed)
         {
-            Fail(ErrorCode.InconsistentGroupProtocol, $"the leader's assignment cannot be read: {malformed.Message}");
+            Fail(ErrorCode.InconsistentGroupProtocol, $"the assignment from the group leader is malformed: {malformed.Message}");
             return;
         }
 
@@ -308,7 +310,9 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
         }
     }
 
-    /// <summary>Joins a rebalance, after revoking the partitions that the assignor does not let it keep.</summary>
+    /// <summary>
+    /// Rejoins the group. An eager member first revokes all its partitions; a cooperative member revokes only those of unsubscribed topics.
+    /// </summary>
     private void Rejoin()
     {
         if (_stage == Stage.Stable)

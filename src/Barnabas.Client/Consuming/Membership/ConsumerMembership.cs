@@ -95,7 +95,7 @@ internal sealed class ConsumerMembership : GroupMembership
     {
         if (error is ErrorCode.StaleMemberEpoch or ErrorCode.IllegalGeneration && _isJoined)
         {
-            SendHeartbeat(); // A new epoch is pending. Transactional commits report this as ILLEGAL_GENERATION.
+            SendHeartbeat(); // The heartbeat fetches the new member epoch. TxnOffsetCommit reports a stale epoch as ILLEGAL_GENERATION.
         }
         else if (_isJoined)
         {
@@ -136,7 +136,7 @@ internal sealed class ConsumerMembership : GroupMembership
         };
         if (sendFull || _sendTopics)
         {
-            // Null would mean "unchanged".
+            // Send an empty pattern instead of null, which would mean "unchanged".
             request.SubscribedTopicNames = [.. _topics];
             request.SubscribedTopicRegex = _pattern ?? "";
         }
@@ -179,7 +179,7 @@ internal sealed class ConsumerMembership : GroupMembership
                 return;
             }
 
-            // The coordinator may have missed the heartbeat, so the next one must be complete.
+            // The coordinator may have missed this heartbeat, so the next heartbeat must contain all fields.
             _sendFull = true;
             DueMs = Host.NowMs + Settings.RetryBackoffMs;
             return;
@@ -204,7 +204,8 @@ internal sealed class ConsumerMembership : GroupMembership
     }
 
     /// <summary>
-    /// Reconciles with the target assignment: revokes first, because other members wait for that, then assigns and acknowledges.
+    /// Reconciles with the target assignment. It revokes partitions first, because other members wait for them, then adds the new
+    /// partitions and acknowledges the result.
     /// </summary>
     private void Reconcile()
     {
@@ -233,7 +234,7 @@ internal sealed class ConsumerMembership : GroupMembership
                 }
             }
 
-            // The broker that served the metadata may lag behind the coordinator.
+            // A topic ID can be unresolved if the broker that served the metadata lags behind the coordinator.
             var lacksNames = names.Count < target.Count;
             TopicPartition[] revoked = [.. OwnedPartitions.Except(assigned)];
             if (revoked.Length == 0)
@@ -260,7 +261,7 @@ internal sealed class ConsumerMembership : GroupMembership
         _sendPartitions = true;
         SendHeartbeat();
 
-        // A full heartbeat makes the coordinator repeat the assignment, so unresolved topics are retried with the next one.
+        // A full heartbeat makes the coordinator repeat the assignment, which retries the unresolved topic IDs.
         _sendFull |= lacksNames;
         Reconcile();
     }

@@ -69,14 +69,17 @@ internal static class ConsumerProtocol
         return writer.Written.ToArray();
     }
 
-    /// <summary>Decodes a newer version as the highest known one, since versions only append fields.</summary>
+    /// <summary>
+    /// Decodes a versioned message. An unknown, newer version is read as the highest known version, because new versions only append
+    /// fields.
+    /// </summary>
     private static T Read<T>(ReadOnlySpan<byte> bytes, short highest)
         where T : IMessage<T>
     {
         var reader = new ByteReader(bytes);
         var version = reader.ReadInt16();
         return version < 0
-            ? throw new MalformedException($"version {version} of {T.Schema.Name}")
+            ? throw new MalformedException($"{T.Schema.Name} has the invalid version {version}")
             : MessageCodec.Decode<T>(bytes[reader.Position..], Math.Min(version, highest));
     }
 }

@@ -50,8 +50,8 @@ internal sealed class GroupMemberHost(ClientCore core, string groupId, Action ti
             AttemptTimeoutMs = request is JoinGroupRequest or SyncGroupRequest ? (int)Math.Min(timeoutMs, int.MaxValue) : 0,
             OnAttempt = error =>
             {
-                // The lost response may have carried an assignment, which the coordinator repeats only for a full heartbeat. The member
-                // sends one after a failure.
+                // A lost response may have carried an assignment, which the coordinator repeats only for a full heartbeat. Fail the request
+                // instead of retrying it, so that the member sends a full heartbeat.
                 if (request is ConsumerGroupHeartbeatRequest { MemberEpoch: > 0 } && error.IsRetriable())
                 {
                     pending!.Abort(new CallFailure(error, $"ConsumerGroupHeartbeat failed: {error.ProtocolName()}"));
@@ -65,7 +65,7 @@ internal sealed class GroupMemberHost(ClientCore core, string groupId, Action ti
     public void DescribeTopics(
         IReadOnlyCollection<string> topics, Action<IReadOnlyDictionary<string, IReadOnlyList<IReadOnlyCollection<string>>>> callback)
     {
-        // Keep the topics in the metadata, to detect changes.
+        // Include the topics in later metadata refreshes, to detect changed partition counts.
         foreach (var topic in topics)
         {
             core.Metadata.AddTopic(topic);

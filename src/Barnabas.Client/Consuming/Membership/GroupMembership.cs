@@ -67,7 +67,8 @@ internal abstract class GroupMembership(MemberSettings settings, IMemberHost hos
     public abstract void OnCommitRejected(ErrorCode error);
 
     /// <summary>Handles new topic metadata.</summary>
-    /// <param name="partitionCount">Returns 0 for a topic that does not exist, and null for an unknown one.</param>
+    /// <param name="partitionCount">Returns a topic's partition count: 0 if the topic does not exist, or null if its metadata is not
+    /// cached.</param>
     /// <returns>Whether this member is waiting for a topic to be created.</returns>
     public virtual bool OnTopicsChanged(Func<string, int?> partitionCount) => false;
 
@@ -108,7 +109,7 @@ internal abstract class GroupMembership(MemberSettings settings, IMemberHost hos
         ErrorCode.UnsupportedVersion =>
             "the broker does not support group.protocol=consumer, which needs Kafka 4.0 or later: set group.protocol=classic",
         ErrorCode.InconsistentGroupProtocol =>
-            "the group's members have no assignor in common: add one of theirs to partition.assignment.strategy",
+            "the group's members have no assignor in common: add an assignor of the other members to partition.assignment.strategy",
         _ => $"{error.ProtocolName()}{(text is null ? "" : ": " + text)}",
     });
 }

@@ -14,11 +14,12 @@ internal interface IMemberHost
     void TickAt(long dueMs);
 
     /// <summary>
-    /// Sends a request to the current coordinator. Group errors arrive in the response; a failure means that retries did not help.
+    /// Sends a request to the current coordinator, and retries network and coordinator errors. Other errors, such as REBALANCE_IN_PROGRESS,
+    /// arrive in the response.
     /// </summary>
     /// <param name="request">The request.</param>
     /// <param name="timeoutMs">The time limit for all attempts.</param>
-    /// <param name="done">Called once with the outcome.</param>
+    /// <param name="done">Called once, with the response or with the failure of the last attempt.</param>
     void Send<TResponse>(IMessage request, long timeoutMs, Action<TResponse?, CallFailure?> done)
         where TResponse : class, IMessage<TResponse>;
 

@@ -4,8 +4,8 @@ namespace Barnabas.Client.Consuming.Offsets;
 internal readonly record struct ProcessedOffset(PartitionRun Run, long Offset, int LeaderEpoch);
 
 /// <summary>
-/// Tracks the committed offset of each assigned partition. An offset counts only when the coordinator confirms it, so a failed commit is
-/// repeated. Owned by the client's loop.
+/// Tracks the committed offset of each assigned partition. An offset counts as committed only when the coordinator confirms it, so the next
+/// commit includes the offsets of a failed one. Owned by the client's loop.
 /// </summary>
 internal sealed class CommitLedger
 {
@@ -13,7 +13,7 @@ internal sealed class CommitLedger
 
     /// <summary>Starts tracking a run, replacing any earlier run of its partition.</summary>
     /// <param name="run">The new run.</param>
-    /// <param name="committed">The committed offset, or -1 if the run does not start there.</param>
+    /// <param name="committed">The committed offset if the run starts at that offset; otherwise -1.</param>
     public void Begin(PartitionRun run, long committed) => _runs[run.TopicPartition] = (run, committed);
 
     /// <summary>Stops tracking a partition.</summary>

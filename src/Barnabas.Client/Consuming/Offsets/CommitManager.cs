@@ -68,7 +68,7 @@ internal sealed class CommitManager
                 if (failure is not null)
                 {
                     _core.Settings.OnWarning($"the offsets of {partitions.Count} partitions were not committed, "
-                        + $"so their records will be delivered again: {failure.Message}");
+                        + $"so their uncommitted records will be delivered again: {failure.Message}");
                 }
 
                 done();

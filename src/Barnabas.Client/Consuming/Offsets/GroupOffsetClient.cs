@@ -9,14 +9,15 @@ namespace Barnabas.Client.Consuming.Offsets;
 internal readonly record struct CommittedOffset(long Offset, int LeaderEpoch);
 
 /// <summary>
-/// Sends OffsetCommit and OffsetFetch requests. It avoids the group connection, which a JoinGroup can block. Owned by the client's loop.
+/// Sends OffsetCommit and OffsetFetch requests. They do not use the group's heartbeat connection, which a JoinGroup can block. Owned by the
+/// client's loop.
 /// </summary>
 internal sealed class GroupOffsetClient(ClientCore core, string groupId, string? instanceId, Func<GroupMembership?> member)
 {
     /// <summary>The last version with topic names, and the first one of OffsetFetch with a list of groups.</summary>
     private const short LastVersionWithTopicNames = 9, FirstVersionWithGroupList = 8;
 
-    /// <summary>The first version of OffsetFetch that waits for transactions.</summary>
+    /// <summary>The first version of OffsetFetch with RequireStable, which waits for offsets in open transactions.</summary>
     private const short FirstVersionWithStableOffsets = 7;
 
     private readonly RequestTarget _coordinator = new RequestTarget.Coordinator(CoordinatorKind.Group, groupId);
@@ -44,7 +45,8 @@ internal sealed class GroupOffsetClient(ClientCore core, string groupId, string?
         {
             Target = _coordinator,
 
-            // With topic IDs, the coordinator rejects the offsets of a deleted topic instead of storing them for its successor.
+            // With topic IDs, the coordinator rejects the offsets of a deleted topic instead of storing them for a new topic of the same
+            // name.
             MaxVersion = topics.TrueForAll(topic => topic.Key.Id != Uuid.Zero) ? short.MaxValue : LastVersionWithTopicNames,
             GetError = response =>
                 FindRetriableError(response.Topics.SelectMany(topic => topic.Partitions.Select(partition => partition.ErrorCode))),
@@ -84,7 +86,7 @@ internal sealed class GroupOffsetClient(ClientCore core, string groupId, string?
 
                 if (failure is not null && current is not null && IsMembershipError(failure.Error))
                 {
-                    // An error about an earlier generation does not affect the member.
+                    // Ignore the error if the member has since joined a newer generation.
                     if (current.Generation == generation)
                     {
                         current.OnCommitRejected(failure.Error);
@@ -139,7 +141,7 @@ internal sealed class GroupOffsetClient(ClientCore core, string groupId, string?
     private static ErrorCode GetGroupError(OffsetFetchResponse response) =>
         response.Groups is [var group, ..] ? group.ErrorCode : response.ErrorCode;
 
-    /// <summary>Returns the partitions of either response layout.</summary>
+    /// <summary>Returns the partitions of an OffsetFetch response, with or without a list of groups.</summary>
     private static IEnumerable<(TopicPartition At, CommittedOffset Committed, ErrorCode Error)> GetPartitions(
         OffsetFetchResponse response) =>
         response.Groups is [var found, ..]

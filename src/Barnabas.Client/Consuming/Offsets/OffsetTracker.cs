@@ -16,7 +16,7 @@ internal sealed class OffsetTracker(PartitionRun run)
 
     public PartitionRun Run => run;
 
-    /// <summary>The number of records from the oldest unprocessed one on.</summary>
+    /// <summary>The number of tracked records: the oldest unprocessed record, and all records that were added after it.</summary>
     public int Count
     {
         get
@@ -44,7 +44,7 @@ internal sealed class OffsetTracker(PartitionRun run)
         }
     }
 
-    /// <summary>Records that no other record exists before this offset.</summary>
+    /// <summary>Records that reading has reached this offset, so that trailing transaction markers and gaps count as processed.</summary>
     public void AdvanceTo(long offset, int leaderEpoch)
     {
         lock (_lock)

@@ -49,23 +49,26 @@ internal sealed class PartitionRun(TopicPartition partition, long start, int epo
     /// <summary>Whether the partition was lost, so that another member may be processing the same records. Owned by the loop.</summary>
     public bool IsLost { get; set; }
 
-    /// <summary>The topic to which the offsets belong, or zero while it is unknown. Owned by the loop.</summary>
+    /// <summary>The ID of the topic to which the offsets belong, or zero while the ID is unknown. Owned by the client's loop.</summary>
     public Uuid TopicId { get; set; }
 
     /// <summary>Whether the partition was revoked or lost during this run. Owned by the loop.</summary>
     public bool IsUnassigned { get; set; }
 
-    /// <summary>The offset after the last record that the application received. Written by the reader.</summary>
+    /// <summary>The offset after the last record that the application received. Written by the read loop.</summary>
     public long DeliveredTo
     {
         get => Volatile.Read(ref _deliveredTo);
         set => Volatile.Write(ref _deliveredTo, value);
     }
 
-    /// <summary>The offset after the last unreadable record, or -1. Written by the reader before it throws.</summary>
+    /// <summary>The offset after the last unreadable record, or -1. Written by the read loop before it throws.</summary>
     public long UnreadableTo { get; set; } = -1;
 
-    /// <summary>The offset to which an aborted transaction returns: the last commit, or the start. Owned by the loop.</summary>
+    /// <summary>
+    /// The offset to which the consumer rewinds after an aborted transaction: the last committed offset, or the run's start. Owned by the
+    /// client's loop.
+    /// </summary>
     public long SettledTo { get; set; } = start;
 
     /// <summary>Whether an earlier run of the same assignment delivered records that no commit covers. Owned by the loop.</summary>
@@ -91,15 +94,17 @@ internal sealed class PartitionRun(TopicPartition partition, long start, int epo
         return false;
     }
 
-    /// <summary>Ends the work on a record. Returns whether a revocation may be waiting for that. Safe on any thread.</summary>
+    /// <summary>
+    /// Ends the work on a record. Returns true if this was the last work of a run that is being revoked. Safe on any thread.
+    /// </summary>
     public bool EndWork() => Interlocked.Decrement(ref _activeWork) == 0 && _state == RunState.Revoking;
 
     /// <summary>The offset before which all records are processed.</summary>
     public long ProcessedTo => Volatile.Read(ref _processedTo);
 
     /// <summary>
-    /// The leader epoch of the record before <see cref="ProcessedTo"/>, or a later one. Read it after that offset, because it is written
-    /// first: an epoch that is too old would look like log truncation.
+    /// The leader epoch of the record before <see cref="ProcessedTo"/>, or a later epoch. Read the offset first and then the epoch, the
+    /// reverse of the write order: an epoch that is too old would look like log truncation.
     /// </summary>
     public int ProcessedEpoch => Volatile.Read(ref _processedEpoch);
 

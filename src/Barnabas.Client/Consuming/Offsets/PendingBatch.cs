@@ -63,7 +63,7 @@ internal sealed class PendingBatch
         }
     }
 
-    /// <summary>Empties the batch. Returns whether a revocation may be waiting for that.</summary>
+    /// <summary>Empties the batch, and releases its partitions. Returns true if a revocation may be waiting for the release.</summary>
     public bool Release()
     {
         lock (_lock)

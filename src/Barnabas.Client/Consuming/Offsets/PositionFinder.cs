@@ -29,7 +29,10 @@ internal sealed class PositionFinder(ClientCore core, ConsumerSettings settings,
         }
     }
 
-    /// <summary>Reports the position of each partition as soon as it is known. A failure at the end means that some are missing.</summary>
+    /// <summary>
+    /// Reports the start position of each partition as soon as it is known. The final callback receives a failure if some positions were
+    /// not found.
+    /// </summary>
     public void Find(IReadOnlyCollection<TopicPartition> partitions, Action<TopicPartition, Position> found, Action<CallFailure?> done)
     {
         if (partitions.Count == 0 || commits.Committer is null)
@@ -56,7 +59,7 @@ internal sealed class PositionFinder(ClientCore core, ConsumerSettings settings,
     }
 
     /// <summary>
-    /// Finds where to continue after the leader rejected an offset. The result is the same offset if the leader has it by now.
+    /// Finds where to continue after the leader rejected an offset. The result is the same offset if it is now within the leader's log.
     /// </summary>
     /// <param name="partition">The partition.</param>
     /// <param name="offset">The rejected offset.</param>

@@ -1,8 +1,8 @@
 namespace Barnabas.Client.Consuming.Offsets;
 
 /// <summary>
-/// Tracks whether the offsets of a consumer still cover all records that it delivered since its last transaction ended. If they do not, a
-/// commit would write output whose input is read again. Owned by the client's loop.
+/// Tracks whether a transaction can still commit the offsets of all records that the consumer delivered since the last transaction ended.
+/// If not, committing would duplicate output, because those records are read again. Owned by the client's loop.
 /// </summary>
 internal sealed class TransactionLedger
 {
@@ -12,7 +12,8 @@ internal sealed class TransactionLedger
     public bool IsOpen { get; set; }
 
     /// <summary>
-    /// True after an abort until the application reads or seeks: the records that it still holds will be delivered again.
+    /// True after an abort, until the application reads or seeks. Records that the application still holds will be delivered again, so no
+    /// transaction may commit in the meantime.
     /// </summary>
     public bool AwaitsReread { get; set; }
 
