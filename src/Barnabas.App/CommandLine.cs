@@ -18,7 +18,7 @@ namespace Barnabas.App;
 /// <summary>The command tree of the program. Parses a command line, and runs the command or reports a usage error. Stateless.</summary>
 internal static class CommandLine
 {
-    /// <summary>Response files are disabled, because a key or a position may start with @.</summary>
+    /// <summary>The parser's configuration. Response files are disabled, because a record key or a position may start with @.</summary>
     public static ParserConfiguration Parsing { get; } = new() { ResponseFileTokenReplacer = null };
 
     /// <summary>Runs a command, and returns the exit code of the process. Throws only for a bug.</summary>
@@ -47,7 +47,6 @@ internal static class CommandLine
     /// <summary>Returns the error in a command line without running it; null if there is none.</summary>
     public static string? FindUsageError(string[] args) => UsageErrors.Find(Parse(args), args);
 
-    /// <summary>Creates all commands.</summary>
     public static RootCommand CreateRoot()
     {
         var root = new RootCommand("Barnabas is an event streaming platform compatible with Apache Kafka.")
@@ -65,14 +64,15 @@ internal static class CommandLine
             CreateVersionCommand(), CreateHelpCommand(),
         };
 
-        // Outside Windows, these aliases are paths.
+        // Outside Windows, /h and /? are file paths, not requests for help.
         var help = root.Options.OfType<HelpOption>().First();
         help.Aliases.Remove("/h");
         help.Aliases.Remove("/?");
         return root;
     }
 
-    // The parser has no hidden aliases: it lists an alias in the help, and prints no help at all for a hidden command.
+    // Former command names are replaced before parsing, because the parser has no hidden aliases: it lists an alias in the help, and prints
+    // no help at all for a hidden command.
     private static ParseResult Parse(string[] args) => CreateRoot().Parse(
         args switch
         {

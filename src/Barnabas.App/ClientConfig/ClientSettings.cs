@@ -29,7 +29,7 @@ internal enum ClientKinds
 /// </summary>
 internal sealed class ClientSettings
 {
-    /// <summary>The environment variable with the bootstrap servers, and the default without it.</summary>
+    /// <summary>The environment variable that holds the bootstrap servers, and the address to use if nothing sets them.</summary>
     public const string Variable = "KAFKA_BOOTSTRAP_SERVERS", DefaultBrokers = "127.0.0.1:9092";
 
     private const string ProviderKeys = "config.providers";
@@ -69,7 +69,7 @@ internal sealed class ClientSettings
 
         foreach (var entry in unknown)
         {
-            // The clients reject an unknown key that may be a security setting.
+            // Applying the entry throws if the unknown key may be a security setting.
             CreateOptions(kinds).ForEach(options => PropertiesFile.Apply(file!, [entry], options));
             Warn($"{file}, line {entry.Line}: {DescribeUnused(entry.Key)}");
         }
@@ -83,7 +83,10 @@ internal sealed class ClientSettings
     /// <summary>The flag, file or variable that <see cref="Brokers"/> comes from.</summary>
     public string Origin { get; }
 
-    /// <summary>The connection timeout. A user does not wait long, but a busy broker is slow to complete a TLS handshake.</summary>
+    /// <summary>
+    /// The default connection timeout: short, so that a command fails fast, but longer with TLS, because a busy broker is slow to complete
+    /// a handshake.
+    /// </summary>
     public int DefaultConnectTimeoutMs => Find("security.protocol")?.EndsWith("SSL", StringComparison.OrdinalIgnoreCase) == true
         ? 20_000 : 4_000;
 
@@ -119,7 +122,7 @@ internal sealed class ClientSettings
     /// <summary>The value of a key, from the command line or the file, or null.</summary>
     public string? Find(string key) => FindArgument(key) ?? _entries.Find(entry => entry.Key == key).Value;
 
-    /// <summary>Returns a message for each setting of the command line that has no effect on this command.</summary>
+    /// <summary>Returns a message for each command-line setting that has no effect on this command.</summary>
     /// <exception cref="ArgumentException">A setting is invalid.</exception>
     public List<string> FindUnusedArguments()
     {
@@ -138,7 +141,7 @@ internal sealed class ClientSettings
         return unused;
     }
 
-    /// <summary>Applies the settings to a client. They override the values that the options have.</summary>
+    /// <summary>Applies the settings to a client's options, overriding their current values.</summary>
     /// <exception cref="ArgumentException">A setting is invalid.</exception>
     public T Configure<T>(T options)
         where T : ClientOptions
@@ -194,7 +197,7 @@ internal sealed class ClientSettings
             return (entry.Value, $"{_file}, line {entry.Line}");
         }
 
-        // A warning is not enough: the command would run against another cluster.
+        // A misspelled bootstrap.servers is an error, not a warning: the command would otherwise run against another cluster.
         if (unknown.Find(client => NearestName.Find(client.Key, BrokerKeys) is not null
             || client.Key.Contains(BrokerKeys[0], StringComparison.OrdinalIgnoreCase)) is { Key: not null } misspelled)
         {

@@ -42,7 +42,7 @@ internal sealed class ConnectionOptions
         command.Add(new SettingsOption(kinds) { Description = "Set a client property; repeatable", HelpName = "KEY=VALUE" });
     }
 
-    /// <summary>True if the command line names a cluster or configures a client, for commands that also work without one.</summary>
+    /// <summary>Whether the command line has any connection option. Commands that also work without a cluster check this.</summary>
     public bool IsSpecified(ParseResult parsed) =>
         (parsed.GetResult(BrokerOptions[0]) ?? parsed.GetResult(FileOption) ?? parsed.GetResult(SettingsOption.Flag)) is not null;
 
@@ -56,7 +56,7 @@ internal sealed class ConnectionOptions
             parsed.GetValue<string?>(BrokerOptions[0]), parsed.GetValue<string?>(FileOption), parsed.GetValue(option) ?? [], option.Kinds);
     });
 
-    /// <summary>Returns the options of a client, once a broker accepts connections.</summary>
+    /// <summary>Checks that a broker accepts connections, and returns the client options for a command line.</summary>
     /// <exception cref="ArgumentException">A setting is invalid or has no effect.</exception>
     /// <exception cref="IOException">The file cannot be read, or no broker accepts a connection.</exception>
     public Task<T> ReadAsync<T>(ParseResult parsed, CancellationToken cancellationToken)

@@ -40,7 +40,7 @@ internal static class Reachability
     /// <summary>Returns the address and the reason why connecting failed, or null if the port accepts connections.</summary>
     public static async Task<string?> FindProblemAsync(string broker, CancellationToken timeout)
     {
-        // The client accepts more address forms, and reports invalid ones.
+        // The client accepts more address forms than this check, so validating the address is left to the client.
         if (!HostAndPort.TryParse(broker, out var address) || address.Host.Length == 0 || address.Port == 0)
         {
             return null;

@@ -79,10 +79,10 @@ internal static class AdminCommand
         Description = "The replication factor. Default: the broker's default.replication.factor",
     }.AtLeast(-1, short.MaxValue);
 
-    /// <summary>An option whose value is a <see cref="RecordPosition"/>.</summary>
+    /// <summary>Creates an option whose value is a <see cref="RecordPosition"/>.</summary>
     /// <param name="name">The name of the option.</param>
-    /// <param name="description">Its purpose.</param>
-    /// <param name="isShort">True to omit the forms, because another option of the command lists them.</param>
+    /// <param name="description">The help text.</param>
+    /// <param name="isShort">True to omit the position syntax from the help, because another option of the command shows it.</param>
     public static Option<string?> CreatePositionOption(string name, string description, bool isShort = false)
     {
         var option = new Option<string?>(name)
@@ -94,13 +94,13 @@ internal static class AdminCommand
         return option;
     }
 
-    /// <summary>Returns the offsets of a position in some partitions.</summary>
+    /// <summary>Resolves a position to an offset in each of the given partitions.</summary>
     public static Task<IReadOnlyDictionary<TopicPartition, long>> FindOffsetsAsync(
         Admin admin, ParseResult parsed, RecordPosition position, TopicPartition[] partitions, CancellationToken cancellationToken) =>
         position.FindAsync(
             admin, partitions, ConnectionOptions.Shared.GetSettings(parsed).Configure(new ConsumerOptions()), cancellationToken);
 
-    /// <summary>The option without which a destructive command only prints its plan.</summary>
+    /// <summary>Creates <c>--execute</c>. Without that option, a destructive command only prints its plan.</summary>
     public static Option<bool> CreateExecuteOption() => new("--execute") { Description = "Apply the change. Default: only show the plan" };
 
     /// <summary>Prints a plan and the cluster that it applies to. Returns true if the user asked to execute it.</summary>

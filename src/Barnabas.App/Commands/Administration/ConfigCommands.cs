@@ -13,12 +13,11 @@ namespace Barnabas.App.Commands.Administration;
 /// <summary><c>barnabas config</c>: shows and changes dynamic configuration. Stateless.</summary>
 internal static class ConfigCommands
 {
-    private const string AllBrokers = "all", Forms = "topic NAME, broker ID, broker all or group NAME";
+    private const string AllBrokers = "all", Forms = "'topic NAME', 'broker ID', 'broker all' or 'group NAME'";
 
     /// <summary>The prefix of per-listener keys. Brokers list these keys only when they are set.</summary>
     private const string ListenerKeyPrefix = "listener.name.";
 
-    /// <summary>Creates the command and its subcommands.</summary>
     public static Command CreateCommand() =>
         new("config", "Manage the configuration of topics, brokers and groups") { Get(), Set(), Unset() };
 
@@ -86,7 +85,7 @@ internal static class ConfigCommands
     private static bool HasKind(ParseResult line, string kind) => line.CommandResult.Command.Arguments[0] is var first
         && line.GetResult(first)?.Tokens is [var word] && word.Value == kind;
 
-    /// <summary>Sets settings, or unsets those whose value is null, and prints the old and new values.</summary>
+    /// <summary>Sets configuration keys, removes those whose value is null, and prints the old and new values.</summary>
     public static async Task ChangeAsync(
         Admin admin, ConfigResource resource, IEnumerable<KeyValuePair<string, string?>> changes, CancellationToken cancellationToken)
     {
@@ -138,13 +137,14 @@ internal static class ConfigCommands
         }
         catch (BarnabasException exception) when (exception.Error == ErrorCode.UnknownTopicOrPartition)
         {
-            await TopicLookup.FindAsync(admin, resource.Name, cancellationToken).ConfigureAwait(false); // Throws with a suggestion.
+            await TopicLookup.FindAsync(admin, resource.Name, cancellationToken).ConfigureAwait(false); // Throws an error that suggests a similar topic name.
             throw;
         }
     }
 
     /// <summary>
-    /// Rejects keys that resemble a known key. Other unknown keys may belong to a plug-in, so the cluster validates them.
+    /// Rejects unknown keys that look like a misspelled known key. Other unknown keys may belong to a plugin, so the cluster validates
+    /// them.
     /// </summary>
     private static async Task CheckKeysAsync(
         Admin admin, ConfigResource resource, IReadOnlyList<ConfigEntry> settings, IEnumerable<string> keys,

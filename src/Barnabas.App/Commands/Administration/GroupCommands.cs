@@ -12,7 +12,6 @@ namespace Barnabas.App.Commands.Administration;
 /// <summary><c>barnabas group</c>: shows consumer groups and their lag, resets offsets and deletes groups. Stateless.</summary>
 internal static class GroupCommands
 {
-    /// <summary>Creates the command and its subcommands.</summary>
     public static Command CreateCommand() =>
         new("group", "Manage consumer groups and their offsets") { List(), Describe(), Lag(), Seek(), Delete() };
 
@@ -123,7 +122,10 @@ internal static class GroupCommands
         });
     }
 
-    /// <summary>Shifts the committed offsets within their logs. Partitions without a committed offset are left out.</summary>
+    /// <summary>
+    /// Returns the committed offsets plus the shift, clamped to each log's start and end. Partitions without a committed offset are
+    /// omitted.
+    /// </summary>
     private static async Task<IReadOnlyDictionary<TopicPartition, long>> ShiftAsync(
         Admin admin, IReadOnlyDictionary<TopicPartition, GroupOffset> committed, TopicPartition[] partitions, long shift,
         CancellationToken cancellationToken)

@@ -13,10 +13,9 @@ internal static class QuotaCommands
 {
     private const string DefaultEntityLabel = "(all others)";
 
-    /// <summary>Kafka's quota keys. The last key applies only to IP addresses.</summary>
+    /// <summary>The names of Kafka's quotas.</summary>
     private static readonly string[] Keys = [.. QuotaKeys.All];
 
-    /// <summary>Creates the command and its subcommands.</summary>
     public static Command CreateCommand() =>
         new("quota", "Manage quotas for users, client IDs and IP addresses") { List(), Set(), Remove() };
 

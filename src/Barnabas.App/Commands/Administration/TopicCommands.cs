@@ -13,7 +13,6 @@ namespace Barnabas.App.Commands.Administration;
 /// <summary><c>barnabas topic</c>: creates, shows, changes and deletes topics. Stateless.</summary>
 internal static class TopicCommands
 {
-    /// <summary>Creates the command and its subcommands.</summary>
     public static Command CreateCommand() => new("topic", "Manage topics")
     {
         Create(), List(), Describe(), Alter(), AddPartitions(), Trim(), Purge(), Delete(),
@@ -99,7 +98,7 @@ internal static class TopicCommands
             var starts = await admin.Topics.GetBeginningOffsetsAsync(withLeader, token).ConfigureAwait(false);
             var ends = await admin.Topics.GetEndOffsetsAsync(withLeader, token).ConfigureAwait(false);
 
-            // The topic is a column only if there are several.
+            // The topic column is omitted if there is only one topic.
             var skipped = topics.Count > 1 ? 0 : 1;
             var table = new Table(new[] { "topic", "partition", "leader", "replicas", "in sync", "start", "end" }[skipped..]);
             foreach (var (topic, partition) in topics.SelectMany(topic => topic.Partitions, (topic, partition) => (topic.Name, partition)))
@@ -169,7 +168,7 @@ internal static class TopicCommands
                 throw new ArgumentException($"{larger.Name} has {larger.Partitions.Count} partitions, and partitions cannot be removed");
             }
 
-            // Settings come first: they can be rejected, and adding partitions cannot be undone.
+            // The configuration is changed first, because the cluster may reject it, and adding partitions cannot be undone.
             foreach (var topic in changes.Count > 0 ? topics : [])
             {
                 await ConfigCommands.ChangeAsync(admin, ConfigResource.Topic(topic.Name), changes, token).ConfigureAwait(false);

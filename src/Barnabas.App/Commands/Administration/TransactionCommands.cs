@@ -12,7 +12,6 @@ namespace Barnabas.App.Commands.Administration;
 /// <summary><c>barnabas txn</c>: shows transactions and aborts hanging ones. Stateless.</summary>
 internal static class TransactionCommands
 {
-    /// <summary>Creates the command and its subcommands.</summary>
     public static Command CreateCommand() => new("txn", "Inspect and abort transactions") { List(), Describe(), Abort() };
 
     private static Command List()

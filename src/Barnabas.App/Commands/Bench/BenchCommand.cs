@@ -13,7 +13,6 @@ internal static class BenchCommand
 {
     private const int MaxSeconds = 3600, MinSizeBytes = sizeof(long), MaxSizeBytes = 1_000_000;
 
-    /// <summary>Creates the command.</summary>
     public static Command CreateCommand()
     {
         var seconds = new Option<int>(

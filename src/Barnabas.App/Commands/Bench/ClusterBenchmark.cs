@@ -9,7 +9,7 @@ namespace Barnabas.App.Commands.Bench;
 internal sealed class ClusterBenchmark(
     string topic, ProducerOptions producerOptions, ConsumerOptions consumerOptions, TimeSpan maxDuration, int sizeBytes, Table table)
 {
-    /// <summary>Limits the disk space that the benchmark uses on a fast disk.</summary>
+    /// <summary>The maximum amount of data that the benchmark produces, so that it cannot fill a fast disk.</summary>
     private const long MaxBytes = 1 << 30;
 
     /// <summary>The record rate of the latency step. It is low enough that records do not queue.</summary>
@@ -42,7 +42,7 @@ internal sealed class ClusterBenchmark(
         await producer.SendAsync(topic, null, value, cancellationToken).ConfigureAwait(false);
         var (clock, count) = (Stopwatch.StartNew(), 0);
 
-        // The flush reports failed sends.
+        // The sends are not awaited, because FlushAsync reports any failure.
         for (; clock.Elapsed < maxDuration && (long)count * sizeBytes < MaxBytes; count++)
         {
             cancellationToken.ThrowIfCancellationRequested();
@@ -85,7 +85,7 @@ internal sealed class ClusterBenchmark(
             consumer.Seek(partition, end);
         }
 
-        // The first records would include the connection setup.
+        // Without a warm-up, the first latencies would include the connection setup.
         await WarmUpAsync(producer, partitions, cancellationToken).ConfigureAwait(false);
         var count = (int)(maxDuration.TotalSeconds * LatencyRecordsPerSecond);
         var (acknowledged, arrived) = (new double[count], new double[count]);

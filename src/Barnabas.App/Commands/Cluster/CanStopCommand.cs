@@ -15,7 +15,6 @@ namespace Barnabas.App.Commands.Cluster;
 /// </summary>
 internal static class CanStopCommand
 {
-    /// <summary>The name of the command.</summary>
     public const string Name = "can-stop";
 
     /// <summary>The exit codes. Every error, including a usage error, is <see cref="Unknown"/>.</summary>
@@ -27,7 +26,6 @@ internal static class CanStopCommand
     private const string MinIsrKey = "min.insync.replicas";
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Creates the command.</summary>
     public static Command CreateCommand()
     {
         var nodes = new Argument<string[]>("node") { Description = "The IDs of the nodes to stop", Arity = ArgumentArity.OneOrMore };
@@ -111,7 +109,7 @@ internal static class CanStopCommand
             // The topic was deleted between the two requests.
             { ErrorCode: ErrorCode.UnknownTopicOrPartition } => 1,
             var result => throw new InvalidDataException(
-                $"cannot read {MinIsrKey} of topic {topic} ({result?.ErrorCode}); the command needs the describe-configs permission"),
+                $"cannot read {MinIsrKey} of topic {topic} ({result?.ErrorCode}); the command needs DescribeConfigs on every topic"),
         };
 
     // Returns null if the broker cannot describe the quorum. Only the quorum leader can, but Kafka brokers forward the request to it.

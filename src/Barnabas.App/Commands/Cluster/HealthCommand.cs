@@ -17,10 +17,12 @@ internal static class HealthCommand
     private const short MetadataVersion = 4, DescribeClusterVersion = 1;
     private const sbyte ControllerEndpointType = 2;
 
-    /// <summary>Shorter than the usual timeout of a container health check, so that the command can report the cause.</summary>
+    /// <summary>
+    /// The probe's timeout. It is shorter than the usual timeout of a container health check, so that the command can still report the
+    /// cause.
+    /// </summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>Creates the command.</summary>
     public static Command CreateCommand()
     {
         var command = new Command("health", "Check whether a node is ready. Exits with 0 if it is, and with 1 otherwise");
@@ -100,8 +102,8 @@ internal static class HealthCommand
         }
         catch (EndOfStreamException) when (probe.IsPlaintext)
         {
-            // A SASL listener closes the connection at both requests. It accepts connections only when the broker is ready, so a successful
-            // ApiVersions handshake is enough.
+            // Without authentication, a SASL listener closes the connection on both Metadata and DescribeCluster. It accepts connections
+            // only when the broker is ready, so a successful ApiVersions handshake is enough.
             return await probe.RunAsync<string?>(node, _ => null, cancellationToken).ConfigureAwait(false);
         }
     }

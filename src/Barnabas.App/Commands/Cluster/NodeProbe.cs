@@ -9,8 +9,8 @@ using Barnabas.Client.Connections;
 namespace Barnabas.App.Commands.Cluster;
 
 /// <summary>
-/// Sends requests to specific nodes for <c>health</c> and <c>cluster can-stop</c>. An admin client does not fit: it may pick another
-/// broker, and it retries until its timeout. Immutable.
+/// Sends requests to specific nodes for <c>health</c> and <c>cluster can-stop</c>. An admin client is unsuitable, because it may pick
+/// another broker and retries until its timeout. Immutable.
 /// </summary>
 internal sealed class NodeProbe
 {
