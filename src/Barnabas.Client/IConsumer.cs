@@ -18,8 +18,8 @@ public interface IConsumer<TKey, TValue> : IAsyncDisposable, IDisposable
     void Subscribe(params string[] topics);
 
     /// <summary>
-    /// Subscribes to all topics whose whole name matches a regular expression, including topics that are created later. The broker matches
-    /// with the consumer protocol (RE2/J syntax), and the client with the classic protocol (.NET syntax).
+    /// Subscribes to all topics whose whole name matches a regular expression, including topics that are created later. With the consumer
+    /// protocol, the broker evaluates the pattern (RE2/J syntax). With the classic protocol, the client evaluates it (.NET syntax).
     /// </summary>
     /// <exception cref="ArgumentException">The pattern is invalid. With the consumer protocol, reading reports this instead.</exception>
     /// <exception cref="NotSupportedException">The pattern uses lookarounds or backreferences.</exception>

@@ -151,7 +151,7 @@ public sealed class Producer<TKey, TValue> : IProducer<TKey, TValue>
         }
         catch (OperationCanceledException)
         {
-            // The caller never gets the transaction, which would stay open and block every later one.
+            // The caller never receives the transaction, so abort it. Otherwise, it would stay open and block every later transaction.
             _ = beginning.ContinueWith(
                 static begun => begun.Result.DisposeAsync().AsTask(), CancellationToken.None, TaskContinuationOptions.OnlyOnRanToCompletion,
                 TaskScheduler.Default);

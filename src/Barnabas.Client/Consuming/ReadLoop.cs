@@ -141,7 +141,7 @@ internal sealed class ReadLoop<TKey, TValue> : IAsyncDisposable
         }
     }
 
-    /// <summary>Returns the unprocessed records, at which the next loop starts.</summary>
+    /// <summary>Ends the loop, and returns the unprocessed records to the buffer, so that the next loop starts with them.</summary>
     public async ValueTask DisposeAsync()
     {
         if (_isDisposed)

@@ -17,10 +17,10 @@ internal sealed class RecordDispatcher<TKey, TValue>(
     private readonly LaneScheduler<TKey, TValue> _lanes = new(concurrency * MaxReadyPerWorker, core.Settings.MaxBufferedBytes / 4);
     private ExceptionDispatchInfo? _failure;
 
-    /// <summary>Dispatches records until reading ends or a handler fails, then waits for the running handlers.</summary>
-    /// <param name="reader">The reader. It must observe <paramref name="stop"/>, because a handler can fail while no records
+    /// <summary>Reads records and dispatches them until reading ends or a handler fails, then waits for the running handlers.</summary>
+    /// <param name="reader">The read loop. It must observe <paramref name="stop"/>, because a handler can fail while no records
     /// arrive.</param>
-    /// <param name="stop">Stops the reader and the handlers.</param>
+    /// <param name="stop">Stops the read loop and the handlers.</param>
     public async Task RunAsync(ReadLoop<TKey, TValue> reader, CancellationTokenSource stop)
     {
         using var drop = CancellationTokenSource.CreateLinkedTokenSource(stop.Token);
@@ -98,7 +98,7 @@ internal sealed class RecordDispatcher<TKey, TValue>(
             var record = lane.Head.Record;
             if (stop.IsCancellationRequested || !record.Run.TryBeginWork())
             {
-                // The failed attempt counted as work for a moment, and a revocation may have seen that.
+                // TryBeginWork briefly counted this record as active work, so a revocation may be waiting for it.
                 if (record.Run.State == RunState.Revoking)
                 {
                     core.OnHandlerFinished();
@@ -172,13 +172,15 @@ internal sealed class RecordDispatcher<TKey, TValue>(
                 throw;
             }
 
-            // Accept any exception type, because libraries report cancellation with their own exceptions.
+            // The handler was canceled, so retry without counting a failure. Any exception type is accepted, because libraries report
+            // cancellation with their own exceptions.
             if (cancellationToken.IsCancellationRequested)
             {
                 return TimeSpan.Zero;
             }
 
-            // A failing handler is making progress, although it frees no capacity. Leaving the group would reset the failure counts.
+            // Count a failed attempt as a read for max.poll.interval.ms, although it frees no capacity. Leaving the group would reset the
+            // failure counts.
             core.LastReadMs = Environment.TickCount64;
             return await failed(record, error, ++lane.Failures).ConfigureAwait(false);
         }

@@ -12,12 +12,16 @@ namespace Barnabas.Client.Consuming;
 /// <param name="fail">Receives the non-retriable error of a subscribed topic.</param>
 internal sealed class TopicWatch(ClientCore core, IEnumerable<TopicPartition> assigned, Action<CallFailure> fail)
 {
-    /// <summary>A topic that was just created can be missing from a broker's metadata for a moment.</summary>
+    /// <summary>
+    /// The delay before a warning, because a topic that was just created can briefly be missing from a broker's metadata.
+    /// </summary>
     private const int GraceMs = 1000;
 
     private readonly LoopTimer _recheck = new(core.Loop, core.Metadata.Refresh);
 
-    /// <summary>When each current warning is due; <see cref="long.MaxValue"/> once it was reported.</summary>
+    /// <summary>
+    /// The time at which each pending warning is due, by its text; <see cref="long.MaxValue"/> once the warning was reported.
+    /// </summary>
     private Dictionary<string, long> _dueUs = [];
 
     /// <summary>The subscribed topics.</summary>
@@ -26,7 +30,9 @@ internal sealed class TopicWatch(ClientCore core, IEnumerable<TopicPartition> as
     /// <summary>True while a subscribed topic is not known to be readable.</summary>
     public bool NeedsMetadata => Topics.Any(topic => core.Metadata.View.Topics.GetValueOrDefault(topic)?.Error != ErrorCode.None);
 
-    /// <summary>Requests the metadata of the subscribed topics, which no other request needs while they have no partitions.</summary>
+    /// <summary>
+    /// Requests the metadata of the subscribed topics. Nothing else requests it for a topic with no partition assigned to this consumer.
+    /// </summary>
     public void Request()
     {
         if (Topics.Length > 0)
@@ -36,7 +42,9 @@ internal sealed class TopicWatch(ClientCore core, IEnumerable<TopicPartition> as
         }
     }
 
-    /// <summary>Checks new metadata.</summary>
+    /// <summary>
+    /// Warns about topics and partitions that are still missing from new metadata, and reports non-retriable errors of subscribed topics.
+    /// </summary>
     public void Check(ClusterView view)
     {
         var before = _dueUs;

@@ -78,7 +78,7 @@ internal sealed class ClientKeyTable
     {
         if (_keys.TryGetValue(key, out var set))
         {
-            // The Java client trims every value. Only librdkafka has these two keys, and it trims nothing.
+            // The Java client trims every value. The user name and password keys exist only in librdkafka, which trims nothing.
             set(options, new ClientSetting(key, key is "sasl.username" or "sasl.password" ? value : value.Trim()));
             return true;
         }

@@ -34,7 +34,9 @@ internal static class CommonKeys
 
     private static int ParseIdleMs(ClientSetting value) => value.Milliseconds(-1) is > 0 and var ms ? ms : int.MaxValue;
 
-    /// <summary>librdkafka disables the refresh with -1, and the Java client refreshes as often as possible with 0.</summary>
+    /// <summary>
+    /// Parses the metadata refresh interval. In librdkafka, -1 disables the refresh. In the Java client, 0 refreshes as often as possible.
+    /// </summary>
     private static int ParseAgeMs(ClientSetting value) =>
         value.Milliseconds(-1) switch { -1 => int.MaxValue, 0 => MinMetadataAgeMs, var ms => ms };
 }

@@ -5,7 +5,9 @@ namespace Barnabas.Client.Options;
 /// <summary>Converts between the <see cref="TimeSpan"/> form and the millisecond form of an option. Stateless.</summary>
 internal static class Durations
 {
-    /// <summary>Converts to whole milliseconds, rounding up. An infinite or longer duration becomes <see cref="int.MaxValue"/>.</summary>
+    /// <summary>
+    /// Converts to whole milliseconds, rounding up. An infinite or very long duration becomes <see cref="int.MaxValue"/>.
+    /// </summary>
     /// <exception cref="ArgumentOutOfRangeException">The duration is below <paramref name="minMs"/>.</exception>
     public static int ToMs(TimeSpan value, int minMs, [CallerMemberName] string option = "") =>
         value == Timeout.InfiniteTimeSpan ? int.MaxValue

@@ -27,7 +27,7 @@ internal static class PropertiesFile
         {
             // A warning about each unknown line would leak the private key.
             throw new ArgumentException(
-                $"{path} is a key or a certificate; name a text file with lines like ssl.certificate.location={path}");
+                $"{path} is a key or a certificate; specify a properties file with lines such as ssl.certificate.location={path}");
         }
 
         return [.. entries.GroupBy(entry => entry.Key).Select(group => group.Last()).OrderBy(entry => entry.Line)
@@ -71,12 +71,12 @@ internal static class PropertiesFile
             : JavaProperties.Read(bytes.StartsWith(Encoding.UTF8.Preamble) ? bytes[Encoding.UTF8.Preamble.Length..] : bytes);
     }
 
-    // Pipes and devices have no length, and some never end.
+    // Read in chunks up to a limit, because pipes and devices have no length, and some never end.
     private static byte[] ReadBytes(string path)
     {
         if (Directory.Exists(path))
         {
-            throw new IOException($"{path} is a directory; name a properties file");
+            throw new IOException($"{path} is a directory; specify a properties file");
         }
 
         using var file = File.OpenRead(path);
@@ -87,7 +87,7 @@ internal static class PropertiesFile
             bytes.Write(chunk[..count]);
             if (bytes.Length > MaxBytes)
             {
-                throw new ArgumentException($"{path} is larger than {MaxBytes >> 20} MiB; name a properties file");
+                throw new ArgumentException($"{path} is larger than {MaxBytes >> 20} MiB; specify a properties file");
             }
         }
 

@@ -3,8 +3,8 @@ using Barnabas.Base.Text;
 namespace Barnabas.Client.Options;
 
 /// <summary>
-/// <c>security.protocol</c> and the <c>sasl.*</c> keys, in any order. As in Kafka's clients, <c>sasl.*</c> has no effect when the protocol
-/// has no SASL, so a value that this client cannot honor fails only when SASL is used. Stateless.
+/// Applies <c>security.protocol</c> and the <c>sasl.*</c> keys, which may be set in any order. As in Kafka's clients, <c>sasl.*</c> has no
+/// effect when the protocol has no SASL, so a value that this client cannot honor fails only when SASL is used. Stateless.
 /// </summary>
 internal static class SaslKeys
 {
@@ -61,7 +61,7 @@ internal static class SaslKeys
         }
     }
 
-    /// <summary>Kafka's own classes for OAUTHBEARER do what this client does with a token file.</summary>
+    /// <summary>Accepts only Kafka's built-in OAUTHBEARER classes, whose behavior this client provides with a token file.</summary>
     private static void SetJavaClass(ClientSecurity security, ClientSetting value) =>
         security.SaslErrors[value.Key] = value.Text.Length == 0 || value.Text.StartsWith(BearerPackage, StringComparison.Ordinal)
             ? null

@@ -23,6 +23,9 @@ internal sealed class TlsProperties
     /// <summary>The allowed cipher suites, or empty for the system default.</summary>
     public TlsCipherSuite[] CipherSuites { get; set; } = [];
 
-    /// <summary>The versions to offer. As in Java, an explicit list wins; <see cref="SslProtocols.None"/> is the system's choice.</summary>
+    /// <summary>
+    /// The TLS versions to offer. As in Java, <c>ssl.enabled.protocols</c> takes precedence over <c>ssl.protocol</c>.
+    /// <see cref="SslProtocols.None"/> lets the system choose.
+    /// </summary>
     public SslProtocols Protocols => EnabledProtocols != SslProtocols.None || AllowsTls13 ? EnabledProtocols : SslProtocols.Tls12;
 }

@@ -25,8 +25,8 @@ internal sealed class KeylessPartitioner(KeylessSpread spread, int batchBytes, R
     private long _bytes;
 
     /// <summary>Returns the partition for the next record.</summary>
-    /// <param name="queuedBytes">The unsent bytes of each partition, so that slow partitions receive less, or -1 for one without a
-    /// leader.</param>
+    /// <param name="queuedBytes">The queued bytes of each partition, or -1 for a partition without a leader. Partitions with a longer queue
+    /// are chosen less often.</param>
     public int Next(ReadOnlySpan<long> queuedBytes)
     {
         Check.That(queuedBytes.Length > 0);
