@@ -12,10 +12,10 @@ internal static class CommandRunner
     /// <summary>The exit codes that shells report for SIGINT, SIGPIPE and SIGTERM.</summary>
     public const int Interrupted = 130, BrokenPipe = 141, Terminated = 143;
 
-    /// <summary>After a signal, the time that a command has to commit and to leave its group.</summary>
+    /// <summary>The time that a command has after a signal to commit its offsets and leave its group.</summary>
     public static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Sets the action of a command.</summary>
+    /// <summary>Sets a command's action, wrapped so that expected failures become a message and an exit code.</summary>
     public static void SetCheckedAction(this Command command, Func<ParseResult, CancellationToken, Task<int>> action) => command.SetAction(
         (parsed, cancellationToken) => RunAsync(
             () => action(parsed, cancellationToken), exception => AuthorizationHint.Explain(exception, parsed), cancellationToken));

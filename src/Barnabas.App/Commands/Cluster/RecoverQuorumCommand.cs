@@ -20,7 +20,6 @@ internal static class RecoverQuorumCommand
     /// <summary>The name of the command, and its former name, which remains as a hidden alias.</summary>
     public const string Name = "recover-quorum", FormerName = "rescue";
 
-    /// <summary>Creates the command.</summary>
     public static Command CreateCommand()
     {
         var command =

@@ -60,7 +60,6 @@ internal static class CompletionCommand
 
         """;
 
-    /// <summary>Creates the command.</summary>
     public static Command CreateCommand()
     {
         var shell = new Argument<string>("shell") { Description = "bash, zsh, fish or powershell" };

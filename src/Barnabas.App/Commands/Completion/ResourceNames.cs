@@ -14,12 +14,14 @@ namespace Barnabas.App.Commands.Completion;
 /// </summary>
 internal static class ResourceNames
 {
-    /// <summary>Shell completion must not block for longer.</summary>
+    /// <summary>The longest time that shell completion may block.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
 
     private const int MaxListedNames = 5;
 
-    /// <summary>Completes topic names, if <paramref name="applies"/> accepts the line so far.</summary>
+    /// <summary>
+    /// Adds shell completion of topic names, optionally only if <paramref name="applies"/> returns true for the partial command line.
+    /// </summary>
     public static Argument<T> CompleteTopics<T>(this Argument<T> argument, Predicate<ParseResult>? applies = null) =>
         argument.Complete(ListTopicsAsync, applies);
 
@@ -102,7 +104,7 @@ internal static class ResourceNames
             var admin = await AdminCommand.CreateAdminAsync(parsed, timeout.Token).ConfigureAwait(false);
             await using var _ = admin.ConfigureAwait(false);
 
-            // A name may contain control characters, and the shell prints it.
+            // Names with control characters are omitted, because the shell would print them unescaped.
             return [.. (await list(admin, timeout.Token).ConfigureAwait(false))
                 .Where(name => Terminal.Escape(Encoding.UTF8.GetBytes(name)) == name).Select(name => new CompletionItem(name))];
         }

@@ -12,7 +12,9 @@ namespace Barnabas.App.Commands.Doctor;
 /// <summary>Runs the checks of <c>barnabas doctor</c> from a client's point of view. Used by one caller.</summary>
 internal sealed class ClusterDiagnosis(Admin admin, Func<string, Task<Admin>> connect)
 {
-    /// <summary>A broker needs a file descriptor for each partition and each connection.</summary>
+    /// <summary>
+    /// The open file limit below which a problem is reported. A broker needs a file descriptor for each partition and each connection.
+    /// </summary>
     private const int MinOpenFiles = 4096;
 
     /// <summary>The disk usage above which a log directory is reported.</summary>
@@ -173,7 +175,7 @@ internal sealed class ClusterDiagnosis(Admin admin, Func<string, Task<Admin>> co
         return findings;
     }
 
-    // A broker that is down may have the newest records, so starting it comes before an election that loses them.
+    // A broker that is down may have the newest records, so the advice is to start it before trying an unclean election.
     private static string SuggestFix(ClusterInfo cluster, TopicInfo topic, PartitionInfo partition)
     {
         var running = partition.Replicas.Where(id => cluster.Brokers.Any(broker => broker.Id == id && !broker.IsFenced)).ToList();

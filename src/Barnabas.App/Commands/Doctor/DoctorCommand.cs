@@ -12,7 +12,6 @@ internal static class DoctorCommand
 {
     private const int CallTimeoutMs = 30_000;
 
-    /// <summary>Creates the command.</summary>
     public static Command CreateCommand()
     {
         var format = new Option<string?>("--output", "-o")

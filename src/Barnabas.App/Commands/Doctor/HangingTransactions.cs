@@ -23,8 +23,8 @@ internal static class HangingTransactions
         var known = await Task.WhenAll(owners.Select(owner => admin.Transactions.DescribeAsync(owner.Id, cancellationToken)))
             .ConfigureAwait(false);
 
-        // A coordinator tracks a transaction until every partition has its marker. A transaction that is open both before and after the
-        // coordinators responded without it is therefore hanging.
+        // A coordinator tracks a transaction until every partition has its marker. So a transaction is hanging if no coordinator reported
+        // it, although it was open both before and after the coordinators were queried.
         var after = await FindOpenAsync(admin, topic, cancellationToken).ConfigureAwait(false);
         return [.. after.Where(open =>
             before.Any(earlier => (earlier.Partition, earlier.ProducerId, earlier.TransactionStart) == (open.Partition, open.ProducerId,

@@ -9,14 +9,15 @@ internal static class QuorumDiagnosis
     private const string About = "controllers";
     private const int MaxAttempts = 4;
 
-    // A live node fetches twice a second.
+    // A running node fetches the metadata log twice a second.
     private static readonly TimeSpan MaxFetchAge = TimeSpan.FromSeconds(3), RetryDelay = TimeSpan.FromSeconds(1);
 
-    // Several election timeouts.
+    // Long enough for several elections.
     private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(20);
 
     /// <summary>
-    /// Describes the quorum, and again for a few seconds if a voter is missing: a new leader has not seen every voter yet.
+    /// Checks the quorum. Repeats the check for a few seconds while it finds a problem, because a new leader has not heard from every voter
+    /// yet.
     /// </summary>
     public static async Task<List<Finding>> RunAsync(Admin admin, CancellationToken cancellationToken)
     {

@@ -26,7 +26,7 @@ internal sealed class FileDump(bool isJson, CancellationToken cancellationToken)
     private static readonly string[] TextFileSuffixes =
         ["-checkpoint", "partition.metadata", "meta.properties", "quorum-state", ".kafka_cleanshutdown"];
 
-    /// <summary>The suffixes of files that await a swap or a deletion.</summary>
+    /// <summary>The suffixes of files that log compaction or deletion has not finished with.</summary>
     private static readonly string[] TransientSuffixes = [".deleted", ".cleaned", ".swap"];
 
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
@@ -91,7 +91,7 @@ internal sealed class FileDump(bool isJson, CancellationToken cancellationToken)
         }
         else if (!TryPrintIndex(path))
         {
-            throw new IOException($"{path} is not a log file");
+            throw new IOException($"{path} is not a log file; specify a segment, an index, a snapshot or a checkpoint");
         }
     }
 
@@ -202,7 +202,7 @@ internal sealed class FileDump(bool isJson, CancellationToken cancellationToken)
         }
         catch (MalformedException exception)
         {
-            Console.Error.WriteLine($"barnabas: the batch at byte {file.Position}: {exception.Message}");
+            Console.Error.WriteLine($"barnabas: cannot read the batch at byte {file.Position}: {exception.Message}");
             return false;
         }
     }

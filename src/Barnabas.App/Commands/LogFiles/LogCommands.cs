@@ -9,7 +9,6 @@ namespace Barnabas.App.Commands.LogFiles;
 /// <summary><c>barnabas log</c>: reads a broker's files without a running broker. Stateless.</summary>
 internal static class LogCommands
 {
-    /// <summary>Creates the command and its subcommands.</summary>
     public static Command CreateCommand() => new("log", "Inspect a broker's files offline") { Dump(), Verify() };
 
     private static Argument<string[]> CreatePathsArgument() => new("path")

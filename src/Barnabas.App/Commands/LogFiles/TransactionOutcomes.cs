@@ -12,10 +12,10 @@ internal sealed class TransactionOutcomes
 {
     private readonly Dictionary<long, List<(long Offset, bool IsCommit)>> _markers = [];
 
-    /// <summary>Offsets after which a batch is corrupt, and may have been a marker.</summary>
+    /// <summary>The last valid offset before each corrupt batch that may have been a transaction marker.</summary>
     private readonly List<long> _corruptAfterOffsets = [];
 
-    /// <summary>Reads the markers of segments.</summary>
+    /// <summary>Reads the transaction markers in the given segments.</summary>
     public TransactionOutcomes(IEnumerable<string> segments, CancellationToken cancellationToken)
     {
         var lastOffset = -1L;
@@ -52,7 +52,10 @@ internal sealed class TransactionOutcomes
         }
     }
 
-    /// <summary>Returns the mark for the records of a transactional batch; null if they are committed.</summary>
+    /// <summary>
+    /// Returns the outcome of a transactional batch: <see cref="RecordJson.Aborted"/>, <see cref="RecordJson.Unresolved"/>, or null if it
+    /// was committed.
+    /// </summary>
     public string? Find(in RecordBatchHeader batch)
     {
         var (markers, offset) = (_markers.GetValueOrDefault(batch.ProducerId) ?? [], batch.LastOffset);

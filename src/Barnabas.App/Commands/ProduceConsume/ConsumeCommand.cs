@@ -34,7 +34,7 @@ internal sealed class ConsumeCommand
     private readonly Option<bool> _fromBeginning = new("--from-beginning") { Description = "The same as --from start", Hidden = true };
 
     private readonly Option<string?> _until =
-        AdminCommand.CreatePositionOption("--until", "Exit before this position, or at the current end", isShort: true);
+        AdminCommand.CreatePositionOption("--until", "Exit on reaching this position (exclusive) or the current end, whichever comes first", isShort: true);
 
     private readonly Option<int?> _count = new Option<int?>("--count", "-n") { Description = "Exit after this many records" }.AtLeast(0);
 
@@ -61,7 +61,6 @@ internal sealed class ConsumeCommand
         Description = "Join this consumer group, and commit the records that were printed", HelpName = "GROUP",
     }.CompleteGroups();
 
-    /// <summary>Creates the command.</summary>
     public static Command CreateCommand()
     {
         var self = new ConsumeCommand();
@@ -165,7 +164,7 @@ internal sealed class ConsumeCommand
 
         if (from is not null)
         {
-            // After retention has deleted a requested offset, the earliest one is the closest.
+            // If retention deletes the requested offset, the consumer continues at the earliest offset, which is the closest.
             var reset = from.IsEnd ? OffsetReset.Latest : OffsetReset.Earliest;
             options.OffsetReset = settings.FindArgument("auto.offset.reset") is not { } given ? reset
                 : options.OffsetReset == reset || from is { IsStart: false, IsEnd: false } ? options.OffsetReset

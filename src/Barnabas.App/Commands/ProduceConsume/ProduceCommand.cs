@@ -26,7 +26,7 @@ internal sealed class ProduceCommand
 
     private readonly Option<string?> _format = new("--format", "-f")
     {
-        Description = @"The fields of a line: %k key, %v value, %p partition; %k{hex} and %v{base64} decode; \t, \xNN, and %% for %",
+        Description = @"The line format: %k key, %v value, %p partition. %k{hex} and %v{base64} decode a field. Escapes: \t, \xNN, %%",
         HelpName = @"'%k\t%v'",
     };
 
@@ -76,7 +76,6 @@ internal sealed class ProduceCommand
 
     private delegate ValueTask<PlainRecord?> ParseRecord(InputFile file, CancellationToken cancellationToken);
 
-    /// <summary>Creates the command.</summary>
     public static Command CreateCommand()
     {
         var self = new ProduceCommand();
@@ -90,10 +89,12 @@ internal sealed class ProduceCommand
         return command;
     }
 
-    /// <summary>Limits the lines of an input to what a producer can send, and to what fits the memory of this process.</summary>
+    /// <summary>
+    /// Returns the input options with a line length limit that fits both the producer's buffer and the memory of this process.
+    /// </summary>
     public static InputOptions Limit(InputOptions input, ProducerOptions options)
     {
-        // A record is copied several times on its way to the socket.
+        // A line gets only a fraction of the heap, because a record is copied several times on its way to the socket.
         var memoryBytes = Math.Min(MemoryLimit.HeapBytes / 8, 1 << 30);
         var limit = memoryBytes < options.BufferBytes ? "the memory limit of this process" : "the producer's buffer.memory";
         return input with

@@ -18,11 +18,11 @@ internal static class TopicLookup
     /// <exception cref="ArgumentException">A topic has no such partition.</exception>
     public static TopicPartition[] SelectPartitions(List<TopicInfo> topics, int? only) =>
         topics.Find(topic => only >= topic.Partitions.Count) is { } smaller
-            ? throw new ArgumentException($"--partition {only}: {smaller.Name} has the partitions 0 to {smaller.Partitions.Count - 1}")
+            ? throw new ArgumentException($"--partition {only}: {smaller.Name} has only partitions 0 to {smaller.Partitions.Count - 1}")
             : [.. topics.SelectMany(topic => topic.Partitions, (topic, partition) => new TopicPartition(topic.Name, partition.Partition))
                 .Where(partition => only is null || partition.Partition == only)];
 
-    /// <summary>The topics with these names, each once.</summary>
+    /// <summary>Describes the named topics, ignoring duplicate names.</summary>
     /// <exception cref="ArgumentException">A topic does not exist, and <paramref name="skipsMissing"/> is false.</exception>
     public static async Task<List<TopicInfo>> FindAllAsync(
         Admin admin, IEnumerable<string> names, CancellationToken cancellationToken, bool skipsMissing = false)
@@ -44,7 +44,7 @@ internal static class TopicLookup
         return topics;
     }
 
-    /// <summary>The topics, other than internal ones, whose whole names match one of some regular expressions.</summary>
+    /// <summary>Returns the non-internal topics whose whole name matches any of the regular expressions.</summary>
     /// <exception cref="ArgumentException">An expression is invalid, or no topic matches.</exception>
     public static async Task<List<TopicInfo>> MatchAsync(Admin admin, string[] patterns, CancellationToken cancellationToken)
     {
