@@ -66,8 +66,8 @@ public sealed class ProducerOptions : ClientOptions
     public int TransactionTimeoutMs { get; set; } = 60_000;
 
     /// <summary>
-    /// How long a batch waits for more records, in milliseconds (<c>linger.ms</c>). An awaited record lingers only while its broker has
-    /// other requests in flight. Must not be negative. The default is 5.
+    /// How long a batch waits for more records, in milliseconds (<c>linger.ms</c>). If the application awaits a record, its batch waits
+    /// only while other requests to the same broker are in flight. Must not be negative. The default is 5.
     /// </summary>
     public double LingerMs { get; set; } = 5;
 
@@ -96,7 +96,7 @@ public sealed class ProducerOptions : ClientOptions
     public int DeliveryTimeoutMs { get; set; } = 120_000;
 
     /// <summary>
-    /// The time that closing or disposal has to send buffered records, in milliseconds. Must not be negative. The default is 10,000.
+    /// How long closing or disposal waits for buffered records to be sent, in milliseconds. Must not be negative. The default is 10,000.
     /// </summary>
     public int DisposeTimeoutMs { get; set; } = 10_000;
 
@@ -165,7 +165,9 @@ public sealed class ProducerOptions : ClientOptions
         set => DisposeTimeoutMs = Durations.ToMs(value, 0);
     }
 
-    /// <summary>The levels of <c>compression.gzip.level</c> and its siblings, each of which applies to its codec only.</summary>
+    /// <summary>
+    /// The levels from the per-codec keys, such as <c>compression.gzip.level</c>. They override the general compression level.
+    /// </summary>
     internal Dictionary<CompressionType, int> CodecLevels { get; } = [];
 
     internal override ClientKeyTable Keys => Table;
@@ -236,8 +238,8 @@ public sealed class ProducerOptions : ClientOptions
         };
     }
 
-    // ConfigurationBinder writes every property back in declaration order, which fixes the computed default of EnableIdempotence.
-    // That property and its alias must therefore be declared after Acks and MaxRetries.
+    // ConfigurationBinder reads and writes back every property in declaration order, which turns the computed default of EnableIdempotence
+    // into an explicit value. That property and its alias must therefore be declared after Acks and MaxRetries.
 
     /// <summary>The former name of <see cref="EnableIdempotence"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]

@@ -102,7 +102,9 @@ internal sealed class BatchResults(UnobservedFailures unobserved) : IValueTaskSo
     public void OnCompleted(Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
         Await(continuation, state, (ushort)token, flags, isInline: false);
 
-    /// <summary>Forwards the result of a record to the placeholder that its sender received.</summary>
+    /// <summary>
+    /// Forwards the result of a record to the placeholder result that the application received before the record was in a batch.
+    /// </summary>
     public void ForwardTo(int index, BatchResults to) => Await(
         _ =>
         {
@@ -117,7 +119,8 @@ internal sealed class BatchResults(UnobservedFailures unobserved) : IValueTaskSo
         null, index, ValueTaskSourceOnCompletedFlags.None, isInline: true);
 
     /// <summary>
-    /// Returns the result, and blocks if it is pending. That cannot deadlock, because the client needs no application thread.
+    /// Returns the result, and blocks if it is pending. Blocking cannot deadlock, because the client does not depend on application or
+    /// thread-pool threads.
     /// </summary>
     public RecordPlace GetResult(short token)
     {

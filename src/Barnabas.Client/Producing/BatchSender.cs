@@ -103,7 +103,8 @@ internal sealed class BatchSender
         var leader = GetLeaderQueue(address);
         if (queue.InFlight.Count > 0 && !ReferenceEquals(queue.SentTo, leader))
         {
-            // A leader deduplicates only the last five batches of a producer. Sending more could hide that a retry of these is a duplicate.
+            // Wait for the batches in flight to the former leader. A leader deduplicates only a producer's last five batches, so after
+            // newer batches it might not recognize their retries as duplicates.
             return;
         }
 
@@ -113,7 +114,7 @@ internal sealed class BatchSender
     }
 
     /// <summary>
-    /// Lets an awaited batch linger only while its leader has requests in flight. Awaiting callers send nothing else, so waiting longer
+    /// Sends an awaited batch without lingering if its leader has no request in flight. A caller that awaits sends nothing else, so waiting
     /// would not fill the batch.
     /// </summary>
     private void EndLingerIfIdle(PartitionQueue queue)
@@ -151,7 +152,8 @@ internal sealed class BatchSender
             Schedule(queue);
         }
 
-        // Without idempotence, a retry may duplicate records, so a broker that is still in the cluster gets the full request timeout.
+        // Close overdue connections to former leaders, so that their batches are retried early. Without idempotence, a retry could
+        // duplicate records, so the request gets its full timeout.
         foreach (var leader in _leaders.Values.Where(leader => Settings.IsIdempotent && IsOverdueAtFormerLeader(leader)).ToArray())
         {
             leader.InFlight[0].Connection.Close(
@@ -266,7 +268,7 @@ internal sealed class BatchSender
             return;
         }
 
-        // Batches that wait here keep filling, and can still go to another leader.
+        // While the broker throttles or the connection backs off, batches stay queued. They keep filling, and can still go to a new leader.
         var readyAtUs = leader.Endpoint.Connection?.ThrottledUntilUs ?? leader.Endpoint.BackoffUntilUs;
         if (readyAtUs > Core.Loop.NowUs)
         {
@@ -298,7 +300,9 @@ internal sealed class BatchSender
         }
     }
 
-    /// <summary>Whether the producer has an ID or needs none. If the request for one failed permanently, the ready batches fail.</summary>
+    /// <summary>
+    /// Whether the producer has a producer ID or needs none. If InitProducerId failed permanently, the ready batches fail.
+    /// </summary>
     private bool HasIdentity(LeaderQueue leader)
     {
         if (!Settings.IsIdempotent || Identity.IsKnown)
@@ -360,7 +364,7 @@ internal sealed class BatchSender
         queue.InFlight.Remove(batch);
         Finish(queue, batch, -1, new CallFailure(
             ErrorCode.OutOfOrderSequenceNumber,
-            $"{queue.Topic}-{queue.Index}: the leader does not accept the batch's sequence number, and a new one could duplicate or "
+            $"{queue.Topic}-{queue.Index}: the leader rejected the batch's sequence number, and resending with a new number could duplicate or "
                 + "reorder records"));
         return false;
     }

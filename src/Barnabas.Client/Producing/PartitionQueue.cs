@@ -82,8 +82,8 @@ internal sealed class PartitionQueue : LoopTask
     }
 
     /// <summary>
-    /// Notes that a record of a batch is awaited. The batch then lingers only while its leader has other requests in flight. Safe on any
-    /// thread.
+    /// Records that the application awaits a record of a batch. The batch then lingers only while its leader has other requests in flight.
+    /// Safe on any thread.
     /// </summary>
     public void OnAwaited(BatchResults results)
     {
@@ -147,7 +147,8 @@ internal sealed class PartitionQueue : LoopTask
     public bool IsAwaited => Volatile.Read(ref _isAwaited);
 
     /// <summary>
-    /// Returns when the next batch may be sent, in monotonic microseconds, or never if batches in flight must return first.
+    /// Returns when the next batch may be sent, in monotonic microseconds. Returns <see cref="long.MaxValue"/> if there is no batch, or if
+    /// the batches in flight must complete first.
     /// </summary>
     public long GetDueUs()
     {
@@ -228,7 +229,8 @@ internal sealed class PartitionQueue : LoopTask
     }
 
     /// <summary>
-    /// Reserves a block as large as the last batch if possible, and otherwise of the minimum size. Returns its size, or 0.
+    /// Reserves memory for a block as large as the last batch if possible, and otherwise for the minimum size. Returns the reserved bytes,
+    /// or 0 if memory is exhausted.
     /// </summary>
     private int TryReserveBlock(int bytes, bool isAdmitted)
     {

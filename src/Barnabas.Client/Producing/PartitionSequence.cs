@@ -19,12 +19,14 @@ internal sealed class PartitionSequence
     public bool HasGap { get; private set; }
 
     /// <summary>
-    /// Whether the leader has written a batch under this ID and epoch. Until then, it accepts any first sequence number, so only one batch
-    /// may be in flight.
+    /// Whether the leader has written a batch under this ID and epoch. Until then, the leader accepts any first sequence number, so only
+    /// one batch may be in flight.
     /// </summary>
     public bool IsConfirmed { get; private set; }
 
-    /// <summary>Returns false if the producer has a new ID or epoch, which this partition adopts once nothing is in flight.</summary>
+    /// <summary>
+    /// Whether this partition uses the producer's current ID and epoch. The partition adopts a new ID or epoch once nothing is in flight.
+    /// </summary>
     public bool Matches(ProducerIdentity identity) => _producerId == identity.ProducerId && _epoch >= identity.Epoch;
 
     /// <summary>Whether there is a gap and the epochs are exhausted, so that a new producer ID is needed.</summary>
@@ -46,7 +48,8 @@ internal sealed class PartitionSequence
     }
 
     /// <summary>
-    /// Records that a batch failed permanently. If it is certainly not in the log, neither is any later batch of its epoch.
+    /// Records that a batch failed permanently. If the batch is known not to be in the log, no later batch of its epoch can be in the log
+    /// either.
     /// </summary>
     public void Abandon(OutgoingBatch batch)
     {
@@ -60,8 +63,8 @@ internal sealed class PartitionSequence
     public void MarkGap() => HasGap = true;
 
     /// <summary>
-    /// Assigns a sequence number to a batch that is sent for the first time or after a gap. Returns false if the batch needs a new number
-    /// but must not get one, because it could be duplicated or follow a later batch.
+    /// Assigns a sequence number to a batch that is sent for the first time or after a gap. Returns false if the batch needs a new number,
+    /// but renumbering could duplicate it or place it after a later batch.
     /// </summary>
     /// <param name="batch">The next batch of the partition.</param>
     /// <param name="producerId">The client's producer ID.</param>

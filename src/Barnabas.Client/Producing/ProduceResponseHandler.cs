@@ -85,7 +85,7 @@ internal sealed class ProduceResponseHandler(BatchSender sender)
         {
             if (sender.Transactions is { } transactions && (queue.IsFirst(batch) || result.ErrorCode == ErrorCode.InvalidProducerEpoch))
             {
-                // Either a missing batch belonged to the transaction, or this producer was fenced.
+                // A transaction cannot continue after a sequence gap or after its producer was fenced.
                 Finish(queue, batch, -1, transactions.Explain(failure));
                 return;
             }
@@ -124,8 +124,8 @@ internal sealed class ProduceResponseHandler(BatchSender sender)
     {
         if (result.ErrorCode == ErrorCode.MessageTooLarge)
         {
-            return $"MESSAGE_TOO_LARGE: a record of {batch.Length} bytes, "
-                + $"{batch.SentBytes} as {sender.Settings.Compression} on the wire, is above "
+            return $"MESSAGE_TOO_LARGE: a record of {batch.Length} bytes "
+                + $"({batch.SentBytes} bytes as a batch with compression {sender.Settings.Compression}) exceeds "
                 + "max.message.bytes of the topic or message.max.bytes of the broker";
         }
 

@@ -32,8 +32,8 @@ internal sealed class ProducerCore : IAsyncDisposable
         {
             _sender.Transactions = new TransactionManager(_sender, Flush, Drop);
 
-            // InitProducerId aborts what an earlier producer with this ID left open. Send it early, because that transaction blocks
-            // consumers.
+            // InitProducerId aborts the open transaction of an earlier producer with this transactional ID. Send it now, because that
+            // transaction blocks read_committed consumers.
             _core.Run(() => _sender.Identity.WhenKnown(_ => { }));
         }
 
@@ -99,7 +99,7 @@ internal sealed class ProducerCore : IAsyncDisposable
     }
 
     /// <summary>
-    /// Closes the producer, and reports lost records as a warning. An exception could replace one that the caller is propagating.
+    /// Closes the producer, and reports lost records as a warning. Throwing could replace an exception that the caller is propagating.
     /// </summary>
     public async ValueTask DisposeAsync()
     {

@@ -50,7 +50,9 @@ internal sealed class ProducerIdentity(ClientCore core, ProducerSettings setting
     /// <summary>Stores an ID and epoch from the coordinator.</summary>
     public void Set(long producerId, short epoch) => _last = (ProducerId, Epoch) = (producerId, epoch);
 
-    /// <summary>Discards the ID after its epochs are exhausted or a sequence gap, so that it is requested again.</summary>
+    /// <summary>
+    /// Discards the producer ID, so that InitProducerId is sent again. This is needed when the epochs are exhausted or after an abort.
+    /// </summary>
     public void Reset() => ProducerId = -1;
 
     /// <summary>Clears a failure that has been reported, so that the next record triggers a new request.</summary>

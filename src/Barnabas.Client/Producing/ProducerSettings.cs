@@ -34,7 +34,7 @@ internal sealed record ProducerSettings
     /// <summary>Larger records are rejected before they are sent.</summary>
     public int MaxRecordBytes { get; init; } = int.MaxValue;
 
-    /// <summary>The time limit of a batch, from its first record.</summary>
+    /// <summary>The time limit for delivering a batch, counted from when its first record was appended.</summary>
     public long DeliveryTimeoutMs { get; init; } = 120_000;
 
     /// <summary>The maximum wait for memory, metadata or the coordinator.</summary>

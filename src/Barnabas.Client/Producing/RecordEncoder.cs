@@ -7,7 +7,7 @@ namespace Barnabas.Client.Producing;
 internal static unsafe class RecordEncoder
 {
     /// <summary>
-    /// The maximum size of a record besides its key, value and headers: six five-byte varints, one ten-byte varint, and the attributes.
+    /// The maximum size of a record excluding its key, value and headers: six five-byte varints, one ten-byte varint, and the attributes.
     /// </summary>
     public const int MaxOverhead = 41;
 

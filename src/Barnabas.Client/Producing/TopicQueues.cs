@@ -27,8 +27,8 @@ internal sealed class TopicQueues
     public PartitionQueue[] Partitions { get; private set; } = [];
 
     /// <summary>
-    /// All queues, including those of a deleted topic of this name that had more partitions, which may still hold records. Owned by the
-    /// loop.
+    /// All queues, including surplus ones from before the topic was recreated with fewer partitions, which may still hold records. Owned by
+    /// the loop.
     /// </summary>
     public List<PartitionQueue> All { get; } = [];
 

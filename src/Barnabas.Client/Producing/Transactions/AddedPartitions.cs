@@ -21,7 +21,10 @@ internal sealed class AddedPartitions(BatchSender sender, TransactionManager man
         _pending.Clear();
     }
 
-    /// <summary>Whether the partition has been added. If not, it is added, and its queue is scheduled afterwards.</summary>
+    /// <summary>
+    /// Whether the partition is already in the transaction. If not, starts adding the partition, and schedules its queue when that
+    /// completes.
+    /// </summary>
     public bool Contains(PartitionQueue queue)
     {
         if (_added.Contains(queue))
@@ -39,7 +42,8 @@ internal sealed class AddedPartitions(BatchSender sender, TransactionManager man
     }
 
     /// <summary>
-    /// Calls back when no request is in flight. One that reached the coordinator after EndTxn would begin another transaction.
+    /// Calls back when no AddPartitionsToTxn request is in flight. If one reached the coordinator after EndTxn, it would begin another
+    /// transaction.
     /// </summary>
     public void WhenIdle(Action callback)
     {
