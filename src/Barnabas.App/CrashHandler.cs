@@ -4,7 +4,7 @@ using Barnabas.App.Start;
 
 namespace Barnabas.App;
 
-/// <summary>Ends a command with a message, not a stack trace, whatever it throws and on whichever thread. Stateless.</summary>
+/// <summary>Turns any unhandled exception of a command, on any thread, into a message instead of a stack trace. Stateless.</summary>
 internal static class CrashHandler
 {
     /// <summary>The exit code for a bug: <c>EX_SOFTWARE</c> of sysexits.h.</summary>

@@ -71,7 +71,7 @@ internal static class ConsoleConsumerTool
         var maxCount = arguments.GetNumber("max-messages") is >= 0 and var max ? max : long.MaxValue;
         TimeSpan? idleTimeout = arguments.GetNumber("timeout-ms") is >= 0 and var ms ? TimeSpan.FromMilliseconds(ms) : null;
 
-        // The group that --include needs is temporary, and commits nothing.
+        // Offsets are committed only for a group that the user named. The temporary group for --include commits nothing.
         options.EnableAutoCommit &= options.GroupId is not null;
         RecordPrinter? printer = null;
         try
@@ -87,7 +87,7 @@ internal static class ConsoleConsumerTool
                     return 0;
                 }
 
-                // All records of a new topic were written after the command started.
+                // A topic that was created during the wait is read from its start, because all its records are newer than this command.
                 options.OffsetReset = isNew ? OffsetReset.Earliest : options.OffsetReset;
                 if (line.HasTime)
                 {
@@ -119,7 +119,7 @@ internal static class ConsoleConsumerTool
                     .Select(item => new TopicPartition(topic.Name, item.Partition))];
                 consumer.Assign(partitions.Length > 0 ? partitions
                     : throw new ArgumentException(
-                        $"--partition {partition}: {topic.Name} has the partitions 0 to {topic.Partitions.Count - 1}"));
+                        $"--partition {partition}: {topic.Name} has only partitions 0 to {topic.Partitions.Count - 1}"));
                 if (offset is { } startOffset)
                 {
                     consumer.Seek(partitions[0], startOffset);
@@ -204,8 +204,8 @@ internal static class ConsoleConsumerTool
     };
 
     /// <summary>
-    /// Waits for a topic, because scripts often start the consumer first. Returns a null topic after the timeout, and whether the topic was
-    /// created during the wait.
+    /// Waits until a topic exists, because scripts often start the consumer first. Returns the topic, or null after the timeout, and
+    /// whether it was created during the wait.
     /// </summary>
     private static async Task<(TopicInfo? Topic, bool IsNew)> WaitForTopicAsync(
         Admin admin, string name, TimeSpan? idleTimeout, CancellationToken cancellationToken)

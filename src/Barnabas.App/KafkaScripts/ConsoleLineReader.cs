@@ -34,7 +34,7 @@ internal sealed class ConsoleLineReader
         _nullMarker = properties.TryGetValue("null.marker", out var marker) ? Encoding.UTF8.GetBytes(marker) : null;
     }
 
-    /// <summary>True if a line has a key or headers.</summary>
+    /// <summary>Whether lines are parsed into a key or headers in addition to the value.</summary>
     public bool IsStructured => _hasKey || _hasHeaders;
 
     /// <summary>Parses a line.</summary>

@@ -13,7 +13,6 @@ internal static class AclCommands
 {
     private const string Wildcard = "*";
 
-    /// <summary>Creates the command and its subcommands.</summary>
     public static Command CreateCommand() => new("acl", "Manage access control lists (ACLs)") { List(), Add(), Remove(), Explain() };
 
     private static Command List()
@@ -79,7 +78,7 @@ internal static class AclCommands
             var principalParts = AclText.ParsePrincipal(parsed.GetValue(principal)!).Split(':', 2);
             var caller = new Caller(new Principal(principalParts[0], principalParts[1]), address);
 
-            // Super users and the default decision are configured per broker. This assumes that all brokers agree.
+            // Super users and allow.everyone.if.no.acl.found are configured per broker. This assumes that all brokers have the same values.
             var settings = await AdminCommand.GetBrokerConfigAsync(admin, cancellationToken).ConfigureAwait(false);
             var rules = AclAuthorizer.Create(
                 ReadAuthorizerSettings(settings),

@@ -9,12 +9,12 @@ using Barnabas.Client;
 namespace Barnabas.App.Commands.Security;
 
 /// <summary>
-/// Adds the principal, the operation and the resource to an authorization error. A broker sends only an error code, so they are derived
-/// from the command. Stateless.
+/// Adds the principal, the operation and the resource to an authorization error. A broker sends only an error code, so these details are
+/// derived from the command line. Stateless.
 /// </summary>
 internal static class AuthorizationHint
 {
-    /// <summary>The message for an error of a <c>barnabas</c> command.</summary>
+    /// <summary>Returns the message for an error of a <c>barnabas</c> command, with a hint if it is an authorization error.</summary>
     public static string Explain(BarnabasException exception, ParseResult parsed)
     {
         if (GetResourceKind(exception.Error) is not { } kind)
@@ -31,10 +31,10 @@ internal static class AuthorizationHint
         return Explain(exception, command, [.. names.Select(token => token.Value)], ConnectionOptions.Shared.GetSettings(parsed));
     }
 
-    /// <summary>The message for an error.</summary>
+    /// <summary>Returns the message for an error, with a hint if it is an authorization error.</summary>
     /// <param name="exception">The error.</param>
     /// <param name="command">The <c>barnabas</c> command that sends the same requests, such as <c>topic delete</c>.</param>
-    /// <param name="names">The resources of the denied kind that the command line names.</param>
+    /// <param name="names">The resources on the command line that have the denied resource type.</param>
     /// <param name="settings">The settings of the client.</param>
     public static string Explain(BarnabasException exception, string command, IReadOnlyList<string> names, ClientSettings settings)
     {
@@ -53,7 +53,7 @@ internal static class AuthorizationHint
             + $"{resource}. An administrator can see why with: barnabas acl explain '{principal}' {operations[0]} '{resource}'";
     }
 
-    /// <summary>The kind of resource, as <c>barnabas acl</c> writes it, that an error denies; null for another error.</summary>
+    /// <summary>Returns the resource type of an authorization error, as <c>barnabas acl</c> spells it; null for any other error.</summary>
     public static string? GetResourceKind(ErrorCode error) => error switch
     {
         ErrorCode.TopicAuthorizationFailed => "topic",
@@ -81,7 +81,7 @@ internal static class AuthorizationHint
         _ => ["Describe"],
     };
 
-    // The broker may map a certificate or a token to another name.
+    // This is a best guess: the broker may map a certificate or a token to another name.
     private static string GetPrincipal(ClientSecurity security) => security switch
     {
         { Sasl: SaslMechanism.OAuthBearer } or { IsDelegationToken: true } => "User:TOKEN-OWNER",

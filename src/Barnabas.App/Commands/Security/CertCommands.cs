@@ -19,7 +19,6 @@ internal static class CertCommands
 {
     private const int DefaultDays = 365, MaxDays = 3650;
 
-    /// <summary>Creates the command and its subcommands.</summary>
     public static Command CreateCommand() => new("cert", "Create and inspect TLS certificates") { Node(), User(), Show() };
 
     private static Command Node()

@@ -10,7 +10,7 @@ namespace Barnabas.App.Commands.Security;
 /// </summary>
 internal sealed class CertificateAuthority
 {
-    /// <summary>The CA certificate, which clients and nodes trust, and the CA's private key.</summary>
+    /// <summary>The file names of the CA certificate, which clients and nodes trust, and of the CA's private key.</summary>
     public const string CaFile = "authority.pem", CaKeyFile = "authority.key";
 
     /// <summary>The maximum length of an X.509 common name.</summary>
@@ -19,7 +19,7 @@ internal sealed class CertificateAuthority
     private const int CaValidDays = 3650, SerialBytes = 16;
     private const string ServerAuthOid = "1.3.6.1.5.5.7.3.1", ClientAuthOid = "1.3.6.1.5.5.7.3.2";
 
-    /// <summary>Certificates are backdated, because the clocks of other hosts may be behind.</summary>
+    /// <summary>How far certificates are backdated, because the clocks of other hosts may be behind.</summary>
     private static readonly TimeSpan ClockSkew = TimeSpan.FromHours(1);
 
     private readonly string _path;

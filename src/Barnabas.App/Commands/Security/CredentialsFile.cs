@@ -22,11 +22,13 @@ internal static class CredentialsFile
     public const string PasswordConflictMessage =
         $"{Option} generates a password, so it cannot be combined with {PasswordInput.FileOption}; use one of them";
 
-    /// <summary>The password is as strong as a key, and has no character that needs escaping in a file or a shell.</summary>
+    /// <summary>
+    /// The length of a generated password, which makes it as strong as a key. Its alphabet needs no escaping in a file or a shell.
+    /// </summary>
     private const int PasswordChars = 32;
     private const string PasswordLetters = "abcdefghijkmnopqrstuvwxyzABCDEFGHJKLMNPQRSTUVWXYZ23456789";
 
-    /// <summary>librdkafka's keys. Barnabas reads both these and the Java client's keys.</summary>
+    /// <summary>The default format, which uses librdkafka's keys. Barnabas also reads the Java client's keys.</summary>
     public static CredentialsFormat Default { get; } = new(Option, "barnabas and librdkafka clients such as kcat");
 
     /// <summary>All formats.</summary>
@@ -74,7 +76,7 @@ internal static class CredentialsFile
     /// <exception cref="ArgumentException">The file exists, or the name needs escaping.</exception>
     public static void Validate(string file, string user)
     {
-        // Each format has different escaping rules.
+        // Names that need escaping are rejected, because the formats have different escaping rules.
         if (File.Exists(file) || user.Length == 0 || user.Trim() != user
             || user.Any(character => character is < ' ' or > '~' or '"' or '\\'))
         {

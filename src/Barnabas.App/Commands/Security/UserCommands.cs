@@ -10,7 +10,6 @@ namespace Barnabas.App.Commands.Security;
 /// <summary><c>barnabas user</c>: manages SCRAM users. Stateless.</summary>
 internal static class UserCommands
 {
-    /// <summary>Creates the command and its subcommands.</summary>
     public static Command CreateCommand() => new("user", "Manage SASL/SCRAM users") { List(), Add(), Password(), Remove() };
 
     /// <summary>Rejects the removal of the caller's credentials, or of the last credentials of the cluster.</summary>
@@ -25,7 +24,7 @@ internal static class UserCommands
     {
         var caller = settings.Configure(new AdminOptions()).Security;
 
-        // Kafka's tools can remove the last credentials, and scripts that do so without SASL lock out no one.
+        // Kafka's tools allow removing the last credentials. A script that does so over a connection without SASL keeps its access.
         if (mechanism is not null && caller.Sasl == SaslMechanism.None)
         {
             return;
