@@ -5,8 +5,8 @@ using Barnabas.Protocol.Records;
 namespace Barnabas.Cluster.Controller;
 
 /// <summary>
-/// Protects a node's committed metadata from a leader with a different history. Raft assumes that such a leader cannot exist, but
-/// controllers that were wiped or restored from an old backup produce one. Owned by the metadata loop.
+/// Protects a node's committed metadata from a leader with a different history. Raft assumes that such a leader cannot exist, but a
+/// controller that was wiped or restored from an old backup can become such a leader. Owned by the metadata loop.
 /// </summary>
 public sealed class CommittedMetadata
 {
@@ -21,8 +21,8 @@ public sealed class CommittedMetadata
         File = new CommittedOffsetFile(dependencies.Disk, dependencies.MetadataDirectory);
         _offsetAtStart = File.Load(replica.Log);
 
-        // Kafka and older versions do not write the file. A broker is unfenced, and stops cleanly, only after its registration is
-        // committed.
+        // Kafka and older Barnabas versions do not write the committed-offset file, so also infer the offset from the brokers: a broker is
+        // unfenced, or stops cleanly, only after its registration is committed.
         foreach (var broker in replica.Images.Latest.Brokers.Values)
         {
             if (broker.Epoch < replica.Log.EndOffset && (!broker.IsFenced || HasStoppedCleanly(broker)))
@@ -39,43 +39,52 @@ public sealed class CommittedMetadata
     public long Offset => Math.Max(_offsetAtStart, _raft.HighWatermark);
 
     /// <summary>
-    /// Returns why the leader's batch at the offset of <paramref name="local"/> shows another history, or null. In one history, an offset
-    /// and an epoch identify a batch. A newer epoch is an ordinary divergence, which the next fetch reports.
+    /// Compares the leader's batch with the local batch at the same offset. Returns a description of the conflict if they prove different
+    /// histories; otherwise null. Within one history, an offset and an epoch identify a batch. A newer epoch on the leader is an ordinary
+    /// divergence, which the next fetch reports.
     /// </summary>
     public static string? CompareBatches(in RecordBatchHeader local, in RecordBatchHeader leaderBatch) =>
         leaderBatch.PartitionLeaderEpoch > local.PartitionLeaderEpoch
         || (leaderBatch.PartitionLeaderEpoch, leaderBatch.BaseOffset, leaderBatch.Crc) == (local.PartitionLeaderEpoch, local.BaseOffset,
             local.Crc)
             ? null
-            : $"the leader has other records at offset {local.LastOffset} of epoch {local.PartitionLeaderEpoch}";
+            : $"the leader has different records at offset {local.LastOffset} of epoch {local.PartitionLeaderEpoch}";
 
-    /// <summary>Returns why the log must not be truncated to <paramref name="offset"/>, or null.</summary>
+    /// <summary>
+    /// Returns the reason that the log must not be truncated to <paramref name="offset"/>, or null if the truncation is safe.
+    /// </summary>
     public string? CheckTruncation(long offset)
     {
         if (offset < Offset)
         {
-            return $"the metadata is committed up to offset {Offset}, but the leader has other records from offset {offset} on";
+            return $"the metadata is committed up to offset {Offset}, but the leader has different records from offset {offset} on";
         }
 
-        // A broker creates a partition only from a committed record, so its directory proves a commit that the file has missed.
+        // A broker creates a partition only from a committed record, so a partition directory proves that the record was committed, even if
+        // the committed-offset file is behind.
         var (remaining, latest) = (_replica.GetImageBefore(offset), _replica.Images.Latest);
         foreach (var stored in _dependencies.DataDirectories.SelectMany(directory => directory.Partitions))
         {
             if (stored.TopicId is { } id && latest.Topics.Find(id)?.Find(stored.Partition.Partition) is not null
                 && remaining.Topics.Find(id)?.Find(stored.Partition.Partition) is null)
             {
-                return $"the leader has other records from offset {offset} on, and lacks the creation of {stored.Partition}";
+                return $"the leader has different records from offset {offset} on, and lacks the creation of {stored.Partition}";
             }
         }
 
         return null;
     }
 
-    /// <summary>Returns why the snapshot cannot be newer than the committed records, or null.</summary>
+    /// <summary>
+    /// Returns a description of the conflict if the leader's snapshot does not end after the committed records; otherwise null.
+    /// </summary>
     public string? CheckSnapshot(SnapshotId id) => id.EndOffset > Offset ? null
         : $"the metadata is committed up to offset {Offset}, but the leader would replace it with a snapshot up to offset {id.EndOffset}";
 
-    /// <summary>Creates the check for a downloaded snapshot, which any thread may run; null if this node has no metadata to lose.</summary>
+    /// <summary>
+    /// Creates the function that validates a downloaded snapshot against the local metadata, and that any thread may call. Returns null if
+    /// this node has no metadata to lose.
+    /// </summary>
     public Func<MetadataImage, string?>? CreateSnapshotValidator()
     {
         var (committed, latest, nodeId) = (_replica.GetImageBefore(Offset), _replica.Images.Latest, _dependencies.Raft.Self.Key.Id);

@@ -7,8 +7,8 @@ using Barnabas.Cluster.StateMachines;
 namespace Barnabas.Cluster.Controller;
 
 /// <summary>
-/// The controller's state: the latest metadata image, which every node maintains, and the broker sessions. Decisions are functions of this
-/// state, in one file per concern. Owned by the metadata loop.
+/// The controller's state: the latest metadata image, which every node maintains, and the broker sessions. Each decision is a function of
+/// this state and is implemented in a separate class. Owned by the metadata loop.
 /// </summary>
 public sealed class ControllerStateMachine(ControllerSettings settings, ImageHistory history) : IStateMachine<MetadataRecord>
 {
@@ -67,7 +67,8 @@ public sealed class ControllerStateMachine(ControllerSettings settings, ImageHis
     public void OnUnloaded(ErrorCode error) => Sessions.Clear();
 
     /// <summary>
-    /// Whether the broker runs in this process. It lives as long as the controller, so it needs no session or periodic heartbeats.
+    /// Whether the broker runs in this process. Such a broker lives as long as the controller, so it needs no session or periodic
+    /// heartbeats.
     /// </summary>
     public bool IsLocalBroker(int brokerId, Uuid incarnationId) => brokerId == Settings.NodeId && incarnationId == Settings.IncarnationId;
 

@@ -99,7 +99,8 @@ public static class FeatureUpdates
     {
         foreach (var range in stateMachine.Settings.Features)
         {
-            // A directory from Kafka may use a level that Barnabas does not implement. That level may be kept or lowered, but not raised.
+            // A data directory that Kafka wrote may use a level that Barnabas does not implement. The current level is therefore always
+            // accepted.
             if (range.Name == feature)
             {
                 return level == current ? null

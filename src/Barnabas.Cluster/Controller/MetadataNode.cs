@@ -22,10 +22,14 @@ public sealed record MetadataNodeDependencies
 
     public MetadataLogConfig Log { get; init; } = new();
 
-    /// <summary>Whether other nodes also store the log. If so, this node may have lost its copy and need not be a voter.</summary>
+    /// <summary>
+    /// Whether other nodes also store the metadata log. If so, this node may start with an empty log and fetch it from them.
+    /// </summary>
     public bool HasPeers { get; init; }
 
-    /// <summary>The broker's log directories. Their contents at startup prove that some records were committed.</summary>
+    /// <summary>
+    /// The broker's log directories. The partitions found in them at startup prove that the records that created them were committed.
+    /// </summary>
     public IReadOnlyList<LogDirectory> DataDirectories { get; init; } = [];
 
     /// <summary>Reports a message to the operator.</summary>

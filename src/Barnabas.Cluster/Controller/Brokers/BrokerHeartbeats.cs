@@ -9,7 +9,7 @@ namespace Barnabas.Cluster.Controller.Brokers;
 
 /// <summary>
 /// Decides BrokerHeartbeat and fences brokers whose session has expired. Stateless. Every heartbeat carries the broker's complete desired
-/// state, so a heartbeat that reports a directory neither fences nor unfences the broker.
+/// state, so a heartbeat that is sent only to report a directory does not change whether the broker is fenced.
 /// </summary>
 public static class BrokerHeartbeats
 {
@@ -55,7 +55,9 @@ public static class BrokerHeartbeats
         return new BrokerHeartbeatResponse { IsCaughtUp = isCaughtUp, IsFenced = after.IsFenced, ShouldShutDown = shouldShutDown };
     }
 
-    /// <summary>Fences all brokers whose session has expired in one decision, so that none of them is elected in between.</summary>
+    /// <summary>
+    /// Fences all brokers whose session has expired. A single decision fences them together, so that none is elected to replace another.
+    /// </summary>
     public static object FenceExpired(ControllerStateMachine stateMachine, Decision<MetadataRecord> decision) =>
         Fence(stateMachine, stateMachine.Sessions.GetExpired(stateMachine.SessionCutoffUs), decision);
 

@@ -112,7 +112,7 @@ public static class BrokerRegistrations
             : levels.Values.Any(level => level > 0) ? ErrorCode.UnsupportedVersion : ErrorCode.None;
     }
 
-    // Uses loops instead of LINQ: this runs during startup, where each generic method costs JIT time.
+    // Uses loops instead of LINQ, because this method runs during startup, where each generic method costs JIT time.
     private static bool AreDirectoriesValid(MetadataImage image, BrokerRegistrationRequest request)
     {
         var directories = request.LogDirs;

@@ -29,8 +29,8 @@ public sealed class BrokerSessions
     public void SetShutdownOffset(int brokerId, long offset) => _shutdownOffsets[brokerId] = offset;
 
     /// <summary>
-    /// Returns the broker's controlled shutdown offset. A controller elected during the shutdown has none, and stores
-    /// <paramref name="fallback"/>.
+    /// Returns the broker's controlled shutdown offset. A controller that was elected during the shutdown has no such offset, so it stores
+    /// and returns <paramref name="fallback"/>.
     /// </summary>
     public long GetShutdownOffset(int brokerId, long fallback) =>
         _shutdownOffsets.TryAdd(brokerId, fallback) ? fallback : _shutdownOffsets[brokerId];

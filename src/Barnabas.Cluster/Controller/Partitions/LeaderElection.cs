@@ -37,7 +37,10 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
         }
     }
 
-    /// <summary>Updates one partition, whose state may itself have changed.</summary>
+    /// <summary>
+    /// Updates one partition. <paramref name="partition"/> is its current state, which may be newer than the state in
+    /// <paramref name="topic"/>.
+    /// </summary>
     public void Run(TopicImage topic, int index, PartitionImage partition, Decision<MetadataRecord> decision, int uncleanId = NoBroker)
     {
         if (ComputeChange(topic.Name, partition, partition, uncleanId, allowUnclean: null) is { } change)
@@ -69,7 +72,8 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
             return true;
         }
 
-        // The last resort is an outdated replica, then an empty replica. The elected broker reports its directory afterwards.
+        // As a last resort, elect an outdated replica, or else a missing replica, which starts empty. The elected broker reports its
+        // directory afterwards.
         foreach (var marker in (ReadOnlySpan<Uuid>)[DirectoryIds.Outdated, DirectoryIds.Missing])
         {
             for (var i = 0; i < partition.Replicas.Length; i++)
@@ -145,7 +149,7 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
             leader = FindFirstAvailable(partition, partition.EligibleLeaderReplicas);
             if (leader == PartitionImage.NoLeader)
             {
-                // No available replica is known to have all committed records. The last leader has the most.
+                // No available replica is known to have all committed records. Prefer the last known leader, which has the most.
                 leader = partition.Isr.IsEmpty && partition.EligibleLeaderReplicas.IsEmpty
                     ? FindFirstAvailable(partition, partition.LastKnownElr)
                     : leader;
@@ -178,7 +182,8 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
         decision.Add(new MetadataRecord(PartitionChangeRecord.RecordType, image.Features.MetadataVersion.PartitionRecordVersion, change));
     }
 
-    // Nothing is committed below min.insync.replicas, so a replica that leaves the ISR then has all committed records.
+    // No records are committed while the ISR is smaller than min.insync.replicas, so a replica that leaves such an ISR still has all
+    // committed records.
     private ImmutableArray<int> ComputeElr(string topic, PartitionImage before, PartitionImage partition, ImmutableArray<int> isr) =>
         !IsElrEnabled(image) ? partition.EligibleLeaderReplicas.RemoveAll(isr.Contains)
         : isr.Length >= GetMinIsr(topic) ? []
