@@ -27,8 +27,8 @@ public sealed class Transaction : ITransaction
     /// Waits until all records are written, then commits them. If no response arrives, the commit is in doubt, and calling this method
     /// again is the only valid operation. A retry can succeed while <see cref="BarnabasException.IsRetriable"/> is true.
     /// </summary>
-    /// <exception cref="BarnabasException">A record, the offsets or the commit was rejected, and the transaction can only be aborted. Or
-    /// the commit is in doubt; see <see cref="IsInDoubt"/>.</exception>
+    /// <exception cref="BarnabasException">The commit is in doubt if <see cref="IsInDoubt"/> is true. Otherwise, a record, the offsets or
+    /// the commit was rejected, and the transaction can only be aborted.</exception>
     /// <exception cref="InvalidOperationException">The transaction has already ended.</exception>
     public Task CommitAsync(CancellationToken cancel = default) => CommitAllAsync().WaitAsync(cancel);
 
@@ -41,8 +41,8 @@ public sealed class Transaction : ITransaction
     public bool IsInDoubt => _manager.IsInDoubt(this);
 
     /// <summary>
-    /// Aborts the transaction if it is open. If the coordinator is unreachable, it aborts the transaction after
-    /// <c>transaction.timeout.ms</c>.
+    /// Aborts the transaction if it is open. If the coordinator is unreachable, the transaction is aborted when
+    /// <c>transaction.timeout.ms</c> expires.
     /// </summary>
     public async ValueTask DisposeAsync()
     {

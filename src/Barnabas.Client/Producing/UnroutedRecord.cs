@@ -11,13 +11,13 @@ internal sealed class UnroutedRecord(in SerializedRecord record, int partition, 
     /// <summary>The requested partition, or -1 to let the partitioner choose.</summary>
     public int Partition => partition;
 
-    /// <summary>When the record was sent, in monotonic microseconds.</summary>
+    /// <summary>When the application passed the record to the producer, in monotonic microseconds.</summary>
     public long AddedUs => addedUs;
 
-    /// <summary>The memory that it reserves from the budget.</summary>
+    /// <summary>The bytes that the record reserves from <c>buffer.memory</c>.</summary>
     public int SizeBytes { get; } = record.MaxSize;
 
-    /// <summary>The single-record result that the sender received.</summary>
+    /// <summary>The placeholder result that the application received for this record.</summary>
     public BatchResults Results { get; } = new(unobserved);
 
     /// <summary>A view of the copied record.</summary>

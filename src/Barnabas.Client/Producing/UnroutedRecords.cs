@@ -5,8 +5,8 @@ using Barnabas.Client.Connections;
 namespace Barnabas.Client.Producing;
 
 /// <summary>
-/// Holds records, in order, until the metadata of their topic or partition is known. Any thread may add a record. The client's loop moves
-/// them to their queues before other threads can append there, or fails them.
+/// Holds records, in order, until the metadata of their topic or partition is known. Any thread may add a record. The client's loop either
+/// fails the records or moves them to their partition queues, ahead of later records.
 /// </summary>
 internal sealed class UnroutedRecords
 {
@@ -64,7 +64,7 @@ internal sealed class UnroutedRecords
     }
 
     /// <summary>
-    /// Moves the records whose partition is known, and fails those that timed out or cannot succeed. Call it on the loop.
+    /// Moves records whose partition is now known to their queues, and fails records that timed out or cannot succeed. Call it on the loop.
     /// </summary>
     public void CheckDeadlines()
     {
@@ -80,7 +80,7 @@ internal sealed class UnroutedRecords
         Array.ForEach(callbacks, callback => callback());
     }
 
-    /// <summary>Returns whether any records remain.</summary>
+    /// <summary>Routes or fails every record for which that is due. Returns whether any records are still waiting.</summary>
     private bool RouteAll()
     {
         lock (_lock)

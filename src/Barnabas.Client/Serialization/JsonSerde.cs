@@ -47,7 +47,10 @@ internal sealed class JsonSerde<T>(JsonTypeInfo<T> type) : ISerde<T?>
             + "Check the topic and the naming policy.");
     }
 
-    /// <summary>Producers in other languages write camelCase, which a generated context would skip without an error.</summary>
+    /// <summary>
+    /// Returns type metadata that ignores the case of property names. Producers in other languages write camelCase, which a generated
+    /// context would skip without an error.
+    /// </summary>
     private static JsonTypeInfo<T> IgnoreCase(JsonTypeInfo<T> type)
     {
         if (type.Options.PropertyNameCaseInsensitive || type.OriginatingResolver is not JsonSerializerContext)
@@ -61,11 +64,13 @@ internal sealed class JsonSerde<T>(JsonTypeInfo<T> type) : ISerde<T?>
         }
         catch (Exception error) when (error is InvalidOperationException or NotSupportedException)
         {
-            return type; // Two of its properties differ only in case.
+            return type; // Two properties of the type differ only in case.
         }
     }
 
-    /// <summary>Returns no names for a type that accepts any object, or that is not read from an object.</summary>
+    /// <summary>
+    /// Returns the JSON property names of a type. The result is empty for a type that accepts any property, or that is not a JSON object.
+    /// </summary>
     private static byte[][] GetPropertyNames(JsonTypeInfo<T> type)
     {
         try
@@ -81,7 +86,9 @@ internal sealed class JsonSerde<T>(JsonTypeInfo<T> type) : ISerde<T?>
         }
     }
 
-    /// <summary>Checks the object's property names. The first one usually decides.</summary>
+    /// <summary>
+    /// Whether the JSON object is empty or has at least one property of the type. Usually, only the first property is read.
+    /// </summary>
     private bool IsEmptyOrHasKnownProperty(ReadOnlySpan<byte> bytes)
     {
         var options = type.Options;

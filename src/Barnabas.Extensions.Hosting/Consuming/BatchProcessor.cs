@@ -9,7 +9,7 @@ namespace Barnabas.Extensions.Hosting.Consuming;
 /// </summary>
 internal sealed class BatchProcessor(TimedHandler<RawRecord[]> handler, HandlingOptions options, FailurePolicy policy, WorkGate gate)
 {
-    /// <summary>How often a retry delay checks whether a rebalance is waiting for the batch.</summary>
+    /// <summary>How often, while waiting for a retry, the processor checks whether a partition of the batch is being revoked.</summary>
     private readonly int _checkMs = Math.Clamp(options.Consumer.MaxPollIntervalMs / 10, 1, 100);
 
     /// <summary>Reads until the consumer is disposed or fails.</summary>
@@ -91,7 +91,7 @@ internal sealed class BatchProcessor(TimedHandler<RawRecord[]> handler, Handling
         var dueMs = Environment.TickCount64 + (long)delay.TotalMilliseconds;
         while (!gate.IsClosed && !IsRevoked(records))
         {
-            // Waiting for a retry is not slow processing, and must not cost the member its partitions.
+            // Waiting for a retry must not count against max.poll.interval.ms, or the consumer would leave its group.
             var nowMs = consumer.Core.LastReadMs = Environment.TickCount64;
             if (nowMs >= dueMs)
             {

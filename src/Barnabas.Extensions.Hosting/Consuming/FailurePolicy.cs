@@ -13,7 +13,7 @@ namespace Barnabas.Extensions.Hosting.Consuming;
 internal sealed class FailurePolicy(
     HandlingOptions options, bool isRetryTopic, string? nextTopic, FailedRecordForwarder forwarder, ConsumerHealth health, ILogger logger)
 {
-    /// <summary>Fewer failures count as transient, and do not degrade the health check.</summary>
+    /// <summary>The number of failures at which a record degrades the health check. Fewer failures count as transient.</summary>
     private const int StuckAfterFailures = 3;
 
     /// <summary>Returns the topic to which a failed record is forwarded, or null if it is retried in place.</summary>
@@ -24,7 +24,10 @@ internal sealed class FailurePolicy(
         : failures >= options.MaxAttempts || isRetryTopic ? nextTopic
         : null;
 
-    /// <summary>Forwards a record if that is due. Returns false if it has attempts left, or if the send failed.</summary>
+    /// <summary>
+    /// Forwards a failed record to the next retry or dead-letter topic. Returns false if the record must be retried in place, or if the
+    /// send failed.
+    /// </summary>
     public async ValueTask<bool> TryForwardAsync(RawRecord record, Exception error, int failures, CancellationToken cancellationToken)
     {
         if (FindNextTopic(error, failures) is not { } topic)

@@ -69,7 +69,8 @@ internal sealed class HandlingLoop
             }
             catch (BarnabasException error) when (error is not RecordException && !_consumer.Core.Errors.IsFatal)
             {
-                // An operator can grant a missing ACL at run time. A commit error recurs only with the next commit.
+                // Retry, because an operator can grant a missing ACL at run time. A commit error recurs only with the next commit, so the
+                // health check keeps the error for at least one commit interval.
                 var delayMs = Math.Clamp(_options.MaxRetryDelayMs, 1, MaxRetryDelayMs);
                 Health.ReportReadError(error, (2L * delayMs) + _options.Consumer.AutoCommitIntervalMs + MinUnhealthyMs);
                 Log.ReadFailed(_logger, _name, delayMs, error);

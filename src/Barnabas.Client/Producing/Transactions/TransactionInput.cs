@@ -64,8 +64,8 @@ internal sealed class TransactionInput
                 [.. offsets.Select(each => new KeyValuePair<TopicPartition, long>(each.Run.TopicPartition, each.Offset))],
                 (rejected, error) => WaitForNextGenerationAsync(offsets, rejected, error)).ConfigureAwait(false);
 
-            // A member that was fenced can rejoin under the same ID, so that the coordinator still accepts these offsets. If it has the
-            // partition again, it may have fetched the old offset before they were pending, and would read the records again.
+            // A fenced member can rejoin under the same member ID, so the coordinator may still accept these offsets. If the member was
+            // assigned the partition again, it may have fetched the old committed offset in the meantime, and would read the records twice.
             var reassigned = await _consumer.CallAsync(() => offsets
                 .Where(each => each.Run.IsInvalid && _consumer.Assigned.ContainsKey(each.Run.TopicPartition))
                 .Select(each => (TopicPartition?)each.Run.TopicPartition).FirstOrDefault()).ConfigureAwait(false);
@@ -94,7 +94,7 @@ internal sealed class TransactionInput
         {
             if (failure is not null && _consumer.Transactions.InDoubt is not null)
             {
-                // Neither continuing nor rewinding is safe.
+                // The earlier transaction may or may not have committed, so neither continuing nor rewinding is safe.
                 _consumer.Fail(
                     failure with
                     {
@@ -108,7 +108,10 @@ internal sealed class TransactionInput
         }).ConfigureAwait(false);
     }
 
-    /// <summary>Sets either the offsets or the reason why the transaction must not commit. Runs on the consumer's loop.</summary>
+    /// <summary>
+    /// Collects the offsets to commit, or records why the transaction must not commit. Returns the group metadata. Runs on the consumer's
+    /// loop.
+    /// </summary>
     private ConsumerGroup CollectOffsets()
     {
         var (ledger, commits) = (_consumer.Transactions, _consumer.Commits);
@@ -128,7 +131,8 @@ internal sealed class TransactionInput
 
     /// <summary>
     /// Finds the outcome of an earlier transaction whose commit was left in doubt, typically by a producer that has since been replaced.
-    /// Returns a failure unless that transaction committed. The coordinator responds only after the transaction has ended.
+    /// Returns null if there is no such transaction or it committed, and otherwise a failure. OffsetFetch succeeds only after that
+    /// transaction has ended.
     /// </summary>
     private async Task<CallFailure?> ResolveEarlierCommitAsync()
     {

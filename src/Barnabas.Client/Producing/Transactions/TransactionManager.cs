@@ -45,7 +45,7 @@ internal sealed class TransactionManager
     /// </summary>
     public bool IsImplicit { get; private set; }
 
-    /// <summary>Whether the coordinator may know of this transaction.</summary>
+    /// <summary>Whether a request of this transaction may have reached the coordinator, so that EndTxn is required.</summary>
     public bool HasBegun { get; set; }
 
     /// <summary>Throws unless records and offsets may be sent. Safe on any thread.</summary>
@@ -157,7 +157,10 @@ internal sealed class TransactionManager
         }
     }
 
-    /// <summary>Commits, or joins a commit whose caller stopped waiting. Safe on any thread.</summary>
+    /// <summary>
+    /// Commits the transaction. If a commit is already running, for example because its caller was canceled, waits for that commit. Safe on
+    /// any thread.
+    /// </summary>
     public async Task CommitAsync(Transaction transaction) => await (await _sender.Core.CallAsync(() =>
     {
         ThrowIfNotCurrent(transaction);
@@ -184,7 +187,9 @@ internal sealed class TransactionManager
         return _ending!.Task;
     }).ConfigureAwait(false)).ConfigureAwait(false);
 
-    /// <summary>Aborts, or joins an abort in progress, after any pending offset request. Safe on any thread.</summary>
+    /// <summary>
+    /// Waits for a pending offset request, then aborts the transaction or waits for the abort that is already running. Safe on any thread.
+    /// </summary>
     public Task AbortAsync(Transaction transaction) => RunAfterOffsetsAsync(() => Abort(transaction));
 
     /// <summary>Aborts an open transaction without throwing. Returns false if there was nothing to abort. Safe on any thread.</summary>
@@ -266,7 +271,7 @@ internal sealed class TransactionManager
         _state = ProducerTransactionState.Open;
     }
 
-    /// <summary>Sends EndTxn, unless the coordinator does not know of the transaction.</summary>
+    /// <summary>Sends EndTxn, or ends the transaction locally if nothing was sent in it.</summary>
     private void SendEndTxn(bool isCommit)
     {
         if (!HasBegun)
@@ -336,7 +341,10 @@ internal sealed class TransactionManager
         }
     }
 
-    /// <summary>Returns false for the errors that a coordinator returns before it has written anything.</summary>
+    /// <summary>
+    /// Whether the transaction may have been committed despite this EndTxn error. False for errors that the coordinator returns before it
+    /// writes anything.
+    /// </summary>
     private static bool LeavesOutcomeOpen(ErrorCode error) => error == ErrorCode.UnknownServerError
         || (error.IsRetriable() && error is not (ErrorCode.CoordinatorLoadInProgress or ErrorCode.ConcurrentTransactions));
 
@@ -369,8 +377,8 @@ internal sealed class TransactionManager
     }
 
     /// <summary>
-    /// Makes the coordinator abort the open transaction now. That cannot wait for the next transaction, because pending offsets block the
-    /// consumer whose records would begin it.
+    /// Sends InitProducerId, which makes the coordinator abort the open transaction. This cannot wait for the next transaction: the pending
+    /// offsets block the consumer that would supply its input.
     /// </summary>
     private void RequestNewEpoch()
     {

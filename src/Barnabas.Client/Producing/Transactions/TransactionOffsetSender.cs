@@ -9,7 +9,7 @@ internal static class TransactionOffsetSender
 {
     private const short LastVersionWithTopicNames = 5, LastVersionWithAddOffsets = 4;
 
-    /// <summary>Sends AddOffsetsToTxn below transaction version 2, then TxnOffsetCommit to the group coordinator.</summary>
+    /// <summary>Sends TxnOffsetCommit to the group coordinator. Below transaction version 2, sends AddOffsetsToTxn first.</summary>
     public static async Task<CallFailure?> SendAsync(
         BatchSender sender, TransactionManager manager, ConsumerGroup group, KeyValuePair<TopicPartition, long>[] offsets)
     {
