@@ -39,8 +39,9 @@ public sealed class HandlingOptions
     public int MaxAttempts { get; set; } = 5;
 
     /// <summary>
-    /// The time limit of one attempt, in milliseconds. After it, the handler's token is canceled, and an exception counts as a failure.
-    /// Must be at least 1. The effective limit is at most 80% of <c>max.poll.interval.ms</c>, which is also the default.
+    /// The time limit of one attempt, in milliseconds. When it expires, the handler's token is canceled, and an exception from the handler
+    /// counts as a failed attempt. Must be at least 1. The effective limit is at most 80% of <c>max.poll.interval.ms</c>, which is also the
+    /// default.
     /// </summary>
     public int AttemptTimeoutMs { get; set; } = int.MaxValue;
 
@@ -75,8 +76,8 @@ public sealed class HandlingOptions
     public TimeSpan MaxBatchWait { get; set; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// The topics that a failed record passes through in order, with one attempt in each. Later records of its key overtake it, so use them
-    /// only where order does not matter. No other group may use these topics. The default is none.
+    /// The topics that a failed record passes through in order, with one attempt in each. Later records with the same key overtake the
+    /// failed record, so use retry topics only where order does not matter. No other group may use these topics. The default is none.
     /// </summary>
     public IList<RetryTopic> RetryTopics { get; } = [];
 

@@ -35,8 +35,8 @@ internal sealed class HostedClientSettings(IEnumerable<KeyValuePair<string, stri
                     orderby element.Index
                     group (element.Index, Text: setting.Value!) by (IsOwn: isOwn, element.Name) into values
 
-                    // A client's own section overrides the common one. Within a section, a property's name overrides its former name,
-                    // which overrides the Kafka key.
+                    // Later settings override earlier ones. The producer or consumer section overrides the common section. Within a
+                    // section, the order is: Kafka key, former property name, current property name.
                     orderby values.Key.IsOwn, !options.IsKnownKey(values.Key.Name.ToLowerInvariant()),
                         !OptionsBinder.IsAlias<TOptions>(values.Key.Name)
                     select (values.Key.Name, Value: values.First().Index < 0

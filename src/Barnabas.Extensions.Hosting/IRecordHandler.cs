@@ -12,8 +12,8 @@ public interface IRecordHandler<TKey, TValue>
     /// again after a failure or a crash.
     /// </summary>
     /// <param name="record">The record.</param>
-    /// <param name="cancel">Is canceled when the host's shutdown timeout expires or the partition is lost; an exception is then not a
-    /// failure, and the record is delivered again. It is also canceled after <see cref="HandlingOptions.AttemptTimeout"/>, which counts as
-    /// a failure.</param>
+    /// <param name="cancel">Canceled when the host's shutdown timeout expires or the partition is lost; an exception then does not count as
+    /// a failure, and the record is delivered again. Also canceled after <see cref="HandlingOptions.AttemptTimeout"/>; an exception then
+    /// counts as a failed attempt.</param>
     ValueTask HandleAsync(ConsumeRecord<TKey, TValue> record, CancellationToken cancel);
 }

@@ -7,7 +7,7 @@ namespace Barnabas.Extensions.Hosting;
 /// <summary>Logs changes of a consumer's assignment, then calls the application's listener. Immutable.</summary>
 internal sealed class LoggingListener(IRebalanceListener? inner, string? groupId, ILogger logger) : IRebalanceListener
 {
-    /// <summary>Wraps the listener of fully configured options.</summary>
+    /// <summary>Wraps the rebalance listener of the options. Call it after the application has configured them.</summary>
     public static void AddTo(ConsumerOptions options, ILogger logger) =>
         options.RebalanceListener = options.GroupId is null
             ? options.RebalanceListener

@@ -10,7 +10,10 @@ namespace Barnabas.Extensions.Hosting.Consuming;
 /// <param name="gate">Closes when the host stops.</param>
 internal sealed class RecordProcessor(TimedHandler<RawRecord> handler, TimeSpan delay, int concurrency, FailurePolicy policy, WorkGate gate)
 {
-    /// <summary>Postpones a record beyond the end of the consumer, which discards pending retries.</summary>
+    /// <summary>
+    /// The delay for records that arrive during shutdown. It outlasts the consumer, so these records stay uncommitted and are delivered
+    /// again after a restart.
+    /// </summary>
     private static readonly TimeSpan ShutdownDelay = TimeSpan.FromDays(1);
 
     /// <summary>Reads until the consumer is disposed or fails.</summary>

@@ -3,8 +3,8 @@ using Barnabas.Client;
 namespace Barnabas.Extensions.Hosting.Consuming;
 
 /// <summary>
-/// Fails an attempt that takes too long. That must happen before <c>max.poll.interval.ms</c>, after which the partition and the record's
-/// attempt count may be lost. Immutable.
+/// Fails a handler attempt that takes too long. The attempt must fail before <c>max.poll.interval.ms</c> expires, because the consumer
+/// could then lose the partition and the record's attempt count. Immutable.
 /// </summary>
 /// <param name="handle">The application's record or batch handler.</param>
 /// <param name="options">The time limits.</param>
@@ -16,7 +16,10 @@ internal sealed class TimedHandler<T>(Func<T, CancellationToken, ValueTask> hand
     /// <summary>The time that a handler has to return after its token is canceled.</summary>
     private readonly TimeSpan _grace = TimeSpan.FromMilliseconds(options.Consumer.MaxPollIntervalMs / 10);
 
-    /// <summary>Without a dead-letter topic, the record cannot be set aside, so its key waits for the handler.</summary>
+    /// <summary>
+    /// Whether a handler that ignores cancellation is abandoned. That requires a dead-letter topic for its record; otherwise, later records
+    /// of the key wait for the handler.
+    /// </summary>
     private readonly bool _abandons = options.DeadLetterTopic is not null;
 
     /// <exception cref="TimeoutException">The handler threw after its timeout.</exception>

@@ -6,7 +6,9 @@ internal sealed class WorkGate
     private readonly TaskCompletionSource _empty = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile bool _isClosed;
 
-    /// <summary>The open gate counts as one, so that the count reaches zero only after it is closed.</summary>
+    /// <summary>
+    /// The amount of admitted work, plus one while the gate is open, so that the count reaches zero only after the gate is closed.
+    /// </summary>
     private int _active = 1;
 
     public bool IsClosed => _isClosed;
