@@ -60,7 +60,7 @@ internal static class ConsumerGroupsTool
                 ErrorOutput.Report(arguments.Explain(denied));
             }
 
-            // Kafka's tool exits with 0 here too, and scripts rely on that.
+            // Kafka's tool also exits with 0 after such an error, and scripts rely on that.
             output.WriteLine($"\nError: Executing consumer group command failed due to "
                 + $"{(exception is BarnabasException brokerError ? JavaStyleError.From(brokerError) : exception.Message)}");
         }

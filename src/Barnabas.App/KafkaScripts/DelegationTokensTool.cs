@@ -62,7 +62,7 @@ internal static class DelegationTokensTool
                     ? "Calling describe token operation for current user."
                     : $"Calling describe token operation for owners: {FormatList(owners)}");
 
-                // Without an owner, Kafka's tool sends an empty owner list and shows no tokens.
+                // Without an owner, this lists all visible tokens. Kafka's tool instead sends an empty owner list, and shows none.
                 var found = await admin.Tokens.ListAsync(owners.Length == 0 ? null : owners, cancellationToken).ConfigureAwait(false);
                 output.Write($"Total number of tokens : {found.Count}");
                 Write(output, found);

@@ -97,7 +97,8 @@ internal static class GroupOffsetReset
         }
         catch (Exception exception) when (exception is InvalidDataException or IOException)
         {
-            // Kafka's tool exits with 0 here, and a script would continue with the old offsets.
+            // An ArgumentException makes the tool exit with 1. Kafka's tool exits with 0 here, so a script would continue with the old
+            // offsets.
             throw new ArgumentException(exception.Message, exception);
         }
     }

@@ -26,7 +26,7 @@ internal static class KafkaScriptRunner
         return Find(name) is { } tool ? Run(tool, isFirstWord ? args[1..] : args) : ErrorOutput.Report(DescribeUnsupported(name));
     }
 
-    /// <summary>The tool with a name, or null.</summary>
+    /// <summary>Returns the tool with the given name, or null.</summary>
     public static KafkaTool? Find(string name) => name switch
     {
         "kafka-topics" => TopicsTool.Create(),
@@ -59,7 +59,7 @@ internal static class KafkaScriptRunner
         using var cancellation = new CancellationTokenSource();
         PosixSignal? signal = null;
 
-        // A write to a full pipe cannot be cancelled.
+        // After a signal, this timer forces the exit, because a write to a full pipe cannot be cancelled.
         using var deadline =
             new Timer(_ => Environment.Exit(signal == PosixSignal.SIGTERM ? CommandRunner.Terminated : CommandRunner.Interrupted));
         void Stop(PosixSignalContext context)

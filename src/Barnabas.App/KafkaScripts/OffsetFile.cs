@@ -17,7 +17,7 @@ internal static class OffsetFile
 
     /// <summary>Returns the offsets by group. As in Kafka's tool, the first row decides whether the rows name a group.</summary>
     /// <param name="file">The open file.</param>
-    /// <param name="onlyGroup">The group of rows that name none; null if the command has several groups.</param>
+    /// <param name="onlyGroup">The group for rows without a group column; null unless the command names exactly one group.</param>
     /// <param name="cancellationToken">Cancels reading.</param>
     /// <exception cref="InvalidDataException">A row is invalid. The message names the file and the line.</exception>
     public static async Task<Dictionary<string, Dictionary<TopicPartition, (long Offset, long Line)>>> ReadAsync(
@@ -33,7 +33,7 @@ internal static class OffsetFile
                 continue;
             }
 
-            // The last separator is the one before the offset: group names may contain any character.
+            // The separator is detected from the end of the line, before the offset, because a group name may contain any character.
             separator ??= line.TrimEnd().LastIndexOfAny([',', ';', '\t', '|']) is >= 0 and var last ? line[last] : null;
             var cells = Split(line, separator ?? ',') ?? throw file.Fail("a quote is not closed");
             if (cells.Count == 0 || (hasGroups is null && IsHeader(cells)))
@@ -58,7 +58,7 @@ internal static class OffsetFile
     }
 
     /// <summary>Checks that the partitions of a group's rows exist.</summary>
-    /// <exception cref="InvalidDataException">One does not. The message names the file and the line.</exception>
+    /// <exception cref="InvalidDataException">A partition does not exist. The message names the file and the line.</exception>
     public static async Task CheckPartitionsAsync(
         Admin admin, string path, Dictionary<TopicPartition, (long Offset, long Line)> rows, CancellationToken cancellationToken)
     {
@@ -107,7 +107,7 @@ internal static class OffsetFile
         return number;
     }
 
-    /// <summary>Returns the cells without the empty ones at the end; null if a quote is not closed.</summary>
+    /// <summary>Splits a CSV line into cells, and drops trailing empty cells. Returns null if a quote is not closed.</summary>
     private static List<string>? Split(string line, char separator)
     {
         var (cells, cell, isQuoted) = (new List<string>(), new StringBuilder(), false);

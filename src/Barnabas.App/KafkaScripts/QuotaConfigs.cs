@@ -108,7 +108,7 @@ internal static class QuotaConfigs
         var parts = arguments.GetValues("entity-type").Select((type, i) => (Type: type, Name: i < names.Count ? names[i] ?? "" : null))
             .ToList();
 
-        // With both a user and a client ID, Kafka's tool names the client ID in its output.
+        // The client ID is ordered before the user, because Kafka's tool names the client ID in its output when both are given.
         foreach (var (type, option, _) in Kinds.OrderBy(kind => kind.Option, StringComparer.Ordinal))
         {
             if (arguments.Has(option) || arguments.Has($"{option}-defaults"))

@@ -7,8 +7,8 @@ using Barnabas.Protocol.Sasl;
 namespace Barnabas.App.KafkaScripts;
 
 /// <summary>
-/// <c>kafka-configs</c> for SCRAM credentials, which it writes as configuration: <c>SCRAM-SHA-256=[iterations=8192,password=…]</c>.
-/// Stateless.
+/// <c>kafka-configs</c> for SCRAM credentials, which that tool treats as configuration keys:
+/// <c>SCRAM-SHA-256=[iterations=8192,password=…]</c>. Stateless.
 /// </summary>
 internal static partial class ScramConfigs
 {

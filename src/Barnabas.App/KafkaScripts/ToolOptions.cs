@@ -12,8 +12,8 @@ using Barnabas.Client;
 namespace Barnabas.App.KafkaScripts;
 
 /// <summary>
-/// The parsed arguments of one of Kafka's scripts. A script declares its options as text: in <c>list topic= state=?</c>, the first has no
-/// value, the second requires one, and the third has an optional one. Immutable.
+/// The parsed arguments of one of Kafka's scripts. A script declares its options as text, such as <c>list topic= state=?</c>: <c>--list</c>
+/// takes no value, <c>--topic</c> requires a value, and <c>--state</c> has an optional value. Immutable.
 /// </summary>
 internal sealed class ToolOptions
 {
@@ -150,7 +150,7 @@ internal sealed class ToolOptions
     /// <summary>Creates an admin client. It retries until its timeout, because scripts often start the broker concurrently.</summary>
     public Admin CreateAdmin() => new(Client.Configure(new AdminOptions()));
 
-    /// <summary>The message for an error of the cluster.</summary>
+    /// <summary>Returns the message for an error from the cluster, with a hint if it is an authorization error.</summary>
     public string Explain(BarnabasException exception)
     {
         if (AuthorizationHint.GetResourceKind(exception.Error) is not { } kind)

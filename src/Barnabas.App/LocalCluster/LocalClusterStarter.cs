@@ -12,7 +12,7 @@ namespace Barnabas.App.LocalCluster;
 /// </summary>
 internal static class LocalClusterStarter
 {
-    // The time for leadership transfer at shutdown. Without a controller majority, the transfer never completes.
+    // How long the nodes may take to transfer leadership at shutdown. Without a controller majority, the transfer never completes.
     private static readonly TimeSpan LeaveTimeout = TimeSpan.FromSeconds(1.5);
 
     /// <summary>Starts the nodes, and returns when all are ready.</summary>
@@ -35,7 +35,7 @@ internal static class LocalClusterStarter
             StopAsync(nodes, runs, leaveTimeout: TimeSpan.Zero).GetAwaiter().GetResult();
             throw new StartupException(first.StartupError is { Length: > 0 } startupError
                 ? startupError
-                : "a node exited during startup without an error message");
+                : "a node exited during startup without an error message; retry with --verbose");
         }
 
         return new StartedBroker(
