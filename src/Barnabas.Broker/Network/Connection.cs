@@ -181,7 +181,7 @@ public sealed class Connection : ITransportEvents
         }
     }
 
-    /// <summary>Starts no more requests, tells parked requests to respond now, and closes after the last response.</summary>
+    /// <summary>Starts no more requests, completes the parked requests early, and closes after the last response.</summary>
     internal void Drain()
     {
         IsDraining = true;

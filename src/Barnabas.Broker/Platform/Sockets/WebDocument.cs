@@ -62,7 +62,8 @@ internal static class WebDocument
             when (exception is HttpRequestException or IOException or UnauthorizedAccessException or CertificateStoreException)
         {
             return (null,
-                $"{url}: {exception.Message}{(exception.InnerException is { } inner and not IOException ? $" ({inner.Message})" : "")}");
+                $"cannot fetch {url}: {exception.Message}"
+                + (exception.InnerException is { } inner and not IOException ? $" ({inner.Message})" : ""));
         }
     }
 
