@@ -5,8 +5,8 @@ using Barnabas.Cluster.Raft;
 namespace Barnabas.Cluster.Controller;
 
 /// <summary>
-/// Writes the initial metadata of a new cluster. Runs before <c>meta.properties</c> is written, so after a crash in between the directory
-/// is formatted again. Stateless; blocks.
+/// Writes the initial metadata of a new cluster. Runs before <c>meta.properties</c> is written, so a crash between the two steps causes the
+/// directory to be formatted again. Stateless; blocks.
 /// </summary>
 public static class QuorumFormat
 {
@@ -33,7 +33,8 @@ public static class QuorumFormat
     }
 
     /// <summary>
-    /// Whether the entry was left by a crash during formatting. Such a directory has no metadata records and may be formatted again.
+    /// Whether the directory entry may have been left by a crash during formatting. A log directory with only such entries has no metadata
+    /// records and may be formatted again.
     /// </summary>
     public static bool IsUnfinished(IDisk disk, string logDirectory, DiskEntry entry) => entry switch
     {

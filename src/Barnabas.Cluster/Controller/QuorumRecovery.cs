@@ -7,9 +7,9 @@ using Barnabas.Protocol.Records;
 namespace Barnabas.Cluster.Controller;
 
 /// <summary>
-/// Makes one controller the only voter after a majority of the quorum is permanently lost. The lost voters may have committed more than
-/// this one, so epochs and producer IDs are advanced far enough never to be reused. Stateless; blocks, and requires exclusive access to the
-/// metadata directory.
+/// Makes one controller the only voter after a majority of the quorum is permanently lost. The lost voters may have committed records that
+/// this controller lacks, so epochs and producer IDs are advanced far enough never to be reused. Stateless; blocks, and requires exclusive
+/// access to the metadata directory.
 /// </summary>
 public static class QuorumRecovery
 {
@@ -36,7 +36,7 @@ public static class QuorumRecovery
             log.Append(bytes.Written, nowMs);
         }
 
-        // Written last, because a voter set takes effect as soon as it is in the log.
+        // Write the voter set last, because it takes effect as soon as it is in the log.
         bytes.Reset();
         MetadataBatches.WriteControl(bytes, log.EndOffset, epoch, batch =>
         {

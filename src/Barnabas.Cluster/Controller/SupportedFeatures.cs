@@ -20,8 +20,8 @@ public static class SupportedFeatures
     private const string ShareVersion = "share.version", StreamsVersion = "streams.version";
 
     /// <summary>
-    /// The supported ranges, as reported by ApiVersions and accepted by UpdateFeatures, in ordinal order. For some features Barnabas only
-    /// preserves stored data; clients rely on the advertised APIs instead.
+    /// The supported level ranges, as reported by ApiVersions and accepted by UpdateFeatures, in ordinal order of the feature names. For
+    /// share groups and streams groups, Barnabas only preserves the stored data; clients detect this from the advertised APIs.
     /// </summary>
     public static IReadOnlyList<FeatureRange> All { get; } =
     [

@@ -15,7 +15,7 @@ public static class TopicNames
     /// <summary>The topic ID of the metadata log, which is the same in every cluster.</summary>
     public static readonly Uuid ClusterMetadataId = new(0, 1);
 
-    /// <summary>Topics that the broker makes for itself.</summary>
+    /// <summary>Whether the name belongs to an internal topic.</summary>
     public static bool IsInternal(string name) => InternalTopics.Find(name) is not null;
 
     /// <summary>Returns Kafka's error message for an invalid name, or null if the name is valid.</summary>

@@ -7,11 +7,15 @@ namespace Barnabas.Cluster.Controller.Topics;
 
 /// <summary>
 /// Adds the replicas that internal topics lack because they were created when the cluster had fewer brokers. Stateless. If the operator set
-/// a replication factor, only partitions with a single replica are changed: any other assignment is the operator's choice.
+/// a replication factor, only partitions with a single replica are changed, because any other assignment is assumed to be the operator's
+/// choice.
 /// </summary>
 public static class InternalTopicReplicas
 {
-    /// <summary>The maximum number of a topic's partitions that are reassigned concurrently. Their coordinators keep running.</summary>
+    /// <summary>
+    /// The maximum number of a topic's partitions that are reassigned concurrently. Their coordinators stay available during the
+    /// reassignment.
+    /// </summary>
     public const int MaxConcurrentReassignments = 5;
 
     /// <summary>Starts the next reassignments, if there are enough brokers.</summary>
@@ -44,7 +48,7 @@ public static class InternalTopicReplicas
             if (count < factor && (count == 1 || settings.ConfiguredReplicationFactor is null) && !Reassignment.IsInProgress(partition)
                 && brokers.FindIndex(broker => broker.Id == partition.Leader) is >= 0 and var leader)
             {
-                // The rotation spreads the preferred leaders over the brokers.
+                // Rotate the replica list, so that the preferred leaders are spread over the brokers.
                 List<int> replicas = [.. partition.Replicas.Union(spread.PlaceWithLeader(leader, factor)).Take(factor)];
                 var first = i % factor;
                 election.Assign(topic, i, Reassignment.Begin(image, partition, [.. replicas[first..], .. replicas[..first]]), decision);
@@ -52,7 +56,7 @@ public static class InternalTopicReplicas
             }
         }
 
-        // Raise it only with the last reassignments, so that a value that the operator sets later is not overwritten.
+        // Raise min.insync.replicas only with the last reassignments, so that a value that the operator sets later is not overwritten.
         if (settings.HasDefaultMinIsr && started > 0 && started == topic.Partitions.Count(partition => partition.Replicas.Length < factor))
         {
             RaiseMinIsr(stateMachine, topic, InternalTopic.GetDefaultMinIsr(factor), decision);

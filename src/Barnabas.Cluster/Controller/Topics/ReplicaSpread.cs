@@ -3,12 +3,12 @@ using Barnabas.Cluster.Metadata;
 namespace Barnabas.Cluster.Controller.Topics;
 
 /// <summary>
-/// Chooses replicas for the new partitions of one request, so that a broker or rack failure affects few replicas per partition and spreads
-/// the load evenly. Owned by the placing call.
+/// Chooses replicas for the new partitions of one request, so that a broker or rack failure affects few replicas of each partition, and the
+/// surviving brokers share the load evenly. Owned by the call that places the partitions.
 /// </summary>
 /// <param name="brokers">The brokers that accept replicas.</param>
 /// <param name="leaders">The active brokers among them.</param>
-/// <param name="first">The index of the first partition's leader.</param>
+/// <param name="first">The index of the first partition's leader in <paramref name="leaders"/>.</param>
 internal sealed class ReplicaSpread(List<BrokerImage> brokers, List<BrokerImage> leaders, int first)
 {
     private readonly Dictionary<(int Leader, int ChooseFollower), int> _pairs = [];

@@ -4,9 +4,9 @@ using Barnabas.Base;
 namespace Barnabas.Cluster.Groups.Assignors;
 
 /// <summary>
-/// Computes a uniform assignment. Members keep their partitions, unassigned partitions go to the least loaded members, and these then take
-/// from the most loaded. Next, partitions move along paths between members whose loads differ by at least two, until the balance is
-/// optimal. Finally, exchanges reduce the cost. Owned by one call.
+/// Computes a uniform assignment. Members keep their partitions, and unassigned partitions go to the least loaded members, which then take
+/// partitions from the most loaded members. Next, partitions move along paths between members whose loads differ by at least two, until the
+/// balance is optimal. Finally, members exchange partitions to reduce movement and improve rack locality. Owned by one call.
 /// </summary>
 internal sealed class Balance
 {
@@ -60,7 +60,7 @@ internal sealed class Balance
     /// <summary>Gives each unassigned partition to the least loaded member, preferring a rack that has a replica.</summary>
     public void AssignUnowned()
     {
-        // Start with the topics that have the fewest subscribers, so that the other topics can compensate.
+        // Start with the topics that have the fewest subscribers, so that the other topics can even out the load.
         foreach (var topic in _topics.OrderBy(topic => topic.Members.Count).ThenBy(topic => topic.Id))
         {
             var least = topic.Members.GroupBy(member => member.Input.RackId)
@@ -98,7 +98,7 @@ internal sealed class Balance
         return list.ToImmutable();
     });
 
-    /// <summary>Moves one partition of a topic, preferring a newly assigned partition to a retained one.</summary>
+    /// <summary>Moves one partition of a topic between members, preferring a newly assigned partition to a retained partition.</summary>
     internal static void Move(Member from, Topic topic, Member to)
     {
         var held = from.Held[topic];

@@ -8,8 +8,8 @@ namespace Barnabas.Cluster.Groups.Assignors;
 internal sealed class BalanceCycles
 {
     /// <summary>
-    /// The maximum number of edge relaxations, which takes a fraction of a second. A rack-aware group of a thousand members can reach it,
-    /// and then keeps the best assignment found so far.
+    /// The maximum number of edge relaxations; that many take a fraction of a second. A rack-aware group of a thousand members can reach
+    /// the limit, and then keeps the best assignment found so far.
     /// </summary>
     private const int MaxRelaxations = 5_000_000;
 
@@ -27,7 +27,7 @@ internal sealed class BalanceCycles
     private readonly List<Offer>[] _offers;
     private readonly bool[] _isStale;
 
-    // Graph nodes: the members, then one per topic and rack for its subscribers, then one per load level.
+    // The graph has one node per member, then one per topic and rack (for the topic's subscribers in that rack), then one per load level.
     private readonly int _firstLoad;
     private readonly long[] _cost;
     private readonly int[] _predecessors;
@@ -64,7 +64,7 @@ internal sealed class BalanceCycles
         }
     }
 
-    // Bellman-Ford from all nodes at once. A node that is its own ancestor lies on a negative cycle.
+    // Runs Bellman-Ford with every node as a source. A node that is its own ancestor is on a negative cycle.
     private List<(Offer Offer, Balance.Member To)> FindCycles()
     {
         for (var i = 0; i < _members.Length; i++)
@@ -90,7 +90,8 @@ internal sealed class BalanceCycles
     }
 
     /// <summary>
-    /// Recomputes a member's edges: its cheapest partition of each topic to each rack, and each partition back to its previous owner.
+    /// Recomputes a member's edges: for each topic and rack, the partition that is cheapest to move there, and for each newly assigned
+    /// partition, the move back to its previous owner.
     /// </summary>
     private void RefreshOffers(Balance.Member member)
     {
@@ -164,7 +165,8 @@ internal sealed class BalanceCycles
             }
         }
 
-        // A member with one more partition than the last member can start the cycle, because the two just swap loads.
+        // A chain of moves may start at a member that has one more partition than the member at its end, because the two then only swap
+        // loads.
         foreach (var member in _members)
         {
             isCheaper |= member.Load > 0 && Relax(_firstLoad + member.Load - 1, member.Index, 0, null);

@@ -32,7 +32,8 @@ internal sealed class BalancePaths(Balance.Member[] members, List<Balance.Topic>
             }
             else
             {
-                // Later members have at most this load, so they cannot find a path through the visited members either.
+                // The members that remain in the queue have at most this load, so they cannot find a path through the visited members
+                // either.
                 CloseSeen();
             }
         }

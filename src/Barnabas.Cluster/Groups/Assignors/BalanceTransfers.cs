@@ -1,8 +1,8 @@
 namespace Barnabas.Cluster.Groups.Assignors;
 
 /// <summary>
-/// Lets the least loaded member take partitions from the most loaded owner of its topics, while that improves the balance. This step makes
-/// nearly all necessary moves, each once. Owned by one assignment.
+/// Lets the least loaded member take partitions from the most loaded owner of its topics, while that improves the balance. This step
+/// performs nearly all necessary moves, and moves each partition only once. Owned by one assignment.
 /// </summary>
 internal sealed class BalanceTransfers
 {
@@ -16,7 +16,7 @@ internal sealed class BalanceTransfers
             topic.Members.Where(member => member.Has(topic)).Select(member => (member, (-member.Load, member.Index)))))];
     }
 
-    /// <summary>Moves partitions until no member can take one.</summary>
+    /// <summary>Moves partitions until no move between two members improves the balance.</summary>
     public void Level()
     {
         while (_least.TryDequeue(out var member, out var priority))
