@@ -4,7 +4,7 @@ using Barnabas.App.LocalCluster;
 using Barnabas.App.Output;
 using Barnabas.App.Start;
 
-// Registered first, so that no signal is lost.
+// The signal handlers are registered first, so that no signal is lost.
 using var signals = args is ["start", ..] ? new StopSignals(isMember: args is [_, StartArguments.MemberOption, ..]) : null;
 if (signals is not null && StartOptions.Parse(args) is { } start)
 {

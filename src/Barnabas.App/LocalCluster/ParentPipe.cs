@@ -3,8 +3,9 @@ using Barnabas.App.Start;
 namespace Barnabas.App.LocalCluster;
 
 /// <summary>
-/// A node's link to its parent process, over standard input. A byte requests a leadership transfer. The end of the stream requests an exit:
-/// either all nodes have transferred their leadership, or the parent has died. Read by a dedicated thread; any thread may wait.
+/// A node's control channel from its parent process, over standard input. Any byte requests a leadership transfer. The end of the stream
+/// requests an exit: either all nodes have transferred their leadership, or the parent has died. Read by a dedicated thread; any thread may
+/// wait.
 /// </summary>
 internal sealed class ParentPipe
 {

@@ -21,7 +21,8 @@ internal sealed unsafe partial class StandardOutput : Stream
         : Console.IsOutputRedirected ? new FileStream(new SafeFileHandle(GetStdHandle(WindowsHandle), false), FileAccess.Write, 0)
         : Console.OpenStandardOutput();
 
-    // If the caller closed the descriptor, the runtime has reused its number. Inherited descriptors never have this flag.
+    // If the process was started with standard output closed, the runtime has reused descriptor 1. Close-on-exec reveals that, because an
+    // inherited descriptor never has the flag.
     private readonly bool _wasClosed = !OperatingSystem.IsWindows() && (Control(Descriptor, GetDescriptorFlags) & CloseOnExec) != 0;
 
     /// <summary>True if the output is a pipe whose reader has exited.</summary>

@@ -40,7 +40,7 @@ internal static class OptionChecks
     /// </summary>
     public static Option<string?> LastValueWins(this Option<string?> option)
     {
-        // For an option with one value, this is the only effect of the property.
+        // Despite its name, on a single-valued option this property only makes the last occurrence win.
         option.AllowMultipleArgumentsPerToken = true;
         return option;
     }
@@ -48,7 +48,7 @@ internal static class OptionChecks
     /// <summary>True if the command line has the option.</summary>
     public static bool Has(this ParseResult parsed, Option option) => parsed.GetResult(option) is { Implicit: false };
 
-    /// <summary>Rejects two options of which one would have no effect.</summary>
+    /// <summary>Rejects a command line that has both of two mutually exclusive options.</summary>
     /// <exception cref="ArgumentException">The command line has both.</exception>
     public static void RejectTogether(this ParseResult parsed, Option first, Option second)
     {

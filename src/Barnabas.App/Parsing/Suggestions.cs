@@ -2,10 +2,12 @@ using Barnabas.Base.Text;
 
 namespace Barnabas.App.Parsing;
 
-/// <summary>Finds the option or command that the user meant. Returns nothing rather than an unrelated name. Stateless.</summary>
+/// <summary>Finds the option or command that the user probably meant. Returns null rather than an unrelated name. Stateless.</summary>
 internal static class Suggestions
 {
-    /// <summary>Options of rpk, kcat and Kafka's tools, by the command and the name that they have here.</summary>
+    /// <summary>
+    /// Maps options of rpk, kcat and Kafka's tools to the equivalent <c>barnabas</c> option. An empty command name matches every command.
+    /// </summary>
     private static readonly (string Command, string Option, string Others)[] ForeignOptions =
     [
         ("start", "--listen", "--port -p --host --address --bind --bootstrap-server"), ("start", "--config", "--override --set -c"),
@@ -36,7 +38,7 @@ internal static class Suggestions
             return equivalent;
         }
 
-        // Every short option is one edit away from every other.
+        // Only long options are suggested, because every short option is one edit away from every other.
         var names = known.Where(name => name.StartsWith("--", StringComparison.Ordinal)).Select(name => name[2..]);
         return FindMisspelled(option.TrimStart('-'), names) is { } nearest ? $"--{nearest}" : null;
     }
@@ -46,7 +48,7 @@ internal static class Suggestions
         ForeignCommands.FirstOrDefault(entry => known.Contains(entry.Command) && entry.Others.Split(' ').Contains(word)).Command
         ?? FindMisspelled(word, known);
 
-    // Typos rarely change the first letter, while different words often differ in little else: merge and purge.
+    // The first letter must match: typos rarely change it, and unrelated words such as merge and purge are otherwise too similar.
     private static string? FindMisspelled(string word, IEnumerable<string> known) => word.Length < 2 ? null
         : NearestName.Find(word, known.Where(name => char.ToLowerInvariant(name[0]) == char.ToLowerInvariant(word[0])));
 }

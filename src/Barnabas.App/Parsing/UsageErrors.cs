@@ -13,8 +13,8 @@ internal static class UsageErrors
         ?? FindInvalidAssignment(parsed, args) ?? (parsed.Errors is [var error, ..] ? Describe(error, parsed) : null);
 
     /// <summary>
-    /// Finds <c>--flag=value</c> and <c>--option=</c>. The parser would treat the value of the first as an argument, and the next argument
-    /// as the value of the second.
+    /// Reports a flag with a value (<c>--flag=value</c>) and an option with an empty value (<c>--option=</c>). The parser would treat the
+    /// flag's value as an argument, and would take the next argument as the option's value.
     /// </summary>
     public static string? FindInvalidAssignment(ParseResult parsed, string[] args)
     {

@@ -5,10 +5,12 @@ using Barnabas.Client.Administering;
 
 namespace Barnabas.App.Records;
 
-/// <summary>Reads the records before given end offsets, and ends when this consumer can read no more of them. Used by one caller.</summary>
-/// <param name="consumer">Has subscribed, or has its assignment.</param>
+/// <summary>
+/// Reads records up to given end offsets, and completes when the consumer can read no more of those records. Used by one caller.
+/// </summary>
+/// <param name="consumer">A consumer that is already subscribed or assigned.</param>
 /// <param name="admin">A client of the same cluster.</param>
-/// <param name="ends">The first offset not to read. The consumer must be able to reach it with its isolation level.</param>
+/// <param name="ends">The exclusive end offset of each partition. The consumer must be able to reach it with its isolation level.</param>
 /// <param name="group">The group that assigns the partitions; null if they are assigned manually.</param>
 internal sealed class BoundedReader(
     Consumer<byte[]?, byte[]?> consumer, Admin admin, IReadOnlyDictionary<TopicPartition, long> ends, string? group)
@@ -29,7 +31,7 @@ internal sealed class BoundedReader(
         }
     }
 
-    /// <summary>The records. Those at or after an end offset are neither returned nor committed.</summary>
+    /// <summary>Returns the records. Records at or after an end offset are neither returned nor committed.</summary>
     /// <exception cref="BarnabasException">A topic was deleted, or the cluster is unavailable.</exception>
     public async IAsyncEnumerable<ConsumeRecord<byte[]?, byte[]?>> ReadAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -75,7 +77,8 @@ internal sealed class BoundedReader(
         }
     }
 
-    // The last offsets may be transaction markers or compacted away, so positions decide, not records.
+    // The end is detected from the consumer's positions, not from records, because the last offsets may be transaction markers or removed
+    // by compaction.
     private async Task WatchAsync(CancellationTokenSource stop)
     {
         try

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Barnabas.App.Records;
 
-/// <summary>A character encoding of input files. Decoding never replaces a byte. Immutable.</summary>
+/// <summary>A character encoding of input files. Invalid bytes fail the decoding; they are never replaced. Immutable.</summary>
 internal sealed class InputEncoding
 {
     // The characters of the bytes 0x80 to 0x9f in Windows-1252. The framework's code pages would add their tables to the program.

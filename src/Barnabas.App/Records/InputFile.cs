@@ -14,19 +14,19 @@ internal sealed record InputOptions
     /// <summary>True for formats in which a lone carriage return can only be a line break.</summary>
     public bool SplitsAtCarriageReturn { get; init; }
 
-    /// <summary>The size of the longest line, in bytes of the file.</summary>
+    /// <summary>The maximum line length, in bytes before decoding.</summary>
     public int MaxLineBytes { get; init; } = 1 << 20;
 
-    /// <summary>Appended to the error for a longer line.</summary>
+    /// <summary>The advice that is appended to the error for a line that is too long.</summary>
     public string SizeAdvice { get; init; } = "check that this is the right file";
 
-    /// <summary>Appended to the error for invalid text.</summary>
+    /// <summary>The advice that is appended to the error for invalid text.</summary>
     public string EncodingAdvice { get; init; } = "save the file as UTF-8";
 }
 
 /// <summary>
-/// Reads the lines of a file. Text arrives as UTF-8 without byte order marks and line endings, however the file was saved. Every error
-/// names the file and the line. Used by one caller.
+/// Reads the lines of a file. Text is returned as UTF-8 without byte order marks and line endings, whatever the file's encoding. Every
+/// error names the file and the line. Used by one caller.
 /// </summary>
 internal sealed class InputFile : IDisposable
 {
@@ -119,7 +119,7 @@ internal sealed class InputFile : IDisposable
 
     private ReadOnlyMemory<byte> Decode(ReadOnlyMemory<byte> bytes)
     {
-        // UTF-16 of Western text is also valid UTF-8.
+        // UTF-16 is detected by its zero bytes, because ASCII text in UTF-16 is also valid UTF-8.
         if (Line == 1 && _encoding == InputEncoding.Utf8 && bytes.Span is [not 0, 0, not 0, 0, ..] or [0, not 0, 0, not 0, ..] or [13, 0]
             && bytes.Span.Count((byte)0) >= bytes.Length / 3)
         {

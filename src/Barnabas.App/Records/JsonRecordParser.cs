@@ -37,7 +37,8 @@ internal static class JsonRecordParser
         }
         catch (JsonException exception)
         {
-            // The parser's own line numbers count from the object, and its advice is for programmers.
+            // Only the first sentence of the parser's message is kept: its line numbers are relative to the object, and its advice is for
+            // programmers.
             var cause = text.Span is [(byte)'[', ..] ? "expected one object per line, not an array" : exception.Message.Split(". ")[0];
             throw new FormatException($"invalid JSON at byte {exception.BytePositionInLine + 1}: {cause}", exception);
         }

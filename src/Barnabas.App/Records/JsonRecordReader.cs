@@ -3,10 +3,10 @@ using System.Buffers;
 namespace Barnabas.App.Records;
 
 /// <summary>
-/// Reads JSON records: one per line, or indented over several lines as rpk and jq print them. Skips what a log dump marks as not
-/// committed. Used by one caller.
+/// Reads JSON records: one per line, or indented over several lines as rpk and jq print them. Skips transaction markers, and records that a
+/// log dump marks as uncommitted. Used by one caller.
 /// </summary>
-/// <param name="maxBytes">The size of the largest object.</param>
+/// <param name="maxBytes">The maximum size of an object.</param>
 internal sealed class JsonRecordReader(int maxBytes)
 {
     private readonly ArrayBufferWriter<byte> _object = new();

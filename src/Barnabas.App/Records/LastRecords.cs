@@ -3,8 +3,8 @@ using Barnabas.Client;
 namespace Barnabas.App.Records;
 
 /// <summary>
-/// Finds where the last records of partitions begin. Offsets cannot be subtracted: transaction markers, aborted records and compaction
-/// leave gaps. Stateless.
+/// Finds the offset at which the last N records of a partition begin. Subtracting N from the end offset would be wrong, because transaction
+/// markers, aborted records and compaction leave gaps. Stateless.
 /// </summary>
 internal static class LastRecords
 {
@@ -26,7 +26,10 @@ internal static class LastRecords
         return ends;
     }
 
-    /// <summary>Returns the offset of each partition from which <paramref name="count"/> records are readable, or its start.</summary>
+    /// <summary>
+    /// Returns, for each partition, the offset at which its last <paramref name="count"/> readable records begin, or the log start offset
+    /// if it has fewer.
+    /// </summary>
     public static async Task<Dictionary<TopicPartition, long>> FindAsync(
         Admin admin, ConsumerOptions options, IReadOnlyDictionary<TopicPartition, long> starts, long count,
         CancellationToken cancellationToken)
@@ -78,7 +81,7 @@ internal static class LastRecords
         }
     }
 
-    // Counting must not commit for the user's group. A consumer copies its options.
+    // Counting must not commit offsets for the user's group. The options can be restored immediately, because the consumer copies them.
     private static Consumer<byte[]?, byte[]?> CreateConsumer(ConsumerOptions options)
     {
         var (group, reset) = (options.GroupId, options.OffsetReset);

@@ -11,10 +11,10 @@ internal sealed class LineReader(Stream input)
     /// <summary>The line delimiter. If it is empty, the whole stream is one line.</summary>
     public byte[] Delimiter { get; set; } = "\n"u8.ToArray();
 
-    /// <summary>The delimiter counts only at multiples of this size: 2 for UTF-16.</summary>
+    /// <summary>The size of a code unit, such as 2 for UTF-16. A delimiter is recognized only at a multiple of this size.</summary>
     public int UnitBytes { get; set; } = 1;
 
-    /// <summary>The size of the longest line.</summary>
+    /// <summary>The maximum line length, in bytes.</summary>
     public int MaxBytes { get; init; } = 1 << 20;
 
     /// <summary>True if the last line ended with the stream, not with a delimiter.</summary>

@@ -53,7 +53,7 @@ internal sealed class RecordOutput(Stream output, bool isTerminal) : IDisposable
         const int pollMs = 5, maxPolls = 200;
         for (var polls = 0; polls < maxPolls && output is StandardOutput { HasUnreadBytes: true } pipe; polls++)
         {
-            // The reader may have taken the rest, and exited, since the first check.
+            // HasUnreadBytes is checked again, because the reader may have read the rest and exited since the first check.
             if (pipe.IsBroken && pipe.HasUnreadBytes)
             {
                 throw new BrokenPipeException();

@@ -41,7 +41,7 @@ internal sealed class RecordPosition
     /// <summary>True for the end of the log.</summary>
     public bool IsEnd => _kind == Kind.End;
 
-    /// <summary>True to reject an offset after the end of a partition. By default, the end is used.</summary>
+    /// <summary>True to reject an offset after the end of a partition. Otherwise, such an offset is clamped to the end.</summary>
     public bool RejectsOffsetAfterEnd { get; private init; }
 
     /// <summary>Parses the value of an option.</summary>
@@ -66,12 +66,13 @@ internal sealed class RecordPosition
         return new RecordPosition(option, text, kind, number) { RejectsOffsetAfterEnd = rejectsOffsetAfterEnd };
     }
 
-    /// <summary>Returns the offset of this position in each partition, within the log.</summary>
+    /// <summary>Returns the offset of this position in each partition, clamped to the log's start and end.</summary>
     /// <param name="admin">A client of the cluster.</param>
     /// <param name="partitions">The partitions.</param>
-    /// <param name="consumerOptions">The settings for reading records, which counting them requires.</param>
+    /// <param name="consumerOptions">The settings of the consumer that counts records for a position such as -10.</param>
     /// <param name="cancellationToken">Cancels the requests.</param>
-    /// <exception cref="ArgumentException">The position is an offset after the end, and is probably a time.</exception>
+    /// <exception cref="ArgumentException">The position is an offset after the end, and either looks like a time or
+    /// <see cref="RejectsOffsetAfterEnd"/> is set.</exception>
     public async Task<IReadOnlyDictionary<TopicPartition, long>> FindAsync(
         Admin admin, TopicPartition[] partitions, ConsumerOptions consumerOptions, CancellationToken cancellationToken)
     {

@@ -8,8 +8,8 @@ namespace Barnabas.App.Records;
 internal delegate void WriteRecord(in PlainRecord record, IBufferWriter<byte> output);
 
 /// <summary>
-/// Prints the records of a consumer. A consumer commits a record only after the next one is requested. So when offsets are committed, each
-/// record is written before that request, and no commit can pass the output. Owned by the command that created it.
+/// Prints the records of a consumer. The consumer commits a record only after the next record is requested. When committing, this class
+/// flushes each record before that request, so a record is never committed before it is printed. Owned by the command that created it.
 /// </summary>
 internal sealed class RecordPrinter(Consumer<byte[]?, byte[]?> consumer, WriteRecord write, RecordOutput output)
 {
@@ -133,7 +133,7 @@ internal sealed class RecordPrinter(Consumer<byte[]?, byte[]?> consumer, WriteRe
         return await next.ConfigureAwait(false);
     }
 
-    // A pipe accepts records that its reader never takes, so nothing since the last commit is known to have arrived.
+    // After a broken pipe, rewinds to the last committed offsets: the pipe may have accepted records that its reader never read.
     private async Task RewindAsync()
     {
         foreach (var (partition, first) in _firstOffsets)

@@ -6,7 +6,7 @@ namespace Barnabas.App.Records;
 internal delegate ValueTask<ProduceRecord<byte[]?, byte[]?>?> ReadRecord(InputFile file, CancellationToken cancellationToken);
 
 /// <summary>
-/// Sends the records of files, and stops at the first failure. Its error names the file, the line, the cause and the number of records
+/// Sends the records of files, and stops at the first failure. The error names the file, the line, the cause and the number of records
 /// written. Used by one caller.
 /// </summary>
 internal sealed class RecordSender(Producer<byte[]?, byte[]?> producer, ReadRecord read)
@@ -100,8 +100,8 @@ internal sealed class RecordSender(Producer<byte[]?, byte[]?> producer, ReadReco
                 return;
             }
 
-            // Records in flight cannot be recalled. Waiting for each new maximum keeps later records from passing one that is too large,
-            // or whose partition does not exist, and costs only a few round trips.
+            // Records in flight cannot be recalled. A record with the largest size or the highest partition so far may be rejected, so it
+            // is awaited before later records are sent. That costs only a few round trips.
             var bytes = MeasureBytes(record);
             var isNewMaximum = bytes > _largestBytes || record.Partition > _highestPartition;
             (_largestBytes, _highestPartition) = (Math.Max(bytes, _largestBytes), Math.Max(record.Partition ?? -1, _highestPartition));
@@ -134,7 +134,7 @@ internal sealed class RecordSender(Producer<byte[]?, byte[]?> producer, ReadReco
         }
     }
 
-    // A user who types, or a slow pipe, must see a failure without sending another line.
+    // While the input is idle, pending results are collected, so that a failure is reported without waiting for another line.
     private async Task<ProduceRecord<byte[]?, byte[]?>?> WaitForInputAsync(
         Task<ProduceRecord<byte[]?, byte[]?>?> reading, CancellationToken cancellationToken)
     {
@@ -143,7 +143,7 @@ internal sealed class RecordSender(Producer<byte[]?, byte[]?> producer, ReadReco
         return _failure is null ? await reading.ConfigureAwait(false) : null;
     }
 
-    /// <summary>Takes the results that have arrived, and waits until no more than a number of them are pending.</summary>
+    /// <summary>Processes the completed sends, and waits until at most <paramref name="maxPending"/> sends are pending.</summary>
     private async ValueTask CollectAsync(int maxPending, CancellationToken cancellationToken)
     {
         Task? flushing = null;
@@ -158,7 +158,7 @@ internal sealed class RecordSender(Producer<byte[]?, byte[]?> producer, ReadReco
                 }
                 else
                 {
-                    // The flush ends linger.ms. Its error repeats those of the records.
+                    // Flushing avoids waiting for linger.ms. The flush's error is ignored, because each record reports its own.
                     var result = head.Result.AsTask();
                     flushing ??= producer.FlushAsync(CancellationToken.None);
                     await result.WaitAsync(cancellationToken).ConfigureAwait(false);

@@ -32,7 +32,7 @@ internal sealed class RecordTemplate
     /// <summary>This template with a delimiter that is written in place of the implicit line break.</summary>
     public RecordTemplate WithDelimiter(byte[] delimiter) => new(_parts, delimiter);
 
-    /// <summary>This template without some characters at its end, for lines that arrive without them.</summary>
+    /// <summary>Returns this template with the given characters trimmed from its end, because input lines have no line ending.</summary>
     public RecordTemplate WithoutLineEnd(ReadOnlySpan<byte> characters) => _parts is not [.., { Field: '\0' } last] ? this
         : last.Literal.AsSpan().TrimEnd(characters) is { Length: > 0 } rest ? new([.. _parts[..^1], new Part('\0', rest.ToArray())])
         : new(_parts[..^1]);
