@@ -7,8 +7,8 @@ using Barnabas.Messages;
 namespace Barnabas.Cluster.Groups.Classic;
 
 /// <summary>
-/// A group of the classic protocol, whose leader member computes the assignment. Rebalance progress is soft state; a new coordinator starts
-/// from the group's last record. Owned by the coordinator's loop.
+/// A group of the classic protocol, in which the group leader computes the assignment. Rebalance progress is soft state; a new coordinator
+/// starts from the group's last record. Owned by the coordinator's loop.
 /// </summary>
 internal sealed class ClassicGroup(string id) : Group(id)
 {
@@ -58,16 +58,16 @@ internal sealed class ClassicGroup(string id) : Group(id)
     /// <summary>The number of members with a parked JoinGroup request.</summary>
     public int AwaitingJoinCount { get; private set; }
 
-    /// <summary>Whether a member joined during the initial delay, which then restarts.</summary>
+    /// <summary>Whether a member joined during the initial rebalance delay, which extends the delay.</summary>
     public bool NewMemberAdded { get; set; }
 
     /// <summary>The remaining time by which the initial delay may be extended.</summary>
     public int RemainingInitialDelayMs { get; set; }
 
-    /// <summary>Ends the join phase.</summary>
+    /// <summary>The timer that ends the join phase.</summary>
     public LoopTimer? JoinTimer { get; set; }
 
-    /// <summary>Ends the sync phase.</summary>
+    /// <summary>The timer that ends the sync phase.</summary>
     public LoopTimer? SyncTimer { get; set; }
 
     /// <inheritdoc/>
@@ -151,8 +151,8 @@ internal sealed class ClassicGroup(string id) : Group(id)
 
         if (MemberCount > coordinator.Config.MaxGroupSize || IsConverted)
         {
-            // Either group.max.size was lowered and the rebalance rejects the excess members, or the previous coordinator downgraded the
-            // group but did not reassign the partitions of its last consumer-protocol member.
+            // A rebalance is needed in two cases. If group.max.size was lowered, it rejects the excess members. If the previous coordinator
+            // downgraded the group, it reassigns the partitions of the last consumer-protocol member.
             coordinator.Submit(new StartRebalanceOperation(this, Generation));
         }
     }

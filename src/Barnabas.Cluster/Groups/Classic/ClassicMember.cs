@@ -28,7 +28,7 @@ internal sealed class ClassicMember(string id, string? instanceId, string client
 
     public byte[] Assignment { get; set; } = [];
 
-    /// <summary>True until the first JoinGroup response. Until then, the client does not know its ID and sends no heartbeats.</summary>
+    /// <summary>True until the member's first join phase completes. The client sends no heartbeats before then.</summary>
     public bool IsNew { get; set; }
 
     /// <summary>The parked JoinGroup request, or null.</summary>

@@ -8,8 +8,8 @@ internal sealed class ExpireMemberOperation(ClassicGroup group, ClassicMember me
     /// <inheritdoc/>
     public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
     {
-        // A member with a parked request is alive. A new member still expires, because its client may have gone and it has a separate join
-        // timeout.
+        // A member with a parked request counts as alive. A new member is the exception: its timer is the timeout of its first join, and
+        // its client may have disconnected.
         var waits = !member.IsNew && (member.AwaitingJoin is not null || member.AwaitingSync is not null);
         if (group.Find(member.Id) == member && !waits)
         {

@@ -19,7 +19,8 @@ public sealed class JoinGroupOperation(JoinGroupRequest request, GroupCaller cal
     private const short FirstVersionWithNullProtocol = 7;
     private const short FirstVersionWithSkippedAssignment = 9;
 
-    // A new member has no ID to send heartbeats with, and a closed connection goes unnoticed while its request is parked.
+    // The timeout of a member's first join. A new member sends no heartbeats, and a closed connection goes unnoticed while its request is
+    // parked.
     private const int MaxFirstJoinMs = 300_000;
 
     private readonly Action<JoinGroupResponse> _reply = reply;
@@ -116,7 +117,7 @@ public sealed class JoinGroupOperation(JoinGroupRequest request, GroupCaller cal
 
         if (caller.Version < FirstVersionWithSkippedAssignment)
         {
-            // Older clients would compute a new assignment if they knew that they lead, so return the old leader ID.
+            // Older clients would compute a new assignment if the response named them as the group leader, so return the old leader ID.
             return CreateResponse(group, member, withMembers: false, _rejoin.LeaderIdBefore);
         }
 

@@ -1,7 +1,7 @@
 using Barnabas.Base;
 namespace Barnabas.Cluster.Groups.Classic;
 
-/// <summary>Adds and removes the members of a classic group.</summary>
+/// <summary>Admits, replaces and removes the members of a classic group.</summary>
 internal static class Membership
 {
     /// <summary>Whether the group's size limit admits the member. Members that are already counted are always admitted.</summary>

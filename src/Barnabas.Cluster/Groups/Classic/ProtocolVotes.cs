@@ -26,8 +26,8 @@ internal sealed class ProtocolVotes
     }
 
     /// <summary>
-    /// Returns the commonly supported protocol that most members prefer. Ties go to the leader's preference, where Kafka depends on hash
-    /// table order.
+    /// Returns the protocol that most members prefer among those that all members support. The group leader's preference breaks ties; in
+    /// Kafka, hash table order does.
     /// </summary>
     public string Select(IReadOnlyCollection<ClassicMember> members, ClassicMember leader)
     {

@@ -4,7 +4,10 @@ using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Groups.Classic;
 
-/// <summary>Parses classic consumer subscriptions. The coordinator needs them only to guard offset deletion and expiration.</summary>
+/// <summary>
+/// Parses classic consumer subscriptions. The coordinator needs them only to keep the offsets of subscribed topics from being deleted or
+/// expiring.
+/// </summary>
 internal static class Subscription
 {
     /// <summary>
@@ -50,7 +53,7 @@ internal static class Subscription
                 return false;
             }
 
-            // Newer versions begin with the known fields.
+            // Newer versions only append fields, so they can be read as the highest known version.
             version = Math.Min(version, ConsumerProtocolSubscription.HighestVersion);
             var subscription = MessageCodec.Decode<ConsumerProtocolSubscription>(reader.ReadSpan(reader.Remaining), version);
             topics.UnionWith(subscription.Topics);

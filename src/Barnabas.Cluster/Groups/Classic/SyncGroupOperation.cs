@@ -93,7 +93,7 @@ public sealed class SyncGroupOperation(SyncGroupRequest request, GroupCaller cal
     /// <inheritdoc/>
     protected override SyncGroupResponse? CreateResponseAfterCommit()
     {
-        // Anything that ends the generation before the commit also completes this operation, so it cannot get here.
+        // The generation is still current, because anything that ends it before the commit also completes this operation.
         var group = _group!;
         Check.That(group.State == ClassicState.CompletingRebalance && group.Generation == request.GenerationId);
         var leader = group.Find(request.MemberId)!;
@@ -139,7 +139,7 @@ public sealed class SyncGroupOperation(SyncGroupRequest request, GroupCaller cal
 
         if (group.IsConverted)
         {
-            // The member joined the consumer group, possibly with a different protocol, so it must rejoin.
+            // The member last joined before the downgrade, possibly with a protocol that the group no longer uses, so it must rejoin.
             return ErrorCode.RebalanceInProgress;
         }
 

@@ -11,7 +11,7 @@ namespace Barnabas.Cluster.Groups.Consumer;
 /// </summary>
 internal sealed class ConsumerGroup(string id) : Group(id)
 {
-    // Epoch 0 means that a member is joining, so a new group starts at 1.
+    // Member epoch 0 means that a member is joining, so a new group starts at epoch 1.
     private const int FirstEpoch = 1;
 
     private readonly SortedDictionary<string, ConsumerMember> _members = new(StringComparer.Ordinal);
@@ -44,7 +44,7 @@ internal sealed class ConsumerGroup(string id) : Group(id)
     /// <summary>The number of members that use the classic protocol.</summary>
     public int ClassicMemberCount { get; private set; }
 
-    /// <summary>The metadata that was last checked. Soft state.</summary>
+    /// <summary>Tracks the metadata image that the topic hash was last checked against. Soft state.</summary>
     public TopicWatch Watch { get; } = new();
 
     /// <inheritdoc/>
@@ -181,7 +181,10 @@ internal sealed class ConsumerGroup(string id) : Group(id)
     /// <summary>Whether no member owns the partition or has it pending revocation.</summary>
     public bool IsFree(TopicIdPartition partition) => !_held.Contains(partition);
 
-    /// <summary>Returns the assignor that most members request, or null if none requests one. Ties go to the first name.</summary>
+    /// <summary>
+    /// Returns the assignor that most members request, or null if no member requests an assignor. Ties go to the first name in ordinal
+    /// order. The vote of <paramref name="after"/> replaces the vote of <paramref name="before"/>.
+    /// </summary>
     public string? PreferredAssignor(ConsumerMember? before = null, ConsumerMember? after = null)
     {
         string? best = null;

@@ -9,7 +9,7 @@ namespace Barnabas.Cluster.Groups.Consumer;
 /// <param name="AssignmentIntervalMs">The minimum time between two target assignments.</param>
 internal readonly record struct ConsumerSettings(int HeartbeatIntervalMs, int SessionTimeoutMs, int AssignmentIntervalMs)
 {
-    /// <summary>The only one of these broker keys that is dynamic.</summary>
+    /// <summary>The only one of the three broker defaults that can be changed dynamically.</summary>
     private const string AssignmentIntervalKey = "group.consumer.assignment.interval.ms";
 
     /// <summary>Reads the group's settings from the current metadata.</summary>
