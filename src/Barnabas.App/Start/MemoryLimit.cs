@@ -10,10 +10,10 @@ internal static partial class MemoryLimit
 {
     private const int MaxArenasOption = -8;
 
-    /// <summary>The lower of the two limits, in bytes.</summary>
+    /// <summary>The lower of the container's limit and the address space limit, in bytes.</summary>
     public static long Bytes => Math.Min(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes, ResourceLimits.AddressSpaceBytes);
 
-    /// <summary>The part that managed objects may fill: the runtime reserves half of a limited address space for them.</summary>
+    /// <summary>The memory available to managed objects, in bytes. The runtime reserves half of a limited address space for them.</summary>
     public static long HeapBytes => Math.Min(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes, ResourceLimits.AddressSpaceBytes / 2);
 
     /// <summary>
@@ -34,7 +34,8 @@ internal static partial class MemoryLimit
         }
     }
 
-    // Functions of "libc" are bound by the linker, which would fail with musl.
+    // The library is named libc.so.6 so that it is loaded at run time. Imports from "libc" are bound by the linker, which would fail with
+    // musl.
     [LibraryImport("libc.so.6", EntryPoint = "mallopt")]
     private static partial int SetMallocOption(int option, int value);
 }

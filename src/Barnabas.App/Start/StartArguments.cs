@@ -51,8 +51,8 @@ internal sealed record StartArguments(
     };
 
     /// <summary>
-    /// Converts the arguments back to a command line, without <see cref="Nodes"/>, <see cref="IsMember"/>, <see cref="User"/> and
-    /// <see cref="Tls"/>.
+    /// Converts the arguments back to a command line. Omits <see cref="Nodes"/>, <see cref="IsMember"/>, <see cref="User"/>,
+    /// <see cref="PasswordFile"/>, <see cref="Save"/> and <see cref="Tls"/>.
     /// </summary>
     public IEnumerable<string> ToCommandLine()
     {

@@ -50,7 +50,7 @@ internal static class StartCommand
             }
             catch when (isNew && arguments.Save is not null && IsUnformatted(config))
             {
-                // The next start generates a new password.
+                // The cluster was not created, so the saved password is useless. The next start generates a new password.
                 File.Delete(arguments.Save);
                 throw;
             }

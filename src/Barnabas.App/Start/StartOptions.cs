@@ -74,7 +74,9 @@ internal sealed class StartOptions
     /// <summary>The command that has the options.</summary>
     public Command Command { get; }
 
-    /// <summary>Creates the <c>start</c> command. It has no action, because the entry point runs it without the other commands.</summary>
+    /// <summary>
+    /// Creates the <c>start</c> command. It has no action, because the entry point runs it directly, without building the command tree.
+    /// </summary>
     public static StartOptions ForStart() => new(new Command("start", "Run a node in the foreground until SIGTERM, SIGINT or SIGHUP"));
 
     /// <summary>
@@ -112,7 +114,7 @@ internal sealed class StartOptions
     private static Option<string?> CreateValue(string name, string helpName, string description) =>
         new Option<string?>(name) { Description = description, HelpName = helpName }.LastValueWins();
 
-    // Without a value, so that --insecure-allow-public=false is an error and a following file name is never consumed.
+    // Flags take no value, so that --insecure-allow-public=false is an error and a following file name is never consumed.
     private static Option<bool> CreateFlag(string name, string description) =>
         new(name) { Description = description, Arity = ArgumentArity.Zero };
 
@@ -134,7 +136,7 @@ internal sealed class StartOptions
 
     private string? FindError(CommandResult result)
     {
-        // The parser passes an unknown option to the argument.
+        // The parser treats an unknown option as the file argument.
         switch (GetLast(result.GetResult(_file)))
         {
             case "":

@@ -91,7 +91,7 @@ internal sealed class StopSignals : IDisposable
         RequestStop(context.Signal);
     }
 
-    // A long log recovery would outlast the stop timeout of a service manager.
+    // A stop request during startup gets only a grace period, because a long log recovery would outlast a service manager's stop timeout.
     private void StartGraceTimer()
     {
         if (!_hasStarted)

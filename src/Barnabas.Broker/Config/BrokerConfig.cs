@@ -112,7 +112,7 @@ public sealed class BrokerConfig
             : $"All entries in cordoned.log.dirs must be present in log.dirs or log.dir. Missing entries : {string.Join(", ", missing)}";
     }
 
-    /// <summary>The conflicts whose dynamic settings are ignored.</summary>
+    /// <summary>The conflicts that caused dynamic settings to be ignored.</summary>
     internal IReadOnlyList<ConfigConflict> IgnoredConflicts { get; private init; } = [];
 
     /// <summary>Whether listeners without authentication may bind to non-loopback addresses.</summary>

@@ -24,7 +24,7 @@ public enum ConfigUpdate : byte
     /// <summary>The key can be changed for all brokers or for one broker.</summary>
     ClusterWide,
 
-    /// <summary>The key can be changed for one broker only.</summary>
+    /// <summary>The key can be changed for an individual broker, but not cluster-wide.</summary>
     PerBroker,
 }
 

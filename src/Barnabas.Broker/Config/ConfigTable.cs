@@ -43,7 +43,7 @@ public sealed class ConfigTable
     /// <summary>Returns the key with the given name, or null.</summary>
     public ConfigKey? Find(string name) => _byName.GetValueOrDefault(name);
 
-    /// <summary>Looks up the key with the given name.</summary>
+    /// <summary>Looks up the key with the given name. Returns false if there is none.</summary>
     public bool TryFind(string name, [NotNullWhen(true)] out ConfigKey? key) => _byName.TryGetValue(name, out key);
 
     private static ConfigTable ReadBroker()
