@@ -11,7 +11,7 @@ using Barnabas.Cluster.StateMachines;
 namespace Barnabas.Cluster.Groups;
 
 /// <summary>
-/// The groups and committed offsets of one <c>__consumer_offsets</c> partition, as a function of its records. This class holds the state;
+/// The groups and committed offsets of one <c>__consumer_offsets</c> partition, built by replaying its records. This class holds the state;
 /// the operations and <see cref="Group"/> subclasses hold the logic. Owned by the loop of the partition's shard.
 /// </summary>
 public sealed class GroupCoordinator : IStateMachine<GroupRecord>
@@ -45,7 +45,8 @@ public sealed class GroupCoordinator : IStateMachine<GroupRecord>
     }
 
     /// <summary>
-    /// The group that the current decision converts to another protocol. Its members have protocols that the group's record does not store.
+    /// The classic group that the current decision creates in a downgrade, or null. Replay copies the members' supported protocols from it,
+    /// because the group's record stores only the selected protocol.
     /// </summary>
     internal Group? Converted { get; set; }
 

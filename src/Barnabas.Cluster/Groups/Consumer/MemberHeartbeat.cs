@@ -19,7 +19,7 @@ internal sealed class MemberHeartbeat(
     /// <summary>The member after this heartbeat.</summary>
     public ConsumerMember Member => _member;
 
-    /// <summary>Adds the records, or returns an error.</summary>
+    /// <summary>Adds the heartbeat's records to the decision. Returns the error if the heartbeat is rejected; otherwise null.</summary>
     public GroupError? Decide(in GroupContext turn)
     {
         _member = ApplyRequest();
@@ -44,7 +44,6 @@ internal sealed class MemberHeartbeat(
         return null;
     }
 
-    /// <summary>Creates the response.</summary>
     public ConsumerGroupHeartbeatResponse CreateResponse(GroupCoordinator coordinator) => new()
     {
         MemberId = _member.Id,
@@ -60,7 +59,8 @@ internal sealed class MemberHeartbeat(
             : null,
     };
 
-    // A full heartbeat means that the member does not know the result of its last one, so it receives its full assignment.
+    // A member sends a full heartbeat when it does not know the result of its previous heartbeat, so the response carries its full
+    // assignment.
     private bool IsFullRequest => request.MemberEpoch == 0
         || (request.RebalanceTimeoutMs != -1 && (request.SubscribedTopicNames is not null || request.SubscribedTopicRegex is not null)
             && request.TopicPartitions is not null);

@@ -8,11 +8,14 @@ namespace Barnabas.Cluster.Groups.Consumer;
 /// <param name="Error">The error, in which case there is no member.</param>
 internal readonly record struct MemberLookup(ConsumerMember? Member, string? ReplacedId = null, GroupError? Error = null)
 {
-    /// <summary>Finds the member of a heartbeat that does not leave, and replaces a returning static member.</summary>
+    /// <summary>
+    /// Finds the member that sent a joining or regular heartbeat. For a returning static member, adds the records that replace its old
+    /// member ID.
+    /// </summary>
     public static MemberLookup Find(ConsumerGroup group, ConsumerGroupHeartbeatRequest request, string memberId, in GroupContext turn) =>
         request.InstanceId is null ? FindDynamic(group, request, memberId) : FindStatic(group, request, memberId, turn);
 
-    /// <summary>Finds the member of a heartbeat that leaves.</summary>
+    /// <summary>Finds the member that sent a heartbeat to leave the group.</summary>
     public static MemberLookup FindLeaving(ConsumerGroup group, ConsumerGroupHeartbeatRequest request)
     {
         if (request.InstanceId is not { } instanceId)

@@ -9,7 +9,7 @@ internal static class OffsetChecks
 
     /// <summary>
     /// Validates that a commit comes from a member, or from an admin client (negative epoch) while the group is empty. A member with an
-    /// older epoch may still commit partitions that it has owned since then; see <see cref="ValidatePartition"/>.
+    /// older epoch may still commit offsets for partitions that it has owned since that epoch; see <see cref="ValidatePartition"/>.
     /// </summary>
     public static ErrorCode ValidateCommit(ConsumerGroup group, string memberId, int memberEpoch, short version)
     {
@@ -36,7 +36,9 @@ internal static class OffsetChecks
         return memberEpoch > member.Epoch ? ErrorCode.StaleMemberEpoch : ErrorCode.None;
     }
 
-    /// <summary>Validates that the member has owned the partition since that epoch. Returns None or StaleMemberEpoch.</summary>
+    /// <summary>
+    /// Validates that the member has owned the partition since <paramref name="memberEpoch"/>. Returns None or StaleMemberEpoch.
+    /// </summary>
     public static ErrorCode ValidatePartition(ConsumerGroup group, string memberId, int memberEpoch, TopicIdPartition partition)
     {
         if (group.Find(memberId) is not { Classic: null } member || memberEpoch == member.Epoch)

@@ -25,7 +25,7 @@ internal readonly record struct Reconciliation(
         _ => AdvanceToTarget(member),
     };
 
-    // The subscription has changed, and the target assignment does not reflect it yet.
+    // True if the member's subscription has changed and its assignment does not reflect that yet.
     private static bool HasUnsubscribedPartitions(ConsumerMember member, Func<TopicIdPartition, bool> isSubscribed) =>
         member.Assigned.Any(held => !isSubscribed(held.Partition));
 
@@ -76,7 +76,7 @@ internal readonly record struct Reconciliation(
         return member.MoveTo(TargetEpoch, isWaiting ? MemberProgress.Unreleased : MemberProgress.Stable, kept.ToImmutable(), []);
     }
 
-    // Partitions count as revoked only when the member reports an owned set without them.
+    // Partitions count as revoked only when the member reports its owned partitions and they are not among them.
     private bool HasRevoked(IReadOnlyList<HeldPartition> revoking)
     {
         if (Owned is not { } owned)

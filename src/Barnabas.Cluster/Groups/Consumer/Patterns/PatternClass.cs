@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Barnabas.Cluster.Groups.Consumer.Patterns;
 
 /// <summary>
-/// A character class of a regular expression. Topic names are ASCII, so only that range is exact; beyond it, a class has one character,
-/// all, or none. Immutable.
+/// A character class of a regular expression. Topic names are ASCII, so only ASCII characters are represented exactly. Of the non-ASCII
+/// characters, a class contains all, none, or a single character. Immutable.
 /// </summary>
 internal readonly record struct PatternClass(UInt128 Bits, bool HasOthers = false, char Other = '\0')
 {

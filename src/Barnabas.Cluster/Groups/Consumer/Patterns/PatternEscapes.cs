@@ -60,7 +60,7 @@ internal static class PatternEscapes
             case 'v':
                 return '\v';
             default:
-                // Any punctuation may be escaped, but not every letter.
+                // Any ASCII punctuation may be escaped, but letters and digits other than those above may not.
                 return c < 128 && !char.IsAsciiLetterOrDigit((char)c) ? c : throw Invalid();
         }
     }

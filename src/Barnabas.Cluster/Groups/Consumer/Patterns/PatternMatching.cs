@@ -7,8 +7,8 @@ using Barnabas.Cluster.StateMachines;
 namespace Barnabas.Cluster.Groups.Consumer.Patterns;
 
 /// <summary>
-/// Resolves a group's regular expressions against the topics, after the heartbeat that requested it. Small jobs run on the coordinator's
-/// loop, and large jobs in the background. Soft state, owned by the coordinator's loop.
+/// Resolves a group's regular expressions to topic names, after the heartbeat that triggers the resolution has been decided. Small jobs run
+/// on the coordinator's loop, and large jobs in the background. Soft state, owned by the coordinator's loop.
 /// </summary>
 /// <param name="coordinator">The coordinator.</param>
 /// <param name="background">A loop for long-running work, or null to always use the coordinator's loop.</param>

@@ -166,7 +166,7 @@ internal sealed class PatternParser
         return (node, size + 1);
     }
 
-    // Parses what follows "(?": a name, or flags with or without a group.
+    // Parses what follows "(?": a group name, or flags. Returns false for flags that do not open a group.
     private bool OpensGroup()
     {
         if (_reader.TryTake("P<") || _reader.TryTake('<'))

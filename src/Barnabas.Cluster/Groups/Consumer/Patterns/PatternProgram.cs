@@ -1,7 +1,7 @@
 namespace Barnabas.Cluster.Groups.Consumer.Patterns;
 
 /// <summary>
-/// A regular expression compiled to an NFA that is simulated on all paths at once. Matching costs at most the name's length times the
+/// A regular expression compiled to an NFA, whose paths are all simulated in parallel. Matching costs at most the name's length times the
 /// number of steps. Owned by one matching run.
 /// </summary>
 internal sealed class PatternProgram

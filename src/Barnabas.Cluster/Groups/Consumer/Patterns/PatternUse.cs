@@ -29,7 +29,10 @@ internal static class PatternUse
         }
     }
 
-    /// <summary>Whether the member's topics change immediately, because it removed its expression or switched to a resolved one.</summary>
+    /// <summary>
+    /// Whether the member's topics change immediately, because it removed its regular expression or switched to an expression that is
+    /// already resolved.
+    /// </summary>
     public static bool BumpsEpoch(ConsumerGroup group, ConsumerMember before, ConsumerMember after) =>
         before.Pattern != after.Pattern && (after.Pattern.Length == 0 || group.Patterns.ContainsKey(after.Pattern));
 

@@ -29,7 +29,9 @@ public sealed class TopicPattern
         }
     }
 
-    /// <summary>Compiles an expression. An invalid expression, from another broker's record, matches nothing.</summary>
+    /// <summary>
+    /// Compiles an expression. An invalid expression, which can come only from a record that another broker wrote, matches nothing.
+    /// </summary>
     public static TopicPattern Compile(string expression)
     {
         try
