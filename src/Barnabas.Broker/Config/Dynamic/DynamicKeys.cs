@@ -33,8 +33,8 @@ internal static class DynamicKeys
     }
 
     /// <summary>
-    /// Returns true for a security setting that Kafka reads from the metadata, at the latest when it restarts, and that Barnabas reads only
-    /// from the static configuration. Accepting it would leave the listener less protected than the operator believes.
+    /// Returns true for a security setting that Kafka can take from the dynamic configuration, but that Barnabas reads only from the static
+    /// configuration. Accepting it dynamically would leave the listener less protected than the operator believes.
     /// </summary>
     public static bool IsStaticSecurityKey(string name) => name is "listeners" or "listener.security.protocol.map"
         || (ConfigLoader.Find(name) is { Update: ConfigUpdate.ReadOnly } key && key.Name != name

@@ -59,7 +59,8 @@ internal static class StoredConfigCheck
                 + "Check that no topic has remote.storage.enable=true, then remove the setting";
     }
 
-    // A reassignment that cannot finish must not keep the broker from starting, which it needs to learn that the reassignment was canceled.
+    // A replica that a reassignment is still adding does not count. Otherwise the broker could not start, and so would never learn that the
+    // reassignment was canceled.
     private static bool HasLocalReplica(BrokerConfig config, PartitionImage partition) => config.HasBroker
         && partition.Replicas.Contains(config.NodeId)
         && (!partition.AddingReplicas.Contains(config.NodeId) || partition.Isr.Contains(config.NodeId));
@@ -70,7 +71,8 @@ internal static class StoredConfigCheck
         foreach (var (name, value) in image.Configs.GetValues(self).Entries.Concat(
             image.Configs.GetValues(ConfigResource.ClusterDefault).Entries))
         {
-            // Deleting a dynamic setting takes a running node, so a static value for the same key overrides an unsupported one.
+            // A static value for the same key overrides an unsupported dynamic value, because deleting a dynamic setting requires a running
+            // node.
             var isUnsupported = SafetyCriticalKeys.Validate(name, value) is not null;
             if (!(isUnsupported && config.Static.ContainsKey(name)) && CheckSecuritySetting(config, name, value) is { } problem)
             {

@@ -62,7 +62,8 @@ public static class ConfigLoader
         var config = Create(settings, KafkaEnvironment.NewClusterId(inputs.Environment));
         StartFlags.Check(inputs, config);
 
-        // Nodes without TLS often share their variables with other nodes, but not the volume with the secrets.
+        // An unreadable secret is only a warning without TLS: such a node often has the same environment as other nodes, but not the volume
+        // with the secrets.
         var usesTls = unreadSecrets.Count > 0
             && (config.Listeners.Any(listener => listener.UsesTls) || ListenerReader.GetControllerListener(config).UsesTls);
         (usesTls ? diagnostics.Errors : diagnostics.Warnings).AddRange(unreadSecrets);
@@ -155,7 +156,7 @@ public static class ConfigLoader
             if (unknown.Message is null)
             {
                 var isBitnami = KafkaEnvironment.IsBitnami(variable);
-                // The variable in Kafka's spelling takes precedence over Bitnami's, regardless of their order.
+                // A KAFKA_ variable takes precedence over Bitnami's KAFKA_CFG_ variable for the same key, regardless of their order.
                 var isAlreadySet = settings.TryGetValue(key, out var existing)
                     && existing.Origin.StartsWith(EnvironmentOriginPrefix, StringComparison.Ordinal);
                 if (!isBitnami || !isAlreadySet)

@@ -1,6 +1,8 @@
 namespace Barnabas.Broker.Config.Loading;
 
-/// <summary>The variables with which the images of Apache Kafka and Confluent name files in <c>/etc/kafka/secrets</c>. Stateless.</summary>
+/// <summary>
+/// Reads the environment variables that the Apache Kafka and Confluent images use to name files in <c>/etc/kafka/secrets</c>. Stateless.
+/// </summary>
 internal static class ImageSecrets
 {
     private const string Folder = "/etc/kafka/secrets";
@@ -35,7 +37,7 @@ internal static class ImageSecrets
             }
             catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
             {
-                // The name stays out of the message, because operators put the password itself there by mistake.
+                // The message omits the file name, because operators sometimes set the variable to the password itself.
                 var cause = exception is UnauthorizedAccessException ? "permission denied" : "the file does not exist";
                 problems.Add($"{origin}: cannot read the password: {cause}. Set the variable to the name of a file in {Folder}");
             }

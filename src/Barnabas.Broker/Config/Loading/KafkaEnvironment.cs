@@ -116,7 +116,9 @@ internal static class KafkaEnvironment
         return bitnami;
     }
 
-    /// <summary>Kafka accepts any text, but spaces and backslashes would not survive a round trip through meta.properties.</summary>
+    /// <summary>
+    /// Validates a cluster ID. Kafka accepts any text, but spaces and backslashes would not survive a round trip through meta.properties.
+    /// </summary>
     private static bool IsId(string text) => !text.AsSpan().ContainsAnyExceptInRange('!', '~') && !text.Contains('\\');
 
     /// <summary>

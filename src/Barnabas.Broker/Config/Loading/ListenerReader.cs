@@ -95,7 +95,7 @@ internal static class ListenerReader
 
     /// <summary>
     /// Replaces the ports in an endpoint list with the bound ports. An advertised port that differs from the listener's port is kept,
-    /// because it is forwarded.
+    /// because that implies port forwarding.
     /// </summary>
     public static string WithPorts(
         string text, bool isAdvertised, IReadOnlyList<ListenerConfig> configuredListeners, IReadOnlyList<ListenerConfig> open)
@@ -127,7 +127,8 @@ internal static class ListenerReader
                 continue;
             }
 
-            // Only the settings that disable authentication are ignored, so that replaced passwords and stores do not return.
+            // The conflict names only the keys that disable authentication. Ignoring other dynamic settings would restore old passwords and
+            // keystores.
             var prefix = ConfigLoader.GetListenerPrefix(listener.Name);
             string[] authenticationKeys = listener.UsesSasl
                 ? [prefix + "sasl.enabled.mechanisms", "sasl.enabled.mechanisms", prefix + "oauthbearer.sasl.jaas.config"]
@@ -154,8 +155,8 @@ internal static class ListenerReader
     private static bool UsesSasl(SecurityProtocol protocol) => protocol is SecurityProtocol.SaslPlaintext or SecurityProtocol.SaslSsl;
 
     /// <summary>
-    /// Returns the inter-broker listener. A dedicated controller only tests whether that port is open, so it needs neither credentials nor
-    /// certificates for it.
+    /// Returns the inter-broker listener. A dedicated controller only tests whether a broker's port is open, so it needs neither
+    /// credentials nor certificates for that listener.
     /// </summary>
     /// <exception cref="StartupException">The listener has no valid security protocol.</exception>
     public static PeerListener GetInterBrokerListener(BrokerConfig config)
@@ -199,7 +200,7 @@ internal static class ListenerReader
 
         foreach (var advertisedEntry in advertised)
         {
-            // A file that both roles share also advertises the listeners of the other role.
+            // A file shared by brokers and controllers also advertises the other role's listeners, so only this node's role is checked.
             if (config.Items("controller.listener.names").Contains(advertisedEntry.Name) ? config.HasController : config.HasBroker)
             {
                 CheckDefined(advertisedEntry.Name, "advertised.listeners", listeners, config);
@@ -213,7 +214,7 @@ internal static class ListenerReader
             }
         }
 
-        // On a dedicated controller, this key names a listener of the brokers.
+        // This is not checked on a dedicated controller, where the key names a listener that only brokers have.
         if (config.HasBroker && config.Text("inter.broker.listener.name") is { } interBroker)
         {
             CheckDefined(interBroker.ToUpperInvariant(), "inter.broker.listener.name", listeners, config);

@@ -78,8 +78,8 @@ internal static class QuorumServers
     }
 
     /// <summary>
-    /// Returns the controller port implied by a single bootstrap server in <c>--config</c>, or null. It applies if <c>listeners</c> is not
-    /// set.
+    /// Returns the port of the only bootstrap server, if <c>--config</c> sets exactly one; otherwise null. The controller listens on that
+    /// port if <c>listeners</c> is not set.
     /// </summary>
     public static int? GetPortFromFlag(BrokerConfig config) =>
         config.GetOrigin(Key) == "--config" && config.Items(Key) is [var only]
@@ -121,7 +121,8 @@ internal static class QuorumServers
             }
         }
 
-        // A single unresolvable name may be this node's, as in container images. Two such names are nodes that have not started yet.
+        // A single unresolvable name may be this node's own, as is common in containers. Several such names belong to other nodes that have
+        // not started yet.
         return others.Count > 0 || unresolved.DistinctBy(server => server.Host).Count() > 1 ? [.. others, .. unresolved] : [];
     }
 }

@@ -16,7 +16,7 @@ internal static class SingleNodeProfile
         ("controller.listener.names", "CONTROLLER"),
     ];
 
-    /// <summary>The replica counts of internal topics, which are 1 on a single node.</summary>
+    /// <summary>The keys for the replication factor and minimum ISR of internal topics, which default to 1 on a single node.</summary>
     private static readonly string[] ReplicaCounts =
     [
         "offsets.topic.replication.factor", "transaction.state.log.replication.factor", "transaction.state.log.min.isr",

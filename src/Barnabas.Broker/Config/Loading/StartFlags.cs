@@ -68,7 +68,9 @@ internal static class StartFlags
         }
     }
 
-    /// <summary>Verifies that <c>--user</c> leaves no listener without SASL, and <c>--tls</c> no client listener without TLS.</summary>
+    /// <summary>
+    /// Verifies that every listener uses SASL if <c>--user</c> is given, and that every client listener uses TLS if <c>--tls</c> is given.
+    /// </summary>
     /// <exception cref="StartupException">A listener is unprotected.</exception>
     public static void Check(ConfigInputs inputs, BrokerConfig config)
     {
