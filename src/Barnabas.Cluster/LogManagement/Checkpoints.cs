@@ -3,8 +3,8 @@ using Barnabas.Log.Directories;
 namespace Barnabas.Cluster.LogManagement;
 
 /// <summary>
-/// Writes the offset checkpoint files of a log directory, on first use and whenever they change. Owned by the log maintenance loop, and
-/// during shutdown by the stopping thread.
+/// Writes the offset checkpoint files of a log directory. A file is written on the first request, and afterwards only if its offsets have
+/// changed. Owned by the log maintenance loop, and during shutdown by the stopping thread.
 /// </summary>
 public sealed class Checkpoints(LogDirectory directory, Func<IReadOnlyList<Replica>> getReplicas)
 {

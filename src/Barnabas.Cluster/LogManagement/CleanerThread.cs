@@ -10,7 +10,7 @@ internal enum CleaningResult
     /// <summary>The log was compacted as far as possible.</summary>
     Done,
 
-    /// <summary>The log changed, the disk was full, or the disk failed. The remaining work is picked up later.</summary>
+    /// <summary>The log changed, the disk was full, or the disk failed. A later run does the remaining work.</summary>
     Aborted,
 
     /// <summary>The log cannot be compacted.</summary>
@@ -23,12 +23,12 @@ internal enum CleaningResult
 /// </summary>
 internal sealed class CleanerThread
 {
-    /// <summary>Small enough that a step does not noticeably delay a request.</summary>
+    /// <summary>The maximum bytes per step, small enough that a step does not noticeably delay a request.</summary>
     private const int MaxStepBytes = 64 << 10;
 
     /// <summary>
-    /// The ratio of backoff to work when no I/O limit is configured. Requests then compete with the cleaner for a core so rarely that p99
-    /// latency barely changes.
+    /// The ratio of backoff time to work time when no I/O limit is configured. At this ratio, requests compete with the cleaner for a core
+    /// so rarely that p99 latency barely changes.
     /// </summary>
     private const int BackoffRatio = 15;
 
@@ -131,7 +131,7 @@ internal sealed class CleanerThread
             return;
         }
 
-        // The next turn's timestamp gives the duration of this step.
+        // Back off in the next turn, whose timestamp reveals how long this step took.
         Post(BackOff);
     }
 

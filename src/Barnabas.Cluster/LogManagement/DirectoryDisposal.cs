@@ -5,8 +5,8 @@ using Barnabas.Log.Directories;
 namespace Barnabas.Cluster.LogManagement;
 
 /// <summary>
-/// Renames unwanted partition directories immediately and removes them later. Directories in an offline log directory are left for the next
-/// startup. Owned by the loop of <see cref="LocalReplicas"/>.
+/// Renames unwanted partition directories immediately and removes them later. Partition directories in an offline log directory are left
+/// for the next startup. Owned by the loop of <see cref="LocalReplicas"/>.
 /// </summary>
 internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies)
 {
@@ -52,7 +52,7 @@ internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies)
         RunDiskOperation(directory, $"marking {stray.Partition} as stray", () =>
         {
             var path = directory.Files.MarkStray(stray.Path, stray.Partition, dependencies.Randomness.NextUuid());
-            dependencies.Report($"{stray.Partition} is not assigned to this node: its directory was renamed to {path}");
+            dependencies.Report($"{stray.Partition} is not assigned to this node: its directory was renamed to {path}; delete it if its data is not needed");
         });
 
     /// <summary>Deletes an unneeded copy of a partition.</summary>
@@ -120,7 +120,7 @@ internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies)
         }
         catch (IOException e)
         {
-            dependencies.Report($"cannot remove {path}: {e.Message}");
+            dependencies.Report($"cannot remove {path}: {e.Message}; remove it manually, or the next startup retries");
         }
     }
 }

@@ -2,7 +2,7 @@ namespace Barnabas.Cluster.LogManagement;
 
 /// <summary>
 /// Tracks whether clients may append to a directory: the last measured free space above the reserve, minus the bytes written since. Owned
-/// by no loop: shards count, log maintenance measures, and any thread reads.
+/// by no loop: shards count their writes, log maintenance measures the free space, and any thread may read the result.
 /// </summary>
 public sealed class DirectoryFreeSpace
 {
@@ -17,7 +17,7 @@ public sealed class DirectoryFreeSpace
     /// <summary>Whether even the reserve is used up, so that no partition can be created. Thread-safe.</summary>
     public bool IsFull => Volatile.Read(ref _isFull);
 
-    /// <summary>Requests an early measurement after many writes. Set once; called on any thread.</summary>
+    /// <summary>Called to request an early measurement after many writes. Set once; called on any thread.</summary>
     internal Action? MeasureSoon { get; set; }
 
     /// <summary>Records written bytes. Thread-safe.</summary>
@@ -41,7 +41,8 @@ public sealed class DirectoryFreeSpace
     }
 
     /// <summary>
-    /// Stores a new measurement of the space above the reserve, which already accounts for <paramref name="countedBefore"/> bytes.
+    /// Stores a new measurement of the space above the reserve. <paramref name="countedBefore"/> is the value of <see cref="WrittenBytes"/>
+    /// before the measurement, which already reflects those bytes.
     /// </summary>
     internal void OnMeasured(long availableBytes, long countedBefore, bool isFull = false)
     {

@@ -85,7 +85,7 @@ public sealed class DirectoryHealth(string path, Action<string, IOException> fai
         }
     }
 
-    /// <summary>Takes the directory offline, unless it already is.</summary>
+    /// <summary>Takes the directory offline, unless it is already offline.</summary>
     public void Fail(string operation, IOException error)
     {
         if (Interlocked.CompareExchange(ref _failure, error, null) is null)

@@ -47,7 +47,8 @@ internal sealed class FoundLogs
 
     /// <summary>
     /// Returns the partition's log, or null. A crash at the end of a move leaves two complete logs, and the metadata names the valid
-    /// directory. All other logs with the name are passed to <paramref name="others"/>, which must rename them before the name is reused.
+    /// directory. All other logs with the partition's name are passed to <paramref name="others"/>, which must rename their directories
+    /// before the name is reused.
     /// </summary>
     public FoundLog? Claim(TopicPartition name, Uuid topicId, Uuid directoryId, Action<FoundLog> others)
     {

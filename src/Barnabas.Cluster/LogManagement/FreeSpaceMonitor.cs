@@ -33,7 +33,8 @@ public sealed class FreeSpaceMonitor(LogDirectory files, DirectoryFreeSpace free
         var (free, total) = files.GetSpace();
         var reserve = GetReserveBytes(getReserveSetting(), total);
 
-        // Hysteresis: resume at an eighth above the reserve. Otherwise, each deleted segment would admit one more batch.
+        // Hysteresis: accept appends again only when the free space exceeds the reserve by an eighth. Otherwise, each deleted segment would
+        // admit one more batch.
         var needed = _isRejecting || !hadSpace ? Math.Max(ResumeBytes, reserve + (reserve / 8)) : reserve;
         var isRejecting = free < needed;
         freeSpace.OnMeasured(isRejecting ? 0 : reserve == 0 ? long.MaxValue : free - reserve, counted, isFull: free < ResumeBytes);

@@ -12,7 +12,9 @@ namespace Barnabas.Cluster.LogManagement;
 /// <param name="Threads"><c>log.cleaner.threads</c>: the number of logs compacted concurrently.</param>
 public sealed record CleanerSettings(long BackoffMs, double IoBytesPerSecond, CleaningMemory Memory, int Threads)
 {
-    /// <summary>Whether an I/O limit is configured. One thread's share of the unlimited value still counts as unlimited.</summary>
+    /// <summary>
+    /// Whether an I/O limit is configured. The default (double.MaxValue) still counts as unlimited after it is divided among the threads.
+    /// </summary>
     public bool IsLimited => IoBytesPerSecond < double.MaxValue / 1_000_000;
 }
 
@@ -37,7 +39,7 @@ public sealed class LogCleaner
     private readonly List<CleanerThread> _threads = [];
     private readonly HashSet<Replica> _uncleanable = [];
     private readonly HashSet<Replica> _skipped = []; // skipped until the next backoff ends
-    private readonly HashSet<Replica> _cleaned = []; // since the last backoff; if dirty again, writes outpace compaction
+    private readonly HashSet<Replica> _cleaned = []; // compacted since the last backoff; if dirty again, writes outpace compaction
     private AgeClock? _ages;
     private Action? _stopped;
     private int _busy;

@@ -30,7 +30,7 @@ internal static class ClassicProtocolCodec
         }
     }
 
-    /// <summary>Parses an assignment into sorted partitions of existing topics. Returns none if the bytes are invalid.</summary>
+    /// <summary>Parses an assignment into sorted partitions of existing topics. Returns an empty array if the bytes are invalid.</summary>
     public static ImmutableArray<TopicIdPartition> ReadAssignment(byte[] bytes, MetadataImage image)
     {
         try
@@ -110,7 +110,7 @@ internal static class ClassicProtocolCodec
         return false;
     }
 
-    // Newer versions begin with the known fields.
+    // Newer versions only append fields, so they can be read as the highest known version.
     private static short ClampVersion(short version, short highest) =>
         version < 0 ? throw new MalformedException($"version {version}") : Math.Min(version, highest);
 }

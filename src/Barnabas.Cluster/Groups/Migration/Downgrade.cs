@@ -42,7 +42,8 @@ internal static class Downgrade
         var classic = CreateClassicGroup(group, remaining, turn.NowMs);
         turn.Decision.Add(RecordedGroup.CreateRecord(classic, member => assignments[member.Id]));
 
-        // Set this now: a consumer-protocol member could join and upgrade the group again before the operation runs.
+        // Pass the group to the replay now instead of to the later operation, because a consumer-protocol member could join and upgrade the
+        // group again before that operation runs.
         turn.Coordinator.Converted = classic;
         turn.Coordinator.SubmitLater(new CompleteDowngradeOperation(classic.Id));
     }

@@ -23,7 +23,9 @@ public sealed class CommitInTransactionOperation(
     TxnOffsetCommitRequest request, Action<TxnOffsetCommitResponse> reply, short version = 0)
     : GroupRequest<TxnOffsetCommitResponse>(reply)
 {
-    /// <summary>The first version that uses topic IDs and returns specific group errors.</summary>
+    /// <summary>
+    /// The first version that uses topic IDs, and that returns GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH instead of ILLEGAL_GENERATION.
+    /// </summary>
     public const short FirstVersionWithTopicIds = 6;
 
     /// <inheritdoc/>
@@ -68,7 +70,7 @@ public sealed class CommitInTransactionOperation(
         _ => CoordinatorErrors.FromLogError(error),
     };
 
-    // Older producers do not identify their group member and are not validated.
+    // Older producers do not identify their group member, so their membership is not validated.
     private ErrorCode Validate(GroupCoordinator coordinator)
     {
         var isAnonymous = request is { GenerationIdOrMemberEpoch: < 0, MemberId.Length: 0, GroupInstanceId: null };

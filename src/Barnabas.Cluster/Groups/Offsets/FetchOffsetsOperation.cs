@@ -12,12 +12,12 @@ using ResponsePartition = OffsetFetchResponse.OffsetFetchResponsePartitions;
 using ResponseTopic = OffsetFetchResponse.OffsetFetchResponseTopics;
 
 /// <summary>
-/// Handles OffsetFetch for one group. The offsets are committed, because the reply waits for all replayed records. Created on any thread,
-/// then owned by the coordinator's loop.
+/// Handles OffsetFetch for one group. The response waits until all replayed records are committed, so it never exposes an offset that could
+/// still be lost. Created on any thread, then owned by the coordinator's loop.
 /// </summary>
 /// <param name="request">The group and its topics, by name. Null topics means all topics.</param>
 /// <param name="requireStable">Whether to withhold offsets that an open transaction may change.</param>
-/// <param name="reply">Receives the response, in request order or by topic name.</param>
+/// <param name="reply">Receives the response, in request order, or ordered by name if all topics were requested.</param>
 public sealed class FetchOffsetsOperation(RequestGroup request, bool requireStable, Action<ResponseGroup> reply)
     : GroupRequest<ResponseGroup>(reply)
 {

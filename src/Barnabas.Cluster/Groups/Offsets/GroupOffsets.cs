@@ -1,6 +1,8 @@
 namespace Barnabas.Cluster.Groups.Offsets;
 
-/// <summary>A committed offset and the offset of its record, which decides which of two commits is later. Immutable.</summary>
+/// <summary>
+/// A committed offset and the log offset of the record that stores it. The log offset determines which of two commits is later. Immutable.
+/// </summary>
 internal readonly record struct StoredOffset(CommittedOffset Value, long RecordOffset);
 
 /// <summary>One group's committed offsets, ordered by topic name and partition. Owned by the coordinator's loop.</summary>
