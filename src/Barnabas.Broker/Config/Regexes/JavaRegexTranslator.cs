@@ -49,7 +49,7 @@ internal sealed class JavaRegexTranslator(string pattern)
         return _position == _text.Length ? translated : throw Invalid("unmatched closing parenthesis");
     }
 
-    /// <summary>Expands <c>\Q…\E</c> before parsing, as Java does, so that a quote may appear anywhere.</summary>
+    /// <summary>Expands <c>\Q…\E</c> before parsing, as Java does, so that a quoted sequence may appear anywhere in the pattern.</summary>
     private static string ExpandQuotes(string pattern)
     {
         var text = new StringBuilder();
@@ -86,7 +86,7 @@ internal sealed class JavaRegexTranslator(string pattern)
         return text.ToString();
     }
 
-    /// <summary>Returns null for a group that only sets flags.</summary>
+    /// <summary>Translates the next atom. Returns null for a group that only sets flags.</summary>
     private string? ReadAtom()
     {
         var isMultiline = _flags.HasFlag(JavaRegexFlags.Multiline);

@@ -59,7 +59,7 @@ public sealed class AuthorizationConfig
         var type = user.IndexOf(':');
         return type <= 0 ? $"{SuperUsersKey} contains {user}, which is not a principal; write User:{user}"
 
-            // Distinguished names also contain commas, but not a second principal type.
+            // A distinguished name may contain commas, so only a comma that is followed by a principal type is a mistake.
             : user.Contains($",{user[..(type + 1)]}", StringComparison.Ordinal)
                 || user.Contains($", {user[..(type + 1)]}", StringComparison.Ordinal)
                 ? $"{SuperUsersKey} contains the single principal {user}; separate principals with semicolons, not commas"

@@ -22,7 +22,9 @@ internal static class ClientCertificates
 {
     private const string Key = "ssl.client.auth";
 
-    /// <summary>Returns a listener's requirement. As in Kafka, a SASL_SSL listener honors only the key with its listener prefix.</summary>
+    /// <summary>
+    /// Returns a listener's client authentication mode. As in Kafka, a SASL_SSL listener honors only the key with its listener prefix.
+    /// </summary>
     public static ClientAuthMode GetMode(BrokerConfig config, string listener, SecurityProtocol protocol) => protocol switch
     {
         SecurityProtocol.Ssl => Parse(config.Find(ConfigLoader.GetListenerPrefix(listener) + Key) ?? config.Text(Key)),
@@ -84,7 +86,8 @@ internal static class ClientCertificates
     private static bool IsUnused(BrokerConfig config) =>
         Parse(config.Find(Key)) != ClientAuthMode.None && !config.Listeners.Any(listener => listener.Protocol == SecurityProtocol.Ssl);
 
-    // Both roles may share a file. A dedicated controller also validates the dynamic settings of brokers, whose listeners it does not have.
+    // Keys for the other role's listeners are accepted: brokers and controllers may share a file, and a dedicated controller also validates
+    // the dynamic settings of brokers.
     private static bool BelongsToOtherRole(string name, BrokerConfig config) => config.HasBroker
         ? ListenerReader.GetControllerListener(config) is { UsesTls: true } peers
             && name == ConfigLoader.GetListenerPrefix(peers.Name) + Key

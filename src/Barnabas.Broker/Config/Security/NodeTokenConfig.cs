@@ -43,7 +43,7 @@ public sealed record TokenRenewal
     /// <summary>The fraction of the token's lifetime after which it is refreshed.</summary>
     public double WindowFactor { get; init; } = 0.8;
 
-    /// <summary>The maximum random fraction added, so that nodes do not all refresh together.</summary>
+    /// <summary>The maximum random fraction added to <see cref="WindowFactor"/>, so that nodes do not all refresh together.</summary>
     public double Jitter { get; init; } = 0.05;
 
     /// <summary>The minimum time between refreshes, if the token's lifetime allows it.</summary>

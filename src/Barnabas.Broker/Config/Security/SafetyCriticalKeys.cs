@@ -5,7 +5,7 @@ namespace Barnabas.Broker.Config.Security;
 
 /// <summary>A key that protects access or data.</summary>
 /// <param name="Name">The key, which may also appear with a listener prefix.</param>
-/// <param name="Harmless">Kafka's default, which adds nothing to the behavior of Barnabas. An empty value is harmless too.</param>
+/// <param name="Harmless">Kafka's default value, which requests no protection. An empty value is harmless too.</param>
 /// <param name="Consequence">What would happen if the key were ignored.</param>
 /// <param name="RequiresListenerPrefix">Whether the key is safety-critical only with a listener prefix.</param>
 public sealed record SafetyCriticalKey(string Name, string Harmless, string Consequence, bool RequiresListenerPrefix = false)

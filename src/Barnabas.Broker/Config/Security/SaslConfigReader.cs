@@ -21,7 +21,9 @@ internal static class SaslConfigReader
         HandlerKey = "sasl.server.callback.handler.class", JwksUrlKey = "sasl.oauthbearer.jwks.endpoint.url",
         FrameKey = "sasl.server.max.receive.size";
 
-    /// <summary>Enough for any realistic token. Kafka's default lets an unauthenticated client send eight times as much.</summary>
+    /// <summary>
+    /// The default request size limit before authentication. It fits any realistic token; Kafka's default is eight times as large.
+    /// </summary>
     private const int DefaultMaxFrameBytes = 64 * 1024;
 
     /// <summary>Returns the SASL settings of a listener.</summary>
@@ -167,8 +169,8 @@ internal static class SaslConfigReader
     }
 
     /// <summary>
-    /// Returns whether a name refers to a built-in Kafka class, with or without its leading packages. A plugin often has the same simple
-    /// name as the class that it replaces.
+    /// Returns whether a name refers to a built-in Kafka class, with or without its leading packages. Comparing only simple names is not
+    /// enough, because a plugin often has the same simple name as the class that it replaces.
     /// </summary>
     /// <param name="className">The configured name.</param>
     /// <param name="kafkaClass">The name relative to <see cref="SafetyCriticalKeys.KafkaSecurity"/>.</param>

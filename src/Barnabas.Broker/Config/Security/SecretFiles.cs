@@ -29,7 +29,8 @@ internal static class SecretFiles
         }
     }
 
-    // Kafka's type "password" also covers certificates, and JAAS lines that only name a login module.
+    // Not every key of Kafka's type "password" holds a secret: the type also covers certificates, and JAAS lines that only name a login
+    // module.
     private static bool HasSecret(ConfigSetting setting) => setting.Value.Length > 0 && ConfigLoader.Find(setting.Key) switch
     {
         { Name: "ssl.truststore.certificates" or "ssl.keystore.certificate.chain" } =>
