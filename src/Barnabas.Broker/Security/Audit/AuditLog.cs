@@ -125,7 +125,7 @@ internal sealed class AuditLog
         }));
     }
 
-    // A repeated event gets another line and stays aggregated. All other events are forgotten.
+    // Writes the count of each event that recurred, and keeps aggregating that event. Events that did not recur are forgotten.
     private void FlushRepetitions()
     {
         List<(AuditEvent Event, long Times)> repeated;
