@@ -94,7 +94,7 @@ internal static class ApiRules
         [ApiKey.AlterUserScramCredentials] = ClusterChange<AlterUserScramCredentialsRequest>(
             Alter, (request, error) => ScramChanges.CreateErrorResponse(request, error, Denials.GetMessage(error))),
 
-        // The token itself determines which principals may renew and expire it.
+        // Renewal and expiry need no ACL, because the token itself lists the principals that may renew and expire it.
         [ApiKey.CreateDelegationToken] = ApiRule.Create<CreateDelegationTokenRequest>(TokenRules.Create),
         [ApiKey.RenewDelegationToken] = ApiRule.Unrestricted,
         [ApiKey.ExpireDelegationToken] = ApiRule.Unrestricted,

@@ -37,8 +37,8 @@ internal sealed class AuthorizationWarnings(BrokerConfig config, OperatorLog log
     }
 
     /// <summary>
-    /// Warns if other nodes will deny this node's requests. Nodes that deny each other's votes and fetches never start, and otherwise log
-    /// only that they are waiting.
+    /// Warns if other nodes will deny this node's requests. Nodes that deny each other's votes and fetches never start, and without this
+    /// warning they would log only that they are waiting.
     /// </summary>
     public void WarnIfNodeIsUnauthorized(MetadataImage image)
     {

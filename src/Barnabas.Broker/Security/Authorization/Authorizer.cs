@@ -25,8 +25,8 @@ internal sealed class Authorizer(
     private volatile bool _isLoaded;
 
     /// <summary>
-    /// The effective ACLs. Until <see cref="CompleteInitialLoad"/>, only super users pass, as in Kafka (KIP-801): the part of the metadata
-    /// log that the node has not seen may deny what its snapshot or <c>allow.everyone.if.no.acl.found</c> allows.
+    /// The effective ACLs. Until <see cref="CompleteInitialLoad"/>, only super users are authorized, as in Kafka (KIP-801). Metadata
+    /// records that the node has not replayed yet may deny what its snapshot or <c>allow.everyone.if.no.acl.found</c> allows.
     /// </summary>
     public AclAuthorizer Acls => _isLoaded ? Volatile.Read(ref _acls) : _superUsersOnly;
 

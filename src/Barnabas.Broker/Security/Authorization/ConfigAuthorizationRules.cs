@@ -6,8 +6,8 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Security.Authorization;
 
 /// <summary>
-/// The authorization rules for configuration requests. Topics and groups are authorized individually; other resources on the cluster.
-/// Stateless.
+/// The authorization rules for configuration requests. Topics and groups are authorized by name; all other resources require a permission
+/// on the cluster. Stateless.
 /// </summary>
 internal static class ConfigAuthorizationRules
 {
@@ -59,7 +59,7 @@ internal static class ConfigAuthorizationRules
             })));
     }
 
-    // The handler rejects unknown resource types.
+    // An unknown resource type is allowed here, because the handler rejects it.
     private static bool Authorize(Permissions permissions, AclOperationCode operation, sbyte type, string name) =>
         GetResourceKind(type) switch
     {

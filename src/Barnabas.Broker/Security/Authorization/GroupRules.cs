@@ -87,7 +87,9 @@ internal static class GroupRules
         });
     }
 
-    /// <summary>Describe on the cluster lists all groups.</summary>
+    /// <summary>
+    /// A principal with Describe on the cluster sees all groups. Any other principal sees only the groups that it may describe.
+    /// </summary>
     public static RequestAuthorizer List(Permissions permissions, ListGroupsRequest request) =>
         permissions.IsAllowed(AclOperationCode.Describe) ? RequestAuthorizer.Allowed
         : RequestAuthorizer.WithAmendment<ListGroupsResponse>(response =>

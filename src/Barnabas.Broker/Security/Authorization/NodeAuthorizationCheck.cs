@@ -47,7 +47,8 @@ internal static class NodeAuthorizationCheck
     }
 
     /// <summary>
-    /// Returns a message if this controller's principal is not a super user, which an ACL cannot replace; otherwise null.
+    /// Returns a message if this controller's principal is not a super user; otherwise null. An ACL is not enough, because a starting
+    /// controller has not loaded the ACLs.
     /// </summary>
     /// <param name="config">This node's configuration.</param>
     /// <param name="principal">The principal as which this node connects to controllers.</param>

@@ -7,8 +7,8 @@ using Barnabas.Messages;
 namespace Barnabas.Broker.Security.Authorization;
 
 /// <summary>
-/// The permissions of one request's principal, under the ACLs at the time of its arrival. Only <see cref="Amend"/> changes, before the
-/// request proceeds; any thread may query it.
+/// The permissions of one request's principal, under the ACLs that applied when the request arrived. Only <see cref="Amend"/> changes,
+/// before the request proceeds; any thread may query it.
 /// </summary>
 internal sealed class Permissions(Authorizer authorizer, AclAuthorizer acls, Caller caller, ApiKey api, bool isController)
 {

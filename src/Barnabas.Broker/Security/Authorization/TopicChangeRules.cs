@@ -4,13 +4,16 @@ using Barnabas.Messages;
 
 namespace Barnabas.Broker.Security.Authorization;
 
-/// <summary>The authorization rules for creating, extending and deleting topics, which the controller evaluates. Stateless.</summary>
+/// <summary>
+/// The authorization rules for CreateTopics, CreatePartitions and DeleteTopics, which the controller evaluates. Stateless.
+/// </summary>
 internal static class TopicChangeRules
 {
     private const ErrorCode Forbidden = ErrorCode.TopicAuthorizationFailed;
 
     /// <summary>
-    /// Create on the cluster covers every topic. The response includes a new topic's configuration only with DescribeConfigs.
+    /// Creating a topic requires Create on the topic or on the cluster. The response includes the new topic's configuration only if the
+    /// principal has DescribeConfigs on it.
     /// </summary>
     public static RequestAuthorizer Create(Permissions permissions, CreateTopicsRequest request)
     {

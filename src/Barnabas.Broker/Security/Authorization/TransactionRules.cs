@@ -9,10 +9,13 @@ internal static class TransactionRules
 {
     private const ErrorCode ForbiddenId = ErrorCode.TransactionalIdAuthorizationFailed, ForbiddenTopic = ErrorCode.TopicAuthorizationFailed;
 
-    // From this version on, only brokers send the request, and it covers several transactions.
+    // From this version on, only brokers send AddPartitionsToTxn, and one request covers several transactions.
     private const short FirstBrokerOnlyAddVersion = 4;
 
-    /// <summary>Write on any topic is sufficient for an idempotent producer.</summary>
+    /// <summary>
+    /// A transactional producer requires Write on its transactional ID. An idempotent producer requires Write on any topic, or
+    /// IdempotentWrite on the cluster.
+    /// </summary>
     public static RequestAuthorizer InitProducerId(Permissions permissions, InitProducerIdRequest request)
     {
         var error = request.TransactionalId is { } id

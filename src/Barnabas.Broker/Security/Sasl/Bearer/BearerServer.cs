@@ -71,8 +71,8 @@ internal sealed class BearerServer(BearerRules rules, SigningKeys? keys) : ISasl
     }
 
     /// <summary>
-    /// Validates the claims that the library ignores, and the times, which the library would compare with the system clock instead of the
-    /// broker's.
+    /// Validates the claims that the JWT library ignores. Also validates the time claims, which the library would compare with the system
+    /// clock instead of the broker's clock.
     /// </summary>
     private string? ValidateClaims(BearerToken token, long nowMs)
     {

@@ -20,14 +20,16 @@ internal delegate void FetchDocument(Action<byte[]?, string?> done);
 /// <param name="report">Notified when the issuer becomes unreachable, and when it is reachable again.</param>
 internal sealed class SigningKeys(FetchDocument fetch, Loop loop, IClock clock, long refreshMs, long retryMs, Action<string> report)
 {
-    /// <summary>The bounds of the timer: 0 must not flood the issuer, and the largest values must not overflow.</summary>
+    /// <summary>
+    /// The bounds of the refresh delay: a configured 0 must not flood the issuer, and a very large value must not overflow the timer.
+    /// </summary>
     private const long MinDelayMs = 100, MaxDelayMs = int.MaxValue;
 
     /// <summary>The minimum time between fetches caused by unknown key IDs, which any client can send.</summary>
     private const long UnknownKeyMs = 60_000;
     private const long Never = -1;
 
-    /// <summary>The library would accept shorter RSA keys, which can be factored.</summary>
+    /// <summary>The minimum RSA key size. The JWT library would accept shorter keys, which can be factored.</summary>
     private const int MinRsaBits = 2048;
 
     private readonly Lock _lock = new();
@@ -143,7 +145,7 @@ internal sealed class SigningKeys(FetchDocument fetch, Loop loop, IClock clock, 
         Action[] waiting;
         lock (_lock)
         {
-            // An empty key set is a response too: the issuer has withdrawn every key.
+            // An empty key set also replaces the cached keys, because it means that the issuer has withdrawn every key.
             if (keys is not null)
             {
                 Volatile.Write(ref _keys, keys);
