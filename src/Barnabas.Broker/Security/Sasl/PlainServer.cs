@@ -31,7 +31,7 @@ internal sealed class PlainServer(IReadOnlyDictionary<string, string> passwords)
             return new SaslResult.Rejected($"the {field} is empty") { ClientMessage = $"Authentication failed: {field} not specified" };
         }
 
-        // An unknown user takes as long as a wrong password.
+        // The comparison also runs for an unknown user, so that timing does not reveal which users exist.
         var isKnown = passwords.TryGetValue(user, out var expected);
         var isMatch = IsSame(password, expected ?? "") | IsSame(password, AsJavaReadsIt(expected ?? ""));
         if (!(isMatch & isKnown))

@@ -19,7 +19,7 @@ namespace Barnabas.Broker.Security.Sasl;
 
 /// <summary>
 /// A node's SASL settings: the mechanisms of its listeners, which can change dynamically, and its own credentials for other nodes. Any
-/// thread may read them; the startup and then the metadata loop change them.
+/// thread may read them; they are written during startup, and afterwards only by the metadata loop.
 /// </summary>
 internal sealed class SaslManager
 {
@@ -79,7 +79,10 @@ internal sealed class SaslManager
     /// <summary>The source of SCRAM credentials and delegation tokens. Until it is set, there are none.</summary>
     public MetadataPublisher? Metadata { get; set; }
 
-    /// <summary>The seed that makes all nodes respond identically for unknown users. It is random until the cluster ID is known.</summary>
+    /// <summary>
+    /// The cluster ID, which seeds the SCRAM decoys so that all nodes respond identically for unknown users. It is random until the real ID
+    /// is known.
+    /// </summary>
     public string ClusterId { get; set; } = CreateNonce();
 
     /// <summary>Reads the SASL settings. Returns null if the node does not use SASL.</summary>

@@ -24,7 +24,7 @@ internal sealed class ScramDecoys(Func<string> clusterId, TokenKeys? tokens)
     /// <summary>Returns the salt and iteration count for an unknown user.</summary>
     public (byte[] Salt, int Iterations) ForUser(ScramHash hash, string name, SecurityImage image)
     {
-        // Rendezvous hashing keeps a name's shape stable while other shapes are added and removed.
+        // Rendezvous hashing picks the shape, so that a user name keeps its shape when other shapes are added or removed.
         var seed = DeriveSeed($"user {hash.Name} {name}");
         var shape = GetShapes(image)[hash.Type].MaxBy(
             entry => BinaryPrimitives.ReadInt64BigEndian(DeriveBytes(seed, $"lot {entry}", sizeof(long)))) ?? DefaultShape;
@@ -58,7 +58,8 @@ internal sealed class ScramDecoys(Func<string> clusterId, TokenKeys? tokens)
         var salt = DeriveBytes(seed, $"salt {shape}", shape.SaltBytes);
         for (var i = 0; shape.IsText && i < salt.Length; i++)
         {
-            // Java's tools encode a 130-bit number. If that needs one more digit, the text begins with 10 to 1o.
+            // Imitates the salts of Kafka's tools, which are 130-bit numbers in base 36. A salt that needs one extra digit starts with a
+            // value from "10" to "1o".
             var digit = (salt.Length - ScramHash.SaltBytes, i) switch { (1, 0) => 1, (1, 1) => salt[i] % 25, _ =>
                 salt[i] % ScramHash.SaltDigits.Length };
             salt[i] = ScramHash.SaltDigits[digit];

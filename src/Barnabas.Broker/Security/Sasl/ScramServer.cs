@@ -85,8 +85,8 @@ internal sealed class ScramServer(ScramHash hash, ScramUsers users, string nonce
             return new SaslResult.Rejected("the channel binding does not match the first message");
         }
 
-        // Before version 2.6.1, librdkafka repeats its own nonce. That is safe, because the proof covers the whole message and the
-        // challenge.
+        // Before version 2.6.1, librdkafka sends its client nonce twice. Accepting that is safe, because the proof covers the whole message
+        // and the challenge.
         var combinedNonce = _clientNonce + nonce;
         if (ScramText.Field(withoutProof, "r") is var receivedNonce && receivedNonce != combinedNonce
             && receivedNonce != _clientNonce + combinedNonce)

@@ -1,8 +1,8 @@
 namespace Barnabas.Broker.Security.Tls;
 
 /// <summary>
-/// Tracks when each peer last used a certificate from each CA, so that an operator can see who would be locked out by removing a CA. It
-/// keeps the <see cref="MaxSubjects"/> most recent subjects per CA. Safe from any thread.
+/// Tracks when each peer last used a certificate from each CA, so that an operator can see which peers would be locked out by removing a
+/// CA. It keeps the <see cref="MaxSubjects"/> most recent subjects per CA. Safe from any thread.
 /// </summary>
 internal sealed class CaUsageTracker
 {

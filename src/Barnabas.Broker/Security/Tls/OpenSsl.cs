@@ -5,8 +5,9 @@ using Barnabas.Protocol;
 namespace Barnabas.Broker.Security.Tls;
 
 /// <summary>
-/// The OpenSSL 3 bindings for TLS. Read <see cref="LoadError"/> before any other member: it loads the library lazily, so a node without TLS
-/// loads nothing, and it reports a missing library, on which .NET's own cryptography would abort the process. Any thread may call them.
+/// The OpenSSL 3 bindings for TLS. Read <see cref="LoadError"/> before any other member. That property loads the library on first use, so a
+/// node without TLS loads nothing. It also reports a missing library, whereas .NET's own cryptography would abort the process. Any thread
+/// may call them.
 /// </summary>
 internal static unsafe partial class OpenSsl
 {

@@ -26,7 +26,8 @@ internal sealed class PrincipalMapping
     private PrincipalMapping(List<Rule> rules) => _rules = rules;
 
     /// <summary>A mapping rule. A rule without a pattern returns the subject unchanged.</summary>
-    /// <param name="Pattern">Must match the whole subject. Every match is replaced, so <c>.*</c> is replaced twice, as in Java.</param>
+    /// <param name="Pattern">Must match the whole subject. As in Java, every match is replaced, so <c>.*</c> is also replaced for the empty
+    /// match at the end.</param>
     /// <param name="Replacement">The replacement, in Java's syntax.</param>
     /// <param name="Case">L for lower case, U for upper case, or a space to keep the case.</param>
     private sealed record Rule(JavaRegex? Pattern, string Replacement, char Case);

@@ -12,7 +12,7 @@ namespace Barnabas.Broker.Security.Tls;
 /// </summary>
 internal sealed unsafe class TlsContext : SafeHandle
 {
-    /// <summary>Large enough to receive several records with one read. The buffer is released once they are consumed.</summary>
+    /// <summary>The size of the read buffer, which holds several TLS records. OpenSSL releases the buffer once they are consumed.</summary>
     private const int ReadBufferBytes = 64 * 1024;
 
     private const string Suites13 = "TLS_AES_256_GCM_SHA384 TLS_AES_128_GCM_SHA256 TLS_CHACHA20_POLY1305_SHA256 TLS_AES_128_CCM_SHA256";

@@ -18,7 +18,8 @@ namespace Barnabas.Broker.Security.Tls;
 internal sealed class TlsManager
 {
     /// <summary>
-    /// Files are polled and compared by content, because a file watcher would miss the symbolic links that Kubernetes swaps.
+    /// The interval between checks for changed files. Files are polled and compared by content, because a file watcher would miss the
+    /// symbolic links that Kubernetes swaps.
     /// </summary>
     private const long ReloadIntervalMs = 60_000;
 
