@@ -56,8 +56,8 @@ public sealed class LogMaintenance
     private AgeClock? _ages;
 
     /// <summary>
-    /// Creates the maintenance for one directory. <paramref name="loop"/> must not be shared, and <paramref name="replicas"/> returns the
-    /// directory's current replicas.
+    /// Creates the log maintenance for one directory. <paramref name="loop"/> must not be shared, and <paramref name="replicas"/> returns
+    /// the directory's current replicas.
     /// </summary>
     public LogMaintenance(Loop loop, Func<IReadOnlyList<Replica>> replicas, MaintenanceIntervals intervals, MaintenanceDisk disk)
     {
@@ -101,7 +101,7 @@ public sealed class LogMaintenance
     {
         if (_jobs.IsWaiting)
         {
-            // Deletions may free space.
+            // Run the delayed deletions first, because they may free enough space for the waiting jobs.
             RemoveNow();
         }
 
@@ -143,8 +143,8 @@ public sealed class LogMaintenance
     }
 
     /// <summary>
-    /// Runs <paramref name="action"/> on the owning loop once no job or checkpoint refers to an abandoned log. Otherwise, a new log with
-    /// the same name would inherit its offsets. Thread-safe.
+    /// Runs <paramref name="action"/> on the owning loop once no job or checkpoint refers to the abandoned log. Reusing the log's name any
+    /// earlier would let the new log inherit its checkpointed offsets. Thread-safe.
     /// </summary>
     internal void AfterLogRemoved(PartitionLog log, Action action) => Post(() =>
     {

@@ -55,7 +55,8 @@ internal sealed class MaintenanceQueue
     public bool IsWaiting => _jobs.Count > 0;
 
     /// <summary>
-    /// Stops waiting for free space. If the disk is full, the logs cannot be closed and the directory fails; the next startup recovers it.
+    /// Stops waiting for free space, at shutdown. A job that still finds the disk full takes the directory offline, and the next startup
+    /// recovers its logs.
     /// </summary>
     public void End()
     {

@@ -49,7 +49,7 @@ public sealed class ReplicaDirectories(
             return named.IsOnline ? named : null;
         }
 
-        // A lost replica that is in no directory was removed by the operator, unless an unreadable directory holds it.
+        // If a replica that is marked as lost is in no directory and all directories are readable, the operator has removed it.
         var isAbsent = (canReplicate || assigned == DirectoryIds.Lost) && AreAllOnline;
         return isAbsent || assigned == DirectoryIds.Unassigned || assigned == DirectoryIds.Migrating ? FindLeastLoaded() : null;
     }

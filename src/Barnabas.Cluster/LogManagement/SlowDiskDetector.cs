@@ -3,8 +3,9 @@ using Barnabas.Base.Loops;
 namespace Barnabas.Cluster.LogManagement;
 
 /// <summary>
-/// Flags a disk as slow from a write that takes over 20 ms until writes have been fast for five seconds. The shards of a slow directory run
-/// on a dedicated thread, so that they do not block other work. Owned by no loop: shards report, and any thread reads.
+/// Flags a disk as slow when a write takes over 20 ms, and clears the flag once writes have been fast for five seconds. The shards of a
+/// slow directory run on a dedicated thread, so that they do not block other work. Owned by no loop: shards report their writes, and any
+/// thread may read the flag.
 /// </summary>
 public sealed class SlowDiskDetector
 {
@@ -27,8 +28,8 @@ public sealed class SlowDiskDetector
     /// <summary>Records a write's duration and end time, in monotonic microseconds. Runs on the loop that wrote.</summary>
     internal void RecordWrite(long durationUs, long nowUs, Loop loop)
     {
-        // Time spent waiting for a core does not indicate a slow disk. That time includes waits shortly before the write, so on a busy host
-        // one slow write may be ignored, but the next is not.
+        // Time spent waiting for a CPU does not indicate a slow disk. The measured wait includes time before the write, so on a busy host
+        // the first slow write may be ignored, but the next is not.
         if (durationUs > SlowUs && durationUs - Math.Min(loop.TakeCoreWaitUs(), MaxSchedulingDelayUs) > SlowUs)
         {
             Volatile.Write(ref _lastSlowUs, nowUs);

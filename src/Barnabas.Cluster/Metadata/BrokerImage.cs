@@ -72,7 +72,7 @@ public sealed record BrokerImage
     public bool IsDirectoryOnline(Uuid directory) =>
         directory == DirectoryIds.Unassigned || directory == DirectoryIds.Migrating || Directories.Contains(directory);
 
-    /// <summary>The advertised endpoint of a listener, or null when the broker has none of that name.</summary>
+    /// <summary>Returns the advertised endpoint of a listener, or null if the broker has no listener with that name.</summary>
     public NodeEndpoint? FindEndpoint(string listener)
     {
         foreach (var endpoint in Endpoints)

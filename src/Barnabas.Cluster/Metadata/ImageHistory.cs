@@ -3,8 +3,9 @@ using Barnabas.Base;
 namespace Barnabas.Cluster.Metadata;
 
 /// <summary>
-/// The last committed image and all later images. The leader decides on <see cref="Latest"/>; other readers see what <see cref="Commit"/>
-/// published. Images share unchanged data, so keeping one is cheap and rolling back is free. Owned by the metadata loop.
+/// The last committed image and all later images. The active controller bases its decisions on <see cref="Latest"/>; other readers see what
+/// <see cref="Commit"/> published. Images share unchanged data, so keeping an image is cheap and rolling back is free. Owned by the
+/// metadata loop.
 /// </summary>
 public sealed class ImageHistory(MetadataPublisher publisher)
 {
@@ -52,7 +53,7 @@ public sealed class ImageHistory(MetadataPublisher publisher)
 
     /// <summary>
     /// Discards the records from <paramref name="offset"/> on, and returns the end offset of the latest remaining image. The caller must
-    /// reapply the records between the two offsets.
+    /// reapply the records from the returned offset up to <paramref name="offset"/>.
     /// </summary>
     public long RollBack(long offset)
     {

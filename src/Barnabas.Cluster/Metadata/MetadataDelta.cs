@@ -3,8 +3,8 @@ using Barnabas.Base;
 namespace Barnabas.Cluster.Metadata;
 
 /// <summary>
-/// The changes between two published images. They are found by comparison, so batches and snapshots are handled alike. Immutable;
-/// subscribers may keep it.
+/// The changes between two published images. They are found by comparing the images, so log batches and snapshots are handled alike.
+/// Immutable; subscribers may keep it.
 /// </summary>
 public sealed class MetadataDelta
 {

@@ -13,10 +13,10 @@ public sealed record MetadataImage
     /// <summary>The offset after the last record in the image.</summary>
     public long EndOffset { get; init; }
 
-    /// <summary>Raft epoch of the last record in the image.</summary>
+    /// <summary>The Raft epoch of the last record in the image.</summary>
     public int Epoch { get; init; }
 
-    /// <summary>Timestamp of the last batch in the image, wall-clock milliseconds; 0 for none.</summary>
+    /// <summary>The timestamp of the last batch in the image, in wall-clock milliseconds, or 0 for an empty image.</summary>
     public long TimestampMs { get; init; }
 
     public FeaturesImage Features { get; init; } = FeaturesImage.Empty;

@@ -71,7 +71,7 @@ internal sealed class MetadataImageReader(ImageHistory images, VoterHistory? quo
     /// <inheritdoc/>
     public void KRaftVersion(short version, long offset) => quorum?.Add(GetEffectiveOffset(offset), version);
 
-    // A snapshot's control records are treated as the last record that it covers. For the bootstrap snapshot, that is offset -1.
+    // A snapshot's control records take effect at the last offset that the snapshot covers. For the bootstrap snapshot, that is offset -1.
     private long GetEffectiveOffset(long offset) => _snapshot is { } snapshot ? snapshot.EndOffset - 1 : offset;
 
     private void StoreImage()

@@ -1,17 +1,17 @@
 namespace Barnabas.Cluster.Metadata;
 
 /// <summary>
-/// Checks whether a snapshot can descend from the metadata that a node has. Snapshots do not name their ancestors, and the cluster id
-/// proves nothing: a wiped controller can be given the same id. The check uses counters that never decrease and random ids that
-/// unrelated histories never share. Stateless.
+/// Checks whether a leader's snapshot can be a later state of this node's metadata. Snapshots do not identify their history, and the
+/// cluster ID proves nothing, because a wiped controller can be given the same ID. The check therefore uses counters that never decrease,
+/// and random IDs that unrelated histories never share. Stateless.
 /// </summary>
 public static class MetadataLineage
 {
-    /// <summary>Returns why <paramref name="snapshot"/> belongs to another history, or null if nothing shows that.</summary>
+    /// <summary>Returns the evidence that <paramref name="snapshot"/> belongs to a different history, or null if there is none.</summary>
     /// <param name="committed">The newest local image that is known to be committed.</param>
     /// <param name="latest">The image at the end of the local log.</param>
     /// <param name="snapshot">The leader's snapshot.</param>
-    /// <param name="nodeId">This node.</param>
+    /// <param name="nodeId">This node's ID.</param>
     public static string? FindConflict(MetadataImage committed, MetadataImage latest, MetadataImage snapshot, int nodeId) =>
         FindBrokerConflict(committed, snapshot) ?? FindPartitionConflict(committed, snapshot)
         ?? (snapshot.Epoch < committed.Epoch ? $"its snapshot ends in epoch {snapshot.Epoch}, but epoch {committed.Epoch} is committed"
@@ -57,7 +57,8 @@ public static class MetadataLineage
         return null;
     }
 
-    // Other brokers count only for a node without a registration: a Kafka broker registers with any controller that has its cluster id.
+    // Other brokers' registrations count as evidence only if this node has no registration, because a Kafka broker registers with any
+    // controller that has its cluster ID.
     private static bool AreRelated(MetadataImage local, MetadataImage snapshot, int nodeId) =>
         local.Topics.All.Any(topic => snapshot.Topics.Find(topic.Id) is not null)
         || (local.Brokers.Find(nodeId) is { } localBroker

@@ -12,7 +12,7 @@ namespace Barnabas.Cluster.Metadata;
 /// <param name="Report">Reports a message to the operator.</param>
 public sealed record MetadataLocation(IDisk Disk, string LogDirectory, MetadataLogConfig Log, Action<string> Report)
 {
-    /// <summary>Whether no other node has the log, so that a lost log cannot be fetched again.</summary>
+    /// <summary>Whether no other node has the metadata log, in which case a lost log cannot be fetched again.</summary>
     public bool IsOnlyCopy { get; init; } = true;
 }
 

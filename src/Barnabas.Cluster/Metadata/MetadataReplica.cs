@@ -104,7 +104,7 @@ public sealed class MetadataReplica
         return Images.GetImageBefore(offset);
     }
 
-    // Usually an image ends exactly at the offset. Records without a separate image are read from the log again.
+    // Usually an image ends exactly at the offset. Otherwise, the records after the preceding image are read from the log again.
     private void RollBack(long offset)
     {
         _sharedImageEnd = Math.Min(_sharedImageEnd, offset);

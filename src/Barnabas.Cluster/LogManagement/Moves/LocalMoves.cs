@@ -69,7 +69,9 @@ public sealed class LocalMoves
         return ErrorCode.None;
     }
 
-    /// <summary>Resumes the moves of the previous run and discards unneeded future logs. Call after the replicas are loaded.</summary>
+    /// <summary>
+    /// Resumes the moves that were in progress before the restart, and discards unneeded future logs. Call after the replicas are loaded.
+    /// </summary>
     internal void Resume()
     {
         foreach (var directory in _directories.All.Where(d => d.IsOnline))
@@ -91,7 +93,8 @@ public sealed class LocalMoves
                 }
                 else
                 {
-                    // A future log is synced only on close, so a power failure may have damaged any part of it. Copy again from the source.
+                    // A future log is flushed only when it is closed, so a power failure may have corrupted any part of it. Copy again from
+                    // the source.
                     _disposal.Discard(directory, future);
                     Run(new ReplicaMove(replica, _directories.GetDirectory(replica), directory));
                 }

@@ -47,7 +47,7 @@ public sealed class ReplicaMove(Replica source, ReplicaDirectory from, ReplicaDi
     /// <summary>Whether the controller may have been notified of the new directory.</summary>
     public bool HasAssigned { get; internal set; }
 
-    /// <summary>The future log that the previous run left, or null for a new move.</summary>
+    /// <summary>The future log that was left from before the restart, or null for a new move.</summary>
     internal PartitionDirectory? Leftover { get; init; }
 
     /// <summary>

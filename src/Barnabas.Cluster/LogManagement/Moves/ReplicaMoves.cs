@@ -26,9 +26,10 @@ public sealed record ReplicaMovesDependencies
 }
 
 /// <summary>
-/// Moves replicas between this broker's log directories. It copies at a throttled rate until little remains, notifies the controller, takes
-/// the replica offline for the remainder, and renames. A crash leaves either a future log that the next startup resumes, or two complete
-/// logs of which the metadata names the valid one. Owned by a dedicated loop on the background pool.
+/// Moves replicas between this broker's log directories. A move copies the log to a future log at a throttled rate until little remains,
+/// notifies the controller, takes the replica offline to copy the remainder, and renames the future log. A crash leaves either a future log
+/// that the next startup resumes, or two complete logs, in which case the metadata names the valid log. Owned by a dedicated loop on the
+/// background pool.
 /// </summary>
 public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
 {
@@ -105,7 +106,7 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
         var view = move.Source.View;
         if (bytes == 0 && move.Copy!.Log.LogEndOffset < view.LogEndOffset)
         {
-            // The log's last offsets belong to no batch. Wait for the next append.
+            // The source log ends with offsets that no batch covers, so the copy cannot reach its end. Wait for the next append.
             Schedule(RetryUs, () => Step(move));
         }
         else if (view.GetAvailableBytes(move.Copy!.Log.LogEndOffset, ReadLimit.LogEnd) > FinalCopyBytes)
@@ -257,7 +258,8 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
         });
     }
 
-    // Discard the future log unless the source has failed. In that case it may be the best remaining copy, and the next startup decides.
+    // Discard the future log unless the source has failed. In that case the future log may be the best remaining copy, and the next startup
+    // decides whether to keep it.
     private void Abort(ReplicaMove move)
     {
         string? leftover = null;
@@ -266,7 +268,7 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
         {
             if (keepsCopy)
             {
-                // Close it properly: if the directory shuts down cleanly, the next startup trusts its contents.
+                // Close the future log, because the next startup trusts its contents if the directory shuts down cleanly.
                 TryOnDestination(move, copy.Log.Close);
             }
 
