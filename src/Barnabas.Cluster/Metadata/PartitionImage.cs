@@ -26,7 +26,9 @@ public sealed record PartitionImage
 
     public ImmutableArray<int> AddingReplicas { get; init; } = [];
 
-    /// <summary>Replicas that left the ISR while it was below min.insync.replicas, and so still have all committed records.</summary>
+    /// <summary>
+    /// The replicas that left the ISR while it was smaller than min.insync.replicas, and so still have all committed records.
+    /// </summary>
     public ImmutableArray<int> EligibleLeaderReplicas { get; init; } = [];
 
     /// <summary>The last known eligible replicas, used for an election when the ISR and ELR are both empty.</summary>
@@ -152,7 +154,7 @@ public static class DirectoryIds
 
     /// <summary>
     /// The broker has an outdated copy of the replica, which can become leader only in an unclean election. This ID and
-    /// <see cref="Missing"/> are at the end of the reserved range. Kafka treats both as offline directories.
+    /// <see cref="Missing"/> are specific to Barnabas and are at the end of the reserved range. Kafka treats both as offline directories.
     /// </summary>
     public static readonly Uuid Outdated = new(0, 98);
 

@@ -195,7 +195,7 @@ public sealed class PersistentMap<TKey, TValue>
         Compare(more, after?.Right, changes);
     }
 
-    // The halves are unbalanced and must only be read.
+    // Splits a tree at a key. The two resulting trees are not balanced, so they must only be read.
     private (Node? Less, TValue? Value, Node? More) Split(Node? node, TKey key)
     {
         if (node is null)

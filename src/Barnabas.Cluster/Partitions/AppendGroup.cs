@@ -4,15 +4,15 @@ namespace Barnabas.Cluster.Partitions;
 
 /// <summary>
 /// Counts down the shards of one append. Each shard reports, from its own thread, once when its parts are appended and once when they are
-/// acknowledged; the last report invokes the callback. Owned by its creator before <see cref="Arm"/> and after
+/// acknowledged; the last shard to report invokes the corresponding callback. Owned by its creator before <see cref="Arm"/> and after
 /// <see cref="OnAcknowledged"/>.
 /// </summary>
 public abstract class AppendGroup
 {
     private const int OneAppend = 1 << 16;
 
-    // High half: shards that have not appended. Low half: shards that have not acknowledged, plus one for the last shard to append, so that
-    // Acknowledged never runs before Appended.
+    // The high 16 bits count the shards that have not appended. The low 16 bits count the shards that have not acknowledged, plus one for
+    // the last shard to append, so that OnAcknowledged never runs before OnAppended.
     private int _remaining;
 
     /// <summary>Sets the number of shards that will report.</summary>

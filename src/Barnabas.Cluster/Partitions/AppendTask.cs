@@ -115,7 +115,7 @@ public sealed class AppendTask : LoopTask
 
     private void TimeOut()
     {
-        // The last Acknowledge can return the task to its creator, so stop after the count that is read here.
+        // The last Acknowledge call can hand the task back to its creator for reuse, so copy the count first and stop when it reaches zero.
         var remaining = _unacknowledged;
         for (var part = _first; remaining > 0; )
         {

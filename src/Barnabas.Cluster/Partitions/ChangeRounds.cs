@@ -3,8 +3,8 @@ using Barnabas.Base.Loops;
 namespace Barnabas.Cluster.Partitions;
 
 /// <summary>
-/// Tracks which metadata changes the replicas have applied. Each change is a round across the shards that it affects. Owned by the loop of
-/// <see cref="LocalReplicas"/>.
+/// Tracks which metadata changes the replicas have applied. Each change is a round, which ends when all affected shards have applied the
+/// change. Owned by the loop of <see cref="LocalReplicas"/>.
 /// </summary>
 internal sealed class ChangeRounds(Loop loop)
 {
@@ -72,7 +72,7 @@ internal sealed class ChangeRounds(Loop loop)
     }
 }
 
-/// <summary>Counts down the shards that one metadata change affects. Owned by no loop; the last shard to finish reports.</summary>
+/// <summary>Counts down the shards that one metadata change affects. Owned by no loop; the last shard to finish ends the round.</summary>
 internal sealed class ChangeRound(ChangeRounds rounds, long offset)
 {
     private int _remaining = 1;

@@ -57,7 +57,7 @@ public sealed class LocalReplicas
 
     // Partitions whose directory is about to be renamed, with the actions that wait to reuse the name.
     private readonly Dictionary<TopicPartition, Action?> _removing = [];
-    private readonly HashSet<(Uuid TopicId, int Partition)> _delayed = []; // reported, but not yet created
+    private readonly HashSet<(Uuid TopicId, int Partition)> _delayed = []; // creation failed, was reported, and will be retried
     private readonly ChangeRounds _rounds;
     private readonly DiskTaskQueue _diskTasks;
     private readonly DirectoryDisposal _disposal;
@@ -181,7 +181,7 @@ public sealed class LocalReplicas
         }
     });
 
-    // A topic may have been recreated with the same name while this node was down.
+    // Drop the checkpoint entries of deleted topics, because a topic may have been recreated with the same name while this node was down.
     private void KeepCheckpoints()
     {
         foreach (var directory in _dependencies.Directories.All.Where(d => d.IsOnline))
@@ -376,7 +376,7 @@ public sealed class LocalReplicas
         }
     }
 
-    // An earlier startup may have marked the partition as stray because it received older metadata.
+    // An earlier startup may have marked the partition as stray because it started with outdated metadata.
     private PartitionLog? RestoreStray(ReplicaDirectory directory, TopicPartition name, Uuid topicId, LogConfig config)
     {
         if (_startupDeltas is null || directory.Files.RestoreStray(name, topicId, config, _dependencies.Loop.NowWallMs) is not { } restored)
@@ -388,7 +388,8 @@ public sealed class LocalReplicas
         return restored.Log;
     }
 
-    // An empty or outdated replica that the controller knows about can be elected, and the other replicas then truncate to match it.
+    // Whether this broker may report a replica that is empty or outdated. Once reported, the replica can be elected, and the other replicas
+    // then truncate to match it. That is acceptable only if it is outside the ISR or unclean elections are enabled.
     private bool MayLackRecords(string topic, PartitionImage partition) =>
         partition.CanBeReplicatedTo(_dependencies.NodeId) || _dependencies.AllowsUncleanElection(_image, topic);
 
@@ -479,8 +480,8 @@ public sealed class LocalReplicas
         }
     }
 
-    // Only a committed record deletes files. A snapshot that lacks the replica may come from controllers that were restored from an old
-    // backup.
+    // Files are deleted only for a committed record. If a snapshot lacks the replica, its files are kept as stray, because the snapshot may
+    // come from controllers that were restored from an old backup.
     private void Remove(Replica replica, ReplicaFailure reason, bool keepsFiles, ChangeRound round)
     {
         _dependencies.Loop.CheckOwned();
@@ -507,7 +508,8 @@ public sealed class LocalReplicas
                     _disposal.Delete(replica, delayMs);
                 }
 
-                // A future log has a similar name. A move aborts once its replica is offline.
+                // Also wait for any move, whose future log is named after the partition. The move aborts because its replica is now
+                // offline.
                 Moves.WhenEnded(replica.Partition, () =>
                 {
                     OnRemoved(replica.Partition);

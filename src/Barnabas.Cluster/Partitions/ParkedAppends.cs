@@ -11,7 +11,7 @@ internal sealed class ParkedAppends
     private readonly AckQueue _forCommit = new();
     private readonly AckQueue _forFlush = new();
 
-    /// <summary>Parks an append. Returns false if it is already complete, or failed because the leader or ISR changed.</summary>
+    /// <summary>Parks an append. Returns false if it is already complete, or has failed because the leader or ISR changed.</summary>
     /// <param name="part">An append from this turn.</param>
     /// <param name="state">The replica state at the end of the turn.</param>
     /// <param name="doneEnd">The offset below which appends are complete.</param>

@@ -70,7 +70,9 @@ public sealed class PartitionAppend
     /// <summary>The leader epoch in which the batch was appended.</summary>
     internal int LeaderEpoch { get; set; }
 
-    /// <summary>The state that must be unchanged when the coordinator responds. Valid only while the part is held.</summary>
+    /// <summary>
+    /// The partition state that must be unchanged when the transaction coordinator responds. Valid only while the part is held.
+    /// </summary>
     internal TransactionGuard Guard { get; set; }
 
     /// <summary>Whether the part is acknowledged only after commit (acks=all), which also enforces min.insync.replicas.</summary>

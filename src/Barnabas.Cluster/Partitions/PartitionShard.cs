@@ -5,8 +5,8 @@ using Barnabas.Cluster.LogManagement;
 namespace Barnabas.Cluster.Partitions;
 
 /// <summary>
-/// Schedules the replicas of one shard. The loop collects a turn's appends, then writes, acknowledges and wakes fetches at the end of the
-/// turn. It is independent of any API. Owned by its loop; any thread may post to <see cref="Loop"/>.
+/// Schedules the replicas of one shard. The loop collects a turn's appends, and at the end of the turn writes them, acknowledges them and
+/// wakes fetches. The shard knows nothing about Kafka's request types. Owned by its loop; any thread may post to <see cref="Loop"/>.
 /// </summary>
 public sealed class PartitionShard
 {

@@ -10,8 +10,8 @@ using Barnabas.Log.Retention;
 namespace Barnabas.Cluster.Partitions;
 
 /// <summary>
-/// This node's replica of one partition. Only this class may assume that the high watermark equals the log end offset. Owned by its shard's
-/// loop; any thread may read <see cref="View"/> and <see cref="State"/>.
+/// This node's replica of one partition. Other code must not assume that the high watermark equals the log end offset, even with a single
+/// replica. Owned by its shard's loop; any thread may read <see cref="View"/> and <see cref="State"/>.
 /// </summary>
 public sealed class Replica
 {
@@ -88,7 +88,8 @@ public sealed class Replica
     /// <summary>Whether acks=1 must wait for a flush or for the followers. Use only on the shard.</summary>
     internal bool DelaysAcks => _isHandingOver || _state.Config.MaxUnflushedRecords != long.MaxValue;
 
-    // The high watermark alone is not enough, because it does not advance below min.insync.replicas.
+    // The offset below which acks=1 appends may be acknowledged. During a handover, the high watermark alone is not enough, because it does
+    // not advance while the ISR is smaller than min.insync.replicas.
     private long AckedEnd => _isHandingOver
         ? Math.Max(_highWatermark, Followers.GetCommittedEnd(_nodeId, Flushes.StoredEndOffset, _state.Isr))
         : Flushes.StoredEndOffset;
@@ -116,8 +117,8 @@ public sealed class Replica
     }
 
     /// <summary>
-    /// Applies a new partition state and completes the waits that it ends. If the state has an older partition epoch, only its
-    /// configuration is applied.
+    /// Applies a new partition state, and fails the parked requests if leadership has changed. If the state has an older partition epoch,
+    /// only its configuration is applied.
     /// </summary>
     internal void UpdateState(ReplicaState state)
     {
@@ -137,7 +138,8 @@ public sealed class Replica
             Following.StartEpoch();
             if (!state.IsLeader || !before.IsLeader || state.LeaderEpoch != before.LeaderEpoch + 1)
             {
-                // Another broker leads, or did in between. An epoch bump that only removes a replica does not affect parked appends.
+                // Another broker is the leader, or was the leader in an intervening epoch. An epoch bump that only removes a replica does
+                // not affect parked appends.
                 _parked.Fail(ErrorCode.NotLeaderOrFollower);
                 _deletions.Fail(ErrorCode.NotLeaderOrFollower);
             }
@@ -156,8 +158,8 @@ public sealed class Replica
     }
 
     /// <summary>
-    /// Schedules a flush of what a crash left above the recovery point, because those records are visible and may be compacted. Call on the
-    /// shard.
+    /// Schedules a flush of the records that a crash left above the recovery point, because they are visible and may be compacted. Call on
+    /// the shard.
     /// </summary>
     internal void Begin()
     {
@@ -219,9 +221,9 @@ public sealed class Replica
     internal bool Unpark(PartitionAppend part) => _parked.Remove(part);
 
     /// <summary>
-    /// Advances the log start offset, to the high watermark for -1, and publishes the new view. Call on the shard. Besides the errors of
-    /// <see cref="CheckLeader"/>, returns NOT_LEADER_OR_FOLLOWER until a new leader knows its high watermark, POLICY_VIOLATION if the
-    /// cleanup policy lacks delete, OFFSET_OUT_OF_RANGE, or KAFKA_STORAGE_ERROR.
+    /// Advances the log start offset to <paramref name="offset"/>, or to the high watermark if it is -1, and publishes the new view. Call
+    /// on the shard. Besides the errors of <see cref="CheckLeader"/>, returns NOT_LEADER_OR_FOLLOWER until a new leader knows its high
+    /// watermark, POLICY_VIOLATION if the cleanup policy lacks delete, OFFSET_OUT_OF_RANGE, or KAFKA_STORAGE_ERROR.
     /// </summary>
     public (ErrorCode Error, long LowWatermark) DeleteRecords(long offset)
     {
@@ -422,7 +424,9 @@ public sealed class Replica
         }
     }
 
-    /// <summary>Expires idle producer state. <paramref name="nowMs"/> comes from the age clock.</summary>
+    /// <summary>
+    /// Expires idle producer state. <paramref name="nowMs"/> is wall-clock time from an <c>AgeClock</c>, which guards against clock jumps.
+    /// </summary>
     internal void ExpireProducers(long nowMs)
     {
         Shard.Loop.CheckOwned();
@@ -490,8 +494,7 @@ public sealed class Replica
     }
 
     /// <summary>
-    /// Like <see cref="Fail"/>, but first writes the staged batches, because another replica object continues with the log. Call on the
-    /// shard.
+    /// Like <see cref="Fail"/>, but first writes the staged batches, because a new replica object takes over the log. Call on the shard.
     /// </summary>
     public void Retire(ReplicaFailure failure)
     {
@@ -582,8 +585,8 @@ public sealed class Replica
         }
     }
 
-    // The leader's high watermark is the lowest log end offset in the ISR, and cannot advance until every member has fetched. A follower's
-    // is the leader's, capped at its log end offset.
+    // On the leader, the high watermark is the lowest log end offset in the ISR, and cannot advance until every ISR member has fetched. On
+    // a follower, it is the leader's high watermark, capped at the follower's log end offset.
     private long NextHighWatermark()
     {
         if (!_state.IsLeader)

@@ -29,8 +29,8 @@ internal sealed class ReplicaFlushes(Replica replica)
     private long UnflushedCount => Log.LogEndOffset - Log.RecoveryPoint;
 
     /// <summary>
-    /// Starts a flush if one is due; called at the end of a turn. Only one flush runs at a time, and the next covers all appends since
-    /// (group commit).
+    /// Starts a flush if one is due; called at the end of a turn. Only one flush runs at a time, and the next flush covers all appends that
+    /// arrived in the meantime (group commit).
     /// </summary>
     public void FlushIfNeeded()
     {
