@@ -55,7 +55,10 @@ public sealed class QuotaAccount(QuotaKind kind, QuotaRule rule, RateLimiter lim
         Interlocked.Add(ref _waitedUs, waitUs);
     }
 
-    /// <summary>Expires the account if it is equivalent to a new account.</summary>
+    /// <summary>
+    /// Expires the account if the clients have been idle for so long that it is equivalent to a new account. Returns whether it has
+    /// expired.
+    /// </summary>
     public bool TryExpire(long nowUs)
     {
         if (limiter.IsExpired(Volatile.Read(ref _paidUntilUs), nowUs))

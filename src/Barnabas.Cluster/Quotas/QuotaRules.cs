@@ -17,7 +17,7 @@ public sealed class QuotaRules
 {
     private const string UserType = "user", ClientIdType = "client-id", IpType = "ip";
 
-    // A client that uses this name gets the default quota, so the collision is harmless.
+    // The key of the default user or client ID. A client that really has this name gets the default quota, so the collision is harmless.
     private const string Default = "\0";
     private readonly Dictionary<(QuotaKind Kind, string? User, string? ClientId), double> _clientQuotas = [];
     private readonly Dictionary<IPAddress, double> _addressQuotas = [];

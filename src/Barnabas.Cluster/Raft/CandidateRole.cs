@@ -1,8 +1,8 @@
 namespace Barnabas.Cluster.Raft;
 
 /// <summary>
-/// Requests votes in a new epoch, starting with its own. Both the vote and the victory are persisted before they take effect. A single
-/// voter persists both in one write.
+/// Votes for itself in a new epoch and requests the other voters' votes. Both its vote and an election win are persisted before they take
+/// effect. A single voter persists both in one write.
 /// </summary>
 internal sealed class CandidateRole(RaftNode node) : ElectionRole(node)
 {

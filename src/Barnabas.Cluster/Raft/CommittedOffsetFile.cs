@@ -6,8 +6,8 @@ using Barnabas.Log;
 namespace Barnabas.Cluster.Raft;
 
 /// <summary>
-/// The <c>committed-offset</c> file in the metadata log's directory. Raft forgets its high watermark on restart; this file lets a node
-/// still reject a leader that lacks committed records. Kafka ignores the file. Stateless; blocks.
+/// The <c>committed-offset</c> file in the metadata log's directory. Raft does not persist its high watermark, so this file lets a
+/// restarted node reject a leader that lacks committed records. Kafka ignores the file. Stateless; blocks.
 /// </summary>
 public sealed class CommittedOffsetFile(IDisk disk, string directory)
 {

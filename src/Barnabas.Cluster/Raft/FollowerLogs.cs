@@ -11,7 +11,8 @@ public sealed record FollowerLog(ReplicaKey Key, long EndOffset, long LeaderEndO
 /// <summary>The voters and observers that fetch from this leader. Each new leader starts empty. Owned by the metadata loop.</summary>
 public sealed class FollowerLogs
 {
-    // The expiry is Kafka's. The count limit bounds the memory that a client can consume by fetching with ever new IDs.
+    // The expiry time is the same as Kafka's. The count limit bounds the memory that a client can consume by fetching with a new ID each
+    // time.
     private const long ExpiryMs = 300_000;
     private const int MaxCount = 1000;
     private readonly Dictionary<ReplicaKey, FollowerLog> _logs = [];
@@ -29,7 +30,8 @@ public sealed class FollowerLogs
             }
         }
 
-        // A replica that has reached the leader's end offset of its previous fetch was caught up at that time, however fast the log grows.
+        // If the replica has reached the end offset that the leader had at its previous fetch, it was caught up at the time of that fetch,
+        // however fast the log grows.
         var caughtUpMs = offset >= leaderEndOffset ? nowMs
             : before is not null && offset >= before.LeaderEndOffset ? before.FetchedMs
             : before?.CaughtUpMs ?? -1;

@@ -33,7 +33,7 @@ internal sealed class FollowerRole(RaftNode node, QuorumState state) : RaftRole(
             return;
         }
 
-        // A candidate may need the vote of an observer that does not yet know that it has become a voter.
+        // Allow pre-votes again, because a candidate may need the vote of an observer that does not yet know that it has become a voter.
         _hasLiveLeader = false;
         DueMs = long.MaxValue;
     }
@@ -45,7 +45,10 @@ internal sealed class FollowerRole(RaftNode node, QuorumState state) : RaftRole(
         ResetFetchTimeout(nowMs);
     }
 
-    /// <summary>Restarts the fetch timeout. The leader is alive, but may not be reachable for fetches.</summary>
+    /// <summary>
+    /// Restarts the fetch timeout without marking the leader as live, because a leader that sends requests may still be unreachable for
+    /// fetches.
+    /// </summary>
     public void ResetFetchTimeout(long nowMs) => DueMs = nowMs + Node.Settings.Timeouts.FetchMs;
 
     /// <summary>Called when the leader's address refuses connections.</summary>

@@ -43,8 +43,8 @@ internal sealed class LeaderRole : RaftRole
         var writesVoters = !Node.Quorum.VotersAreInLog && Node.KRaftVersion > 0;
         if (writesVoters)
         {
-            // Copy the voter set from the bootstrap snapshot into the log, with this node's current address. It is the third record of this
-            // batch.
+            // Copy the voter set from the bootstrap snapshot into the log, with this node's current address. The voters record is the third
+            // record of this batch.
             Node.Quorum.Add(Node.EndOffset + 2, Node.Voters.With(Node.Settings.Self));
         }
 

@@ -14,7 +14,9 @@ public readonly record struct LogFetch(int Epoch, long Offset, int LastEpoch)
     public bool IsValid => Offset >= 0 && LastEpoch >= 0 && LastEpoch <= Epoch;
 }
 
-/// <summary>The leader's validation of a fetch. If both fields are null, the leader returns records from the fetch offset.</summary>
+/// <summary>
+/// The result of the leader's validation of a fetch. If both fields are null, the leader returns records from the fetch offset.
+/// </summary>
 /// <param name="Diverging">The last epoch that both logs may share, and its end offset.</param>
 /// <param name="Snapshot">The snapshot that the fetcher must download.</param>
 public readonly record struct LogFetchValidation(EpochEntry? Diverging, SnapshotId? Snapshot)
@@ -28,13 +30,14 @@ public readonly record struct LogFetchValidation(EpochEntry? Diverging, Snapshot
     /// <param name="newest">The leader's latest snapshot.</param>
     public static LogFetchValidation Validate(in LogFetch fetch, LogView log, SnapshotId newest)
     {
-        // The fetcher has loaded the snapshot, or is empty and there is no snapshot.
+        // The fetcher has just loaded the latest snapshot, or its log is empty and there is no snapshot.
         if (fetch.Offset == newest.EndOffset && fetch.LastEpoch == newest.Epoch && fetch.Offset >= log.LogStartOffset)
         {
             return default;
         }
 
-        // Records before the log start offset are gone. An empty fetcher is faster with a snapshot even if the log is complete.
+        // Records before the log start offset are deleted. A fetcher with an empty log catches up faster from a snapshot even if the
+        // leader's log is complete.
         if (newest.EndOffset > 0 && fetch.Offset <= log.LogStartOffset)
         {
             return new LogFetchValidation(null, newest);

@@ -33,7 +33,8 @@ public sealed class MetadataLog
 {
     public const string DirectoryName = "__cluster_metadata-0";
 
-    // Enough for thousands of changes, so that topics can still be deleted to free space when the disk is full.
+    // The disk space that is preallocated for the log. It holds thousands of changes, so that topics can still be deleted to free space
+    // when the disk is full.
     private const int ReserveBytes = 1 << 20;
     private const int ReadBytes = 1 << 20;
     private readonly PartitionLog _log;
@@ -71,14 +72,14 @@ public sealed class MetadataLog
     public long SizeBytes => _log.View.SizeBytes;
 
     /// <summary>
-    /// The cumulative size of committed batches. The batches present at startup count together, when the last of them commits.
+    /// The cumulative size of committed batches. The batches present at startup are added all at once, when the last of them commits.
     /// </summary>
     public long CommittedBytes { get; private set; }
 
     /// <summary>
     /// Opens or creates the log. Its tail is validated batch by batch, as Kafka does after every shutdown. A log that ends before
-    /// <paramref name="snapshot"/> restarts after it. If newer snapshots are corrupt, the log must cover their range, up to
-    /// <paramref name="coveredOffset"/>.
+    /// <paramref name="snapshot"/> is discarded and restarts at the snapshot's end offset. If newer snapshots are corrupt, the log must
+    /// contain their records, up to <paramref name="coveredOffset"/>.
     /// </summary>
     /// <exception cref="IOException">The disk failed, or records that no snapshot covers are corrupt or missing.</exception>
     public static MetadataLog Open(
@@ -236,7 +237,7 @@ public sealed class MetadataLog
     {
         _log.TruncateTo(offset);
 
-        // Batches that are counted together may be partly retained, so all of them still count.
+        // One entry can cover several batches, some of which survive the truncation, so every entry keeps its full size.
         _uncommitted = new(_uncommitted.Select(batch => batch with { EndOffset = Math.Min(batch.EndOffset, EndOffset) }));
     }
 
@@ -305,7 +306,7 @@ public sealed class MetadataLog
         }
         catch (ResourceExhaustedException)
         {
-            // The remaining reserve is used, and the next append tries to extend it again.
+            // Appends continue in the space that is already reserved, and the next append tries to extend the reserve again.
         }
     }
 

@@ -31,7 +31,7 @@ public sealed class RaftNode
     /// <summary>This node's identity and settings.</summary>
     public RaftSettings Settings { get; }
 
-    /// <summary>The latest epoch, its leader, and this node's vote. It has no external effect until it is persisted.</summary>
+    /// <summary>The latest epoch, its leader, and this node's vote. A change has no external effect until it is persisted.</summary>
     public QuorumState State { get; private set; }
 
     /// <summary>The voter sets in the log. The caller that appends fetched batches also adds their voter records here.</summary>
@@ -56,8 +56,8 @@ public sealed class RaftNode
     public long HighWatermark { get; private set; }
 
     /// <summary>
-    /// The high watermark reported to other nodes. -1 until a new leader commits a record, because they may have seen a higher value from
-    /// the previous leader.
+    /// The high watermark reported to other nodes. It is -1 until a new leader commits a record, because other nodes may have seen a higher
+    /// value from the previous leader.
     /// </summary>
     public long ReportedHighWatermark => _role is LeaderRole { HasCommitted: false } ? -1 : HighWatermark;
 
@@ -90,8 +90,8 @@ public sealed class RaftNode
     public bool IsVoter => Voters.Find(Settings.Self.Key) is not null;
 
     /// <summary>
-    /// Whether this node may be elected: it is a voter, or its removal may not be committed yet. In the latter case, it may have the only
-    /// complete log and be needed until others have replicated that record.
+    /// Whether this node may be elected: it is a voter, or its removal from the voter set may not be committed yet. In the latter case, it
+    /// may have the only complete log, and must be able to lead until other voters have replicated the removal.
     /// </summary>
     internal bool MayLead =>
         IsVoter || (HasUncommittedVoterChange && Quorum.GetBefore(Quorum.VotersOffset).Voters.Find(Settings.Self.Key) is not null);
@@ -105,7 +105,8 @@ public sealed class RaftNode
         }
         else
         {
-            // Flush as the initial role would. Until then, the node is not idle and would not fetch.
+            // A message has already replaced the initial role, so request the flush that this role requests on entry. Until the flush
+            // completes, the node is not idle and does not fetch.
             Emit(RaftEffectKind.Sync);
         }
     }
@@ -162,7 +163,8 @@ public sealed class RaftNode
             return false;
         }
 
-        // A node that has lost contact with its leader waits to hear from that leader directly, even if others still name it.
+        // A node that has lost contact with its leader follows that leader again only after hearing from it directly, even if other nodes
+        // still report it as the leader.
         if (leaderId >= 0 && leaderId != SelfId && (epoch > State.Epoch || State.LeaderId < 0 || _role is UnattachedRole))
         {
             var isKnown = epoch == State.Epoch && leaderId == State.LeaderId;
@@ -192,7 +194,8 @@ public sealed class RaftNode
     }
 
     /// <summary>
-    /// Called when the leader's address refuses connections. Its process has ended, so there is no need to wait for the fetch timeout.
+    /// Called when the leader's address refuses connections. The leader's process has ended, so there is no need to wait for the fetch
+    /// timeout.
     /// </summary>
     public void OnConnectionRefused(int epoch, int leaderId, long nowMs)
     {
@@ -202,7 +205,10 @@ public sealed class RaftNode
         }
     }
 
-    /// <summary>Records a fetch from this leader. The fetcher has persisted exactly the records below <paramref name="offset"/>.</summary>
+    /// <summary>
+    /// Records a fetch that this node received as the leader. The fetcher has persisted exactly the records below
+    /// <paramref name="offset"/>.
+    /// </summary>
     public void OnFetch(ReplicaKey key, long offset, long nowMs)
     {
         Check.That(offset <= EndOffset);

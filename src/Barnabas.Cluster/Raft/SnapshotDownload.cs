@@ -34,15 +34,17 @@ public sealed class SnapshotDownload : IDisposable
     public bool IsDone { get; private set; }
 
     /// <summary>
-    /// Returns why the snapshot's image must not replace the local metadata, or null. It runs before the file gets its name, because the
-    /// next start loads any named snapshot.
+    /// Returns the reason that the snapshot's image must not replace the local metadata, or null to accept it. Runs before the file gets
+    /// its final name, because the next startup loads any snapshot that has its final name.
     /// </summary>
     public Func<MetadataImage, string?>? Validate { get; init; }
 
-    /// <summary>Why <see cref="Validate"/> rejected the complete snapshot; null otherwise.</summary>
+    /// <summary>The reason that <see cref="Validate"/> rejected the complete snapshot, or null if it has not rejected it.</summary>
     public string? Conflict { get; private set; }
 
-    /// <summary>Writes the leader's successful response for <see cref="Position"/>.</summary>
+    /// <summary>
+    /// Appends the chunk that the leader returned for <see cref="Position"/> to the file, and finishes the download after the last chunk.
+    /// </summary>
     /// <exception cref="MalformedException">The chunk does not continue the file, or the result is not a valid snapshot. Restart the
     /// download.</exception>
     /// <exception cref="ResourceExhaustedException">The disk is full. Nothing has changed, and the call may be retried.</exception>
@@ -85,7 +87,7 @@ public sealed class SnapshotDownload : IDisposable
         }
         catch (MalformedException e)
         {
-            // The checksums are correct, so another download would have the same records.
+            // The checksums are correct, so downloading the snapshot again would yield the same invalid records. Treat the error as fatal.
             throw new IOException(e.Message, e);
         }
 
