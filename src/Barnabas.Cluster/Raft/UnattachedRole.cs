@@ -29,7 +29,7 @@ internal sealed class UnattachedRole(RaftNode node, QuorumState state) : RaftRol
 
         if (Node.StoredOffset < Node.EndOffset)
         {
-            // The log found at startup may be only in the page cache, so it must be flushed before it counts.
+            // The log found at startup may be only in the page cache, so it must be flushed before it counts as durable.
             Node.Emit(RaftEffectKind.Sync);
         }
     }

@@ -35,7 +35,7 @@ public sealed class VoterChanges
             return levels;
         }
 
-        // Nothing could commit while the majority depends on a node that has yet to replicate the log.
+        // A voter that has not caught up would block all commits whenever the majority depends on it.
         if (_node.Followers!.Find(voter.Key) is not { } log || nowMs - log.CaughtUpMs > _node.Settings.Timeouts.CheckQuorumMs)
         {
             return new ApiError(
@@ -123,7 +123,7 @@ public sealed class VoterChanges
     private ApiError ValidateCanChange() =>
         !_leader.HasCommitted ? new ApiError(ErrorCode.RequestTimedOut, "The leader has not committed a record in its epoch yet; try again")
         : _node.KRaftVersion == 0 ? new ApiError(
-            ErrorCode.UnsupportedVersion, "The voters are set in controller.quorum.voters and cannot be changed while kraft.version is 0")
+            ErrorCode.UnsupportedVersion, "The voters are set in controller.quorum.voters and cannot be changed while kraft.version is 0; upgrade kraft.version to 1 first")
         : _node.HasUncommittedVoterChange
             ? new ApiError(ErrorCode.RequestTimedOut, "The previous voter change is not committed yet; try again")
         : ApiError.None;

@@ -65,7 +65,7 @@ public sealed class FollowTask(Replica replica, Action<FollowTask> done) : LoopT
             : Diverging is { } diverging ? replica.Following.Truncate(response, diverging)
             : replica.Following.Append(response);
 
-        // Write now instead of at the end of the turn, because the response buffer is released once this task reports.
+        // Write now instead of at the end of the turn, because the response buffer is released once this task completes.
         replica.PublishStaged();
         if (Error == ErrorCode.None && replica.State.Config.FlushOnAck && replica.Log.RecoveryPoint < replica.Log.LogEndOffset)
         {

@@ -66,7 +66,8 @@ internal sealed class FollowerAppender(Replica replica)
         var localEnd = view.Epochs.GetEndOffset(diverging.Epoch, view.LogEndOffset).StartOffset;
         var end = localEnd < 0 ? diverging.StartOffset : Math.Min(localEnd, diverging.StartOffset);
 
-        // If the leader's log starts after the common prefix, the earlier records cannot be verified and are not needed.
+        // If the leader's log starts after the common prefix, the local records cannot be verified and are not needed, so discard the whole
+        // log.
         var leaderStartOffset = response.LogStartOffset;
         return Change(response, log =>
         {
@@ -94,9 +95,9 @@ internal sealed class FollowerAppender(Replica replica)
     }
 
     /// <summary>
-    /// Returns None if the response is current: this replica follows in its leader epoch, and the log still ends at the fetch offset with
-    /// the same last epoch. Otherwise, returns FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH, NOT_LEADER_OR_FOLLOWER on a leader,
-    /// OFFSET_OUT_OF_RANGE for a stale response, or the replica's failure. Call once staged batches are published.
+    /// Returns None if the response is current: this replica is a follower in the response's leader epoch, and its log still ends at the
+    /// fetch offset with the same last epoch. Otherwise, returns FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH, NOT_LEADER_OR_FOLLOWER on a
+    /// leader, OFFSET_OUT_OF_RANGE for a stale response, or the replica's failure. Call once staged batches are published.
     /// </summary>
     public ErrorCode Validate(in LeaderResponse response)
     {

@@ -25,7 +25,9 @@ public sealed class FollowerFetchState
 
     internal FollowerFetchState? Next { get; set; }
 
-    /// <summary>Stores the position of a fetch. Returns true if it is new, or was rejected before.</summary>
+    /// <summary>
+    /// Stores the position of a fetch. Returns true if the shard must validate it, because it has changed or was rejected before.
+    /// </summary>
     public bool Update(Replica replica, in FollowerPosition position)
     {
         if (Replica == replica && Position == position && Error == ErrorCode.None && Diverging is null)

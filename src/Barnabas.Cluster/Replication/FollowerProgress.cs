@@ -11,7 +11,8 @@ namespace Barnabas.Cluster.Replication;
 /// </summary>
 internal sealed class FollowerProgress(Replica replica)
 {
-    // A live follower gets a response within half a second and fetches again.
+    // The time after which a follower that has not fetched counts as gone. A live follower gets a response within half a second and fetches
+    // again.
     private const long MaxSilenceUs = 1_000_000;
 
     // Copy-on-write, so that any thread may read it.
@@ -74,8 +75,8 @@ internal sealed class FollowerProgress(Replica replica)
         var isAllDeletedHere = fetchOffset == view.LogStartOffset && followerStartOffset < fetchOffset;
         if (isAllDeletedHere && lastEpoch >= 0 && lastEpoch < view.Epochs.Entries[0].Epoch)
         {
-            // The follower's epochs were deleted from this log, so the logs cannot be compared. Its producer state may come from
-            // uncommitted records.
+            // The leader has deleted all records of the follower's last epoch, so the logs cannot be compared. Make the follower discard
+            // its log, because its producer state may come from uncommitted records.
             return new FollowerFetchResult(ErrorCode.None, new EpochEntry(lastEpoch, followerStartOffset));
         }
 
@@ -86,7 +87,7 @@ internal sealed class FollowerProgress(Replica replica)
 
     /// <summary>
     /// Returns true if the follower has reached both the high watermark and the start of this leader epoch, and may join the ISR. The high
-    /// watermark then waits for it until the proposal is rejected or the partition epoch changes. Call on the shard.
+    /// watermark then waits for the follower until the proposal is rejected or the partition epoch changes. Call on the shard.
     /// </summary>
     public bool TryPropose(int followerId)
     {
@@ -134,8 +135,8 @@ internal sealed class FollowerProgress(Replica replica)
     }
 
     /// <summary>
-    /// Returns the ISR with caught-up followers added and lagging followers removed, or null if it is unchanged. Joining followers count
-    /// from now on, as in <see cref="TryPropose"/>. Call on the shard.
+    /// Returns the ISR with caught-up followers added and lagging followers removed, or null if it is unchanged. From then on, the high
+    /// watermark waits for the added followers, as in <see cref="TryPropose"/>. Call on the shard.
     /// </summary>
     public IsrProposal? Propose(int leaderId, Func<int, long, bool> mayJoin)
     {
@@ -157,7 +158,8 @@ internal sealed class FollowerProgress(Replica replica)
 
     /// <summary>
     /// Returns the ISR members that have not caught up for longer than <paramref name="maxLagMs"/>. Call on the shard at least twice per
-    /// that interval: a caught-up follower reports nothing, so its lag is measured from the first check that sees it.
+    /// that interval: a follower is recorded only when its position changes, so its lag is measured from the first call that finds it
+    /// behind.
     /// </summary>
     public IReadOnlyList<int> GetLagging(int leaderId, long maxLagMs)
     {
@@ -174,7 +176,8 @@ internal sealed class FollowerProgress(Replica replica)
         return lagging ?? [];
     }
 
-    // A nearly caught-up follower would never join the ISR if the high watermark advanced before each of its fetches.
+    // Holds the high watermark back for nearly caught-up followers, which would never join the ISR if it advanced before each of their
+    // fetches.
     private long GetNearlyInSyncEnd(long end, int[] isr)
     {
         var least = end;
@@ -244,8 +247,8 @@ internal sealed class FollowerProgress(Replica replica)
         public long LastFetchUs { get; private set; }
 
         /// <summary>
-        /// When the follower was last caught up. If it has reached the leader's end offset of its previous fetch, that is the time of the
-        /// previous fetch.
+        /// When the follower was last caught up. If a fetch reaches the end offset that the leader had at the previous fetch, this is the
+        /// time of the previous fetch.
         /// </summary>
         public long CaughtUpUs { get; private set; } = long.MinValue / 2;
 

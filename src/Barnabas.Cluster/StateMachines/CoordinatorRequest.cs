@@ -30,7 +30,8 @@ public abstract class InternalCoordinatorOperation<TStateMachine, TRecord, TConf
 }
 
 /// <summary>
-/// A client request to a coordinator. Created on any thread, then owned by the coordinator's loop, where it replies once.
+/// A client request to a coordinator. Created on any thread, then owned by the coordinator's loop, on which the response callback runs
+/// once.
 /// </summary>
 /// <inheritdoc cref="CoordinatorOperation{TStateMachine,TRecord,TConfig}"/>
 /// <typeparam name="TResponse">The response, or this coordinator's part of it.</typeparam>

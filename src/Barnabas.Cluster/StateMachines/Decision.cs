@@ -44,8 +44,8 @@ public sealed class Decision<TRecord>
     }
 
     /// <summary>
-    /// Declares that the decision depends on no record after <paramref name="offset"/> (-1 for no replicated state), so that a reply
-    /// without records need not wait for later commits. By default, it waits for all replayed records.
+    /// Declares that the decision depends on no record after <paramref name="offset"/> (-1 for no replicated state), so that the reply of a
+    /// decision without records need not wait for later commits. By default, the reply waits until all replayed records are committed.
     /// </summary>
     public void DependsOn(long offset) => DependencyOffset = Math.Min(offset, NextOffset - 1);
 

@@ -3,7 +3,7 @@ using Barnabas.Base;
 namespace Barnabas.Cluster.StateMachines;
 
 /// <summary>
-/// Replicated state that is a function of its records. Durable state changes only in <see cref="Replay"/>; an
+/// Replicated state that is built by replaying records. Durable state changes only in <see cref="Replay"/>; an
 /// <see cref="Operation{TStateMachine,TRecord}"/> produces records and a reply. Soft state, such as session deadlines, is rebuilt after
 /// every load. Owned by the loop of its <see cref="StateMachineHost{TStateMachine,TRecord}"/>.
 /// </summary>

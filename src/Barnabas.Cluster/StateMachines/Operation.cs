@@ -3,8 +3,8 @@ using Barnabas.Base;
 namespace Barnabas.Cluster.StateMachines;
 
 /// <summary>
-/// A request to a state machine, and its reply. It is also its own node in the queue of parked replies, so it costs one allocation. Created
-/// on any thread, then owned by the host's loop from submission until <see cref="OnCompleted"/>.
+/// A request to a state machine, and its reply. The operation also serves as the linked-list node in the queue of parked replies, so it
+/// costs one allocation. Created on any thread, then owned by the host's loop from submission until <see cref="OnCompleted"/>.
 /// </summary>
 public abstract class Operation<TStateMachine, TRecord>
     where TStateMachine : class, IStateMachine<TRecord>

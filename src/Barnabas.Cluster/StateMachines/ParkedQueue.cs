@@ -11,7 +11,7 @@ internal sealed class ParkedQueue<TStateMachine, TRecord>
 
     public int Count { get; private set; }
 
-    /// <summary>Adds an operation after all that wait for the same or an earlier offset.</summary>
+    /// <summary>Inserts an operation after all operations that wait for the same or an earlier offset.</summary>
     public void Add(Operation<TStateMachine, TRecord> operation, long offset)
     {
         operation.WaitsForOffset = offset;

@@ -13,7 +13,7 @@ public sealed class AclAuthorizer
     // The placeholder resource name that Kafka uses to test for access to all resources.
     private const string PlaceholderName = "hardcode";
 
-    // Not a valid principal. Its entry holds all ACLs, to find resources that have none.
+    // The key of an index entry that holds the ACLs of all principals, to detect resources without any ACL. It is not a valid principal.
     private const string AllPrincipals = "";
 
     private readonly AuthorizerSettings _settings;
@@ -87,7 +87,7 @@ public sealed class AclAuthorizer
         ResourceTypeAcls?[] all = [_wildcardAcls?.Find(kind), _byPrincipal.Find(caller.Name)?.Find(kind)];
         foreach (var (name, pattern) in all.SelectMany(acls => acls?.Names ?? []))
         {
-            // Some name with this prefix is allowed unless an ACL on the prefix itself denies it.
+            // Some name with this prefix is allowed, unless a deny ACL covers every name with the prefix.
             AuthorizationResult result = default;
             foreach (var acls in all)
             {

@@ -49,8 +49,8 @@ public sealed record AclEntry(
         Pattern == NamePattern.Prefixed ? name.StartsWith(Name, StringComparison.Ordinal) : Name == name || Name == Wildcard;
 
     /// <summary>
-    /// The bit mask of operations that the ACL covers. Allowing a change implies allowing Describe or DescribeConfigs; a deny ACL covers
-    /// only its own operation.
+    /// The bit mask of operations that the ACL covers. Allowing Read, Write, Delete or Alter implies Describe, and allowing AlterConfigs
+    /// implies DescribeConfigs. A deny ACL covers only the operation that it names.
     /// </summary>
     public int Operations
     {
