@@ -135,8 +135,8 @@ internal sealed unsafe class TlsSession
             return 0;
         }
 
-        // A record that was encrypted while the socket was full has been sent since. The caller offers those bytes again, so they are
-        // skipped.
+        // A record that was encrypted while the socket was full has since been sent by ResumeWrite. The caller passes its plaintext again,
+        // so those bytes are skipped.
         var taken = Math.Min(_sentAhead, bytes.Length);
         _sentAhead -= taken;
         while (taken < bytes.Length)
@@ -186,7 +186,7 @@ internal sealed unsafe class TlsSession
             return false;
         }
 
-        // An error is reported by the owner's next call.
+        // If the write failed, the owner's next call reports the error.
         _sentAhead = Math.Max(count, 0);
         _waitingBytes = 0;
         return true;
@@ -315,7 +315,7 @@ internal sealed unsafe class TlsSession
             case OpenSsl.ErrorWantRead:
                 return TransportResult.WouldBlock;
             case OpenSsl.ErrorWantWrite:
-                // A read can need to write: after the peer's key update, this side must send its own first.
+                // A read may have to write: after the peer's key update, this node must first send its own key update.
                 _readNeedsWrite |= isRead;
                 return TransportResult.WouldBlock;
             case OpenSsl.ErrorZeroReturn when isRead:
@@ -349,7 +349,8 @@ internal sealed unsafe class TlsSession
     /// <summary>Translates common OpenSSL errors into messages that an operator can act on.</summary>
     private string DescribeError(string error) => error switch
     {
-        // A failed verification may queue other errors first, for example with an invalid signature.
+        // The verification result is checked first, because a failed verification may queue unrelated errors, for example for an invalid
+        // signature.
         _ when OpenSsl.GetVerifyResult(_session) is not 0 and var verifyResult =>
             $"the peer's certificate was rejected: {Marshal.PtrToStringUTF8(OpenSsl.GetVerifyErrorString(verifyResult))}",
         "peer did not return a certificate" => "the peer sent no certificate, but one is required",

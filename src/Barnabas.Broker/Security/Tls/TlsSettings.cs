@@ -71,7 +71,7 @@ internal sealed record TlsSettings(StoreSettings? Keystore, StoreSettings? Trust
     private static StoreSettings? Store(string? location, string? text, string? password, string? keyPassword) =>
         location is null && text is null ? null : new StoreSettings(location, location is null ? text : null, password, keyPassword);
 
-    /// <summary>A key with the listener's prefix takes precedence.</summary>
+    /// <summary>Returns the value of a key for a listener. The key with the listener's prefix takes precedence.</summary>
     private static string? GetListenerValue(BrokerConfig config, string listener, string key) =>
         config.Find(ConfigLoader.GetListenerPrefix(listener) + key) ?? config.Text(key);
 }

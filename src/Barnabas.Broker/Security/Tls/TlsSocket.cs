@@ -270,7 +270,7 @@ internal sealed class TlsSocket(Loop loop, ITlsHandshakeEvents handshakeEvents, 
         _isReadScheduled = false;
         if (_stage == Stage.Open && Inner.Reading && _session!.HasMore)
         {
-            // Process only the buffered bytes, so that this connection does not take the rest of the turn from others.
+            // Only the buffered bytes are processed, so that this connection cannot starve the loop's other connections.
             _session.ReadsSocket = false;
             _owner!.OnReadable();
             _session.ReadsSocket = true;

@@ -152,7 +152,7 @@ internal sealed class TlsSource(string description, string? host, Func<BrokerCon
 
     /// <summary>
     /// Verifies that a dynamically configured keystore identifies the same node, as Kafka does, so that permission to alter configuration
-    /// does not allow impersonation. New contents of the same file are not restricted.
+    /// does not allow impersonation. The check is skipped if only the file's contents have changed.
     /// </summary>
     private void CheckNames(TlsSettings? before, TlsSettings settings, CertificateStore? keystore)
     {
