@@ -70,7 +70,8 @@ public static class OfflineController
         {
             if (LogDirectory.Inspect(disk, config.MetadataLogDir) == DirectoryKind.Empty)
             {
-                throw new StartupException($"there is no data in {config.MetadataLogDir}; pass the configuration of a controller that still has its metadata");
+                throw new StartupException(
+                    $"there is no data in {config.MetadataLogDir}; pass the configuration of a controller that still has its metadata");
             }
 
             var directory = LogDirectory.Open(disk, config.MetadataLogDir, default);
