@@ -57,7 +57,7 @@ public sealed class PartitionStateMachine<TStateMachine, TRecord> : ReplicaState
     {
         if (state.IsLeader && state.LeaderEpoch != _leaderEpoch && _replica.Failure is null)
         {
-            // Another broker may have led in between.
+            // Reload even if this node was already the leader, because another broker may have led in an intervening epoch.
             Unload(ErrorCode.NotLeaderOrFollower);
             _leaderEpoch = state.LeaderEpoch;
             var start = _replica.View.LogStartOffset;

@@ -23,8 +23,8 @@ public enum StateMachineStatus
 public sealed record StateMachineErrors(ErrorCode Unloaded, ErrorCode Loading, ErrorCode Overloaded, int MaxParked = 10_000);
 
 /// <summary>
-/// Runs a state machine on its journal: decides, appends, replays, and parks the reply until the high watermark passes. There is no
-/// rollback: after a lost leadership or a torn append, the state is discarded and loaded again. Owned by one loop.
+/// Runs a state machine on its journal: decides each operation, appends and replays its records, and parks its reply until the records are
+/// committed. There is no rollback: after a lost leadership or a torn append, the state is discarded and loaded again. Owned by one loop.
 /// </summary>
 public sealed class StateMachineHost<TStateMachine, TRecord>
     where TStateMachine : class, IStateMachine<TRecord>
@@ -97,7 +97,7 @@ public sealed class StateMachineHost<TStateMachine, TRecord>
         }
     }
 
-    /// <summary>Sends the replies that the high watermark has passed.</summary>
+    /// <summary>Sends the parked replies whose records are now committed.</summary>
     public void Release()
     {
         while (_parked.TakeBelow(_journal.HighWatermark) is { } operation)

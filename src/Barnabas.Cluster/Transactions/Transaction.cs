@@ -12,7 +12,7 @@ internal sealed class Transaction(string id, TransactionValue value)
     /// <summary>The last record's value. Changed only by replay.</summary>
     public TransactionValue Value { get; set; } = value;
 
-    /// <summary>The timeout of the ongoing transaction, in monotonic microseconds. Soft state.</summary>
+    /// <summary>The time at which the ongoing transaction times out, in monotonic microseconds. Soft state.</summary>
     public long DeadlineUs { get; set; }
 
     /// <summary>Requests that wait for the markers to be written before they add a partition. Soft state.</summary>

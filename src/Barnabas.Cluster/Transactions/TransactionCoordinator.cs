@@ -8,7 +8,7 @@ using Barnabas.Cluster.Transactions.Records;
 namespace Barnabas.Cluster.Transactions;
 
 /// <summary>
-/// The transactional IDs of one <c>__transaction_state</c> partition, as a function of its records. This class holds the state; the
+/// The transactional IDs of one <c>__transaction_state</c> partition, built by replaying its records. This class holds the state; the
 /// operations hold the request logic. Owned by the loop of the partition's shard.
 /// </summary>
 public sealed class TransactionCoordinator : IStateMachine<TransactionRecord>
@@ -113,7 +113,7 @@ public sealed class TransactionCoordinator : IStateMachine<TransactionRecord>
             var value = transaction.Value;
             if (value.State == TransactionState.Ongoing)
             {
-                // The remaining time by the wall clock, capped at the transaction timeout.
+                // Compute the remaining time from the wall clock, and cap it at the transaction timeout in case the clock was set back.
                 var remainingMs = Math.Min(value.StartMs + value.TimeoutMs - nowMs, value.TimeoutMs);
                 transaction.DeadlineUs = Loop.NowUs + (remainingMs * 1000);
             }

@@ -9,7 +9,10 @@ public sealed record TransactionValue
     /// <summary>The current producer ID.</summary>
     public required long ProducerId { get; init; }
 
-    /// <summary>The producer ID before the last transition, or -1. Identifies the retry of a request that was assigned a new ID.</summary>
+    /// <summary>
+    /// The producer ID before the last transition, or -1. It identifies the retry of a request whose first attempt was assigned a new
+    /// producer ID.
+    /// </summary>
     public long PreviousProducerId { get; init; } = -1;
 
     /// <summary>If the epoch is exhausted, the producer ID that takes effect once the markers are written; otherwise -1.</summary>
@@ -19,8 +22,8 @@ public sealed record TransactionValue
     public required short Epoch { get; init; }
 
     /// <summary>
-    /// The epoch before the last bump that the producer requested, or -1. Identifies retries. It is not stored in the log, so a new
-    /// coordinator does not have it.
+    /// The epoch before the last bump that the producer requested, or -1. It identifies the retry of such a request. It is not stored in
+    /// the log, so a new coordinator does not have it.
     /// </summary>
     public short LastEpoch { get; init; } = -1;
 

@@ -28,7 +28,8 @@ internal sealed class ResumeTransactionsOperation(TransactionCoordinator coordin
             return;
         }
 
-        // A transaction that changed since then may not be committed yet. The operation that changed it writes its markers.
+        // If a transaction has changed since the decision, that change may not be committed yet. The operation that changed it writes its
+        // markers.
         foreach (var (transaction, _) in _found.Where(found => ReferenceEquals(found.Transaction.Value, found.Decided)))
         {
             coordinator.WriteMarkers(transaction);

@@ -65,7 +65,7 @@ internal sealed class MarkerRound : TimerEntry
         var remaining = new List<TopicPartition>();
         foreach (var (partition, error) in result.Failed)
         {
-            // That log already has a higher producer epoch, so the transaction has already ended there.
+            // INVALID_PRODUCER_EPOCH means that the partition has a higher producer epoch, so the transaction has already ended there.
             if (error != ErrorCode.InvalidProducerEpoch)
             {
                 remaining.Add(partition);

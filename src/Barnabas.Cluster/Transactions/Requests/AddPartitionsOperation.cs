@@ -14,7 +14,10 @@ public sealed record AddPartitions(string TransactionalId, long ProducerId, shor
     /// <summary>Whether to only verify the partitions.</summary>
     public bool VerifyOnly { get; init; }
 
-    /// <summary>The time to wait for the previous transaction's markers, in milliseconds. With 0, the client is asked to retry.</summary>
+    /// <summary>
+    /// The time to wait for the previous transaction's markers, in milliseconds. With 0, the request fails immediately with
+    /// CONCURRENT_TRANSACTIONS and the client retries.
+    /// </summary>
     public int WaitMs { get; init; }
 }
 
@@ -82,7 +85,7 @@ public sealed class AddPartitionsOperation(AddPartitions request, Action<AddedPa
     /// <inheritdoc/>
     protected override AddedPartitions CreateErrorResponse(ErrorCode error) => new(error, []);
 
-    /// <summary>Fails the request while it waits for the previous transaction.</summary>
+    /// <summary>Fails a request that is waiting for the previous transaction's markers.</summary>
     internal void Fail(ErrorCode error)
     {
         _wait?.Cancel();

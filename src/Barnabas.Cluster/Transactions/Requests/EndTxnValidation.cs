@@ -21,7 +21,7 @@ internal readonly record struct EndTxnValidation(ErrorCode Error, bool IsRetry =
             return new(ErrorCode.ConcurrentTransactions);
         }
 
-        // The epoch above the highest issued epoch only fences, and must never be returned for a retry.
+        // The epoch after the highest issued epoch is used only for fencing, and must never be returned for a retry.
         var isNext = value.Epoch == epoch + 1 && epoch < TransactionValue.MaxIssuedEpoch;
         var isRotated = value.PreviousProducerId == producerId && epoch == TransactionValue.MaxIssuedEpoch && value.Epoch == 0;
 
@@ -49,8 +49,8 @@ internal readonly record struct EndTxnValidation(ErrorCode Error, bool IsRetry =
     }
 
     /// <summary>
-    /// Validates under the older protocol, where the epoch is unchanged and a retry is indistinguishable from the next transaction's
-    /// EndTxn.
+    /// Validates before transaction version 2, where EndTxn does not change the epoch and a retry is indistinguishable from the next
+    /// transaction's EndTxn.
     /// </summary>
     public static EndTxnValidation WithoutEpochs(TransactionValue value, long producerId, short epoch, bool isCommit)
     {
