@@ -22,7 +22,7 @@ public sealed class AclAdmin
             PermissionType = Any,
         };
         var reply = await _calls.SendAsync<DescribeAclsResponse>(
-            RequestTarget.Any, request, "rules", response => (response.ErrorCode, response.ErrorMessage),
+            RequestTarget.Any, request, "ACLs", response => (response.ErrorCode, response.ErrorMessage),
             _calls.Begin(cancel)).ConfigureAwait(false);
         return [.. reply.Resources.SelectMany(resource => resource.Acls, (resource, acl) =>
                 new Acl((AclResource)resource.ResourceType, resource.ResourceName, acl.Principal, (AclOperation)acl.Operation)

@@ -364,8 +364,8 @@ internal sealed class BatchSender
         queue.InFlight.Remove(batch);
         Finish(queue, batch, -1, new CallFailure(
             ErrorCode.OutOfOrderSequenceNumber,
-            $"{queue.Topic}-{queue.Index}: the leader rejected the batch's sequence number, and resending with a new number could duplicate or "
-                + "reorder records"));
+            $"{queue.Topic}-{queue.Index}: the leader rejected the batch's sequence number, and resending with a new number "
+                + "could duplicate or reorder records"));
         return false;
     }
 }

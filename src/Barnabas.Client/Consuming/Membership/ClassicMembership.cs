@@ -213,7 +213,8 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
         var assignor = Settings.Assignors.FirstOrDefault(assignor => assignor.Name == response.ProtocolName);
         if (assignor is null)
         {
-            Fail(ErrorCode.InconsistentGroupProtocol, $"the coordinator chose the assignor {response.ProtocolName}, which is not in this consumer's partition.assignment.strategy");
+            Fail(ErrorCode.InconsistentGroupProtocol,
+                $"the coordinator chose the assignor {response.ProtocolName}, which is not in this consumer's partition.assignment.strategy");
         }
         else if (response.Leader == response.MemberId && !response.SkipAssignment)
         {
@@ -235,7 +236,8 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
         }
         catch (MalformedException malformed)
         {
-            Fail(ErrorCode.InconsistentGroupProtocol, $"cannot compute the assignment, because a member's subscription is malformed: {malformed.Message}");
+            Fail(ErrorCode.InconsistentGroupProtocol,
+                $"cannot compute the assignment, because a member's subscription is malformed: {malformed.Message}");
             return;
         }
 
