@@ -214,7 +214,7 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
         if (assignor is null)
         {
             Fail(ErrorCode.InconsistentGroupProtocol,
-                $"the coordinator chose the assignor {response.ProtocolName}, which is not in this consumer's partition.assignment.strategy");
+                $"the coordinator chose the assignor {response.ProtocolName}, which is not in partition.assignment.strategy");
         }
         else if (response.Leader == response.MemberId && !response.SkipAssignment)
         {
