@@ -308,7 +308,7 @@ internal sealed class SimWorld
         Invariant.NodeHealthy.Require(node.HandlerErrors.Count == 0, $"a handler failed: {node.HandlerErrors.FirstOrDefault()}");
         // A restart may rename a partly created or deleted directory as stray. A healthy node logs no other warning.
         Invariant.NodeHealthy.Require(
-            node.Failure is not null || node.Reports.All(report => report.EndsWith("-stray", StringComparison.Ordinal)),
+            node.Failure is not null || node.Reports.All(report => report.Contains("-stray; ", StringComparison.Ordinal)),
             $"{node.Reports.LastOrDefault()}");
         Disk.IsInspected = true;
         if (Scenario.TestsCoordinators)
