@@ -137,7 +137,8 @@ internal static class ConfigCommands
         }
         catch (BarnabasException exception) when (exception.Error == ErrorCode.UnknownTopicOrPartition)
         {
-            await TopicLookup.FindAsync(admin, resource.Name, cancellationToken).ConfigureAwait(false); // Throws an error that suggests a similar topic name.
+            // The lookup throws an error that suggests a similar topic name.
+            await TopicLookup.FindAsync(admin, resource.Name, cancellationToken).ConfigureAwait(false);
             throw;
         }
     }

@@ -109,7 +109,7 @@ internal static class CanStopCommand
             // The topic was deleted between the two requests.
             { ErrorCode: ErrorCode.UnknownTopicOrPartition } => 1,
             var result => throw new InvalidDataException(
-                $"cannot read {MinIsrKey} of topic {topic} ({result?.ErrorCode}); the command needs DescribeConfigs on every topic"),
+                $"cannot read {MinIsrKey} of topic {topic} ({result?.ErrorCode}); the command needs describe-configs on every topic"),
         };
 
     // Returns null if the broker cannot describe the quorum. Only the quorum leader can, but Kafka brokers forward the request to it.

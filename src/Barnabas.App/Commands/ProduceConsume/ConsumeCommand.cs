@@ -34,7 +34,7 @@ internal sealed class ConsumeCommand
     private readonly Option<bool> _fromBeginning = new("--from-beginning") { Description = "The same as --from start", Hidden = true };
 
     private readonly Option<string?> _until =
-        AdminCommand.CreatePositionOption("--until", "Exit on reaching this position (exclusive) or the current end, whichever comes first", isShort: true);
+        AdminCommand.CreatePositionOption("--until", "Stop before this position or at the current end, whichever is first", isShort: true);
 
     private readonly Option<int?> _count = new Option<int?>("--count", "-n") { Description = "Exit after this many records" }.AtLeast(0);
 

@@ -120,7 +120,7 @@ internal sealed class SaslAuthenticator : TimerEntry
                 Accept(request, accepted);
                 break;
             case SaslResult.Accepted accepted:
-                Reject(request, server, new SaslResult.Rejected($"the client tried to reauthenticate as a principal other than {_connection.Principal}")
+                Reject(request, server, new SaslResult.Rejected($"{_connection.Principal} tried to reauthenticate as another principal")
                 {
                     ClientMessage = $"Cannot change principals during re-authentication from {_connection.Principal} to "
                         + $"{accepted.Principal}",

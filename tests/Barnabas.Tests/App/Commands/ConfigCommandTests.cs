@@ -47,7 +47,7 @@ public sealed class ConfigCommandTests(CommandShell shell)
     [InlineData("set topic near retention.ms", "retention.ms: expected KEY=VALUE")]
     [InlineData("get topic naer", "there is no topic 'naer'; did you mean 'near'?")]
     [InlineData("get broker 7", "broker 7 is not running; the running brokers are 1")]
-    [InlineData("get topics near", "unknown resource type 'topics'; expected topic NAME, broker ID, broker all or group NAME")]
+    [InlineData("get topics near", "unknown resource type 'topics'; expected 'topic NAME', 'broker ID', 'broker all' or 'group NAME'")]
     [InlineData("", "config needs one of get, set, unset")]
     [InlineData("gte topic near", "config has no command 'gte'; did you mean 'get'?")]
     public async Task Invalid_config_command_fails_with_a_one_line_error(string words, string message)
