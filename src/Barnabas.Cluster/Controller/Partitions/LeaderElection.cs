@@ -207,7 +207,7 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
             change.Directories = [.. after.Directories];
         }
 
-        // Setting the leader bumps the leader epoch, which tells removed replicas to stop.
+        // Setting the leader bumps the leader epoch, which makes removed replicas stop fetching.
         if (after.Leader != before.Leader || (shrinks && !image.Features.MetadataVersion.KeepsEpochOnShrink)
             || before.Replicas.Any(id => !after.Replicas.Contains(id)))
         {
