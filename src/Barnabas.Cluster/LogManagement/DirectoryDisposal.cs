@@ -52,7 +52,9 @@ internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies)
         RunDiskOperation(directory, $"marking {stray.Partition} as stray", () =>
         {
             var path = directory.Files.MarkStray(stray.Path, stray.Partition, dependencies.Randomness.NextUuid());
-            dependencies.Report($"{stray.Partition} is not assigned to this node: its directory was renamed to {path}; delete it if its data is not needed");
+            dependencies.Report(
+                $"{stray.Partition} is not assigned to this node: its directory was renamed to {path}; "
+                + "delete it if its data is not needed");
         });
 
     /// <summary>Deletes an unneeded copy of a partition.</summary>

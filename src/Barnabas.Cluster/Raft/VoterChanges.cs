@@ -123,7 +123,9 @@ public sealed class VoterChanges
     private ApiError ValidateCanChange() =>
         !_leader.HasCommitted ? new ApiError(ErrorCode.RequestTimedOut, "The leader has not committed a record in its epoch yet; try again")
         : _node.KRaftVersion == 0 ? new ApiError(
-            ErrorCode.UnsupportedVersion, "The voters are set in controller.quorum.voters and cannot be changed while kraft.version is 0; upgrade kraft.version to 1 first")
+            ErrorCode.UnsupportedVersion,
+            "The voters are set in controller.quorum.voters and cannot be changed while kraft.version is 0; "
+            + "upgrade kraft.version to 1 first")
         : _node.HasUncommittedVoterChange
             ? new ApiError(ErrorCode.RequestTimedOut, "The previous voter change is not committed yet; try again")
         : ApiError.None;

@@ -139,7 +139,8 @@ public static class AclChanges
 
         return !version.HasCidrAcls
             ? new ApiError(ErrorCode.UnsupportedVersion,
-                $"The host {requested.Host} is a CIDR range, which ACLs support only from metadata.version 32. Use an IP address, or upgrade metadata.version.")
+                $"The host {requested.Host} is a CIDR range, which ACLs support only from metadata.version 32. "
+                    + "Use an IP address, or upgrade metadata.version.")
             : !AclHost.TryReadNetwork(requested.Host, out _, out _)
                 ? new ApiError(ErrorCode.InvalidRequest, $"Invalid network {requested.Host}")
             : ApiError.None;
