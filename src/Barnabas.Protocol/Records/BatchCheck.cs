@@ -65,15 +65,21 @@ public static class BatchCheck
     /// thread. It buffers a window as large as the largest record or block, and at least 64 KiB.
     /// </summary>
     public static BatchCheckResult CheckCompressed(ReadOnlySpan<byte> batch, in RecordBatchHeader header, in BatchRules rules) =>
-        TryCheckCompressed(batch, header, rules, rules.MaxDecompressedBytes, out var result)
-            ? result
-            : new BatchCheckResult(ErrorCode.MessageTooLarge, header);
+        DecompressAndValidate(batch, header, rules, rules.MaxDecompressedBytes, allowsSeveralMembers: true);
 
     /// <summary>
-    /// Like <see cref="CheckCompressed"/>, but returns false as soon as the output exceeds <paramref name="maxDecompressedBytes"/>.
+    /// Like <see cref="CheckCompressed"/>, but returns false as soon as the work exceeds what <see cref="EstimateDecompressionUs"/>
+    /// assumes: if the output exceeds <paramref name="maxDecompressedBytes"/>, or a gzip body has several members.
     /// </summary>
-    public static unsafe bool TryCheckCompressed(
+    public static bool TryCheckCompressed(
         ReadOnlySpan<byte> batch, in RecordBatchHeader header, in BatchRules rules, int maxDecompressedBytes, out BatchCheckResult result)
+    {
+        result = DecompressAndValidate(batch, header, rules, maxDecompressedBytes, allowsSeveralMembers: false);
+        return result.Error != ErrorCode.MessageTooLarge;
+    }
+
+    private static unsafe BatchCheckResult DecompressAndValidate(
+        ReadOnlySpan<byte> batch, in RecordBatchHeader header, in BatchRules rules, int maxDecompressedBytes, bool allowsSeveralMembers)
     {
         var validator = new RecordValidator(header, rules);
         try
@@ -82,16 +88,14 @@ public static class BatchCheck
             {
                 using var inflater = Decompressor.Open(
                     header.Compression, input + RecordBatchHeader.HeaderBytes, batch.Length - RecordBatchHeader.HeaderBytes);
-                var error = ValidateDecompressed(inflater, ref validator, maxDecompressedBytes);
-                result = error == ErrorCode.None ? CreateResult(validator, header) : new BatchCheckResult(error, header);
-                return error != ErrorCode.MessageTooLarge;
+                var error = ValidateDecompressed(inflater, ref validator, maxDecompressedBytes, allowsSeveralMembers);
+                return error == ErrorCode.None ? CreateResult(validator, header) : new BatchCheckResult(error, header);
             }
         }
         catch (MalformedException)
         {
             // Kafka has no specific error code for a body that cannot be decompressed.
-            result = new BatchCheckResult(ErrorCode.UnknownServerError, header);
-            return true;
+            return new BatchCheckResult(ErrorCode.UnknownServerError, header);
         }
     }
 
@@ -177,7 +181,8 @@ public static class BatchCheck
             : new BatchCheckResult(header, BatchWork.None, validator.MaxTimestamp);
     }
 
-    private static ErrorCode ValidateDecompressed(Decompressor inflater, ref RecordValidator validator, int maxDecompressedBytes)
+    private static ErrorCode ValidateDecompressed(
+        Decompressor inflater, ref RecordValidator validator, int maxDecompressedBytes, bool allowsSeveralMembers)
     {
         using var window = new ByteWriter(WindowBytes);
         long decompressedBytes = 0;
@@ -192,7 +197,8 @@ public static class BatchCheck
             }
 
             window.RemoveFront(consumed);
-            if (decompressedBytes > maxDecompressedBytes || window.Length > MaxRecordBytes)
+            if (decompressedBytes > maxDecompressedBytes || window.Length > MaxRecordBytes
+                || (!allowsSeveralMembers && inflater is GzipDecompressor { HasSeveralMembers: true }))
             {
                 return ErrorCode.MessageTooLarge;
             }

@@ -30,11 +30,15 @@ internal sealed unsafe class GzipDecompressor : Decompressor
     {
     }
 
+    /// <summary>Whether a second member has begun. Each member costs two zlib streams, however little output it has.</summary>
+    public bool HasSeveralMembers { get; private set; }
+
     public static GzipDecompressor Begin(byte* input, int length)
     {
         var decompressor = s_spare ?? new GzipDecompressor();
         s_spare = null;
         decompressor._end = input + length;
+        decompressor.HasSeveralMembers = false;
         return decompressor.TryBeginMember(input)
             ? decompressor
             : throw new MalformedException("gzip: the body does not start with a valid header");
@@ -51,7 +55,7 @@ internal sealed unsafe class GzipDecompressor : Decompressor
         if (chunk.IsEmpty)
         {
             CloseDeflate();
-            TryBeginMember(ReadTrailer(FindTrailer()));
+            HasSeveralMembers |= TryBeginMember(ReadTrailer(FindTrailer()));
             return true;
         }
 

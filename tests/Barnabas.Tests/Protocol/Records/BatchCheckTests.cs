@@ -284,6 +284,18 @@ public sealed class BatchCheckTests
     }
 
     [Fact]
+    public void Gzip_body_of_several_members_is_validated_only_in_the_background()
+    {
+        byte[] emptyMember = [0x1F, 0x8B, 8, 0, 0, 0, 0, 0, 0, 3, 3, 0, 0, 0, 0, 0, 0, 0, 0, 0];
+        var single = new RawBatch { Attributes = Gzip }.ToArray();
+        byte[] several = [.. single, .. emptyMember];
+        Assert.True(RecordBatchHeader.TryRead(single, out var header));
+        Assert.False(BatchCheck.TryCheckCompressed(several, header, Rules, 4 << 20, out _));
+        Assert.True(BatchCheck.TryCheckCompressed(single, header, Rules, 4 << 20, out _));
+        Assert.Equal(ErrorCode.None, BatchCheck.CheckCompressed(several, header, Rules).Error);
+    }
+
+    [Fact]
     public void Gigabyte_batch_is_validated_with_bounded_memory()
     {
         var bomb = DecompressionBomb.Create(RawBatch.Now);
