@@ -37,6 +37,19 @@ internal static class CommandLine
             return Task.FromResult(parsed.CommandResult.Command.Name == CanStopCommand.Name ? CanStopCommand.Unknown : exitCode);
         }
 
+        // Scripts read exit code 0 of these commands as a positive result, so a stray -h must not succeed.
+        var failureCode = args switch
+        {
+            ["cluster", CanStopCommand.Name, _, _, ..] => CanStopCommand.Unknown,
+            ["health", _, _, ..] => 1,
+            _ => 0,
+        };
+        if (failureCode != 0 && parsed.Action is HelpAction)
+        {
+            ErrorOutput.Report($"-h and --help cannot be combined with other arguments of {parsed.CommandResult.Command.Name}");
+            return Task.FromResult(failureCode);
+        }
+
         var configuration = new InvocationConfiguration
         {
             EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = CommandRunner.ShutdownTimeout, Output = output,

@@ -21,6 +21,13 @@ public sealed class HealthCommandTests
         Assert.Contains($"cannot connect to {address}", result.Errors);
     }
 
+    [Theory]
+    [InlineData("health --brokers localhost:1 -h", 1)]
+    [InlineData("cluster can-stop 2 -h", 2)]
+    [InlineData("cluster can-stop -h", 0)]
+    public void Help_flag_among_other_arguments_is_not_a_positive_result(string line, int exitCode) =>
+        Assert.Equal(exitCode, InProcessCommands.Run(line.Split(' ')).Code);
+
     [Fact]
     public void Help_shows_only_the_current_names()
     {
