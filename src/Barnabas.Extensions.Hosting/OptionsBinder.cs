@@ -23,9 +23,15 @@ internal static partial class OptionsBinder
         var isSecurity = name.StartsWith(SecurityPrefix, StringComparison.OrdinalIgnoreCase);
         var property = FindProperty<TOptions>(name);
         var key = name.ToLowerInvariant();
-        if (options.IsKnownKey(key) || property is null)
+        var dottedKey = SplitWords(name, ".");
+        if (options.IsKnownKey(key))
         {
-            SetKey(options, options.IsKnownKey(key) ? key : SplitWords(name, "."), value, property);
+            SetKey(options, key, value, property);
+        }
+        else if (property is null || (property.PropertyType == typeof(int) && options.IsKnownKey(dottedKey)))
+        {
+            // The key checks the range and knows the special values: auto.commit.interval.ms=0 disables automatic commits.
+            SetKey(options, dottedKey, value, property: null);
         }
         else
         {

@@ -94,6 +94,14 @@ public sealed class AliasTests
     }
 
     [Fact]
+    public void Property_that_is_named_like_a_Kafka_key_has_the_meaning_and_range_of_that_key()
+    {
+        static ConsumerOptions Bind(string name) => new HostedClientSettings([new(name, "0")]).CreateConsumerOptions(NullLogger.Instance);
+        Assert.False(Bind("AutoCommitIntervalMs").EnableAutoCommit);
+        Assert.Throws<ArgumentException>(() => Bind("MaxPollIntervalMs"));
+    }
+
+    [Fact]
     public void Current_name_overrides_its_alias_in_configuration()
     {
         var settings = new HostedClientSettings([new("MaxInFlight", "2"), new("InFlightMax", "3")]);
