@@ -349,7 +349,6 @@ public sealed class Replica
             Shard.Health.Write(_log, Shard.Loop);
             var highWatermark = NextHighWatermark();
             Check.That(highWatermark >= _highWatermark || !_state.IsLeader);
-            Check.That(highWatermark <= Math.Max(_highWatermark, _log.LogEndOffset));
             _highWatermark = highWatermark;
             _publishedView = _log.Publish(highWatermark, Following.LogStartOffset);
         }
