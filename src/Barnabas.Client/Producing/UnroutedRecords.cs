@@ -146,7 +146,10 @@ internal sealed class UnroutedRecords
         var oldestUs = error == ErrorCode.None || error.IsRetriable()
             ? _sender.Core.Loop.NowUs - (timeoutMs * 1000)
             : metadata.LastRefreshUs;
-        if (records.RemoveAll(record => record.AddedUs <= oldestUs && Fail(record, CreateFailure(record))) > 0)
+        records.RemoveAll(record => record.AddedUs <= oldestUs && Fail(record, CreateFailure(record)));
+
+        // Waiting records and partition queues depend on refreshes, and neither adds the topic again.
+        if (records.Count == 0 && _topics.Find(topic) is null)
         {
             metadata.RemoveTopic(topic);
         }
