@@ -74,7 +74,7 @@ internal sealed class HostedConsumer(
         var next = stage < options.RetryTopics.Count ? options.RetryTopics[stage].Topic : options.DeadLetterTopic;
         var loop = new HandlingLoop(names, options, health, logger);
         _loops.Add(loop);
-        var policy = new FailurePolicy(options, delay > TimeSpan.Zero, next, forwarder, loop.Health, logger);
+        var policy = new FailurePolicy(options, isRetryTopic: stage > 0, next, forwarder, loop.Health, logger);
         if (stage == 0 && handlers.Batch is { } handleBatch)
         {
             var handler = new TimedHandler<RawRecord[]>(handleBatch, options, records => loop.Health.ReportStuck(records[0], HangReason));

@@ -226,6 +226,27 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
     }
 
     [Fact]
+    public async Task Retry_topic_without_a_delay_gives_a_record_one_attempt()
+    {
+        var port = brokers.Port(BrokerKind.Barnabas);
+        string[] topics = [.. Enumerable.Range(0, 3).Select(_ => brokers.NewTopic(BrokerKind.Barnabas))];
+        await Hosts.WriteAsync(port, topics[1], ("42", "bad"));
+        var host = await Hosts.StartAsync(
+            port,
+            (_, barnabas) => barnabas.AddConsumer<string, string>(
+                "g-" + topics[0], topics[0], (_, _) => throw new InvalidOperationException(),
+                options =>
+                {
+                    (options.MaxAttempts, options.MinRetryDelay, options.DeadLetterTopic) = (3, TimeSpan.Zero, topics[2]);
+                    options.RetryTopics.Add(new RetryTopic(topics[1], TimeSpan.Zero));
+                }),
+            ("Consumer:HeartbeatInterval", "00:00:00.1"));
+        var deadLetter = await Hosts.ReadFirstAsync(port, topics[2]);
+        await Hosts.StopAsync(host);
+        Assert.Equal("1", UTF8.GetString(deadLetter.Headers.Single(header => header.Key == "barnabas.failed.attempts").Value!));
+    }
+
+    [Fact]
     public async Task Shutdown_waits_for_running_handlers_and_commits_them()
     {
         var (port, topic) = (brokers.Port(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));
