@@ -35,7 +35,8 @@ internal static class ConsumerKeys
         .Add<ConsumerOptions>(
             "max.partition.fetch.bytes fetch.message.max.bytes", (options, value) => options.MaxPartitionFetchBytes = value.Int(1))
         .Add<ConsumerOptions>(
-            "queued.max.messages.kbytes", (options, value) => options.BufferBytes = (int)Math.Min(value.Long(1) * 1024, int.MaxValue))
+            "queued.max.messages.kbytes",
+            (options, value) => options.BufferBytes = int.CreateSaturating((Int128)value.Long(1) * 1024))
         .Add<ConsumerOptions>("default.api.timeout.ms", (options, value) => options.CallTimeoutMs = value.Int(1))
         .Add<ConsumerOptions>("max.poll.records", (options, value) => options.MaxPollRecords = value.Int(1))
         .Add<ConsumerOptions>("allow.auto.create.topics", (options, value) => options.AllowAutoCreateTopics = value.Bool())

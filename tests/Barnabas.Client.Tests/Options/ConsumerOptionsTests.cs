@@ -39,6 +39,14 @@ public sealed class ConsumerOptionsTests(BrokersFixture brokers)
     public void Invalid_value_is_rejected_with_the_valid_values(string key, string value, string part) =>
         Assert.Contains(part, Assert.Throws<ArgumentException>(() => CreateOptions((key, value))).Message, StringComparison.Ordinal);
 
+    [Theory]
+    [InlineData("2097151", int.MaxValue - 1023)]
+    [InlineData("2097152", int.MaxValue)]
+    [InlineData("18014398509481985", int.MaxValue)]
+    [InlineData("9223372036854775807", int.MaxValue)]
+    public void Queue_size_in_kilobytes_is_capped_without_overflow(string kilobytes, int bytes) =>
+        Assert.Equal(bytes, CreateOptions(("queued.max.messages.kbytes", kilobytes)).BufferBytes);
+
     [Fact]
     public void Manual_offset_store_is_rejected_only_with_automatic_commits()
     {
