@@ -104,7 +104,7 @@ internal static class ConfigsTool
     /// <summary>
     /// Returns the selected entity. An empty name is the cluster-wide default, and null selects all entities of the type.
     /// </summary>
-    private static ((string Type, string Option, ConfigKind Kind) ReadEntity, string? Name) ReadEntity(ToolOptions arguments)
+    private static ((string Type, string Option, ConfigKind Kind) Entity, string? Name) ReadEntity(ToolOptions arguments)
     {
         var named = Entities.Where(entity => arguments.Has(entity.Option)).ToArray();
         var isDefault = arguments.Has("entity-default") || arguments.Has("broker-defaults");

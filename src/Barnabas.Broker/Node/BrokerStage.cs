@@ -46,7 +46,7 @@ internal sealed class BrokerStage
             ? new HostAndPort(endpoint.Host, endpoint.Port)
             : null;
         var peers = new PeerConnectionPool(
-            network.BrokerTransport, new Loop("questions", threads.Io[0], clock), random.Split(), $"broker-{config.NodeId}-coordinators")
+            network.BrokerTransport, new Loop("coordinator-requests", threads.Io[0], clock), random.Split(), $"broker-{config.NodeId}-coordinators")
         {
             Authentication = network.Sasl?.ToBrokers,
         };

@@ -40,7 +40,7 @@ internal sealed class BrokerReplication
         IsrProposals = new IsrProposals(
             dependencies.Config.NodeId, dependencies.BrokerEpoch, dependencies.Admin.Controller, dependencies.Quorum.Publisher,
             config.MaxLagTimeMs,
-            new Loop("in-sync", dependencies.Threads.Io[0], dependencies.Clock));
+            new Loop("isr", dependencies.Threads.Io[0], dependencies.Clock));
     }
 
     /// <summary>Proposes ISR changes to the controller.</summary>

@@ -28,7 +28,7 @@ public sealed partial class PageTests : IDisposable
         }
     }
 
-    [MachineFact(Need.Program)]
+    [VirtualHostsFact(Need.Program)]
     public void Quickstart_creates_users_and_ACLs_in_at_most_ten_commands()
     {
         string[] commands = [.. Snippets.Under("docs/secure/authentication.md", "Quickstart").SelectMany(Snippets.Commands)];

@@ -118,8 +118,8 @@ internal sealed class VirtualHosts : IDisposable
 
 /// <summary>A fact that needs <see cref="VirtualHosts"/>. Skipped, with the reason, if they are unavailable.</summary>
 [AttributeUsage(AttributeTargets.Method)]
-internal sealed class MachineFactAttribute : FactAttribute
+internal sealed class VirtualHostsFactAttribute : FactAttribute
 {
-    public MachineFactAttribute(params Need[] needs) =>
+    public VirtualHostsFactAttribute(params Need[] needs) =>
         Skip = Target.Kind != BrokerKind.Barnabas ? "applies only to Barnabas" : Target.GetSkipReason(needs, []) ?? VirtualHosts.SkipReason;
 }

@@ -286,10 +286,10 @@ internal sealed class ClusterFaultInjector(WholeClusterWorld world, ClusterHost[
     private void AwaitUnreplicatedRecords(ClusterHost host)
     {
         var led = GetLedReplicas(host).ConvertAll(replica =>
-            (PickLeader: replica, Others: world.GetReplicas(replica.Partition.Partition).Where(other => other != replica).ToList()));
+            (Leader: replica, Others: world.GetReplicas(replica.Partition.Partition).Where(other => other != replica).ToList()));
         world.RunUnderLoad(
             led.Count > 0 ? 300 : 0,
-            () => led.Exists(each => each.Others.TrueForAll(other => other.View.LogEndOffset < each.PickLeader.View.LogEndOffset)));
+            () => led.Exists(each => each.Others.TrueForAll(other => other.View.LogEndOffset < each.Leader.View.LogEndOffset)));
     }
 
     private void InjectFaults(ClusterHost host)

@@ -87,7 +87,7 @@ internal sealed class WholeClusterWorld
                 throw new ViolationException(Invariant.ExpectedErrors, $"the TLS handshake with {host} failed: {cause}")),
             _connections.Loop, Random.Split(), "client")
         {
-            Authentication = new PeerAuthentication(CountingSaslMechanism.User, Sasl, new Loop("logins", _clientLoops.CreateHost(0), Clock),
+            Authentication = new PeerAuthentication(CountingSaslMechanism.User, Sasl, new Loop("sasl", _clientLoops.CreateHost(0), Clock),
                 problem => throw new ViolationException(Invariant.ExpectedErrors, problem)),
         };
         _writers = [.. Enumerable.Range(0, Partitions)

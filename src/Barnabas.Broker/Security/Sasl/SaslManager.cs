@@ -103,7 +103,7 @@ internal sealed class SaslManager
 
         return CryptoLibrary.GetError("SASL authentication needs") is { } problem
             ? throw new StartupException(problem)
-            : new SaslManager(config, brokers, controllers, new Loop("logins", threads.Background, clock), clock, log, failed);
+            : new SaslManager(config, brokers, controllers, new Loop("sasl", threads.Background, clock), clock, log, failed);
     }
 
     /// <summary>Returns a listener's current SASL settings, or null if it does not use SASL.</summary>

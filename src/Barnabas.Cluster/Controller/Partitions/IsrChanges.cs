@@ -6,8 +6,8 @@ using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Controller.Partitions;
 
-using PartitionAnswer = AlterPartitionResponse.PartitionData;
-using PartitionWish = AlterPartitionRequest.PartitionData;
+using PartitionResponse = AlterPartitionResponse.PartitionData;
+using PartitionProposal = AlterPartitionRequest.PartitionData;
 
 /// <summary>
 /// Decides AlterPartition, with which a leader changes the ISR. Each partition succeeds or fails independently. Stateless.
@@ -37,8 +37,8 @@ public static class IsrChanges
         };
     }
 
-    private static PartitionAnswer Alter(
-        MetadataImage image, LeaderElection election, TopicImage? topic, int brokerId, PartitionWish proposal,
+    private static PartitionResponse Alter(
+        MetadataImage image, LeaderElection election, TopicImage? topic, int brokerId, PartitionProposal proposal,
         Decision<MetadataRecord> decision)
     {
         var error = topic is null ? ErrorCode.UnknownTopicId
@@ -46,7 +46,7 @@ public static class IsrChanges
             : Check(image, election, found, brokerId, proposal);
         if (error != ErrorCode.None)
         {
-            return new PartitionAnswer { PartitionIndex = proposal.PartitionIndex, ErrorCode = error };
+            return new PartitionResponse { PartitionIndex = proposal.PartitionIndex, ErrorCode = error };
         }
 
         var isr = GetMembers(proposal).Select(member => member.BrokerId).ToImmutableArray();
@@ -54,10 +54,10 @@ public static class IsrChanges
         if (partition.Leader != brokerId)
         {
             // The ISR change completed a reassignment that removed this leader.
-            return new PartitionAnswer { PartitionIndex = proposal.PartitionIndex, ErrorCode = ErrorCode.NewLeaderElected };
+            return new PartitionResponse { PartitionIndex = proposal.PartitionIndex, ErrorCode = ErrorCode.NewLeaderElected };
         }
 
-        return new PartitionAnswer
+        return new PartitionResponse
         {
             PartitionIndex = proposal.PartitionIndex,
             LeaderId = partition.Leader,
@@ -69,7 +69,7 @@ public static class IsrChanges
     }
 
     private static ErrorCode Check(
-        MetadataImage image, LeaderElection election, PartitionImage partition, int brokerId, PartitionWish proposal)
+        MetadataImage image, LeaderElection election, PartitionImage partition, int brokerId, PartitionProposal proposal)
     {
         if (proposal.LeaderEpoch > partition.LeaderEpoch || proposal.PartitionEpoch > partition.PartitionEpoch)
         {
@@ -101,7 +101,7 @@ public static class IsrChanges
     }
 
     // Version 2 carries broker IDs without epochs.
-    private static List<AlterPartitionRequest.BrokerState> GetMembers(PartitionWish proposal) =>
+    private static List<AlterPartitionRequest.BrokerState> GetMembers(PartitionProposal proposal) =>
         proposal.NewIsr.Count == 0 ? proposal.NewIsrWithEpochs
         : proposal.NewIsr.ConvertAll(id => new AlterPartitionRequest.BrokerState { BrokerId = id });
 

@@ -11,7 +11,7 @@ namespace Barnabas.Cluster.Controller.Topics;
 /// <param name="first">The index of the first partition's leader in <paramref name="leaders"/>.</param>
 internal sealed class ReplicaSpread(List<BrokerImage> brokers, List<BrokerImage> leaders, int first)
 {
-    private readonly Dictionary<(int Leader, int ChooseFollower), int> _pairs = [];
+    private readonly Dictionary<(int Leader, int Follower), int> _pairs = [];
     private int _partitions;
 
     /// <summary>Returns the replicas of the next partition, leader first. Leaders are chosen round-robin.</summary>
@@ -38,7 +38,7 @@ internal sealed class ReplicaSpread(List<BrokerImage> brokers, List<BrokerImage>
     // leader least often, so that all brokers share the load when the leader fails.
     private int ChooseFollower(List<int> chosen)
     {
-        var (best, cost) = (-1, (InRack: 0, IsInactive: false, GetPairCount: 0));
+        var (best, cost) = (-1, (InRack: 0, IsInactive: false, PairCount: 0));
         for (var i = 0; i < brokers.Count; i++)
         {
             var index = (chosen[0] + 1 + i) % brokers.Count;

@@ -83,7 +83,7 @@ internal static class InProcessCommands
         TopicInfo info = await admin.Topics.DescribeAsync(topic);
         TopicPartition[] partitions = [.. info.Partitions.Select(each => new TopicPartition(topic, each.Partition))];
         consumer.Assign(partitions);
-        var records = new List<(int Partition, string Format)>();
+        var records = new List<(int Partition, string Text)>();
         var reader = new BoundedReader(consumer, admin, await LastRecords.GetEndOffsetsAsync(consumer, partitions, default), null);
         await foreach (var record in reader.ReadAsync(default))
         {
@@ -92,7 +92,7 @@ internal static class InProcessCommands
         }
 
         return [.. records.OrderBy(record => record.Partition)
-            .Select(record => withPartition ? $"{record.Partition} {record.Format}" : record.Format)];
+            .Select(record => withPartition ? $"{record.Partition} {record.Text}" : record.Text)];
     }
 
     private static string Format(byte[]? bytes) => bytes is null ? "null" : Terminal.Escape(bytes);

@@ -384,7 +384,7 @@ internal sealed class MovesFixture : IDisposable
             directory.Health, new ReplicaFailure(ErrorCode.KafkaStorageError, e.Message)));
         var shards = new ShardSet([Host], Host, health, ordinal);
         directory = new ReplicaDirectory(files, health, shards);
-        var maintenance = new Loop($"upkeep {name}", MaintenanceHost, Host);
+        var maintenance = new Loop($"maintenance {name}", MaintenanceHost, Host);
         var disk = new MaintenanceDisk(health, () => { }, () => { }, () => { }, () => { });
         shards.SetMaintenance(new LogMaintenance(maintenance, () => Replicas.Table.Snapshot(health), new MaintenanceIntervals(), disk));
         return directory;
