@@ -30,7 +30,8 @@ internal static class CertCommands
         return CreateCommand(
             "node", "Create a key and a certificate for a node. The first run also creates the certificate authority (CA)", hosts,
             parsed => Array.Find(parsed.GetValue(hosts)!, host => !IsValidHost(host)) is { } invalid
-                ? $"'{invalid}' is not a host name or an IP address; write it without a port, such as kafka.example.org" : null,
+                ? $"'{invalid}' is not a host name or an IP address; write it without a port, such as kafka.example.org"
+                : CheckNotReserved(parsed.GetValue(hosts)![0], "list another host name or address first, because the first names the file"),
             (folder, parsed, days, replaces) => folder.IssueNodeCertificate(parsed.GetValue(hosts)!, days, replaces));
     }
 
@@ -39,7 +40,7 @@ internal static class CertCommands
         var user = new Argument<string>("user") { Description = "The user name" };
         return CreateCommand(
             "user", "Create a key and a client certificate for a user, for mTLS authentication", user,
-            parsed => IsValidUserName(parsed.GetValue(user)!) ? null
+            parsed => IsValidUserName(parsed.GetValue(user)!) ? CheckNotReserved(parsed.GetValue(user)!, "choose another user name")
                 : $"'{parsed.GetValue(user)}' is not a valid user and file name: "
                     + $"use up to {CertificateAuthority.MaxNameLength} characters, without / \\ : * or a leading dot",
             (folder, parsed, days, replaces) => folder.IssueUserCertificate(parsed.GetValue(user)!, days, replaces));
@@ -152,6 +153,11 @@ internal static class CertCommands
 
         return folder;
     }
+
+    private static string? CheckNotReserved(string name, string hint) =>
+        CertificateAuthority.IsReservedName(name)
+            ? $"'{name}' is reserved for the CA certificate {CertificateAuthority.CaFile}; {hint}"
+            : null;
 
     // A wildcard matches one DNS label.
     private static bool IsValidHost(string name) =>

@@ -63,6 +63,12 @@ internal sealed class CertificateAuthority
         }
     }
 
+    /// <summary>
+    /// Returns whether a certificate with this name would overwrite the CA certificate. Case is ignored, as on some file systems. The CA's
+    /// key cannot be overwritten, because it has another extension.
+    /// </summary>
+    public static bool IsReservedName(string name) => GetFileName(name).Equals(CaFile, StringComparison.OrdinalIgnoreCase);
+
     /// <summary>Issues a node certificate that is valid for the hosts, and returns its path.</summary>
     /// <exception cref="ArgumentException">The file already exists.</exception>
     public string IssueNodeCertificate(IReadOnlyList<string> hosts, int days, bool replaces)
@@ -95,7 +101,7 @@ internal sealed class CertificateAuthority
 
     private string Issue(string name, X509Extension[] extensions, string[] keyUsages, int days, bool replaces)
     {
-        var file = Path.Join(_path, $"{name.Replace('*', '_')}.pem");
+        var file = Path.Join(_path, GetFileName(name));
         if (File.Exists(file) && !replaces)
         {
             throw new ArgumentException($"{file} already exists; use --replace to replace it");
@@ -121,6 +127,8 @@ internal sealed class CertificateAuthority
         Write(file, $"{key.ExportPkcs8PrivateKeyPem()}\n{issued.ExportCertificatePem()}\n", replaces);
         return file;
     }
+
+    private static string GetFileName(string name) => $"{name.Replace('*', '_')}.pem";
 
     private static X509Certificate2 CreateCa(string certificate, string keyFile)
     {

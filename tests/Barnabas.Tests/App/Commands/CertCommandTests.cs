@@ -67,6 +67,8 @@ public sealed class CertCommandTests(CommandShell shell)
     [InlineData("cert node 10.0.0.300", "'10.0.0.300' is not a host name")]
     [InlineData("cert node localhost 10.1", "'10.1' is not a host name")]
     [InlineData("cert node localhost --days 0", "--days 0: expected 1 to 3650")]
+    [InlineData("cert user authority --replace", "'authority' is reserved for the CA certificate authority.pem; choose another user name")]
+    [InlineData("cert node Authority", "'Authority' is reserved for the CA certificate authority.pem; list another host name")]
     [InlineData("cert user ../alice", "'../alice' is not a valid user and file name")]
     [InlineData("user add alice --save f --password-file p", "--save generates a password, so it cannot be combined with --password-file")]
     [InlineData("user add al\\\"ice --save f", "write the file yourself")]
