@@ -22,7 +22,8 @@ internal sealed class TlsSource(string description, string? host, Func<BrokerCon
     private readonly bool _isServer = host is not null;
     private TlsContext? _context;
     private CertificateStore? _keystore;
-    private TlsSettings? _settings;
+    private StoreSettings? _keystoreSettings; // The source of _keystore.
+    private TlsSettings? _settings; // The last settings that were tried, even if they were rejected.
     private byte[] _contentHash = [];
     private string? _problem;
     private DateTimeOffset _expiresAt, _warnedAt;
@@ -84,7 +85,7 @@ internal sealed class TlsSource(string description, string? host, Func<BrokerCon
 
         try
         {
-            CreateContext(_settings, settings, ReadBytes(settings.Keystore), ReadBytes(settings.Truststore)).Context.Dispose();
+            CreateContext(settings, ReadBytes(settings.Keystore), ReadBytes(settings.Truststore)).Context.Dispose();
             return null;
         }
         catch (CertificateStoreException exception)
@@ -104,12 +105,11 @@ internal sealed class TlsSource(string description, string? host, Func<BrokerCon
         }
 
         // Invalid contents are remembered too, so that each state causes only one warning.
-        var before = _settings;
         (_settings, _contentHash) = (settings, contentHash);
-        var (context, loadedKeystore) = CreateContext(before, settings, keystore, trusted);
+        var (context, loadedKeystore) = CreateContext(settings, keystore, trusted);
         Volatile.Write(ref _context, context);
         _expiresAt = loadedKeystore is null ? DateTimeOffset.MaxValue : new DateTimeOffset(loadedKeystore.Certificates[0].NotAfter);
-        (_keystore, _warnedAt, _problem) = (loadedKeystore, default, null);
+        (_keystore, _keystoreSettings, _warnedAt, _problem) = (loadedKeystore, settings.Keystore, default, null);
         if (loadedKeystore is not null && CertificateUse.Validate(loadedKeystore.Certificates[0], host) is { } problem)
         {
             log.Warn("tls", $"{description}: {problem}");
@@ -119,13 +119,12 @@ internal sealed class TlsSource(string description, string? host, Func<BrokerCon
     }
 
     /// <summary>Validates both stores, and creates a context from them.</summary>
-    private (TlsContext Context, CertificateStore? Keystore) CreateContext(
-        TlsSettings? before, TlsSettings settings, byte[] keystoreBytes, byte[] trustedBytes)
+    private (TlsContext Context, CertificateStore? Keystore) CreateContext(TlsSettings settings, byte[] keystoreBytes, byte[] trustedBytes)
     {
         var (keystore, trusted) =
             (Read(settings.Keystore, keystoreBytes, requiresKey: true), Read(settings.Truststore, trustedBytes, requiresKey: false));
         Check(settings, keystore);
-        CheckNames(before, settings, keystore);
+        CheckNames(settings, keystore);
         return (_isServer
             ? TlsContext.ForServer(settings, keystore!, trusted)
             : TlsContext.ForClient(settings, keystore, trusted), keystore);
@@ -152,11 +151,11 @@ internal sealed class TlsSource(string description, string? host, Func<BrokerCon
 
     /// <summary>
     /// Verifies that a dynamically configured keystore identifies the same node, as Kafka does, so that permission to alter configuration
-    /// does not allow impersonation. The check is skipped if only the file's contents have changed.
+    /// does not allow impersonation. The check is skipped if only the contents of the keystore in use have changed.
     /// </summary>
-    private void CheckNames(TlsSettings? before, TlsSettings settings, CertificateStore? keystore)
+    private void CheckNames(TlsSettings settings, CertificateStore? keystore)
     {
-        if (_keystore is null || keystore is null || before is null || before.Keystore == settings.Keystore)
+        if (_keystore is null || keystore is null || _keystoreSettings == settings.Keystore)
         {
             return;
         }

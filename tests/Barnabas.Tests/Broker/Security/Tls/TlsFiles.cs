@@ -45,6 +45,9 @@ internal sealed class TlsFiles : IDisposable
     /// <summary>The log so far.</summary>
     public string Log => System.Text.Encoding.UTF8.GetString(_log.ToArray());
 
+    /// <summary>Changes a setting of <see cref="Config"/> without reloading.</summary>
+    public void Set(string key, string value) => _settings[key] = value;
+
     public void Dispose() => _folder.Dispose();
 
     private static TlsSettings GetSettings(BrokerConfig config) =>

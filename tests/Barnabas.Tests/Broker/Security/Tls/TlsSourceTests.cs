@@ -1,4 +1,5 @@
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Security.Tls;
 using Barnabas.Messages;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Network;
@@ -35,6 +36,39 @@ public sealed class TlsSourceTests
         Assert.Contains("loaded new certificates", files.Log);
         before.Send(TestClient.Frame(ApiKey.Heartbeat, 0, 1, [1]));
         Assert.NotNull(before.Receive());
+    }
+
+    [Theory]
+    [InlineData("CN=other", "localhost", "ssl.allow.dn.changes")]
+    [InlineData("CN=node", "other.example.org", "ssl.allow.san.changes")]
+    public void Names_of_a_rejected_keystore_are_checked_until_it_is_loaded(string subject, string host, string hint)
+    {
+        var authority = new TestCertificateAuthority();
+        var (sameNames, otherNames) = (new TestCertificateOptions { Subject = "CN=node", Host = "localhost" },
+            new TestCertificateOptions { Subject = subject, Host = host });
+        using var files = new TlsFiles(authority, sameNames);
+        var (original, path) = (files.Source.Context, files.KeyStore + ".next");
+        files.Set("ssl.keystore.location", path);
+        Reload(otherNames);
+        Reload(otherNames);
+        Assert.Same(original, files.Source.Context);
+        Assert.Single(files.Log.Split('\n'), line => line.Contains(hint, StringComparison.Ordinal));
+
+        files.Set("ssl.enabled.protocols", "TLSv1.3");
+        Assert.Contains(hint, files.Source.Validate(files.Config));
+        Assert.Same(original, Reload(otherNames));
+
+        // Once the file is in use, its contents may change freely.
+        var accepted = Reload(sameNames);
+        Assert.NotSame(original, accepted);
+        Assert.NotSame(accepted, Reload(otherNames));
+
+        TlsContext Reload(TestCertificateOptions options)
+        {
+            File.WriteAllText(path, authority.IssueKeystore(options));
+            files.Source.Reload(files.Config, Now);
+            return files.Source.Context;
+        }
     }
 
     [Theory]
