@@ -89,7 +89,7 @@ internal static class ListenerReader
         // A port without a host always binds to loopback, even if public listeners are allowed.
         var isPort = ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out _);
         return HostAndPort.TryParse(isPort ? $"localhost:{text}" : text, out var at)
-            ? Bind(at, Key, config.AllowPublic, ProtectionHint, config.GetOrigin(Key), resolver)
+            ? Bind(at, Key, config.AllowPublic, "use a loopback address", config.GetOrigin(Key), resolver)
             : throw new StartupException($"{config.GetOrigin(Key)}: {Key}: '{text}' is not PORT or HOST:PORT, for example 9080");
     }
 
