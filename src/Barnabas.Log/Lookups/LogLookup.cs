@@ -120,7 +120,9 @@ public static class LogLookup
     {
         var active = view.Segments.Length - 1;
         var (best, max) = (active, ScanMaxTimestamp(view.Segments[active], view.GetEndPosition(active)));
-        for (var index = 0; index < active; index++)
+
+        // The search runs backward, so that the earliest segment wins a tie.
+        for (var index = active - 1; index >= 0; index--)
         {
             if (view.Segments[index].MaxTimestampMs >= max)
             {

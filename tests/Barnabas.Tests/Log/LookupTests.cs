@@ -56,6 +56,22 @@ public sealed class LookupTests : IDisposable
         Assert.Null(LogLookup.ByTimestamp(_fixture.Log.View, 901));
     }
 
+    [Theory]
+    [InlineData(900, 900, 200, 0), InlineData(900, 900, 900, 0), InlineData(200, 900, 900, 1), InlineData(200, 200, 900, 2)]
+    public void Max_timestamp_tie_returns_the_first_offset_in_an_outdated_view(long first, long second, long active, long offset)
+    {
+        // Each of these batches gets a separate segment.
+        foreach (var time in (long[])[first, second, active])
+        {
+            _fixture.Append(timestampMs: time, valueBytes: 2000);
+        }
+
+        var view = _fixture.Log.View;
+        Assert.Equal(offset, LogLookup.MaxTimestamp(view)?.Offset);
+        _fixture.Append(timestampMs: 1000);
+        Assert.Equal(offset, LogLookup.MaxTimestamp(view)?.Offset);
+    }
+
     [Fact]
     public void Timestamp_of_an_offset_is_that_of_its_batch()
     {
