@@ -60,7 +60,7 @@ internal sealed class PartitionServer : IAsyncDisposable
         ]);
         var finder = new PartitionFinder(Table, () => _image);
 
-        var maintenanceLoop = new Loop("upkeep", _group.BackgroundLoops, SystemClock.Instance);
+        var maintenanceLoop = new Loop("maintenance", _group.BackgroundLoops, SystemClock.Instance);
         _maintenance = new LogMaintenance(maintenanceLoop, Table.Snapshot, new MaintenanceIntervals(),
             new MaintenanceDisk(health, () => { }, () => { }, () => { }, () => { }));
         _shards.SetMaintenance(_maintenance);

@@ -28,7 +28,7 @@ internal sealed class CleanerFixture : IDisposable
         var health = new DirectoryHealth(_folder.Path, (_, e) => Errors.Add(e));
         _shard = new PartitionShard(0, new Loop("shard", Host, Host), health);
         var disk = new MaintenanceDisk(health, () => { }, () => { }, () => { }, () => { });
-        _maintenance = new LogMaintenance(new Loop("upkeep", Host, Host), Table.Snapshot, new MaintenanceIntervals(), disk);
+        _maintenance = new LogMaintenance(new Loop("maintenance", Host, Host), Table.Snapshot, new MaintenanceIntervals(), disk);
         _shard.Maintenance = _maintenance;
         var dependencies = new CleanerDependencies(
             new Randomness(1), () => new Loop("cleaner", Host, Host, maxTasksPerTurn: 1), () => Checkpoints++, Reports.Add);

@@ -29,7 +29,7 @@ internal sealed class ReplicaFixture : IDisposable
         var health = new DirectoryHealth("", (_, e) => throw e);
         _shard = new PartitionShard(0, new Loop("shard", _host, _host), health);
         var disk = new MaintenanceDisk(health, () => Checkpointed.Add(Replica!.Log.RecoveryPoint), () => { }, () => { }, () => { });
-        _shard.Maintenance = new LogMaintenance(new Loop("upkeep", _host, _host), () => [], new MaintenanceIntervals(), disk);
+        _shard.Maintenance = new LogMaintenance(new Loop("maintenance", _host, _host), () => [], new MaintenanceIntervals(), disk);
         var state = new ReplicaState(isLeader ? 1 : 2, 5, 1, isr, 3, isLeader, config ?? LogConfig.Default);
         Replica = new Replica(_shard, new Uuid(1, 1), _fixture.Log, 0, 1, state);
     }
