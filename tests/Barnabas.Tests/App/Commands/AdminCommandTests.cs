@@ -166,7 +166,7 @@ public sealed class AdminCommandTests(CommandShell shell)
             ($"produce orders {shell.Save("x")}", "Write 'topic:orders'"), ("consume orders -e", "Read 'topic:orders'"),
             ("topic create other", "Create 'topic:other'"), ("group lag billing", "Describe 'group:billing'"),
             ("acl list", "Describe 'cluster'"),
-            ("config set topic orders retention.ms=1", "config set topic orders retention.ms=1"),
+            ("config set topic orders retention.ms=1", "AlterConfigs 'topic:orders'"),
             ("kafka-console-consumer --topic orders", "Read 'topic:orders'"),
         })
         {

@@ -85,7 +85,7 @@ public sealed class ColdReadsTests
         var reads = new ColdReads([], new PumpHost(), memoryBytes);
         _file.EndsAfter = 60;
         var error = Assert.Throws<IOException>(() => reads.Read(Slice(100)));
-        Assert.Contains("ends after 60 bytes", error.Message, StringComparison.Ordinal);
+        Assert.Contains("ends unexpectedly at byte 60", error.Message, StringComparison.Ordinal);
         Assert.Equal(0, reads.HeldBytes);
     }
 
