@@ -37,10 +37,10 @@ internal static class ConsumerGroupsTool
         var run = action switch
         {
             "list" => CreateListAction(arguments),
-            "describe" => GroupDescriber.Describe(arguments),
+            "describe" => GroupDescriber.CreateAction(arguments),
             "delete" => DeleteAsync,
             "delete-offsets" => CreateDeleteOffsetsAction(arguments),
-            _ => GroupOffsetReset.Reset(arguments),
+            _ => GroupOffsetReset.CreateAction(arguments),
         };
         var options = arguments.Client.Configure(new AdminOptions());
         options.CallTimeoutMs = arguments.GetNumber("timeout") ?? options.CallTimeoutMs;

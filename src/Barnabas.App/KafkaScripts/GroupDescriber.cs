@@ -8,7 +8,7 @@ internal static class GroupDescriber
 {
     /// <summary>Creates the action for the selected view.</summary>
     /// <exception cref="ArgumentException">Several views are selected.</exception>
-    public static GroupAction Describe(ToolOptions arguments)
+    public static GroupAction CreateAction(ToolOptions arguments)
     {
         var view = new[] { "members", "offsets", "state" }.Where(arguments.Has).ToArray();
         if (view.Length > 1)

@@ -16,7 +16,7 @@ internal static class GroupOffsetReset
 
     /// <summary>Creates the action for the command line.</summary>
     /// <exception cref="ArgumentException">The options are missing or conflict.</exception>
-    public static GroupAction Reset(ToolOptions arguments)
+    public static GroupAction CreateAction(ToolOptions arguments)
     {
         var strategy = arguments.GetAction([.. Strategies]);
         if (strategy != "from-file" && arguments.Has("topic") == arguments.Has("all-topics"))

@@ -33,7 +33,7 @@ internal sealed class RecordSender(Producer<byte[]?, byte[]?> producer, ReadReco
     public long Written { get; private set; }
 
     /// <summary>Formats a number of records.</summary>
-    public static string Count(long records) => $"{records} record{(records == 1 ? "" : "s")}";
+    public static string FormatCount(long records) => $"{records} record{(records == 1 ? "" : "s")}";
 
     /// <summary>Sends all records, and disposes the files.</summary>
     /// <exception cref="BarnabasException">The cluster rejected a record.</exception>
@@ -85,8 +85,8 @@ internal sealed class RecordSender(Producer<byte[]?, byte[]?> producer, ReadReco
     }
 
     private string DescribeOutcome() => IsTransactional ? "The transaction is aborted: 0 records written"
-        : _writtenAfterFailure > 0 ? $"{Count(Written)} written, {_writtenAfterFailure} of them after this line; {_failed} failed"
-        : $"{Count(Written)} written before this line";
+        : _writtenAfterFailure > 0 ? $"{FormatCount(Written)} written, {_writtenAfterFailure} of them after this line; {_failed} failed"
+        : $"{FormatCount(Written)} written before this line";
 
     private async Task SendFileAsync(InputFile file, CancellationToken cancellationToken)
     {

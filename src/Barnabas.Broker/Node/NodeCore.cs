@@ -47,7 +47,7 @@ internal sealed class NodeCore
     public AuditLog Audit => _network.Audit;
 
     /// <summary>When each trusted CA was last used by a peer; null if the node does not use TLS.</summary>
-    public CaUsageTracker? Authorities => _network.Tls?.Uses;
+    public CaUsageTracker? Authorities => _network.Tls?.CaUsage;
 
     /// <summary>Available once <see cref="Load"/> has returned.</summary>
     public MetadataStage Metadata => _metadata!;

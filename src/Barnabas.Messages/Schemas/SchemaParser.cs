@@ -62,7 +62,7 @@ internal sealed class SchemaParser
         }
         else if (depth > _open.Count)
         {
-            throw Wrong("indented too far");
+            throw CreateSyntaxError("indented too far");
         }
         else
         {
@@ -95,7 +95,7 @@ internal sealed class SchemaParser
                 Message(words[1], MessageSide.Other, words, 2);
                 break;
             default:
-                throw Wrong($"unknown keyword {words[0]}");
+                throw CreateSyntaxError($"unknown keyword {words[0]}");
         }
     }
 
@@ -118,7 +118,7 @@ internal sealed class SchemaParser
                     message.Key = short.Parse(Value(words, i));
                     break;
                 default:
-                    throw Wrong($"unknown keyword {words[i]}");
+                    throw CreateSyntaxError($"unknown keyword {words[i]}");
             }
         }
 
@@ -137,7 +137,7 @@ internal sealed class SchemaParser
 
         if (words.Length < 3)
         {
-            throw Wrong("a field needs name, type and versions");
+            throw CreateSyntaxError("a field needs name, type and versions");
         }
 
         var isArray = words[1].StartsWith("[]", StringComparison.Ordinal);
@@ -176,7 +176,7 @@ internal sealed class SchemaParser
                     field.IsRigid = true;
                     break;
                 default:
-                    throw Wrong($"unknown keyword {words[i]}");
+                    throw CreateSyntaxError($"unknown keyword {words[i]}");
             }
         }
     }
@@ -239,10 +239,10 @@ internal sealed class SchemaParser
     private VersionRange OptionalVersions(string[] words, ref int i, VersionRange otherwise) =>
         i + 1 < words.Length && char.IsDigit(words[i + 1][0]) ? Versions(words[++i]) : otherwise;
 
-    private string Value(string[] words, int i) => i + 1 < words.Length ? words[i + 1] : throw Wrong($"{words[i]} needs a value");
+    private string Value(string[] words, int i) => i + 1 < words.Length ? words[i + 1] : throw CreateSyntaxError($"{words[i]} needs a value");
 
     private VersionRange Versions(string text) =>
-        char.IsDigit(text[0]) ? VersionRange.Parse(text) : throw Wrong($"{text} is not a version range");
+        char.IsDigit(text[0]) ? VersionRange.Parse(text) : throw CreateSyntaxError($"{text} is not a version range");
 
     private static FieldKind Kind(string type) => type switch
     {
@@ -262,5 +262,5 @@ internal sealed class SchemaParser
         _ => FieldKind.Struct,
     };
 
-    private SchemaException Wrong(string reason) => new SchemaException(_line, reason);
+    private SchemaException CreateSyntaxError(string reason) => new SchemaException(_line, reason);
 }

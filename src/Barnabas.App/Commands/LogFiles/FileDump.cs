@@ -99,13 +99,13 @@ internal sealed class FileDump(bool isJson, CancellationToken cancellationToken)
     {
         try
         {
-            if (AuxiliaryFile.Read(new FileDisk(), path) is not { } side)
+            if (AuxiliaryFile.Read(new FileDisk(), path) is not { } auxiliary)
             {
                 return false;
             }
 
-            var table = new Table(side.Columns);
-            foreach (var row in side.Rows)
+            var table = new Table(auxiliary.Columns);
+            foreach (var row in auxiliary.Rows)
             {
                 table.Add(row);
             }
@@ -147,7 +147,7 @@ internal sealed class FileDump(bool isJson, CancellationToken cancellationToken)
                     + (isCurrent ? "its CRC is invalid" : $"its message format {file.Magic} is not supported"));
             }
 
-            isIntact &= !isCurrent || (file.HasValidCrc && TryPrintRecords(file, topicPartition, FindTransactionMark(path, file.Header)));
+            isIntact &= !isCurrent || (file.HasValidCrc && TryPrintRecords(file, topicPartition, FindTransactionOutcome(path, file.Header)));
             if (_output.IsFull)
             {
                 _output.Flush();
@@ -164,7 +164,7 @@ internal sealed class FileDump(bool isJson, CancellationToken cancellationToken)
     }
 
     // The marker of a transaction may be in a later segment than its records.
-    private string? FindTransactionMark(string path, in RecordBatchHeader batch)
+    private string? FindTransactionOutcome(string path, in RecordBatchHeader batch)
     {
         if (!batch.IsTransactional || batch.IsControl)
         {

@@ -92,7 +92,7 @@ internal sealed class ProduceCommand
     /// <summary>
     /// Returns the input options with a line length limit that fits both the producer's buffer and the memory of this process.
     /// </summary>
-    public static InputOptions Limit(InputOptions input, ProducerOptions options)
+    public static InputOptions WithLineLimit(InputOptions input, ProducerOptions options)
     {
         // A line gets only a fraction of the heap, because a record is copied several times on its way to the socket.
         var memoryBytes = Math.Min(MemoryLimit.HeapBytes / 8, 1 << 30);
@@ -113,7 +113,7 @@ internal sealed class ProduceCommand
         Array.ForEach(paths, InputFile.CheckExists);
         var options = await ReadProducerOptionsAsync(parsed, cancellationToken).ConfigureAwait(false);
         var isNew = await IsMissingAsync(parsed, topic, cancellationToken).ConfigureAwait(false);
-        input = Limit(input, options);
+        input = WithLineLimit(input, options);
         var json = new JsonRecordReader(input.MaxLineBytes);
         ParseRecord parse = parsed.Has(_input) ? json.ReadAsync
             : new LineRecordReader(template, warns: !parsed.Has(_encoding) && input.Delimiter is null).ReadAsync;
@@ -133,9 +133,9 @@ internal sealed class ProduceCommand
                 ErrorOutput.Report($"topic '{topic}' did not exist; the broker created it with its defaults"),
         };
         await sender.SendAsync(paths.Select(path => InputFile.Open(path, input)), cancellationToken).ConfigureAwait(false);
-        Console.Error.WriteLine($"{RecordSender.Count(sender.Written)} written to {topic}"
-            + (json.Aborted > 0 ? $"; skipped {RecordSender.Count(json.Aborted)} of aborted transactions" : "")
-            + (json.Unresolved > 0 ? $"; skipped {RecordSender.Count(json.Unresolved)} of transactions without a commit marker" : ""));
+        Console.Error.WriteLine($"{RecordSender.FormatCount(sender.Written)} written to {topic}"
+            + (json.Aborted > 0 ? $"; skipped {RecordSender.FormatCount(json.Aborted)} of aborted transactions" : "")
+            + (json.Unresolved > 0 ? $"; skipped {RecordSender.FormatCount(json.Unresolved)} of transactions without a commit marker" : ""));
         return 0;
     }
 

@@ -12,14 +12,14 @@ namespace Barnabas.Broker.Config.Dynamic;
 internal sealed class LiveConfig : IMetadataSubscriber
 {
     private readonly BrokerConfig _startupConfig;
-    private readonly LogOverrides _shape;
+    private readonly LogOverrides _overrides;
     private BrokerConfig _broker;
 
     /// <summary>Creates an instance without dynamic settings.</summary>
-    public LiveConfig(BrokerConfig startupConfig, LogOverrides? shape = null)
+    public LiveConfig(BrokerConfig startupConfig, LogOverrides? overrides = null)
     {
         _startupConfig = startupConfig;
-        _shape = shape ?? LogOverrides.None;
+        _overrides = overrides ?? LogOverrides.None;
         _broker = startupConfig;
     }
 
@@ -27,7 +27,7 @@ internal sealed class LiveConfig : IMetadataSubscriber
     public BrokerConfig Broker => Volatile.Read(ref _broker);
 
     /// <summary>The current log cleaner settings.</summary>
-    public CleanerSettings Cleaner => _shape.Cleaner(Broker.Logs.Cleaner);
+    public CleanerSettings Cleaner => _overrides.Cleaner(Broker.Logs.Cleaner);
 
     /// <summary>Called on the metadata loop after the configuration has been replaced.</summary>
     public Action<BrokerConfig>? Changed { get; set; }
@@ -56,5 +56,5 @@ internal sealed class LiveConfig : IMetadataSubscriber
 
     /// <summary>Returns the log configuration of a topic.</summary>
     public LogConfig GetLogConfig(MetadataImage image, string topic) =>
-        _shape.Log(Broker.GetTopicConfig(image.Configs.GetValues(new ConfigResource(ConfigKind.Topic, topic)).Entries).Log);
+        _overrides.Log(Broker.GetTopicConfig(image.Configs.GetValues(new ConfigResource(ConfigKind.Topic, topic)).Entries).Log);
 }

@@ -143,16 +143,16 @@ internal sealed class FetchOperation : FetchWait, ICancelListener
             if (partition.Replica is not { } replica
                 || !_partitions.IsFollower(replica.TopicId, partition.Partition, follower.Id, follower.Epoch))
             {
-                partition.Note = null;
+                partition.FollowerState = null;
             }
-            else if ((partition.Note ??= new FollowerFetchState()).Update(replica, position))
+            else if ((partition.FollowerState ??= new FollowerFetchState()).Update(replica, position))
             {
                 if (!(tasks ??= []).TryGetValue(replica.Shard, out var task))
                 {
                     tasks.Add(replica.Shard, task = new FollowerFetchTask(replica.Shard, follower, onFollowerCaughtUp, End));
                 }
 
-                task.Add(partition.Note);
+                task.Add(partition.FollowerState);
             }
         }
 

@@ -56,7 +56,7 @@ internal sealed class FetchPartition
     /// <summary>
     /// The fetch position that a follower reported, and the result of the leader's validation of it. Null for a consumer.
     /// </summary>
-    public FollowerFetchState? Note { get; set; }
+    public FollowerFetchState? FollowerState { get; set; }
 
     /// <summary>The cached replica. It is looked up again after it fails.</summary>
     public Replica? Replica { get; set; }

@@ -329,7 +329,7 @@ internal sealed class FetchPartitionReads
 
         if (IsFromReplica)
         {
-            return partition.Note is { } note ? (note.Error, note.Diverging) : (ErrorCode.NotLeaderOrFollower, null);
+            return partition.FollowerState is { } note ? (note.Error, note.Diverging) : (ErrorCode.NotLeaderOrFollower, null);
         }
 
         if (partition.LastFetchedEpoch > view.Epochs.Latest)

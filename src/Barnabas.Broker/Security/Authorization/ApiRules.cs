@@ -72,16 +72,16 @@ internal static class ApiRules
         {
             ErrorCode = error, ErrorMessage = Denials.GetMessage(error), Entries = null,
         }),
-        [ApiKey.AlterClientQuotas] = ClusterChange<AlterClientQuotasRequest>(
+        [ApiKey.AlterClientQuotas] = ClusterOnController<AlterClientQuotasRequest>(
             AclOperationCode.AlterConfigs, (request, error) => QuotaChanges.CreateErrorResponse(request, error, Denials.GetMessage(error))),
 
         [ApiKey.DescribeAcls] = Cluster<DescribeAclsRequest>(Describe, (_, error) => new DescribeAclsResponse
         {
             ErrorCode = error, ErrorMessage = Denials.GetMessage(error),
         }),
-        [ApiKey.CreateAcls] = ClusterChange<CreateAclsRequest>(
+        [ApiKey.CreateAcls] = ClusterOnController<CreateAclsRequest>(
             Alter, (request, error) => AclChanges.CreateErrorResponse(request, error, Denials.GetMessage(error))),
-        [ApiKey.DeleteAcls] = ClusterChange<DeleteAclsRequest>(
+        [ApiKey.DeleteAcls] = ClusterOnController<DeleteAclsRequest>(
             Alter, (request, error) => AclChanges.CreateErrorResponse(request, error, Denials.GetMessage(error))),
         [ApiKey.DescribeUserScramCredentials] = Cluster<DescribeUserScramCredentialsRequest>(
             Describe, (request, error) => new DescribeUserScramCredentialsResponse
@@ -91,7 +91,7 @@ internal static class ApiRules
             Results = (request.Users ?? []).ConvertAll(
                 _ => new DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult { ErrorCode = error }),
         }),
-        [ApiKey.AlterUserScramCredentials] = ClusterChange<AlterUserScramCredentialsRequest>(
+        [ApiKey.AlterUserScramCredentials] = ClusterOnController<AlterUserScramCredentialsRequest>(
             Alter, (request, error) => ScramChanges.CreateErrorResponse(request, error, Denials.GetMessage(error))),
 
         // Renewal and expiry need no ACL, because the token itself lists the principals that may renew and expire it.
@@ -104,32 +104,32 @@ internal static class ApiRules
         [ApiKey.AlterReplicaLogDirs] = Cluster<AlterReplicaLogDirsRequest>(Alter, ClusterRules.DenyReplicaMoves),
         [ApiKey.DescribeLogDirs] = Cluster<DescribeLogDirsRequest>(
             Describe, (_, error) => new DescribeLogDirsResponse { ErrorCode = error }),
-        [ApiKey.ElectLeaders] = ClusterChange<ElectLeadersRequest>(Alter, ClusterRules.DenyElections),
-        [ApiKey.AlterPartitionReassignments] = ClusterChange<AlterPartitionReassignmentsRequest>(Alter, ClusterRules.DenyReassignments),
-        [ApiKey.ListPartitionReassignments] = ClusterChange<ListPartitionReassignmentsRequest>(
+        [ApiKey.ElectLeaders] = ClusterOnController<ElectLeadersRequest>(Alter, ClusterRules.DenyElections),
+        [ApiKey.AlterPartitionReassignments] = ClusterOnController<AlterPartitionReassignmentsRequest>(Alter, ClusterRules.DenyReassignments),
+        [ApiKey.ListPartitionReassignments] = ClusterOnController<ListPartitionReassignmentsRequest>(
             Describe, (_, error) => new ListPartitionReassignmentsResponse
         {
             ErrorCode = error, ErrorMessage = Denials.GetMessage(error),
         }),
-        [ApiKey.DescribeQuorum] = ClusterChange<DescribeQuorumRequest>(Describe, (_, error) => new DescribeQuorumResponse
+        [ApiKey.DescribeQuorum] = ClusterOnController<DescribeQuorumRequest>(Describe, (_, error) => new DescribeQuorumResponse
         {
             ErrorCode = error, ErrorMessage = Denials.GetMessage(error),
         }),
-        [ApiKey.UpdateFeatures] = ClusterChange<UpdateFeaturesRequest>(Alter, (_, error) => new UpdateFeaturesResponse
+        [ApiKey.UpdateFeatures] = ClusterOnController<UpdateFeaturesRequest>(Alter, (_, error) => new UpdateFeaturesResponse
         {
             ErrorCode = error, ErrorMessage = Denials.GetMessage(error),
         }),
-        [ApiKey.UnregisterBroker] = ClusterChange<UnregisterBrokerRequest>(Alter, (_, error) => new UnregisterBrokerResponse
+        [ApiKey.UnregisterBroker] = ClusterOnController<UnregisterBrokerRequest>(Alter, (_, error) => new UnregisterBrokerResponse
         {
             ErrorCode = error, ErrorMessage = Denials.GetMessage(error),
         }),
-        [ApiKey.UnregisterController] = ClusterChange<UnregisterControllerRequest>(
+        [ApiKey.UnregisterController] = ClusterOnController<UnregisterControllerRequest>(
             Alter, (_, error) => new UnregisterControllerResponse { ErrorCode = error }),
-        [ApiKey.AddRaftVoter] = ClusterChange<AddRaftVoterRequest>(Alter, (_, error) => new AddRaftVoterResponse
+        [ApiKey.AddRaftVoter] = ClusterOnController<AddRaftVoterRequest>(Alter, (_, error) => new AddRaftVoterResponse
         {
             ErrorCode = error, ErrorMessage = Denials.GetMessage(error),
         }),
-        [ApiKey.RemoveRaftVoter] = ClusterChange<RemoveRaftVoterRequest>(Alter, (_, error) => new RemoveRaftVoterResponse
+        [ApiKey.RemoveRaftVoter] = ClusterOnController<RemoveRaftVoterRequest>(Alter, (_, error) => new RemoveRaftVoterResponse
         {
             ErrorCode = error, ErrorMessage = Denials.GetMessage(error),
         }),
@@ -178,21 +178,21 @@ internal static class ApiRules
         where TRequest : IMessage =>
             ApiRule.Create<TRequest>((permissions, request) => AuthorizeCluster(permissions, operation, request, createErrorResponse));
 
-    private static ApiRule ClusterChange<TRequest>(AclOperationCode operation, Func<TRequest, ErrorCode, IMessage> createErrorResponse)
+    private static ApiRule ClusterOnController<TRequest>(AclOperationCode operation, Func<TRequest, ErrorCode, IMessage> createErrorResponse)
         where TRequest : IMessage => ApiRule.CreateForController<TRequest>(
             (permissions, request) => AuthorizeCluster(permissions, operation, request, createErrorResponse));
 
     private static ApiRule InterNode<TRequest>(Func<ErrorCode, IMessage> createErrorResponse)
         where TRequest : IMessage => Cluster<TRequest>(ClusterAction, (_, error) => createErrorResponse(error));
 
-    private static RequestAuthorizer AuthorizeCluster<TRequest>(
+    private static RequestAuthorization AuthorizeCluster<TRequest>(
         Permissions permissions, AclOperationCode operation, TRequest request, Func<TRequest, ErrorCode, IMessage> createErrorResponse) =>
         permissions.Authorize(operation)
-            ? RequestAuthorizer.Allowed
-            : RequestAuthorizer.Denied(createErrorResponse(request, ErrorCode.ClusterAuthorizationFailed));
+            ? RequestAuthorization.Allowed
+            : RequestAuthorization.Denied(createErrorResponse(request, ErrorCode.ClusterAuthorizationFailed));
 
     private static ApiRule Group<TRequest>(Func<TRequest, string> getGroupId, Func<ErrorCode, IMessage> createErrorResponse)
         where TRequest : IMessage => ApiRule.Create<TRequest>(
             (permissions, request) => permissions.Authorize(AclOperationCode.Read, ResourceKind.Group, getGroupId(request))
-            ? RequestAuthorizer.Allowed : RequestAuthorizer.Denied(createErrorResponse(ErrorCode.GroupAuthorizationFailed)));
+            ? RequestAuthorization.Allowed : RequestAuthorization.Denied(createErrorResponse(ErrorCode.GroupAuthorizationFailed)));
 }

@@ -77,10 +77,10 @@ internal sealed class Authorizer(
     }
 
     /// <summary>Authorizes a request on the controller, and removes its unauthorized parts from the message.</summary>
-    public RequestAuthorizer AuthorizeOnController(Caller caller, IMessage message, short version)
+    public RequestAuthorization AuthorizeOnController(Caller caller, IMessage message, short version)
     {
         var api = (ApiKey)message.Schema.Key;
         return ApiRules.Get(api) is { IsEvaluatedByController: true } rule
-            ? rule.Authorize(new Permissions(this, Acls, caller, api, isController: true), message, version) : RequestAuthorizer.Allowed;
+            ? rule.Authorize(new Permissions(this, Acls, caller, api, isController: true), message, version) : RequestAuthorization.Allowed;
     }
 }

@@ -9,14 +9,14 @@ namespace Barnabas.Broker.Security.Authorization;
 internal static class ClusterRules
 {
     /// <summary>Any principal may describe the brokers. Describing the controllers requires Alter on the cluster.</summary>
-    public static RequestAuthorizer Describe(Permissions permissions, DescribeClusterRequest request) =>
+    public static RequestAuthorization Describe(Permissions permissions, DescribeClusterRequest request) =>
         permissions.IsController && !permissions.Authorize(AclOperationCode.Alter)
-            ? RequestAuthorizer.Denied(new DescribeClusterResponse
+            ? RequestAuthorization.Denied(new DescribeClusterResponse
             {
                 ErrorCode = ErrorCode.ClusterAuthorizationFailed, ErrorMessage = Denials.GetMessage(ErrorCode.ClusterAuthorizationFailed),
             })
-        : !request.IncludeClusterAuthorizedOperations ? RequestAuthorizer.Allowed
-        : RequestAuthorizer.WithAmendment<DescribeClusterResponse>(
+        : !request.IncludeClusterAuthorizedOperations ? RequestAuthorization.Allowed
+        : RequestAuthorization.WithAmendment<DescribeClusterResponse>(
             response => response.ClusterAuthorizedOperations = GetAuthorizedOperations(permissions));
 
     /// <summary>Returns the principal's authorized operations on the cluster, or none if it lacks Describe.</summary>

@@ -11,13 +11,13 @@ namespace Barnabas.Broker.Security.Authorization;
 /// </summary>
 internal static class ConfigAuthorizationRules
 {
-    public static RequestAuthorizer Describe(Permissions permissions, DescribeConfigsRequest request)
+    public static RequestAuthorization Describe(Permissions permissions, DescribeConfigsRequest request)
     {
         var denied = Denials.RemoveDenied(request.Resources,
             resource => Authorize(permissions, AclOperationCode.DescribeConfigs, resource.ResourceType, resource.ResourceName));
         return denied.Count == 0
-            ? RequestAuthorizer.Allowed
-            : RequestAuthorizer.WithAmendment<DescribeConfigsResponse>(response => response.Results.AddRange(
+            ? RequestAuthorization.Allowed
+            : RequestAuthorization.WithAmendment<DescribeConfigsResponse>(response => response.Results.AddRange(
             denied.ConvertAll(resource => new DescribeConfigsResponse.DescribeConfigsResult
             {
                 ErrorCode = GetErrorCode(resource.ResourceType),
@@ -27,13 +27,13 @@ internal static class ConfigAuthorizationRules
             })));
     }
 
-    public static RequestAuthorizer Alter(Permissions permissions, AlterConfigsRequest request)
+    public static RequestAuthorization Alter(Permissions permissions, AlterConfigsRequest request)
     {
         var denied = Denials.RemoveDenied(request.Resources,
             resource => Authorize(permissions, AclOperationCode.AlterConfigs, resource.ResourceType, resource.ResourceName));
         return denied.Count == 0
-            ? RequestAuthorizer.Allowed
-            : RequestAuthorizer.WithAmendment<AlterConfigsResponse>(response => response.Responses.AddRange(
+            ? RequestAuthorization.Allowed
+            : RequestAuthorization.WithAmendment<AlterConfigsResponse>(response => response.Responses.AddRange(
             denied.ConvertAll(resource => new AlterConfigsResponse.AlterConfigsResourceResponse
             {
                 ErrorCode = GetErrorCode(resource.ResourceType),
@@ -43,13 +43,13 @@ internal static class ConfigAuthorizationRules
             })));
     }
 
-    public static RequestAuthorizer Alter(Permissions permissions, IncrementalAlterConfigsRequest request)
+    public static RequestAuthorization Alter(Permissions permissions, IncrementalAlterConfigsRequest request)
     {
         var denied = Denials.RemoveDenied(request.Resources,
             resource => Authorize(permissions, AclOperationCode.AlterConfigs, resource.ResourceType, resource.ResourceName));
         return denied.Count == 0
-            ? RequestAuthorizer.Allowed
-            : RequestAuthorizer.WithAmendment<IncrementalAlterConfigsResponse>(response => response.Responses.AddRange(
+            ? RequestAuthorization.Allowed
+            : RequestAuthorization.WithAmendment<IncrementalAlterConfigsResponse>(response => response.Responses.AddRange(
             denied.ConvertAll(resource => new IncrementalAlterConfigsResponse.AlterConfigsResourceResponse
             {
                 ErrorCode = GetErrorCode(resource.ResourceType),

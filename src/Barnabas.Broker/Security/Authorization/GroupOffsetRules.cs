@@ -11,35 +11,35 @@ internal static class GroupOffsetRules
     private const ErrorCode ForbiddenGroup = ErrorCode.GroupAuthorizationFailed, ForbiddenTopic = ErrorCode.TopicAuthorizationFailed;
     private const short FirstFetchWithGroups = 8;
 
-    public static RequestAuthorizer Commit(Permissions permissions, OffsetCommitRequest request)
+    public static RequestAuthorization Commit(Permissions permissions, OffsetCommitRequest request)
     {
         if (!permissions.Authorize(AclOperationCode.Read, ResourceKind.Group, request.GroupId))
         {
-            return RequestAuthorizer.Denied(
+            return RequestAuthorization.Denied(
                 new OffsetCommitResponse { Topics = request.Topics.ConvertAll(topic => CreateTopicError(topic, ForbiddenGroup)) });
         }
 
         var denied = RemoveDenied(
             permissions, AclOperationCode.Read, request.Topics, topic => GetTopicName(permissions.Image, topic.Name, topic.TopicId));
-        return denied.Count == 0 ? RequestAuthorizer.Allowed
-            : RequestAuthorizer.WithAmendment<OffsetCommitResponse>(
+        return denied.Count == 0 ? RequestAuthorization.Allowed
+            : RequestAuthorization.WithAmendment<OffsetCommitResponse>(
                 response => response.Topics.AddRange(denied.ConvertAll(topic => CreateTopicError(topic, ForbiddenTopic))));
     }
 
     /// <summary>A request for all of a group's offsets returns only the topics that the principal may describe.</summary>
-    public static RequestAuthorizer Fetch(Permissions permissions, OffsetFetchRequest request, short version) =>
+    public static RequestAuthorization Fetch(Permissions permissions, OffsetFetchRequest request, short version) =>
         version >= FirstFetchWithGroups ? FetchMany(permissions, request) : FetchOne(permissions, request, version);
 
     /// <summary>Deleting offsets requires Delete on the group and Read on the topic.</summary>
-    public static RequestAuthorizer Delete(Permissions permissions, OffsetDeleteRequest request)
+    public static RequestAuthorization Delete(Permissions permissions, OffsetDeleteRequest request)
     {
         if (!permissions.Authorize(AclOperationCode.Delete, ResourceKind.Group, request.GroupId))
         {
-            return RequestAuthorizer.Denied(new OffsetDeleteResponse { ErrorCode = ForbiddenGroup });
+            return RequestAuthorization.Denied(new OffsetDeleteResponse { ErrorCode = ForbiddenGroup });
         }
 
         var denied = RemoveDenied(permissions, AclOperationCode.Read, request.Topics, topic => topic.Name);
-        return denied.Count == 0 ? RequestAuthorizer.Allowed : RequestAuthorizer.WithAmendment<OffsetDeleteResponse>(response =>
+        return denied.Count == 0 ? RequestAuthorization.Allowed : RequestAuthorization.WithAmendment<OffsetDeleteResponse>(response =>
         {
             if (response.ErrorCode == ErrorCode.None)
             {
@@ -72,7 +72,7 @@ internal static class GroupOffsetRules
             new OffsetCommitResponse.OffsetCommitResponsePartition { PartitionIndex = partition.PartitionIndex, ErrorCode = error }),
     };
 
-    private static RequestAuthorizer FetchMany(Permissions permissions, OffsetFetchRequest request)
+    private static RequestAuthorization FetchMany(Permissions permissions, OffsetFetchRequest request)
     {
         var groups = Denials.RemoveDenied(
             request.Groups, group => permissions.Authorize(AclOperationCode.Describe, ResourceKind.Group, group.GroupId));
@@ -85,7 +85,7 @@ internal static class GroupOffsetRules
         }
 
         var listed = request.Groups.Where(group => group.Topics is null).Select(group => group.GroupId).ToHashSet(StringComparer.Ordinal);
-        return RequestAuthorizer.WithAmendment<OffsetFetchResponse>(response =>
+        return RequestAuthorization.WithAmendment<OffsetFetchResponse>(response =>
         {
             foreach (var group in response.Groups.Where(group => group.ErrorCode == ErrorCode.None))
             {
@@ -114,13 +114,13 @@ internal static class GroupOffsetRules
         });
     }
 
-    private static RequestAuthorizer FetchOne(Permissions permissions, OffsetFetchRequest request, short version)
+    private static RequestAuthorization FetchOne(Permissions permissions, OffsetFetchRequest request, short version)
     {
         const short FirstWithGroupError = 2;
         if (!permissions.Authorize(AclOperationCode.Describe, ResourceKind.Group, request.GroupId))
         {
             // Before version 2, the response has no top-level error, so each partition carries the group's error.
-            return RequestAuthorizer.Denied(new OffsetFetchResponse
+            return RequestAuthorization.Denied(new OffsetFetchResponse
             {
                 ErrorCode = ForbiddenGroup,
                 Topics = version >= FirstWithGroupError ? [] : request.Topics!.ConvertAll(topic => CreateTopicError(topic, ForbiddenGroup)),
@@ -129,7 +129,7 @@ internal static class GroupOffsetRules
 
         var isList = request.Topics is null;
         var denied = isList ? [] : RemoveDenied(permissions, AclOperationCode.Describe, request.Topics!, topic => topic.Name);
-        return RequestAuthorizer.WithAmendment<OffsetFetchResponse>(response =>
+        return RequestAuthorization.WithAmendment<OffsetFetchResponse>(response =>
         {
             if (isList)
             {

@@ -15,7 +15,7 @@ internal static class GroupRules
     private const string HiddenTopics = "The group has described topic(s) that the client is not authorized to describe.";
 
     /// <summary>Finding a coordinator requires Describe on the group or transactional ID.</summary>
-    public static RequestAuthorizer FindCoordinator(Permissions permissions, FindCoordinatorRequest request, short version)
+    public static RequestAuthorization FindCoordinator(Permissions permissions, FindCoordinatorRequest request, short version)
     {
         var kind = request.KeyType switch
         {
@@ -27,7 +27,7 @@ internal static class GroupRules
         var error = Denials.GetErrorCode(kind);
         if (version < FirstFindWithManyKeys)
         {
-            return Authorize(request.Key) ? RequestAuthorizer.Allowed : RequestAuthorizer.Denied(new FindCoordinatorResponse
+            return Authorize(request.Key) ? RequestAuthorization.Allowed : RequestAuthorization.Denied(new FindCoordinatorResponse
             {
                 ErrorCode = error, ErrorMessage = Denials.GetMessage(error), NodeId = -1, Host = "", Port = -1,
             });
@@ -35,18 +35,18 @@ internal static class GroupRules
 
         var denied = Denials.RemoveDenied(request.CoordinatorKeys, Authorize);
         return denied.Count == 0
-            ? RequestAuthorizer.Allowed
-            : RequestAuthorizer.WithAmendment<FindCoordinatorResponse>(response => response.Coordinators.AddRange(
+            ? RequestAuthorization.Allowed
+            : RequestAuthorization.WithAmendment<FindCoordinatorResponse>(response => response.Coordinators.AddRange(
             denied.ConvertAll(key => new FindCoordinatorResponse.Coordinator
             {
                 Key = key, ErrorCode = error, ErrorMessage = "", NodeId = -1, Host = "", Port = -1,
             })));
     }
 
-    public static RequestAuthorizer Describe(Permissions permissions, DescribeGroupsRequest request)
+    public static RequestAuthorization Describe(Permissions permissions, DescribeGroupsRequest request)
     {
         var denied = RemoveDenied(permissions, AclOperationCode.Describe, request.Groups);
-        return RequestAuthorizer.WithAmendment<DescribeGroupsResponse>(response =>
+        return RequestAuthorization.WithAmendment<DescribeGroupsResponse>(response =>
         {
             if (request.IncludeAuthorizedOperations)
             {
@@ -64,10 +64,10 @@ internal static class GroupRules
     /// <summary>
     /// If the principal may not describe one of a group's topics, the members are omitted, because their assignments would reveal it.
     /// </summary>
-    public static RequestAuthorizer Describe(Permissions permissions, ConsumerGroupDescribeRequest request)
+    public static RequestAuthorization Describe(Permissions permissions, ConsumerGroupDescribeRequest request)
     {
         var denied = RemoveDenied(permissions, AclOperationCode.Describe, request.GroupIds);
-        return RequestAuthorizer.WithAmendment<ConsumerGroupDescribeResponse>(response =>
+        return RequestAuthorization.WithAmendment<ConsumerGroupDescribeResponse>(response =>
         {
             foreach (var group in response.Groups.Where(group => group.ErrorCode == ErrorCode.None))
             {
@@ -90,17 +90,17 @@ internal static class GroupRules
     /// <summary>
     /// A principal with Describe on the cluster sees all groups. Any other principal sees only the groups that it may describe.
     /// </summary>
-    public static RequestAuthorizer List(Permissions permissions, ListGroupsRequest request) =>
-        permissions.IsAllowed(AclOperationCode.Describe) ? RequestAuthorizer.Allowed
-        : RequestAuthorizer.WithAmendment<ListGroupsResponse>(response =>
+    public static RequestAuthorization List(Permissions permissions, ListGroupsRequest request) =>
+        permissions.IsAllowed(AclOperationCode.Describe) ? RequestAuthorization.Allowed
+        : RequestAuthorization.WithAmendment<ListGroupsResponse>(response =>
             response.Groups.RemoveAll(group => !permissions.IsAllowed(AclOperationCode.Describe, ResourceKind.Group, group.GroupId)));
 
-    public static RequestAuthorizer Delete(Permissions permissions, DeleteGroupsRequest request)
+    public static RequestAuthorization Delete(Permissions permissions, DeleteGroupsRequest request)
     {
         var denied = RemoveDenied(permissions, AclOperationCode.Delete, request.GroupsNames);
         return denied.Count == 0
-            ? RequestAuthorizer.Allowed
-            : RequestAuthorizer.WithAmendment<DeleteGroupsResponse>(response => response.Results.AddRange(
+            ? RequestAuthorization.Allowed
+            : RequestAuthorization.WithAmendment<DeleteGroupsResponse>(response => response.Results.AddRange(
             denied.Distinct(StringComparer.Ordinal)
                 .Select(group => new DeleteGroupsResponse.DeletableGroupResult { GroupId = group, ErrorCode = Forbidden })));
     }
@@ -108,14 +108,14 @@ internal static class GroupRules
     /// <summary>
     /// A heartbeat requires Read on the group and Describe on each named topic. A pattern matches only topics that the member may describe.
     /// </summary>
-    public static RequestAuthorizer Heartbeat(Permissions permissions, ConsumerGroupHeartbeatRequest request)
+    public static RequestAuthorization Heartbeat(Permissions permissions, ConsumerGroupHeartbeatRequest request)
     {
         var error = !permissions.Authorize(AclOperationCode.Read, ResourceKind.Group, request.GroupId) ? Forbidden
             : request.SubscribedTopicNames?.TrueForAll(
                 topic => permissions.Authorize(AclOperationCode.Describe, ResourceKind.Topic, topic)) == false
                 ? ErrorCode.TopicAuthorizationFailed : ErrorCode.None;
-        return error == ErrorCode.None ? RequestAuthorizer.Allowed
-            : RequestAuthorizer.Denied(new ConsumerGroupHeartbeatResponse { ErrorCode = error });
+        return error == ErrorCode.None ? RequestAuthorization.Allowed
+            : RequestAuthorization.Denied(new ConsumerGroupHeartbeatResponse { ErrorCode = error });
     }
 
     private static IEnumerable<string> GetTopics(ConsumerGroupDescribeResponse.DescribedGroup group) => group.Members.SelectMany(member =>

@@ -9,13 +9,13 @@ namespace Barnabas.Broker.Security.Authorization;
 internal static class TokenRules
 {
     /// <summary>Any principal may create a token for itself. A token for another owner requires CreateTokens on that user.</summary>
-    public static RequestAuthorizer Create(Permissions permissions, CreateDelegationTokenRequest request)
+    public static RequestAuthorization Create(Permissions permissions, CreateDelegationTokenRequest request)
     {
         var (type, name) = (request.OwnerPrincipalType, request.OwnerPrincipalName);
         var isForAnother = name is { Length: > 0 } && new Principal(type ?? Principal.UserType, name) != permissions.Caller.Principal;
         return !isForAnother || permissions.Authorize(AclOperationCode.CreateTokens, ResourceKind.User, $"{type}:{name}")
-            ? RequestAuthorizer.Allowed
-            : RequestAuthorizer.Denied(new CreateDelegationTokenResponse
+            ? RequestAuthorization.Allowed
+            : RequestAuthorization.Denied(new CreateDelegationTokenResponse
             {
                 ErrorCode = ErrorCode.DelegationTokenAuthorizationFailed,
                 PrincipalType = type!,
@@ -31,8 +31,8 @@ internal static class TokenRules
     /// <summary>
     /// A principal sees the tokens that it owns, requested or may renew. Other tokens require a permission on the token or its owner.
     /// </summary>
-    public static RequestAuthorizer Describe(Permissions permissions, DescribeDelegationTokenRequest request) =>
-        RequestAuthorizer.WithAmendment<DescribeDelegationTokenResponse>(response => response.Tokens.RemoveAll(token =>
+    public static RequestAuthorization Describe(Permissions permissions, DescribeDelegationTokenRequest request) =>
+        RequestAuthorization.WithAmendment<DescribeDelegationTokenResponse>(response => response.Tokens.RemoveAll(token =>
             !IsCaller(permissions, token.PrincipalType, token.PrincipalName)
             && !IsCaller(permissions, token.TokenRequesterPrincipalType, token.TokenRequesterPrincipalName)
             && !token.Renewers.Exists(renewer => IsCaller(permissions, renewer.PrincipalType, renewer.PrincipalName))

@@ -15,12 +15,12 @@ internal static class TopicChangeRules
     /// Creating a topic requires Create on the topic or on the cluster. The response includes the new topic's configuration only if the
     /// principal has DescribeConfigs on it.
     /// </summary>
-    public static RequestAuthorizer Create(Permissions permissions, CreateTopicsRequest request)
+    public static RequestAuthorization Create(Permissions permissions, CreateTopicsRequest request)
     {
         var denied = permissions.IsAllowed(AclOperationCode.Create)
             ? []
             : TopicRules.RemoveDenied(permissions, AclOperationCode.Create, request.Topics, topic => topic.Name);
-        return RequestAuthorizer.WithAmendment<CreateTopicsResponse>(response =>
+        return RequestAuthorization.WithAmendment<CreateTopicsResponse>(response =>
         {
             foreach (var topic in response.Topics)
             {
@@ -40,19 +40,19 @@ internal static class TopicChangeRules
     }
 
     /// <summary>When deleting by ID, the response reveals the topic's name only if the principal may describe it.</summary>
-    public static RequestAuthorizer Delete(Permissions permissions, DeleteTopicsRequest request)
+    public static RequestAuthorization Delete(Permissions permissions, DeleteTopicsRequest request)
     {
         if (permissions.IsAllowed(AclOperationCode.Delete))
         {
-            return RequestAuthorizer.Allowed;
+            return RequestAuthorization.Allowed;
         }
 
         var denied = new List<DeleteTopicsResponse.DeletableTopicResult>();
         request.TopicNames.RemoveAll(name => IsDenied(name, Uuid.Zero));
         request.Topics.RemoveAll(topic => IsDenied(topic.Name, topic.TopicId));
         return denied.Count == 0
-            ? RequestAuthorizer.Allowed
-            : RequestAuthorizer.WithAmendment<DeleteTopicsResponse>(response => response.Responses.AddRange(denied));
+            ? RequestAuthorization.Allowed
+            : RequestAuthorization.WithAmendment<DeleteTopicsResponse>(response => response.Responses.AddRange(denied));
 
         bool IsDenied(string? name, Uuid id)
         {
@@ -82,12 +82,12 @@ internal static class TopicChangeRules
     }
 
     /// <summary>Adding partitions requires Alter on the topic.</summary>
-    public static RequestAuthorizer CreatePartitions(Permissions permissions, CreatePartitionsRequest request)
+    public static RequestAuthorization CreatePartitions(Permissions permissions, CreatePartitionsRequest request)
     {
         var denied = TopicRules.RemoveDenied(permissions, AclOperationCode.Alter, request.Topics, topic => topic.Name);
         return denied.Count == 0
-            ? RequestAuthorizer.Allowed
-            : RequestAuthorizer.WithAmendment<CreatePartitionsResponse>(response => response.Results.AddRange(
+            ? RequestAuthorization.Allowed
+            : RequestAuthorization.WithAmendment<CreatePartitionsResponse>(response => response.Results.AddRange(
             denied.DistinctBy(topic => topic.Name).Select(topic => new CreatePartitionsResponse.CreatePartitionsTopicResult
             {
                 Name = topic.Name, ErrorCode = Forbidden,

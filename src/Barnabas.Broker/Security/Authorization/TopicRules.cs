@@ -14,12 +14,12 @@ internal static class TopicRules
     /// Topics that the principal may not describe are omitted from a full listing. If requested explicitly, they return only an
     /// authorization error.
     /// </summary>
-    public static RequestAuthorizer Metadata(Permissions permissions, MetadataRequest request)
+    public static RequestAuthorization Metadata(Permissions permissions, MetadataRequest request)
     {
         var denied = new List<MetadataResponse.MetadataResponseTopic>();
         request.Topics?.RemoveAll(topic => IsDenied(permissions, request, topic, denied));
         var isList = request.Topics is null;
-        return RequestAuthorizer.WithAmendment<MetadataResponse>(response =>
+        return RequestAuthorization.WithAmendment<MetadataResponse>(response =>
         {
             if (isList)
             {
@@ -45,7 +45,7 @@ internal static class TopicRules
     /// <summary>
     /// Works like <see cref="Metadata"/>, except that the handler filters a full listing itself, because it is paginated.
     /// </summary>
-    public static RequestAuthorizer DescribePartitions(Permissions permissions, DescribeTopicPartitionsRequest request)
+    public static RequestAuthorization DescribePartitions(Permissions permissions, DescribeTopicPartitionsRequest request)
     {
         // An empty list means all topics, so a request whose topics are all denied must not reach the handler.
         var denied = RemoveDenied(permissions, AclOperationCode.Describe, request.Topics, topic => topic.Name)
@@ -54,10 +54,10 @@ internal static class TopicRules
             .DistinctBy(topic => topic.Name).ToList();
         if (denied.Count > 0 && request.Topics.Count == 0)
         {
-            return RequestAuthorizer.Denied(new DescribeTopicPartitionsResponse { Topics = denied });
+            return RequestAuthorization.Denied(new DescribeTopicPartitionsResponse { Topics = denied });
         }
 
-        return RequestAuthorizer.WithAmendment<DescribeTopicPartitionsResponse>(response =>
+        return RequestAuthorization.WithAmendment<DescribeTopicPartitionsResponse>(response =>
         {
             response.Topics.ForEach(
                 topic => topic.TopicAuthorizedOperations = permissions.GetAuthorizedOperations(ResourceKind.Topic, topic.Name!));
@@ -66,12 +66,12 @@ internal static class TopicRules
     }
 
     /// <summary>Listing offsets requires Describe on the topic.</summary>
-    public static RequestAuthorizer ListOffsets(Permissions permissions, ListOffsetsRequest request)
+    public static RequestAuthorization ListOffsets(Permissions permissions, ListOffsetsRequest request)
     {
         var denied = RemoveDenied(permissions, AclOperationCode.Describe, request.Topics, topic => topic.Name);
         return denied.Count == 0
-            ? RequestAuthorizer.Allowed
-            : RequestAuthorizer.WithAmendment<ListOffsetsResponse>(response => response.Topics.AddRange(
+            ? RequestAuthorization.Allowed
+            : RequestAuthorization.WithAmendment<ListOffsetsResponse>(response => response.Topics.AddRange(
             denied.ConvertAll(topic => new ListOffsetsResponse.ListOffsetsTopicResponse
             {
                 Name = topic.Name,
@@ -84,17 +84,17 @@ internal static class TopicRules
     }
 
     /// <summary>Followers have ClusterAction, and need no permission on individual topics.</summary>
-    public static RequestAuthorizer OffsetForLeaderEpoch(Permissions permissions, OffsetForLeaderEpochRequest request)
+    public static RequestAuthorization OffsetForLeaderEpoch(Permissions permissions, OffsetForLeaderEpochRequest request)
     {
         if (permissions.IsAllowed(AclOperationCode.ClusterAction))
         {
-            return RequestAuthorizer.Allowed;
+            return RequestAuthorization.Allowed;
         }
 
         var denied = RemoveDenied(permissions, AclOperationCode.Describe, request.Topics, topic => topic.Topic);
         return denied.Count == 0
-            ? RequestAuthorizer.Allowed
-            : RequestAuthorizer.WithAmendment<OffsetForLeaderEpochResponse>(response => response.Topics.AddRange(
+            ? RequestAuthorization.Allowed
+            : RequestAuthorization.WithAmendment<OffsetForLeaderEpochResponse>(response => response.Topics.AddRange(
             denied.ConvertAll(topic => new OffsetForLeaderEpochResponse.OffsetForLeaderTopicResult
             {
                 Topic = topic.Topic,
@@ -104,12 +104,12 @@ internal static class TopicRules
     }
 
     /// <summary>Deleting records requires Delete on the topic.</summary>
-    public static RequestAuthorizer DeleteRecords(Permissions permissions, DeleteRecordsRequest request)
+    public static RequestAuthorization DeleteRecords(Permissions permissions, DeleteRecordsRequest request)
     {
         var denied = RemoveDenied(permissions, AclOperationCode.Delete, request.Topics, topic => topic.Name);
         return denied.Count == 0
-            ? RequestAuthorizer.Allowed
-            : RequestAuthorizer.WithAmendment<DeleteRecordsResponse>(response => response.Topics.AddRange(
+            ? RequestAuthorization.Allowed
+            : RequestAuthorization.WithAmendment<DeleteRecordsResponse>(response => response.Topics.AddRange(
             denied.ConvertAll(topic => new DeleteRecordsResponse.DeleteRecordsTopicResult
             {
                 Name = topic.Name,
@@ -121,12 +121,12 @@ internal static class TopicRules
     }
 
     /// <summary>Describing producers requires Read on the topic.</summary>
-    public static RequestAuthorizer DescribeProducers(Permissions permissions, DescribeProducersRequest request)
+    public static RequestAuthorization DescribeProducers(Permissions permissions, DescribeProducersRequest request)
     {
         var denied = RemoveDenied(permissions, AclOperationCode.Read, request.Topics, topic => topic.Name);
         return denied.Count == 0
-            ? RequestAuthorizer.Allowed
-            : RequestAuthorizer.WithAmendment<DescribeProducersResponse>(response => response.Topics.AddRange(
+            ? RequestAuthorization.Allowed
+            : RequestAuthorization.WithAmendment<DescribeProducersResponse>(response => response.Topics.AddRange(
             denied.ConvertAll(topic => new DescribeProducersResponse.TopicResponse
             {
                 Name = topic.Name,

@@ -16,73 +16,73 @@ internal static class TransactionRules
     /// A transactional producer requires Write on its transactional ID. An idempotent producer requires Write on any topic, or
     /// IdempotentWrite on the cluster.
     /// </summary>
-    public static RequestAuthorizer InitProducerId(Permissions permissions, InitProducerIdRequest request)
+    public static RequestAuthorization InitProducerId(Permissions permissions, InitProducerIdRequest request)
     {
         var error = request.TransactionalId is { } id
             ? permissions.Authorize(AclOperationCode.Write, ResourceKind.TransactionalId, id) ? ErrorCode.None : ForbiddenId
             : permissions.IsAllowedOnAny(AclOperationCode.Write, ResourceKind.Topic)
                 || permissions.Authorize(AclOperationCode.IdempotentWrite) ? ErrorCode.None
             : ErrorCode.ClusterAuthorizationFailed;
-        return error == ErrorCode.None ? RequestAuthorizer.Allowed
-            : RequestAuthorizer.Denied(new InitProducerIdResponse { ErrorCode = error, ProducerId = -1, ProducerEpoch = -1 });
+        return error == ErrorCode.None ? RequestAuthorization.Allowed
+            : RequestAuthorization.Denied(new InitProducerIdResponse { ErrorCode = error, ProducerId = -1, ProducerEpoch = -1 });
     }
 
     /// <summary>If one partition is unauthorized, no partition is added to the transaction.</summary>
-    public static RequestAuthorizer AddPartitions(Permissions permissions, AddPartitionsToTxnRequest request, short version)
+    public static RequestAuthorization AddPartitions(Permissions permissions, AddPartitionsToTxnRequest request, short version)
     {
         if (version >= FirstBrokerOnlyAddVersion)
         {
-            return permissions.Authorize(AclOperationCode.ClusterAction) ? RequestAuthorizer.Allowed
-                : RequestAuthorizer.Denied(new AddPartitionsToTxnResponse { ErrorCode = ErrorCode.ClusterAuthorizationFailed });
+            return permissions.Authorize(AclOperationCode.ClusterAction) ? RequestAuthorization.Allowed
+                : RequestAuthorization.Denied(new AddPartitionsToTxnResponse { ErrorCode = ErrorCode.ClusterAuthorizationFailed });
         }
 
         if (!permissions.Authorize(AclOperationCode.Write, ResourceKind.TransactionalId, request.V3AndBelowTransactionalId))
         {
-            return RequestAuthorizer.Denied(CreateResponse(request, (_, _) => ForbiddenId));
+            return RequestAuthorization.Denied(CreateResponse(request, (_, _) => ForbiddenId));
         }
 
         var denied = request.V3AndBelowTopics.Select(topic => topic.Name)
             .Where(topic => !permissions.Authorize(AclOperationCode.Write, ResourceKind.Topic, topic)).ToHashSet(StringComparer.Ordinal);
         var topics = permissions.Image.Topics;
-        return denied.Count == 0 ? RequestAuthorizer.Allowed : RequestAuthorizer.Denied(CreateResponse(request, (topic, partition) =>
+        return denied.Count == 0 ? RequestAuthorization.Allowed : RequestAuthorization.Denied(CreateResponse(request, (topic, partition) =>
             denied.Contains(topic) ? ForbiddenTopic
             : topics.Find(topic)?.Find(partition) is null ? ErrorCode.UnknownTopicOrPartition
             : ErrorCode.OperationNotAttempted));
     }
 
-    public static RequestAuthorizer AddOffsets(Permissions permissions, AddOffsetsToTxnRequest request)
+    public static RequestAuthorization AddOffsets(Permissions permissions, AddOffsetsToTxnRequest request)
     {
         var error = AuthorizeCommit(permissions, request.TransactionalId, request.GroupId);
         return error == ErrorCode.None
-            ? RequestAuthorizer.Allowed
-            : RequestAuthorizer.Denied(new AddOffsetsToTxnResponse { ErrorCode = error });
+            ? RequestAuthorization.Allowed
+            : RequestAuthorization.Denied(new AddOffsetsToTxnResponse { ErrorCode = error });
     }
 
-    public static RequestAuthorizer End(Permissions permissions, EndTxnRequest request) =>
-        permissions.Authorize(AclOperationCode.Write, ResourceKind.TransactionalId, request.TransactionalId) ? RequestAuthorizer.Allowed
-            : RequestAuthorizer.Denied(new EndTxnResponse { ErrorCode = ForbiddenId });
+    public static RequestAuthorization End(Permissions permissions, EndTxnRequest request) =>
+        permissions.Authorize(AclOperationCode.Write, ResourceKind.TransactionalId, request.TransactionalId) ? RequestAuthorization.Allowed
+            : RequestAuthorization.Denied(new EndTxnResponse { ErrorCode = ForbiddenId });
 
-    public static RequestAuthorizer CommitOffsets(Permissions permissions, TxnOffsetCommitRequest request)
+    public static RequestAuthorization CommitOffsets(Permissions permissions, TxnOffsetCommitRequest request)
     {
         var error = AuthorizeCommit(permissions, request.TransactionalId, request.GroupId);
         if (error != ErrorCode.None)
         {
-            return RequestAuthorizer.Denied(
+            return RequestAuthorization.Denied(
                 new TxnOffsetCommitResponse { Topics = request.Topics.ConvertAll(topic => CreateTopicError(topic, error)) });
         }
 
         var denied = GroupOffsetRules.RemoveDenied(
             permissions, AclOperationCode.Read, request.Topics,
             topic => GroupOffsetRules.GetTopicName(permissions.Image, topic.Name, topic.TopicId));
-        return denied.Count == 0 ? RequestAuthorizer.Allowed
-            : RequestAuthorizer.WithAmendment<TxnOffsetCommitResponse>(
+        return denied.Count == 0 ? RequestAuthorization.Allowed
+            : RequestAuthorization.WithAmendment<TxnOffsetCommitResponse>(
                 response => response.Topics.AddRange(denied.ConvertAll(topic => CreateTopicError(topic, ForbiddenTopic))));
     }
 
     /// <summary>Markers are written by coordinators (ClusterAction) and by operators who abort hanging transactions (Alter).</summary>
-    public static RequestAuthorizer WriteMarkers(Permissions permissions, WriteTxnMarkersRequest request) =>
-        permissions.IsAllowed(AclOperationCode.Alter) || permissions.Authorize(AclOperationCode.ClusterAction) ? RequestAuthorizer.Allowed
-            : RequestAuthorizer.Denied(new WriteTxnMarkersResponse
+    public static RequestAuthorization WriteMarkers(Permissions permissions, WriteTxnMarkersRequest request) =>
+        permissions.IsAllowed(AclOperationCode.Alter) || permissions.Authorize(AclOperationCode.ClusterAction) ? RequestAuthorization.Allowed
+            : RequestAuthorization.Denied(new WriteTxnMarkersResponse
             {
                 Markers = request.Markers.ConvertAll(marker => new WriteTxnMarkersResponse.WritableTxnMarkerResult
                 {
@@ -100,11 +100,11 @@ internal static class TransactionRules
             });
 
     /// <summary>The response includes only those topics of a transaction that the principal may describe.</summary>
-    public static RequestAuthorizer Describe(Permissions permissions, DescribeTransactionsRequest request)
+    public static RequestAuthorization Describe(Permissions permissions, DescribeTransactionsRequest request)
     {
         var denied = Denials.RemoveDenied(
             request.TransactionalIds, id => permissions.Authorize(AclOperationCode.Describe, ResourceKind.TransactionalId, id));
-        return RequestAuthorizer.WithAmendment<DescribeTransactionsResponse>(response =>
+        return RequestAuthorization.WithAmendment<DescribeTransactionsResponse>(response =>
         {
             response.TransactionStates.ForEach(state =>
                 state.Topics.RemoveAll(topic => !permissions.IsAllowed(AclOperationCode.Describe, ResourceKind.Topic, topic.Topic)));
@@ -115,8 +115,8 @@ internal static class TransactionRules
         });
     }
 
-    public static RequestAuthorizer List(Permissions permissions, ListTransactionsRequest request) =>
-        RequestAuthorizer.WithAmendment<ListTransactionsResponse>(response =>
+    public static RequestAuthorization List(Permissions permissions, ListTransactionsRequest request) =>
+        RequestAuthorization.WithAmendment<ListTransactionsResponse>(response =>
         response.TransactionStates.RemoveAll(
             state => !permissions.IsAllowed(AclOperationCode.Describe, ResourceKind.TransactionalId, state.TransactionalId)));
 

@@ -45,7 +45,7 @@ internal sealed class TlsManager
             var source =
                 Open($"listener {listener.Name}", listener.Advertised.Host, settings => TlsSettings.ForListener(settings, listener), now);
             _listeners.Add(listener.Name, new ListenerTls(
-                source, listener.Protocol == SecurityProtocol.Ssl ? PrincipalMapping.ForListener(config, listener.Name) : null, Uses));
+                source, listener.Protocol == SecurityProtocol.Ssl ? PrincipalMapping.ForListener(config, listener.Name) : null, CaUsage));
         }
 
         _toBrokers = OpenClientSource(brokers, now);
@@ -55,7 +55,7 @@ internal sealed class TlsManager
     }
 
     /// <summary>Tracks which CAs the peers' certificates use.</summary>
-    public CaUsageTracker Uses { get; } = new();
+    public CaUsageTracker CaUsage { get; } = new();
 
     /// <summary>Loads the keys and certificates. Returns null if the node does not use TLS. Blocks.</summary>
     /// <exception cref="StartupException">A file is missing or unreadable, or a key does not match its certificate.</exception>
@@ -106,7 +106,7 @@ internal sealed class TlsManager
     public void Stop() => _loop.Post(new ActionTask(_timer.Cancel));
 
     private ITransport Wrap(ITransport transport, TlsSource? source) =>
-        source is null ? transport : new TlsTransport(transport, () => source.Context, Uses, (host, endPoint, cause, nowUs) =>
+        source is null ? transport : new TlsTransport(transport, () => source.Context, CaUsage, (host, endPoint, cause, nowUs) =>
         _handshakeFailures.Add($"connection to {host}:{endPoint.Port}", endPoint.Address, cause, nowUs));
 
     // This assumes that the peers use the same principal mapping rules as this node.

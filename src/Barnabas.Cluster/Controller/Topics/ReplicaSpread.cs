@@ -11,7 +11,7 @@ namespace Barnabas.Cluster.Controller.Topics;
 /// <param name="first">The index of the first partition's leader in <paramref name="leaders"/>.</param>
 internal sealed class ReplicaSpread(List<BrokerImage> brokers, List<BrokerImage> leaders, int first)
 {
-    private readonly Dictionary<(int Leader, int Follower), int> _pairs = [];
+    private readonly Dictionary<(int Leader, int Follower), int> _pairCounts = [];
     private int _partitions;
 
     /// <summary>Returns the replicas of the next partition, leader first. Leaders are chosen round-robin.</summary>
@@ -26,13 +26,13 @@ internal sealed class ReplicaSpread(List<BrokerImage> brokers, List<BrokerImage>
         {
             var follower = ChooseFollower(chosen);
             chosen.Add(follower);
-            _pairs[(leader, follower)] = GetPairCount(leader, follower) + 1;
+            _pairCounts[(leader, follower)] = GetPairCount(leader, follower) + 1;
         }
 
         return chosen.ConvertAll(index => brokers[index].Id);
     }
 
-    private int GetPairCount(int leader, int follower) => _pairs.GetValueOrDefault((leader, follower));
+    private int GetPairCount(int leader, int follower) => _pairCounts.GetValueOrDefault((leader, follower));
 
     // As in Kafka, rack diversity outweighs availability, because a fenced broker will return. Ties go to the broker that follows this
     // leader least often, so that all brokers share the load when the leader fails.
