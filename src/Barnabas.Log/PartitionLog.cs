@@ -424,7 +424,8 @@ public sealed class PartitionLog
     public void Abandon()
     {
         IsFailed = true;
-        Volatile.Write(ref _view, _view.AsClosed()); // The closed view is published first, so that a reader with a stale view finds it on retry.
+        // The closed view is published first, so that a reader with a stale view finds it on retry.
+        Volatile.Write(ref _view, _view.AsClosed());
         _writer.Close();
     }
 

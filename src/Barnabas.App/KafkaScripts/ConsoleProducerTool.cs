@@ -69,7 +69,8 @@ internal static class ConsoleProducerTool
         {
             IsSynchronous = arguments.Has("sync"), IsTransactional = options.TransactionalId is not null,
         };
-        await sender.SendAsync([InputFile.Open("-", ProduceCommand.WithLineLimit(input, options))], cancellationToken).ConfigureAwait(false);
+        await sender.SendAsync([InputFile.Open("-", ProduceCommand.WithLineLimit(input, options))], cancellationToken)
+            .ConfigureAwait(false);
         return 0;
     }
 

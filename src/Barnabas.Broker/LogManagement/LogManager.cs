@@ -169,7 +169,8 @@ internal sealed class LogManager : IMetadataSubscriber
 
         // Maintenance has a dedicated thread, because a flush can take seconds, and a few directories could occupy all the background
         // threads that the metadata log needs. With one task per turn, checkpoints run even if many flushes are queued.
-        var loop = new Loop($"maintenance {directory.Files.Path}", _dependencies.Threads.NewDiskHost(), _dependencies.Clock, maxTasksPerTurn: 1);
+        var loop = new Loop(
+            $"maintenance {directory.Files.Path}", _dependencies.Threads.NewDiskHost(), _dependencies.Clock, maxTasksPerTurn: 1);
         return new DirectoryMaintenance(directory, Replicas.Table, loop, GetMaintenanceIntervals(config.Broker), space);
     }
 

@@ -46,7 +46,8 @@ internal sealed class BrokerStage
             ? new HostAndPort(endpoint.Host, endpoint.Port)
             : null;
         var peers = new PeerConnectionPool(
-            network.BrokerTransport, new Loop("coordinator-requests", threads.Io[0], clock), random.Split(), $"broker-{config.NodeId}-coordinators")
+            network.BrokerTransport, new Loop("coordinator-requests", threads.Io[0], clock), random.Split(),
+            $"broker-{config.NodeId}-coordinators")
         {
             Authentication = network.Sasl?.ToBrokers,
         };

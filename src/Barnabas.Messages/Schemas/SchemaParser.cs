@@ -239,7 +239,8 @@ internal sealed class SchemaParser
     private VersionRange OptionalVersions(string[] words, ref int i, VersionRange otherwise) =>
         i + 1 < words.Length && char.IsDigit(words[i + 1][0]) ? Versions(words[++i]) : otherwise;
 
-    private string Value(string[] words, int i) => i + 1 < words.Length ? words[i + 1] : throw CreateSyntaxError($"{words[i]} needs a value");
+    private string Value(string[] words, int i) =>
+        i + 1 < words.Length ? words[i + 1] : throw CreateSyntaxError($"{words[i]} needs a value");
 
     private VersionRange Versions(string text) =>
         char.IsDigit(text[0]) ? VersionRange.Parse(text) : throw CreateSyntaxError($"{text} is not a version range");

@@ -90,7 +90,8 @@ internal sealed class ReplicaNode
         var disk = new MaintenanceDisk(
             health, checkpoints.WriteRecoveryPoints, checkpoints.WriteLogStarts, checkpoints.WriteHighWatermarks,
             checkpoints.WriteCleanerOffsets);
-        _maintenance = new LogMaintenance(new Loop($"maintenance {Id}", Loops.CreateHost(20_000), _world.Clock), _table.Snapshot, times, disk);
+        _maintenance =
+            new LogMaintenance(new Loop($"maintenance {Id}", Loops.CreateHost(20_000), _world.Clock), _table.Snapshot, times, disk);
         _shard.Maintenance = _maintenance;
         _checkpointed = directory.GetHighWatermark(Partition);
         _log = (directory.Partitions.Count > 0

@@ -147,7 +147,8 @@ internal sealed class FileDump(bool isJson, CancellationToken cancellationToken)
                     + (isCurrent ? "its CRC is invalid" : $"its message format {file.Magic} is not supported"));
             }
 
-            isIntact &= !isCurrent || (file.HasValidCrc && TryPrintRecords(file, topicPartition, FindTransactionOutcome(path, file.Header)));
+            isIntact &= !isCurrent
+                || (file.HasValidCrc && TryPrintRecords(file, topicPartition, FindTransactionOutcome(path, file.Header)));
             if (_output.IsFull)
             {
                 _output.Flush();

@@ -135,7 +135,9 @@ internal sealed class ProduceCommand
         await sender.SendAsync(paths.Select(path => InputFile.Open(path, input)), cancellationToken).ConfigureAwait(false);
         Console.Error.WriteLine($"{RecordSender.FormatCount(sender.Written)} written to {topic}"
             + (json.Aborted > 0 ? $"; skipped {RecordSender.FormatCount(json.Aborted)} of aborted transactions" : "")
-            + (json.Unresolved > 0 ? $"; skipped {RecordSender.FormatCount(json.Unresolved)} of transactions without a commit marker" : ""));
+            + (json.Unresolved > 0
+                ? $"; skipped {RecordSender.FormatCount(json.Unresolved)} of transactions without a commit marker"
+                : ""));
         return 0;
     }
 

@@ -105,7 +105,8 @@ internal static class ApiRules
         [ApiKey.DescribeLogDirs] = Cluster<DescribeLogDirsRequest>(
             Describe, (_, error) => new DescribeLogDirsResponse { ErrorCode = error }),
         [ApiKey.ElectLeaders] = ClusterOnController<ElectLeadersRequest>(Alter, ClusterRules.DenyElections),
-        [ApiKey.AlterPartitionReassignments] = ClusterOnController<AlterPartitionReassignmentsRequest>(Alter, ClusterRules.DenyReassignments),
+        [ApiKey.AlterPartitionReassignments] = ClusterOnController<AlterPartitionReassignmentsRequest>(
+            Alter, ClusterRules.DenyReassignments),
         [ApiKey.ListPartitionReassignments] = ClusterOnController<ListPartitionReassignmentsRequest>(
             Describe, (_, error) => new ListPartitionReassignmentsResponse
         {
@@ -178,7 +179,8 @@ internal static class ApiRules
         where TRequest : IMessage =>
             ApiRule.Create<TRequest>((permissions, request) => AuthorizeCluster(permissions, operation, request, createErrorResponse));
 
-    private static ApiRule ClusterOnController<TRequest>(AclOperationCode operation, Func<TRequest, ErrorCode, IMessage> createErrorResponse)
+    private static ApiRule ClusterOnController<TRequest>(
+        AclOperationCode operation, Func<TRequest, ErrorCode, IMessage> createErrorResponse)
         where TRequest : IMessage => ApiRule.CreateForController<TRequest>(
             (permissions, request) => AuthorizeCluster(permissions, operation, request, createErrorResponse));
 

@@ -81,7 +81,8 @@ internal static class TransactionRules
 
     /// <summary>Markers are written by coordinators (ClusterAction) and by operators who abort hanging transactions (Alter).</summary>
     public static RequestAuthorization WriteMarkers(Permissions permissions, WriteTxnMarkersRequest request) =>
-        permissions.IsAllowed(AclOperationCode.Alter) || permissions.Authorize(AclOperationCode.ClusterAction) ? RequestAuthorization.Allowed
+        permissions.IsAllowed(AclOperationCode.Alter) || permissions.Authorize(AclOperationCode.ClusterAction)
+            ? RequestAuthorization.Allowed
             : RequestAuthorization.Denied(new WriteTxnMarkersResponse
             {
                 Markers = request.Markers.ConvertAll(marker => new WriteTxnMarkersResponse.WritableTxnMarkerResult
