@@ -211,7 +211,7 @@ public sealed class RecordCompressionTests
         var body = Compress(CompressionType.Lz4, Text);
         body[4] = flags;
         var exception = Assert.Throws<MalformedException>(() => Decompress(CompressionType.Lz4, body));
-        Assert.Contains("dependent", exception.Message, StringComparison.Ordinal);
+        Assert.Contains("unsupported flags", exception.Message, StringComparison.Ordinal);
     }
 
     private static byte[] Compress(CompressionType codec, byte[] plain, int level = CompressionLevels.Default)
