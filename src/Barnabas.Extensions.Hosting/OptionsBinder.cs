@@ -30,7 +30,7 @@ internal static partial class OptionsBinder
         }
         else if (property is null || (property.PropertyType == typeof(int) && options.IsKnownKey(dottedKey)))
         {
-            // The key checks the range and knows the special values: auto.commit.interval.ms=0 disables automatic commits.
+            // SetKey validates the range and handles special values: auto.commit.interval.ms=0 disables automatic commits.
             SetKey(options, dottedKey, value, property: null);
         }
         else

@@ -79,7 +79,7 @@ internal static class Names
         return condition.Length == 0 ? "true" : condition;
     }
 
-    /// <summary>Returns the default of a string or number as C#, or an empty string for the type's zero value.</summary>
+    /// <summary>Returns a string or number field's default as a C# literal, or an empty string for the type's zero value.</summary>
     public static string Default(FieldSchema field) =>
         field.Kind == FieldKind.String ? "\"" + field.Default + "\""
         : field.Kind is FieldKind.Error && field.Default.Length > 0 ? $"(ErrorCode)({field.Default})"

@@ -12,7 +12,7 @@ internal static class RecordJson
     /// <summary>The suffix of the name of a field in base64.</summary>
     public const string Base64 = "Base64";
 
-    /// <summary>The field with which a log dump marks uncommitted records, and its values.</summary>
+    /// <summary>The JSON property that marks aborted records and records of open transactions in a log dump, and its two values.</summary>
     public const string Transaction = "transaction", Aborted = "aborted", Unresolved = "unresolved";
 
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };

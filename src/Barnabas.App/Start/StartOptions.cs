@@ -14,7 +14,7 @@ internal sealed class StartOptions
 {
     private readonly Argument<string?> _file = new("server.properties")
     {
-        Description = "A Kafka configuration file. Default: the settings of a single node", Arity = ArgumentArity.ZeroOrOne,
+        Description = "A Kafka configuration file. Default: single-node settings", Arity = ArgumentArity.ZeroOrOne,
     };
 
     private readonly Option<string?> _data = CreateValue("--data", "DIR", "The data directory. Default: ./data");

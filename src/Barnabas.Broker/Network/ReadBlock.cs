@@ -24,8 +24,7 @@ internal sealed class ReadBlock
     }
 
     /// <summary>
-    /// Ends the turn's use of the bytes up to <paramref name="end"/>. If a request has retained them, the next read goes after them or into
-    /// a new buffer.
+    /// Releases the bytes before <paramref name="end"/>. If a request still references them, the next read does not overwrite them.
     /// </summary>
     public void End(int end)
     {

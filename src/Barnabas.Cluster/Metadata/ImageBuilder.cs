@@ -164,7 +164,7 @@ internal sealed class ImageBuilder
         {
             throw new MalformedException(
                 $"the cluster uses metadata.version {feature.FeatureLevel}, but this version of Barnabas supports "
-                + $"{MetadataVersion.Lowest.Level} to {MetadataVersion.Highest.Level}; use a version that supports it");
+                + $"{MetadataVersion.Lowest.Level} to {MetadataVersion.Highest.Level}; install a release that supports it");
         }
     }
 

@@ -44,8 +44,8 @@ public sealed class Decision<TRecord>
     }
 
     /// <summary>
-    /// Declares that the decision depends on no record after <paramref name="offset"/> (-1 for no replicated state), so that the reply of a
-    /// decision without records need not wait for later commits. By default, the reply waits until all replayed records are committed.
+    /// Declares that the decision read no state written after <paramref name="offset"/> (-1 for none). A read-only reply then waits only
+    /// until that offset is committed. By default, the reply waits until all replayed records are committed.
     /// </summary>
     public void DependsOn(long offset) => DependencyOffset = Math.Min(offset, NextOffset - 1);
 

@@ -59,7 +59,7 @@ public sealed class StateMachineHost<TStateMachine, TRecord>
     /// </summary>
     public Action? Torn { get; set; }
 
-    /// <summary>Decides an operation, then appends and replays its records and parks its reply; or rejects it immediately.</summary>
+    /// <summary>Runs an operation, then appends and replays its records and parks its reply; or rejects it immediately.</summary>
     public void Submit(Operation<TStateMachine, TRecord> operation, long nowMs)
     {
         // Decisions must not nest, because the inner operation would see a partial decision.

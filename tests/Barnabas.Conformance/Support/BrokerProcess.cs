@@ -18,8 +18,8 @@ internal enum BrokerKind
 }
 
 /// <summary>
-/// A broker in a child process, on free loopback ports. It either includes a controller or joins another broker's cluster. Barnabas and
-/// Kafka read the same server.properties. Owned by the test or fixture that started it.
+/// A Barnabas or Apache Kafka broker in a child process, on free loopback ports. It either includes a controller or joins another
+/// broker's cluster. Owned by the test or fixture that started it.
 /// </summary>
 internal sealed class BrokerProcess : IDisposable
 {

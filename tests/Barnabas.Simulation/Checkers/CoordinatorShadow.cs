@@ -5,7 +5,7 @@ using Barnabas.Cluster.StateMachines;
 namespace Barnabas.Simulation.Checkers;
 
 /// <summary>
-/// A second instance of a coordinator that replays the live coordinator's log. Owned by the world, for one run of the node.
+/// A second instance of a coordinator that replays the live coordinator's log. Owned by the simulator's thread, for one run of the node.
 /// </summary>
 internal abstract class CoordinatorShadow
 {
@@ -14,7 +14,7 @@ internal abstract class CoordinatorShadow
 }
 
 /// <summary>
-/// A second instance of a coordinator that replays the live coordinator's log. Owned by the world, for one run of the node.
+/// A second instance of a coordinator that replays the live coordinator's log. Owned by the simulator's thread, for one run of the node.
 /// </summary>
 /// <param name="replica">The replica that hosts the live coordinator.</param>
 /// <param name="history">The model of the replica's log.</param>

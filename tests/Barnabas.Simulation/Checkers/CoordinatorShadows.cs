@@ -13,7 +13,7 @@ namespace Barnabas.Simulation.Checkers;
 
 /// <summary>
 /// Compares each coordinator of the running node with a shadow that replays its log: incrementally after every step, and periodically from
-/// the start. Owned by the world.
+/// the start. Owned by the simulator's thread.
 /// </summary>
 internal sealed class CoordinatorShadows(SimWorld world)
 {

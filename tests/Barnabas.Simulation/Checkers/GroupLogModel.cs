@@ -4,7 +4,7 @@ namespace Barnabas.Simulation.Checkers;
 
 /// <summary>
 /// Models one partition of <c>__consumer_offsets</c> across restarts. Tracks the position of each offset commit, and verifies that epochs
-/// never decrease, even when a group changes its protocol. Owned by the world.
+/// never decrease, even when a group changes its protocol. Owned by the simulator's thread.
 /// </summary>
 internal sealed class GroupLogModel(FaultCounts counts)
 {

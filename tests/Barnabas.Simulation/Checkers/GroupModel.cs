@@ -2,7 +2,7 @@ namespace Barnabas.Simulation.Checkers;
 
 /// <summary>
 /// Models one classic group across restarts: the assignments of each generation, and the committed offsets. Offsets are issued in ascending
-/// order, so a later commit has a larger offset. Owned by the world.
+/// order, so a later commit has a larger offset. Owned by the simulator's thread.
 /// </summary>
 internal sealed class GroupModel(string name, Func<int> losses)
 {

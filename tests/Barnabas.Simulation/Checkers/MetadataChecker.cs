@@ -2,7 +2,7 @@ using Barnabas.Cluster.Metadata;
 
 namespace Barnabas.Simulation.Checkers;
 
-/// <summary>Verifies that published metadata survives every restart. Owned by the world.</summary>
+/// <summary>Verifies that published metadata survives every restart. Owned by the simulator's thread.</summary>
 internal sealed class MetadataChecker
 {
     private MetadataImage? _last;

@@ -9,7 +9,7 @@ namespace Barnabas.Simulation.Checkers;
 
 /// <summary>
 /// Models one group that uses the consumer protocol, across restarts: the partitions that each client believes it owns, and the committed
-/// offsets. Offsets are issued in ascending order. Owned by the world.
+/// offsets. Offsets are issued in ascending order. Owned by the simulator's thread.
 /// </summary>
 internal sealed class OwnershipModel(SimWorld world, string name)
 {

@@ -5,7 +5,8 @@ using Barnabas.Log.Producers;
 namespace Barnabas.Simulation.Checkers;
 
 /// <summary>
-/// Models one partition across restarts: every batch that a view has published, and which of them a restart may lose. Owned by the world.
+/// Models one partition across restarts: every batch that a view has published, and which of them a restart may lose. Owned by the
+/// simulator's thread.
 /// </summary>
 /// <param name="name">The topic and partition, for messages.</param>
 /// <param name="sent">The records that clients sent, or null for an internal topic, whose records are not counted.</param>
@@ -319,7 +320,7 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
     }
 }
 
-/// <summary>Tracks the records that producers have sent, and how often a log may hold each. Owned by the world.</summary>
+/// <summary>Tracks the records that producers have sent, and how often a log may hold each. Owned by the simulator's thread.</summary>
 internal sealed class SentRecords
 {
     private readonly Dictionary<string, int> _copies = [];

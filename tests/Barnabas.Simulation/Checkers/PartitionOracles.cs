@@ -7,7 +7,7 @@ using Barnabas.Simulation.Faults;
 using Barnabas.Simulation.Runs;
 namespace Barnabas.Simulation.Checkers;
 
-/// <summary>Holds the models of all partitions, and the checkers of the running node's replicas. Owned by the world.</summary>
+/// <summary>Holds the models of all partitions, and the checkers of the running node's replicas. Owned by the simulator's thread.</summary>
 internal sealed class PartitionOracles(SimWorld world)
 {
     private readonly Dictionary<(Uuid Topic, int Partition), PartitionHistory> _histories = [];

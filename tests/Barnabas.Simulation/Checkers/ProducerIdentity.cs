@@ -2,7 +2,7 @@ using Barnabas.Simulation.Runs;
 
 namespace Barnabas.Simulation.Checkers;
 
-/// <summary>Verifies that a transactional ID assigns increasing epochs, each to one producer. Owned by the world.</summary>
+/// <summary>Verifies that a transactional ID assigns increasing epochs, each to one producer. Owned by the simulator's thread.</summary>
 internal sealed class ProducerEpochs(string id)
 {
     private const long MaxRequestDelayUs = 3_000_000; // Longer than any request is delayed.

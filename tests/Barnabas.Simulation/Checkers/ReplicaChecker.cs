@@ -8,7 +8,7 @@ namespace Barnabas.Simulation.Checkers;
 
 /// <summary>
 /// Checks one replica after every step of one run of the node, and feeds the partition's model. Watermarks must never decrease, and bytes
-/// must be in the file before a view publishes them. Owned by the world.
+/// must be in the file before a view publishes them. Owned by the simulator's thread.
 /// </summary>
 internal sealed class ReplicaChecker
 {

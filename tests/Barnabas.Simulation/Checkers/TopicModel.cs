@@ -3,7 +3,7 @@ using Barnabas.Cluster.Metadata;
 
 namespace Barnabas.Simulation.Checkers;
 
-/// <summary>A topic as the admin client knows it. Owned by the world.</summary>
+/// <summary>A topic as the admin client knows it. Owned by the simulator's thread.</summary>
 internal sealed class TopicModel(string name, Uuid id, int partitions, bool flushesOnAck)
 {
     /// <summary>The prefix of topic names that are reused after deletion. Clients address such topics by ID.</summary>

@@ -6,7 +6,7 @@ namespace Barnabas.Simulation.Checkers;
 
 /// <summary>
 /// Models all coordinated transactions across restarts: the clients' requests and responses, the coordinators' records, and the markers.
-/// Owned by the world.
+/// Owned by the simulator's thread.
 /// </summary>
 internal sealed class TransactionLedger(SimWorld world)
 {

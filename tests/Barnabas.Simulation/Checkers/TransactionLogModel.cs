@@ -5,7 +5,7 @@ namespace Barnabas.Simulation.Checkers;
 
 /// <summary>
 /// Models one partition of <c>__transaction_state</c> across restarts, and verifies that its records follow the transaction state machine.
-/// Owned by the world.
+/// Owned by the simulator's thread.
 /// </summary>
 internal sealed class TransactionLogModel(TransactionLedger ledger)
 {

@@ -8,7 +8,7 @@ using Barnabas.Simulation.Seams;
 
 namespace Barnabas.Simulation.Clusters;
 
-/// <summary>Injects faults into the hosts and the network of a simulated cluster. Owned by the world.</summary>
+/// <summary>Injects faults into the hosts and the network of a simulated cluster. Owned by the simulator's thread.</summary>
 /// <param name="world">Advances the simulation.</param>
 /// <param name="hosts">The hosts in ID order, brokers first.</param>
 /// <param name="clients">The address of all clients.</param>

@@ -9,7 +9,9 @@ using Barnabas.Simulation.Seams;
 
 namespace Barnabas.Simulation.Clusters;
 
-/// <summary>A simulated host that runs one node of the cluster, which can be started, stopped and crashed. Owned by the world.</summary>
+/// <summary>
+/// A simulated host that runs one node of the cluster, which can be started, stopped and crashed. Owned by the simulator's thread.
+/// </summary>
 internal sealed class ClusterHost
 {
     public const string Drift = "clock drift", CrashDuringIo = "crash during disk I/O";

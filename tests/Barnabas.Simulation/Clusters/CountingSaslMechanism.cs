@@ -2,7 +2,9 @@ using Barnabas.Protocol.Sasl;
 
 namespace Barnabas.Simulation.Clusters;
 
-/// <summary>The SASL mechanism of simulated clients. Counts started and completed authentications. Owned by the world.</summary>
+/// <summary>
+/// The SASL mechanism of simulated clients. Counts started and completed authentications. Owned by the simulator's thread.
+/// </summary>
 internal sealed class CountingSaslMechanism : ISaslMechanism
 {
     public const string User = "client", Password = "pw";

@@ -7,7 +7,7 @@ using Barnabas.Simulation.Replicas;
 namespace Barnabas.Simulation.Clusters;
 
 /// <summary>
-/// Checks the invariants of the quorum and of every partition, including internal ones, after every step. Owned by the world.
+/// Checks the invariants of the quorum and of every partition, including internal ones, after every step. Owned by the simulator's thread.
 /// </summary>
 /// <param name="world">Counts the events that a campaign must cover.</param>
 /// <param name="hasRecordsInFlight">Whether records are in flight to a partition of the topic.</param>

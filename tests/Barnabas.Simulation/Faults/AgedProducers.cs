@@ -11,7 +11,7 @@ namespace Barnabas.Simulation.Faults;
 
 using TransactionMachine = PartitionStateMachine<TransactionCoordinator, TransactionRecord>;
 
-/// <summary>Seeds an empty transaction log with producers whose epochs are nearly exhausted. Owned by the world.</summary>
+/// <summary>Seeds an empty transaction log with producers whose epochs are nearly exhausted. Owned by the simulator's thread.</summary>
 internal sealed class AgedProducers(Scenario scenario, Randomness random)
 {
     private readonly HashSet<object> _seen = [];

@@ -16,7 +16,7 @@ namespace Barnabas.Simulation.Faults;
 using GroupMachine = PartitionStateMachine<GroupCoordinator, GroupRecord>;
 using TransactionMachine = PartitionStateMachine<TransactionCoordinator, TransactionRecord>;
 
-/// <summary>Plants the <see cref="CoordinatorBug"/> bugs. Owned by the world.</summary>
+/// <summary>Plants the <see cref="CoordinatorBug"/> bugs. Owned by the simulator's thread.</summary>
 internal sealed class CoordinatorBugPlanter(CoordinatorBug bug)
 {
     private readonly ConditionalWeakTable<object, object> _planted = [];

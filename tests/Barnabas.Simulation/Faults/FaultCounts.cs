@@ -1,6 +1,6 @@
 namespace Barnabas.Simulation.Faults;
 
-/// <summary>Counts the injected faults, and other events that a campaign must cover, by kind. Owned by the world.</summary>
+/// <summary>Counts the injected faults, and other events that a campaign must cover, by kind. Owned by the simulator's thread.</summary>
 internal sealed class FaultCounts
 {
     private readonly SortedDictionary<string, int> _counts = new(StringComparer.Ordinal);

@@ -5,7 +5,7 @@ using Barnabas.Simulation.Runs;
 namespace Barnabas.Simulation.Faults;
 
 /// <summary>
-/// Injects faults into a single node, at the rates of the scenario and the times that the seed picks. Owned by the world.
+/// Injects faults into a single node, at the rates of the scenario and the times that the seed picks. Owned by the simulator's thread.
 /// </summary>
 internal sealed class FaultInjector
 {

@@ -4,7 +4,7 @@ using Barnabas.Simulation.Faults;
 
 namespace Barnabas.Simulation.Nodes;
 
-/// <summary>Captures the warnings and errors that a simulated node logs. Owned by the world.</summary>
+/// <summary>Captures the warnings and errors that a simulated node logs. Owned by the simulator's thread.</summary>
 internal sealed class SimLogCapture : MemoryStream
 {
     private readonly List<string> _reports = [], _handlerErrors = [], _warnings = [];

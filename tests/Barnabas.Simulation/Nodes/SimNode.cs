@@ -12,7 +12,7 @@ using Barnabas.Log;
 namespace Barnabas.Simulation.Nodes;
 
 /// <summary>
-/// One run of a simulated process: a production node on a simulated clock, disk, network and threads. Owned by the world.
+/// One run of a simulated process: a production node on a simulated clock, disk, network and threads. Owned by the simulator's thread.
 /// </summary>
 internal sealed class SimNode
 {

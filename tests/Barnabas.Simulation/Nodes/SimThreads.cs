@@ -4,7 +4,7 @@ using Barnabas.Simulation.Seams;
 
 namespace Barnabas.Simulation.Nodes;
 
-/// <summary>Replaces the threads of a process with loop turns whose order the seed picks. Owned by the world.</summary>
+/// <summary>Replaces the threads of a process with loop turns whose order the seed picks. Owned by the simulator's thread.</summary>
 /// <param name="loops">Runs the turns.</param>
 /// <param name="clock">The clock of the loops.</param>
 /// <param name="maxDelayUs">The maximum delay of a turn that may block, in microseconds.</param>

@@ -21,7 +21,8 @@ using Barnabas.Simulation.Seams;
 namespace Barnabas.Simulation.Raft;
 
 /// <summary>
-/// A host with one voter: the production quorum driver and listener on a simulated disk, network and loops. Owned by the world.
+/// A host with one voter: the production quorum driver and listener on a simulated disk, network and loops. Owned by the simulator's
+/// thread.
 /// </summary>
 internal sealed class SimController
 {

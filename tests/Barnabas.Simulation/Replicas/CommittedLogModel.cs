@@ -7,7 +7,7 @@ namespace Barnabas.Simulation.Replicas;
 
 /// <summary>
 /// Models the committed log: every batch that any replica has published below its high watermark, byte for byte. No batch may change, or be
-/// missing on a leader. Owned by the world.
+/// missing on a leader. Owned by the simulator's thread.
 /// </summary>
 internal sealed class CommittedLogModel
 {

@@ -5,7 +5,7 @@ namespace Barnabas.Simulation.Replicas;
 
 /// <summary>
 /// Models the controller's view of one partition: live nodes, leader and ISR. Elects only ISR members. Each node receives every state in
-/// order, after a delay. Owned by the world.
+/// order, after a delay. Owned by the simulator's thread.
 /// </summary>
 internal sealed class ControllerModel(ReplicationWorld world, Randomness random)
 {

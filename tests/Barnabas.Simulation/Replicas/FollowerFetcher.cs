@@ -16,7 +16,7 @@ internal sealed record FollowerReply(
 
 /// <summary>
 /// Replaces the production fetcher, on both the follower's and the leader's side. Sends one request at a time and retries after a timeout.
-/// Late responses are still passed to the replica. Owned by the world.
+/// Late responses are still passed to the replica. Owned by the simulator's thread.
 /// </summary>
 internal sealed class FollowerFetcher(ReplicationWorld world, ReplicaNode node, Randomness random)
 {

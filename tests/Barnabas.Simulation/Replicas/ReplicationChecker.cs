@@ -4,7 +4,7 @@ using Barnabas.Simulation.Checkers;
 
 namespace Barnabas.Simulation.Replicas;
 
-/// <summary>Checks one replica after every step of one run of its node. Owned by the world.</summary>
+/// <summary>Checks one replica after every step of one run of its node. Owned by the simulator's thread.</summary>
 internal sealed class ReplicationChecker(ReplicationWorld world, ReplicaNode node, Replica replica)
 {
     private LogView? _lastView;

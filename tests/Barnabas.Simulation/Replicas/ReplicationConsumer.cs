@@ -9,7 +9,7 @@ namespace Barnabas.Simulation.Replicas;
 
 /// <summary>
 /// A consumer that reads committed records from the presumed leader with long polls, and verifies that the latest offset never decreases.
-/// Owned by the world.
+/// Owned by the simulator's thread.
 /// </summary>
 internal sealed class ReplicationConsumer
 {

@@ -3,7 +3,7 @@ using Barnabas.Simulation.Faults;
 
 namespace Barnabas.Simulation.Replicas;
 
-/// <summary>Injects faults into the three replicas at the rates of the scenario. Owned by the world.</summary>
+/// <summary>Injects faults into the three replicas at the rates of the scenario. Owned by the simulator's thread.</summary>
 internal sealed class ReplicationFaultInjector(ReplicationWorld world, Randomness random)
 {
     private static readonly string[] FailingOperations = ["write", "fsync", "rename"];

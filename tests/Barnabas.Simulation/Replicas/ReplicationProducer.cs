@@ -10,7 +10,7 @@ namespace Barnabas.Simulation.Replicas;
 
 /// <summary>
 /// An idempotent producer that retries one batch at a time with the presumed leader. Takes a new producer ID if acks=1 has lost records.
-/// Owned by the world.
+/// Owned by the simulator's thread.
 /// </summary>
 internal sealed class ReplicationProducer
 {

@@ -4,7 +4,7 @@ namespace Barnabas.Simulation.Seams;
 
 /// <summary>
 /// A simulated clock that advances only when the simulation moves it. The wall clock may jump, but the monotonic clock never goes back.
-/// Owned by the world.
+/// Owned by the simulator's thread.
 /// </summary>
 internal sealed class SimClock : IClock
 {

@@ -1,6 +1,8 @@
 namespace Barnabas.Simulation.Seams;
 
-/// <summary>Schedules events outside the loops by time. Events with the same time run in FIFO order. Owned by the world.</summary>
+/// <summary>
+/// Schedules events outside the loops by time. Events with the same time run in FIFO order. Owned by the simulator's thread.
+/// </summary>
 internal sealed class SimEvents(SimClock clock)
 {
     private readonly PriorityQueue<Action, (long DueUs, long Number)> _queue = new();

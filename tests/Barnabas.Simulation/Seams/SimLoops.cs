@@ -4,7 +4,8 @@ using Barnabas.Base.Seams;
 namespace Barnabas.Simulation.Seams;
 
 /// <summary>
-/// Runs all loops of one simulated process in one thread. The seed picks which ready loop runs the next turn. Owned by the world.
+/// Runs all loops of one simulated process in one thread. The seed picks which ready loop runs the next turn. Owned by the simulator's
+/// thread.
 /// </summary>
 internal sealed class SimLoops(SimClock clock, Randomness schedule, Trace trace)
 {

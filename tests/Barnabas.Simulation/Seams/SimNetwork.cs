@@ -4,7 +4,7 @@ namespace Barnabas.Simulation.Seams;
 
 /// <summary>
 /// The network between simulated hosts: names, addresses and blocked directions. Data sent in a blocked direction is delivered after
-/// healing, as TCP retransmission would do. Owned by the world.
+/// healing, as TCP retransmission would do. Owned by the simulator's thread.
 /// </summary>
 internal sealed class SimNetwork
 {

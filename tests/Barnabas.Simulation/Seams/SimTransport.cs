@@ -16,7 +16,7 @@ internal interface ISimPeer
 
 /// <summary>
 /// An in-memory transport. Bytes arrive in order, in chunks and after delays that the seed picks, and connections may break at any time.
-/// Owned by the world. The server's sockets close when its process exits.
+/// Owned by the simulator's thread. The server's sockets close when its process exits.
 /// </summary>
 internal sealed class SimTransport(SimClock clock, SimEvents events, Randomness network) : ITransport
 {

@@ -1,7 +1,8 @@
 namespace Barnabas.Simulation.Seams;
 
 /// <summary>
-/// Records a run as a hash of all events and as its last lines of text. Two runs of one seed have the same hash. Owned by the world.
+/// Records a run as a hash of all events and as its last lines of text. Two runs of one seed have the same hash. Owned by the simulator's
+/// thread.
 /// </summary>
 internal sealed class Trace
 {

@@ -6,7 +6,7 @@ using Barnabas.Simulation.Runs;
 
 namespace Barnabas.Simulation.Workloads;
 
-/// <summary>Creates and deletes topics and changes their retention, one request at a time. Owned by the world.</summary>
+/// <summary>Creates and deletes topics and changes their retention, one request at a time. Owned by the simulator's thread.</summary>
 internal sealed class AdminClient(SimWorld world, string name, Randomness workload) : SimClient(world, name, workload)
 {
     private bool _isWaiting;

@@ -8,7 +8,8 @@ namespace Barnabas.Simulation.Workloads;
 
 /// <summary>
 /// A classic-protocol consumer in a group that also has consumer-protocol members. An eager consumer revokes everything before it rejoins.
-/// A cooperative consumer revokes only what it must and then rejoins. The group leader computes the assignment. Owned by the world.
+/// A cooperative consumer revokes only what it must and then rejoins. The group leader computes the assignment. Owned by the simulator's
+/// thread.
 /// </summary>
 internal sealed class ClassicConsumer : OwnerClient
 {

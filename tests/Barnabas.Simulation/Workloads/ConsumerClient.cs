@@ -10,7 +10,7 @@ using OwnedTopic = ConsumerGroupHeartbeatRequest.TopicPartitionsData;
 
 /// <summary>
 /// A consumer-protocol group member. It sends heartbeats, revokes partitions after a delay, commits offsets, changes its subscription, and
-/// sometimes leaves or stalls. Owned by the world.
+/// sometimes leaves or stalls. Owned by the simulator's thread.
 /// </summary>
 internal sealed class ConsumerClient : OwnerClient
 {

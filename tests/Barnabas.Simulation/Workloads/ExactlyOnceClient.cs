@@ -9,7 +9,7 @@ namespace Barnabas.Simulation.Workloads;
 
 /// <summary>
 /// A transactional producer that uses the coordinator. It writes to several partitions, commits group offsets, and commits or aborts,
-/// retrying each request. Clients that share a transactional ID fence each other. Owned by the world.
+/// retrying each request. Clients that share a transactional ID fence each other. Owned by the simulator's thread.
 /// </summary>
 internal sealed class ExactlyOnceClient : SimClient
 {

@@ -9,7 +9,7 @@ namespace Barnabas.Simulation.Workloads;
 
 /// <summary>
 /// A classic group member that joins, commits and fetches offsets, and sometimes leaves or stalls. Sends one request at a time, and becomes
-/// a new member after a disconnect. It commits offsets for the partitions of the offsets topic itself. Owned by the world.
+/// a new member after a disconnect. It commits offsets for the partitions of the offsets topic itself. Owned by the simulator's thread.
 /// </summary>
 internal sealed class GroupMember : MemberClient
 {

@@ -6,7 +6,7 @@ using Barnabas.Simulation.Runs;
 
 namespace Barnabas.Simulation.Workloads;
 
-/// <summary>Looks up offsets by timestamp and compares the results with the model. Owned by the world.</summary>
+/// <summary>Looks up offsets by timestamp and compares the results with the model. Owned by the simulator's thread.</summary>
 internal sealed class LookupClient(SimWorld world, string name, Randomness workload) : SimClient(world, name, workload)
 {
     private const short Version = 7;

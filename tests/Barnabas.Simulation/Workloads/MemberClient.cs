@@ -6,7 +6,7 @@ using Barnabas.Simulation.Runs;
 
 namespace Barnabas.Simulation.Workloads;
 
-/// <summary>A group member that finds its coordinator and then sends one request at a time. Owned by the world.</summary>
+/// <summary>A group member that finds its coordinator and then sends one request at a time. Owned by the simulator's thread.</summary>
 internal abstract class MemberClient(SimWorld world, string name, string group, Randomness workload) : SimClient(world, name, workload)
 {
     private bool _hasCoordinator;

@@ -6,7 +6,9 @@ using Barnabas.Simulation.Runs;
 
 namespace Barnabas.Simulation.Workloads;
 
-/// <summary>A member of either protocol that owns partitions, and commits and fetches their offsets. Owned by the world.</summary>
+/// <summary>
+/// A member of either protocol that owns partitions, and commits and fetches their offsets. Owned by the simulator's thread.
+/// </summary>
 internal abstract class OwnerClient : MemberClient
 {
     private readonly HashSet<(Uuid Topic, int Partition)> _owned = [];

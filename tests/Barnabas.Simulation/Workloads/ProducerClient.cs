@@ -9,7 +9,9 @@ using Barnabas.Simulation.Runs;
 
 namespace Barnabas.Simulation.Workloads;
 
-/// <summary>Produces to one partition at a time with up to three batches in flight, and retries in order. Owned by the world.</summary>
+/// <summary>
+/// Produces to one partition at a time with up to three batches in flight, and retries in order. Owned by the simulator's thread.
+/// </summary>
 internal sealed class ProducerClient : SimClient
 {
     private const int MaxInFlight = 3;

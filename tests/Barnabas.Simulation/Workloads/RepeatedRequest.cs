@@ -6,7 +6,7 @@ namespace Barnabas.Simulation.Workloads;
 
 /// <summary>
 /// A duplicate of a request, sent on a separate connection regardless of the original's outcome. Its response must arrive but is ignored.
-/// Owned by the world.
+/// Owned by the simulator's thread.
 /// </summary>
 internal sealed class RepeatedRequest : ISimPeer
 {

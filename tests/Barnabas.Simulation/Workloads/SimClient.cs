@@ -10,7 +10,7 @@ namespace Barnabas.Simulation.Workloads;
 
 /// <summary>
 /// A client of the simulated node. Uses one connection at a time, verifies that responses arrive in request order, and acts at random
-/// intervals. Owned by the world.
+/// intervals. Owned by the simulator's thread.
 /// </summary>
 internal abstract class SimClient
 {

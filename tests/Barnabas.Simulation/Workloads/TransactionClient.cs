@@ -11,7 +11,7 @@ namespace Barnabas.Simulation.Workloads;
 
 /// <summary>
 /// A transactional producer for one partition that acts as its own coordinator. It writes a few batches, pauses, and writes a marker,
-/// retrying each request. Every transaction is eventually ended. Owned by the world.
+/// retrying each request. Every transaction is eventually ended. Owned by the simulator's thread.
 /// </summary>
 internal sealed class TransactionClient(SimWorld world, string name, Randomness workload) : SimClient(world, name, workload)
 {

@@ -89,7 +89,7 @@ internal static class HarmlessKeys
         (
             "Fixed behavior",
             "Barnabas always shuts down in a controlled way, opens only the controller listener early, offers the TLS versions "
-                + "of ssl.enabled.protocols, requires no scope of signed tokens, and serves no unstable APIs or features.",
+                + "of ssl.enabled.protocols, requires no scope claim in OAuth tokens, and serves no unstable APIs or features.",
             """
             controlled.shutdown.enable early.start.listeners sasl.oauthbearer.scope.claim.name ssl.protocol unstable.api.versions.enable
             unstable.feature.versions.enable

@@ -82,7 +82,7 @@ public sealed class ClockJumpTests : IAsyncLifetime
         Assert.Equal(1, Offset(-1));
         Assert.Equal(5, Committed());
 
-        // The new time is accepted once the clock has stayed there for an hour.
+        // Offsets expire only after the clock jump has persisted for an hour.
         await Until(() => Committed() == -1, TimeSpan.FromMinutes(1));
     }
 

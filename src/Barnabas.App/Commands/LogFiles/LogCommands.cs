@@ -42,7 +42,7 @@ internal static class LogCommands
     {
         var paths = CreatePathsArgument();
         var format = AdminCommand.CreateFormatOption();
-        format.Description = $"The output format: table, json (one array) or jsonl (one line per finding). Default: text";
+        format.Description = "The output format: table, json (one array) or jsonl (one line per finding). Default: sentences";
         var command = new Command(
             "verify", "Check files for corruption, and show how a broker would handle it at startup. Changes nothing") { paths, format };
         command.SetCheckedAction((parsed, cancellationToken) =>

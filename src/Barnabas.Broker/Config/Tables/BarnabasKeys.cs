@@ -7,7 +7,7 @@ internal static class BarnabasKeys
     public static ReadOnlySpan<byte> BrokerRows =>
         """
         barnabas.produce.check | string | records | cluster-wide | [header, records]
-            How compressed batches are validated: records decompresses them, as Kafka does; header accepts even undecodable ones.
+            How compressed batches are validated: 'records' decompresses them, as Kafka does; 'header' checks only the header.
         barnabas.flush.on.ack | boolean | false | cluster-wide
             Whether records are flushed to disk before a produce request is acknowledged. Concurrent batches share one flush.
         barnabas.disk.reserve.bytes | long | -1 | cluster-wide | [-1,...]

@@ -26,7 +26,7 @@ internal static class LogKeys
         log.cleaner.io.buffer.size | int | 524288 | cluster-wide | [0,...]
             The memory for read and write buffers, divided among the cleaner threads.
         log.cleaner.io.max.bytes.per.second | double | 1.7976931348623157E308 | cluster-wide
-            The limit on the log cleaner's reads and writes. Without a limit, the cleaner pauses for 15 times as long as it has worked.
+            The limit on the log cleaner's reads and writes. If unset, the cleaner throttles itself to run 1/16 of the time.
         log.cleaner.max.compaction.lag.ms | long | 9223372036854775807 | cluster-wide | [1,...]
             The maximum time before a record makes its log eligible for compaction.
         log.cleaner.min.cleanable.ratio | double | 0.5 | cluster-wide | [0,...,1]

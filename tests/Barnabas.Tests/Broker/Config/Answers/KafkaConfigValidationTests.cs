@@ -56,8 +56,8 @@ public sealed class KafkaConfigValidationTests
         if (Environment.GetEnvironmentVariable("BARNABAS_UPDATE") == "1")
         {
             File.WriteAllLines(ResultsPath, [
-                "# What Apache Kafka refuses of the values that ConfigQuestion.cs asks for; it takes all others.",
-                "# Written by BARNABAS_UPDATE=1 ./test --only tests --filter KafkaAnswers", .. lines]);
+                "# The values of ConfigValidationCase.cs that Apache Kafka rejects. It accepts all others.",
+                "# Written by BARNABAS_UPDATE=1 ./test --only tests --filter KafkaConfigValidation", .. lines]);
         }
 
         Assert.Equal(File.ReadAllLines(ResultsPath).Where(line => !line.StartsWith('#')), lines);

@@ -166,7 +166,7 @@ internal sealed class ModelQuorum
             "a voter does not follow the leader although the quorum was healthy");
     }
 
-    // A graceful shutdown usually leads to an election before the followers' fetch timeout.
+    // Stops the leader gracefully, to test elections that begin before the followers' fetch timeout.
     private void StopLeader()
     {
         var leader = Voters.Single(voter => voter.Leads);
