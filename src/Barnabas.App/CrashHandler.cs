@@ -15,7 +15,7 @@ internal static class CrashHandler
     /// <summary>Runs a command as the only work of the process, and returns its exit code.</summary>
     public static int Run(Func<int> command)
     {
-        MemoryLimit.ShareOneMallocArena();
+        MemoryLimit.ReduceThreadReservations();
 
         // The client's threads do not survive a failed allocation, and the command would wait for them forever.
         OutOfMemoryGuard.Install("The command was not completed. Raise the memory limit, for example with ulimit -v");

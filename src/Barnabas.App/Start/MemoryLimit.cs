@@ -8,7 +8,7 @@ namespace Barnabas.App.Start;
 /// </summary>
 internal static partial class MemoryLimit
 {
-    private const int MaxArenasOption = -8;
+    private const int MaxArenasOption = -8, ThreadStackBytes = 2 << 20;
 
     /// <summary>The lower of the container's limit and the address space limit, in bytes.</summary>
     public static long Bytes => Math.Min(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes, ResourceLimits.AddressSpaceBytes);
@@ -17,20 +17,28 @@ internal static partial class MemoryLimit
     public static long HeapBytes => Math.Min(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes, ResourceLimits.AddressSpaceBytes / 2);
 
     /// <summary>
-    /// Under <c>ulimit -v</c>, keeps glibc from reserving 64 MiB for each thread, which leaves no address space for their stacks.
+    /// Under <c>ulimit -v</c>, keeps glibc from reserving a 64 MiB arena and an 8 MiB stack for each thread. A command would otherwise
+    /// run out of address space when it starts a few more threads than usual.
     /// </summary>
-    public static void ShareOneMallocArena()
+    public static unsafe void ReduceThreadReservations()
     {
         try
         {
             if (ResourceLimits.AddressSpaceBytes != long.MaxValue)
             {
                 _ = SetMallocOption(MaxArenasOption, 1);
+
+                // pthread_attr_t has at most 64 bytes.
+                var attributes = stackalloc long[8];
+                if (InitThreadAttributes(attributes) == 0 && SetStackSize(attributes, ThreadStackBytes) == 0)
+                {
+                    _ = SetDefaultThreadAttributes(attributes);
+                }
             }
         }
         catch (Exception exception) when (exception is DllNotFoundException or EntryPointNotFoundException)
         {
-            // musl has no arenas.
+            // musl has no arenas, and its stacks are small.
         }
     }
 
@@ -38,4 +46,13 @@ internal static partial class MemoryLimit
     // musl.
     [LibraryImport("libc.so.6", EntryPoint = "mallopt")]
     private static partial int SetMallocOption(int option, int value);
+
+    [LibraryImport("libc.so.6", EntryPoint = "pthread_attr_init")]
+    private static unsafe partial int InitThreadAttributes(long* attributes);
+
+    [LibraryImport("libc.so.6", EntryPoint = "pthread_attr_setstacksize")]
+    private static unsafe partial int SetStackSize(long* attributes, nuint bytes);
+
+    [LibraryImport("libc.so.6", EntryPoint = "pthread_setattr_default_np")]
+    private static unsafe partial int SetDefaultThreadAttributes(long* attributes);
 }

@@ -20,8 +20,7 @@ internal static unsafe partial class OutOfMemoryGuard
     /// <param name="advice">The second half of the message. The default is for a broker.</param>
     public static void Install(
         string advice = "The broker exits; no acknowledged data is lost, and the next start recovers. Give it more memory, "
-            + "or reduce the number of "
-            + "groups, producers and partitions")
+            + "or reduce the number of groups, producers and partitions")
     {
         var megabytes = MemoryLimit.Bytes >> 20;
         _message = Encoding.UTF8.GetBytes($"barnabas: out of memory: the process reached its limit of {megabytes} MB. {advice}\n");
