@@ -5,7 +5,8 @@ namespace Barnabas.Conformance.Tools;
 
 public sealed class MemoryLimitTests
 {
-    [BrokerTheory(Need.Linux, Need.NativeProgram), InlineData(500_000), InlineData(1_000_000)]
+    // At 500,000 kB, the arenas that the runtime's own threads reserve during startup occasionally exhaust the limit.
+    [BrokerTheory(Need.Linux, Need.NativeProgram), InlineData(600_000), InlineData(1_000_000)]
     public void Produce_works_and_rejects_an_endless_line_in_a_limited_address_space(int kilobytes)
     {
         using var broker = BrokerProcess.Start();
