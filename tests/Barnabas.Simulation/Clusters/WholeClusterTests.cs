@@ -35,6 +35,7 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
 
     [Theory]
     [InlineData(2), InlineData(4)]
+    [Trait("Category", "Slow")]
     public void Same_seed_gives_the_same_history(ulong seed) => Assert.Equal(Run(seed).Hash, Run(seed).Hash);
 
     [Fact]
@@ -69,6 +70,7 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Clean_shutdown_loses_no_records_written_with_acks_1()
     {
         for (var seed = 0ul; seed < 20; seed++)

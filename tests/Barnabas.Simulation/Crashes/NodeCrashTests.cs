@@ -20,6 +20,7 @@ public sealed class NodeCrashTests
     public static TheoryData<string> Points => new(CrashPoints.All);
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Every_fault_point_is_reached()
     {
         var passed = Visits.Value.Select(visit => visit.Point).Concat(DirectoryCrashTests.Points)

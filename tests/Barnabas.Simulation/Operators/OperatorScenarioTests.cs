@@ -193,6 +193,7 @@ public sealed class OperatorScenarioTests
     }
 
     [Theory, InlineData(false), InlineData(true)]
+    [Trait("Category", "Slow")]
     public void Disk_of_the_last_leader_that_was_only_unmounted_serves_its_records_again(bool hasTwoDirectories)
     {
         var world = Start(ClusterLayout.OneController, hasTwoDirectories);

@@ -49,6 +49,7 @@ public sealed class ProgramTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task CLUSTER_ID_applies_only_to_a_new_cluster()
     {
         var data = Path.Combine(_folder, "d");

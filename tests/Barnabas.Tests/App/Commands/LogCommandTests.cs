@@ -9,6 +9,7 @@ public sealed class LogCommandTests(CommandShell shell)
     private static readonly string Value = "7".PadLeft(100, '0');
 
     [PeerFact(Need.Linux)]
+    [Trait("Category", "Slow")]
     public async Task Dumped_records_can_be_produced_again()
     {
         var data = shell.Broker.DataDirectory;

@@ -9,6 +9,7 @@ namespace Barnabas.Tests.App.Commands;
 public sealed class PipeTests(CommandShell shell)
 {
     [PeerFact(Need.Linux)]
+    [Trait("Category", "Slow")]
     public async Task Copy_through_a_pipe_preserves_bytes_headers_and_timestamps()
     {
         var random = new Random(7);
@@ -61,6 +62,7 @@ public sealed class PipeTests(CommandShell shell)
     }
 
     [PeerFact(Need.Linux)]
+    [Trait("Category", "Slow")]
     public async Task Partial_failure_gives_a_nonzero_exit_code()
     {
         var result = await shell.RunAsync("""
