@@ -1,4 +1,5 @@
 using Barnabas.Protocol.Records;
+using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.Log;
 
@@ -80,6 +81,12 @@ public sealed record LogConfig
 
     /// <summary><c>barnabas.flush.on.ack</c>: whether acknowledgments wait for a flush.</summary>
     public bool FlushOnAck { get; init; }
+
+    /// <summary>The settings of a schedule topic, or null for any other topic.</summary>
+    public ScheduleSettings? Schedule { get; init; }
+
+    /// <summary>Whether a schedule topic has this topic as its target. Records with time or action headers are then rejected.</summary>
+    public bool IsScheduleTarget { get; init; }
 
     /// <summary>
     /// The maximum number of records that may be acknowledged without a flush, as with Kafka's <c>flush.messages</c>.
