@@ -1,6 +1,8 @@
 using System.Globalization;
+using Barnabas.Cluster.Controller.Topics;
 using Barnabas.Log;
 using Barnabas.Protocol.Records;
+using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.Broker.Config;
 
@@ -31,10 +33,13 @@ public sealed class TopicConfig
     /// <summary>The value of <c>compression.type</c>: uncompressed, gzip, snappy, lz4, zstd or producer.</summary>
     public string CompressionType => Value("compression.type")!;
 
+    private bool IsSchedule => _overrides.ContainsKey(ScheduleSettings.TargetKey);
+
     /// <summary>Returns the effective value of a topic key, or null if it has none.</summary>
     public string? Value(string name)
     {
-        if (_overrides.TryGetValue(name, out var value))
+        // A Kafka controller does not enforce the locked values, so the stored ones may differ.
+        if ((IsSchedule && ScheduleTopics.LockedValues.TryGetValue(name, out var value)) || _overrides.TryGetValue(name, out value))
         {
             return value;
         }
@@ -91,8 +96,19 @@ public sealed class TopicConfig
             Preallocate = IsTrue("preallocate"),
             ProducerIdExpirationMs = _broker.Transactions.ProducerIdExpirationMs,
             FlushOnAck = IsTrue("barnabas.flush.on.ack"),
+            Schedule = IsSchedule ? ReadSchedule() : null,
         };
     }
+
+    private ScheduleSettings ReadSchedule() => new(Value(ScheduleSettings.TargetKey)!)
+    {
+        DelayMs = Long(ScheduleSettings.DelayKey),
+        MaxDelayMs = Long(ScheduleSettings.MaxDelayKey),
+        CheckTopic = Value(ScheduleSettings.CheckTopicKey),
+        CheckAfterMs = Long(ScheduleSettings.CheckAfterKey),
+        CheckIntervalMs = Long(ScheduleSettings.CheckIntervalKey),
+        CheckAttempts = (int)Long(ScheduleSettings.CheckAttemptsKey),
+    };
 
     private static string? Text(long? number) => number?.ToString(CultureInfo.InvariantCulture);
 

@@ -1,4 +1,3 @@
-
 namespace Barnabas.Cluster.Metadata;
 
 /// <summary>The types of configuration resources, numbered as in Kafka.</summary>
@@ -29,12 +28,19 @@ public sealed record ConfigImage(ConfigResource Resource, PersistentMap<string, 
 /// <summary>The dynamic configuration of all resources. Immutable; any thread may read it.</summary>
 public sealed class ConfigsImage
 {
-    public static readonly ConfigsImage Empty = new(PersistentMap<string, ConfigImage>.Empty(StringComparer.Ordinal));
+    public static readonly ConfigsImage Empty = new(PersistentMap<string, ConfigImage>.Empty(StringComparer.Ordinal), ScheduleIndex.Empty);
 
     private static readonly PersistentMap<string, string> NoValues = PersistentMap<string, string>.Empty(StringComparer.Ordinal);
     private readonly PersistentMap<string, ConfigImage> _byResource;
 
-    private ConfigsImage(PersistentMap<string, ConfigImage> byResource) => _byResource = byResource;
+    private ConfigsImage(PersistentMap<string, ConfigImage> byResource, ScheduleIndex schedules)
+    {
+        _byResource = byResource;
+        Schedules = schedules;
+    }
+
+    /// <summary>The schedule topics, indexed by the topics that they write to.</summary>
+    public ScheduleIndex Schedules { get; }
 
     /// <summary>All resources that have dynamic configuration, ordered by type and name.</summary>
     public IEnumerable<ConfigImage> All => _byResource.Values;
@@ -45,18 +51,21 @@ public sealed class ConfigsImage
     /// <summary>Returns the dynamic value of a key, or null.</summary>
     public string? Find(ConfigResource resource, string key) => GetValues(resource).Find(key);
 
-    /// <summary>Returns the resources whose configuration differs in <paramref name="after"/>.</summary>
+    /// <summary>
+    /// Returns the resources whose configuration differs in <paramref name="after"/>, and the topics that became or ceased to be a target.
+    /// </summary>
     internal IReadOnlyCollection<ConfigResource> ChangesTo(ConfigsImage after) =>
-        [.. _byResource.ChangesTo(after._byResource).Select(change => (change.After ?? change.Before)!.Resource)];
+    [
+        .. _byResource.ChangesTo(after._byResource).Select(change => (change.After ?? change.Before)!.Resource)
+            .Union(Schedules.GetChangedTargets(after.Schedules).Select(target => new ConfigResource(ConfigKind.Topic, target))),
+    ];
 
-    internal ConfigsImage With(ConfigResource resource, string key, string? value)
-    {
-        var before = GetValues(resource);
-        var after = value is null ? before.Remove(key) : before.Set(key, value);
-        return new ConfigsImage(after.Count == 0
-            ? _byResource.Remove(resource.Key)
-            : _byResource.Set(resource.Key, new ConfigImage(resource, after)));
-    }
+    internal ConfigsImage With(ConfigResource resource, string key, string? value) =>
+        With(resource, value is null ? GetValues(resource).Remove(key) : GetValues(resource).Set(key, value));
 
-    internal ConfigsImage Without(ConfigResource resource) => new(_byResource.Remove(resource.Key));
+    internal ConfigsImage Without(ConfigResource resource) => With(resource, NoValues);
+
+    private ConfigsImage With(ConfigResource resource, PersistentMap<string, string> values) => new(
+        values.Count == 0 ? _byResource.Remove(resource.Key) : _byResource.Set(resource.Key, new ConfigImage(resource, values)),
+        resource.Kind == ConfigKind.Topic ? Schedules.With(resource.Name, GetValues(resource), values) : Schedules);
 }

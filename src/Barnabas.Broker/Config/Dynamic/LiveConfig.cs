@@ -55,6 +55,9 @@ internal sealed class LiveConfig : IMetadataSubscriber
     }
 
     /// <summary>Returns the log configuration of a topic.</summary>
-    public LogConfig GetLogConfig(MetadataImage image, string topic) =>
-        _overrides.Log(Broker.GetTopicConfig(image.Configs.GetValues(new ConfigResource(ConfigKind.Topic, topic)).Entries).Log);
+    public LogConfig GetLogConfig(MetadataImage image, string topic)
+    {
+        var log = Broker.GetTopicConfig(image.Configs.GetValues(new ConfigResource(ConfigKind.Topic, topic)).Entries).Log;
+        return _overrides.Log(image.Configs.Schedules.IsTarget(topic) ? log with { IsScheduleTarget = true } : log);
+    }
 }

@@ -12,6 +12,8 @@ internal static class BarnabasKeys
             Whether records are flushed to disk before a produce request is acknowledged. Concurrent batches share one flush.
         barnabas.disk.reserve.bytes | long | -1 | cluster-wide | [-1,...]
             The free space below which a log directory rejects produce requests; -1 is 1% of the disk, at most 1 GiB; 0 disables it.
+        barnabas.schedule.memory.bytes | long | 134217728 | cluster-wide | [1,...]
+            The memory for the indexes of all schedule partitions on a broker. Records that do not fit are read from the log later.
         barnabas.replica.catchup.max.partitions | int | 4 | read-only | [1,...]
             The maximum number of lagging partitions that catch up concurrently from one leader. Internal topics are exempt.
         barnabas.replica.catchup.backoff.ratio | int | 2 | read-only | [0,...,100]
@@ -49,5 +51,19 @@ internal static class BarnabasKeys
         """
         barnabas.flush.on.ack | boolean | false | barnabas.flush.on.ack
             Whether records are flushed to disk before a produce request is acknowledged. Concurrent batches share one flush.
+        barnabas.schedule.target | string | null | -
+            The topic that receives this topic's records when they are due. Setting it turns this topic into a schedule topic.
+        barnabas.schedule.delay.ms | long | 0 | - | [0,...,3155760000000]
+            The delay of records that have no time header. A change also applies to the records that are waiting.
+        barnabas.schedule.delay.max.ms | long | 31622400000 | - | [0,...,3155760000000]
+            The longest delay that a record may request. The default is 366 days.
+        barnabas.schedule.check.topic | string | null | -
+            The topic that receives the checks of held records. Without it, records cannot be held.
+        barnabas.schedule.check.after.ms | long | 6000 | - | [0,...,3155760000000]
+            The time from the append of a held record to its first check.
+        barnabas.schedule.check.interval.ms | long | 30000 | - | [1,...,3155760000000]
+            The time between two checks of a held record, and between its last check and parking.
+        barnabas.schedule.check.attempts | int | 15 | - | [1,...,32767]
+            The number of checks after which a held record is parked.
         """u8;
 }
