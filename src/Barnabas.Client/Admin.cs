@@ -34,6 +34,7 @@ public sealed class Admin : IAsyncDisposable, IDisposable
         Quotas = new QuotaAdmin(calls);
         Users = new UserAdmin(calls);
         Tokens = new TokenAdmin(calls);
+        Schedules = new ScheduleAdmin(calls);
     }
 
     /// <summary>Manages topics, partitions and records.</summary>
@@ -68,6 +69,9 @@ public sealed class Admin : IAsyncDisposable, IDisposable
 
     /// <summary>Manages delegation tokens.</summary>
     public TokenAdmin Tokens { get; }
+
+    /// <summary>Creates schedule topics, and lists the records that wait in them.</summary>
+    public ScheduleAdmin Schedules { get; }
 
     /// <summary>Fails pending calls, and closes all connections.</summary>
     public ValueTask DisposeAsync() => _client.DisposeAsync();

@@ -59,14 +59,14 @@ internal sealed class Table(params string[] columns)
         var rows = _rows.Select(row => row.Select(FormatCell).ToArray()).Prepend([.. columns.Select(column => column.ToUpperInvariant())])
             .ToList();
         var widths = columns.Select((_, column) => rows.Max(row => row[column].Length)).ToArray();
+        var isNumber = columns.Select((_, column) => _rows.Exists(cells => cells[column] is long or int or double)).ToArray();
         var text = new StringBuilder();
         foreach (var row in rows)
         {
             for (var i = 0; i < row.Length; i++)
             {
                 // Numbers are right-aligned.
-                var isNumber = _rows.Exists(cells => cells[i] is long or int or double);
-                text.Append(isNumber ? row[i].PadLeft(widths[i]) : i + 1 < row.Length ? row[i].PadRight(widths[i]) : row[i])
+                text.Append(isNumber[i] ? row[i].PadLeft(widths[i]) : i + 1 < row.Length ? row[i].PadRight(widths[i]) : row[i])
                     .Append(i + 1 < row.Length ? "  " : "\n");
             }
         }

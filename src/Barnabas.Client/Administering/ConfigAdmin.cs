@@ -35,10 +35,16 @@ public sealed class ConfigAdmin
     /// <see cref="ConfigEntry.Inherited"/> applies.
     /// </summary>
     /// <exception cref="BarnabasException">A value is invalid, or the resource does not exist. Nothing was changed.</exception>
-    public async Task SetAsync(ConfigResource resource, IReadOnlyDictionary<string, string?> values, CancellationToken cancel = default)
+    public Task SetAsync(ConfigResource resource, IReadOnlyDictionary<string, string?> values, CancellationToken cancel = default) =>
+        SetAsync(resource, values, validateOnly: false, cancel);
+
+    /// <summary>Changes the given keys, or only lets the controller validate the change.</summary>
+    internal async Task SetAsync(
+        ConfigResource resource, IReadOnlyDictionary<string, string?> values, bool validateOnly, CancellationToken cancel)
     {
         var request = new IncrementalAlterConfigsRequest
         {
+            ValidateOnly = validateOnly,
             Resources =
             [
                 new()

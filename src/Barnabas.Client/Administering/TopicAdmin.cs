@@ -126,6 +126,15 @@ public sealed class TopicAdmin
         (await ListOffsetsAsync(partitions, Math.Max(time.ToUnixTimeMilliseconds(), 0), cancellationToken).ConfigureAwait(false))
             .Where(found => found.Value >= 0).ToDictionary();
 
+    /// <summary>Lets the controller validate a topic without creating it. An existing topic passes.</summary>
+    /// <exception cref="AdminException">The topic cannot be created.</exception>
+    internal Task ValidateAsync(NewTopic topic, CancellationToken cancellationToken) => _calls.SendAsync<CreateTopicsResponse>(
+        RequestTarget.Any, new CreateTopicsRequest { TimeoutMs = _calls.BrokerTimeoutMs, Topics = [ToRequest(topic)], ValidateOnly = true },
+        topic.Name,
+        response => AdminCalls.GetSingle(response.Topics) is { ErrorCode: not ErrorCode.TopicAlreadyExists } result
+            ? (result.ErrorCode, result.ErrorMessage) : (ErrorCode.None, null),
+        _calls.Begin(cancellationToken));
+
     private static CreateTopicsRequest.CreatableTopic ToRequest(NewTopic topic) => new()
     {
         Name = topic.Name,
