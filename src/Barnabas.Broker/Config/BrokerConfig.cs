@@ -5,8 +5,10 @@ using Barnabas.Broker.Config.Dynamic;
 using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.Config.Security;
 using Barnabas.Cluster.Controller.Security;
+using Barnabas.Cluster.Controller.Topics;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Log.Directories;
+using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.Broker.Config;
 
@@ -249,6 +251,15 @@ public sealed class BrokerConfig
             if (ConfigTable.Topic.TryFind(name, out var key) && ConfigRules.Validate(key, value) is null)
             {
                 valid[name] = value.Trim();
+            }
+        }
+
+        // A Kafka controller does not enforce the locked values, so the stored ones may differ.
+        if (valid.ContainsKey(ScheduleSettings.TargetKey))
+        {
+            foreach (var (name, value) in ScheduleTopics.LockedValues)
+            {
+                valid[name] = value;
             }
         }
 

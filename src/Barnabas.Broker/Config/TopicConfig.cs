@@ -1,5 +1,4 @@
 using System.Globalization;
-using Barnabas.Cluster.Controller.Topics;
 using Barnabas.Log;
 using Barnabas.Protocol.Records;
 using Barnabas.Protocol.Schedules;
@@ -33,13 +32,10 @@ public sealed class TopicConfig
     /// <summary>The value of <c>compression.type</c>: uncompressed, gzip, snappy, lz4, zstd or producer.</summary>
     public string CompressionType => Value("compression.type")!;
 
-    private bool IsSchedule => _overrides.ContainsKey(ScheduleSettings.TargetKey);
-
     /// <summary>Returns the effective value of a topic key, or null if it has none.</summary>
     public string? Value(string name)
     {
-        // A Kafka controller does not enforce the locked values, so the stored ones may differ.
-        if ((IsSchedule && ScheduleTopics.LockedValues.TryGetValue(name, out var value)) || _overrides.TryGetValue(name, out value))
+        if (_overrides.TryGetValue(name, out var value))
         {
             return value;
         }
@@ -96,11 +92,11 @@ public sealed class TopicConfig
             Preallocate = IsTrue("preallocate"),
             ProducerIdExpirationMs = _broker.Transactions.ProducerIdExpirationMs,
             FlushOnAck = IsTrue("barnabas.flush.on.ack"),
-            Schedule = IsSchedule ? ReadSchedule() : null,
+            Schedule = Value(ScheduleSettings.TargetKey) is { } target ? ReadSchedule(target) : null,
         };
     }
 
-    private ScheduleSettings ReadSchedule() => new(Value(ScheduleSettings.TargetKey)!)
+    private ScheduleSettings ReadSchedule(string target) => new(target)
     {
         DelayMs = Long(ScheduleSettings.DelayKey),
         MaxDelayMs = Long(ScheduleSettings.MaxDelayKey),

@@ -3,6 +3,7 @@ using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
 using Barnabas.Cluster.Controller;
+using Barnabas.Cluster.Controller.Topics;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Raft;
 using Barnabas.Cluster.StateMachines;
@@ -353,11 +354,22 @@ public sealed class QuorumDriver
             Loop.NowWallMs);
         _timers.Update();
         Post(() => _deadBrokers?.CheckAllBrokers());
+        Post(RepairTopicSettings);
         if (Node.Journal.Failure is { } failure)
         {
             Fail(failure);
         }
     }
+
+    private void RepairTopicSettings() => Decide(new ControllerOperation<object>(
+        (stateMachine, decision) => TopicSettingsRepair.Decide(stateMachine, decision),
+        (_, isUnfinished) =>
+        {
+            if (isUnfinished is true)
+            {
+                Post(RepairTopicSettings);
+            }
+        }));
 
     private void Commit(long highWatermark)
     {

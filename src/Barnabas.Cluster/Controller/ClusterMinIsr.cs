@@ -20,14 +20,14 @@ internal static class ClusterMinIsr
         if (configs.Find(ConfigResource.ClusterDefault, Key) is null)
         {
             var value = stateMachine.Settings.DefaultMinIsr.ToString(CultureInfo.InvariantCulture);
-            decision.Add(ConfigChanges.CreateRecord(ConfigResource.ClusterDefault, Key, value));
+            decision.Add(ImageRecords.CreateConfig(ConfigResource.ClusterDefault, Key, value));
         }
 
         foreach (var config in configs.All)
         {
             if (IsSingleBroker(config.Resource) && config.Values.Find(Key) is not null)
             {
-                decision.Add(ConfigChanges.CreateRecord(config.Resource, Key, null));
+                decision.Add(ImageRecords.CreateConfig(config.Resource, Key, null));
             }
         }
     }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Barnabas.Base;
 using Barnabas.Cluster.Controller.Partitions;
+using Barnabas.Cluster.Controller.Topics;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
@@ -14,13 +15,14 @@ public static class ConfigChanges
         ControllerStateMachine stateMachine, IncrementalAlterConfigsRequest request, Decision<MetadataRecord> decision)
     {
         var response = new IncrementalAlterConfigsResponse();
+        var image = new RequestImage(stateMachine.Image);
         foreach (var requested in request.Resources)
         {
             var resource = new ConfigResource((ConfigKind)requested.ResourceType, requested.ResourceName);
             var isDuplicate =
                 request.Resources.Count(r => r.ResourceType == requested.ResourceType && r.ResourceName == requested.ResourceName) > 1;
             var changes = requested.Configs.ConvertAll(c => new ConfigChange(c.Name, (ConfigChangeKind)c.ConfigOperation, c.Value));
-            var error = isDuplicate ? DuplicateResource : Change(stateMachine, resource, changes, request.ValidateOnly, decision);
+            var error = isDuplicate ? DuplicateResource : Change(stateMachine, image, resource, changes, request.ValidateOnly, decision);
             response.Responses.Add(new IncrementalAlterConfigsResponse.AlterConfigsResourceResponse
             {
                 ResourceType = requested.ResourceType,
@@ -38,21 +40,15 @@ public static class ConfigChanges
         ControllerStateMachine stateMachine, AlterConfigsRequest request, Decision<MetadataRecord> decision)
     {
         var response = new AlterConfigsResponse();
+        var image = new RequestImage(stateMachine.Image);
         foreach (var requested in request.Resources)
         {
             var resource = new ConfigResource((ConfigKind)requested.ResourceType, requested.ResourceName);
             var isDuplicate =
                 request.Resources.Count(r => r.ResourceType == requested.ResourceType && r.ResourceName == requested.ResourceName) > 1;
             var changes = requested.Configs.ConvertAll(c => new ConfigChange(c.Name, ConfigChangeKind.Set, c.Value));
-            if (changes.TrueForAll(change => change.Value is not null))
-            {
-                var kept = changes.Select(change => change.Key).ToHashSet(StringComparer.Ordinal);
-                changes.AddRange(stateMachine.Image.Configs.GetValues(resource).Entries
-                    .Where(entry => !kept.Contains(entry.Key))
-                    .Select(entry => new ConfigChange(entry.Key, ConfigChangeKind.Delete, null)));
-            }
-
-            var error = isDuplicate ? DuplicateResource : Change(stateMachine, resource, changes, request.ValidateOnly, decision);
+            var error = isDuplicate ? DuplicateResource : AddImplicitDeletions(stateMachine.Image, resource, changes);
+            error = error.IsNone ? Change(stateMachine, image, resource, changes, request.ValidateOnly, decision) : error;
             response.Responses.Add(new AlterConfigsResponse.AlterConfigsResourceResponse
             {
                 ResourceType = requested.ResourceType,
@@ -65,10 +61,13 @@ public static class ConfigChanges
         return response;
     }
 
-    /// <summary>Validates the changes to one resource and adds their records.</summary>
+    /// <summary>
+    /// Validates the changes to one resource and adds their records. <paramref name="newTopicId"/> is the ID of a topic that is being
+    /// created.
+    /// </summary>
     internal static ApiError Add(
-        ControllerStateMachine stateMachine, ConfigResource resource, IReadOnlyList<ConfigChange> changes,
-        Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine, RequestImage image, ConfigResource resource, IReadOnlyList<ConfigChange> changes,
+        Decision<MetadataRecord> decision, Uuid? newTopicId = null)
     {
         var current = stateMachine.Image.Configs.GetValues(resource);
         var outcome = stateMachine.Settings.ValidateConfig(resource, current, changes);
@@ -77,20 +76,29 @@ public static class ConfigChanges
             return new ApiError(outcome.Error, outcome.Message);
         }
 
-        if (ClusterMinIsr.Check(stateMachine, resource, changes, outcome.Values!) is { IsNone: false } error)
+        var values = new Dictionary<string, string>(outcome.Values!, StringComparer.Ordinal);
+        var topicId = resource.Kind == ConfigKind.Topic ? newTopicId ?? stateMachine.Image.Topics.Find(resource.Name)!.Id : (Uuid?)null;
+        var error = topicId is null
+            ? ClusterMinIsr.Check(stateMachine, resource, changes, values)
+            : ScheduleTopics.Apply(image, resource.Name, current, values);
+        if (!error.IsNone)
         {
             return error;
         }
 
         var before = decision.Count;
         var changesMinIsr = false;
-        foreach (var key in changes.Select(change => change.Key).Distinct(StringComparer.Ordinal))
+        foreach (var key in changes.Select(change => change.Key).Union(values.Keys, StringComparer.Ordinal))
         {
-            var value = outcome.Values!.GetValueOrDefault(key);
+            var value = values.GetValueOrDefault(key);
             if (value != current.Find(key))
             {
-                decision.Add(CreateRecord(resource, key, value));
+                decision.Add(ImageRecords.CreateConfig(resource, key, value));
                 changesMinIsr |= key == "min.insync.replicas";
+                if (topicId is { } id && TopicSettingBackups.IsBackedUp(key))
+                {
+                    decision.Add(ImageRecords.CreateBackup(id, key, value));
+                }
             }
         }
 
@@ -105,17 +113,31 @@ public static class ConfigChanges
         return ApiError.None;
     }
 
-    /// <summary>Creates the record that sets a key, or deletes it if <paramref name="value"/> is null.</summary>
-    internal static MetadataRecord CreateRecord(ConfigResource resource, string key, string? value) =>
-        new(ConfigRecord.RecordType, 0, new ConfigRecord
-        {
-            ResourceType = (sbyte)resource.Kind, ResourceName = resource.Name, Name = key, Value = value,
-        });
-
     private static readonly ApiError DuplicateResource = Invalid("Each resource must appear at most once.");
+
+    private static ApiError AddImplicitDeletions(MetadataImage image, ConfigResource resource, List<ConfigChange> changes)
+    {
+        // A broker adds the backups to this request, because a Kafka controller would delete them.
+        changes.RemoveAll(change => IsBackup(resource, change));
+        if (changes.TrueForAll(change => change.Value is not null))
+        {
+            var kept = changes.Select(change => change.Key).ToHashSet(StringComparer.Ordinal);
+            changes.AddRange(image.Configs.GetValues(resource).Entries
+                .Where(entry => !kept.Contains(entry.Key))
+                .Select(entry => new ConfigChange(entry.Key, ConfigChangeKind.Delete, null)));
+        }
+
+        return resource.Kind == ConfigKind.Topic && ScheduleTopics.FindTarget(image, resource.Name) is not null
+            ? ScheduleTopics.KeepOnReplace(resource.Name, changes)
+            : ApiError.None;
+    }
+
+    private static bool IsBackup(ConfigResource resource, ConfigChange change) =>
+        resource == ConfigResource.ClusterDefault && TopicSettingBackups.ParseBrokerKey(change.Key) is not null;
 
     private static ApiError Change(
         ControllerStateMachine stateMachine,
+        RequestImage image,
         ConfigResource resource,
         IReadOnlyList<ConfigChange> changes,
         bool validateOnly,
@@ -124,7 +146,7 @@ public static class ConfigChanges
         var error = CheckResource(stateMachine, resource);
         if (error.IsNone)
         {
-            error = CheckKeys(changes);
+            error = CheckKeys(resource, changes);
         }
 
         if (!error.IsNone)
@@ -133,7 +155,12 @@ public static class ConfigChanges
         }
 
         var before = decision.Count;
-        error = Add(stateMachine, resource, changes, decision);
+        error = Add(stateMachine, image, resource, changes, decision);
+        if (error.IsNone)
+        {
+            image.Accept(decision.Records[before..]);
+        }
+
         if (validateOnly || !error.IsNone)
         {
             decision.Truncate(before);
@@ -179,7 +206,7 @@ public static class ConfigChanges
             : ApiError.None;
     }
 
-    private static ApiError CheckKeys(IReadOnlyList<ConfigChange> changes)
+    private static ApiError CheckKeys(ConfigResource resource, IReadOnlyList<ConfigChange> changes)
     {
         var keys = new HashSet<string>(StringComparer.Ordinal);
         foreach (var change in changes)
@@ -187,6 +214,11 @@ public static class ConfigChanges
             if (!keys.Add(change.Key))
             {
                 return Invalid("Error due to duplicate config keys");
+            }
+
+            if (IsBackup(resource, change))
+            {
+                return Invalid($"{change.Key} is the backup of a topic setting. Change the setting on the topic instead.");
             }
 
             if (change.Kind is < ConfigChangeKind.Set or > ConfigChangeKind.Subtract)

@@ -1,3 +1,5 @@
+using Barnabas.Base;
+
 namespace Barnabas.Cluster.Metadata;
 
 /// <summary>The types of configuration resources, numbered as in Kafka.</summary>
@@ -28,19 +30,24 @@ public sealed record ConfigImage(ConfigResource Resource, PersistentMap<string, 
 /// <summary>The dynamic configuration of all resources. Immutable; any thread may read it.</summary>
 public sealed class ConfigsImage
 {
-    public static readonly ConfigsImage Empty = new(PersistentMap<string, ConfigImage>.Empty(StringComparer.Ordinal), ScheduleIndex.Empty);
+    public static readonly ConfigsImage Empty =
+        new(PersistentMap<string, ConfigImage>.Empty(StringComparer.Ordinal), ScheduleIndex.Empty, TopicSettingBackups.Empty);
 
     private static readonly PersistentMap<string, string> NoValues = PersistentMap<string, string>.Empty(StringComparer.Ordinal);
     private readonly PersistentMap<string, ConfigImage> _byResource;
 
-    private ConfigsImage(PersistentMap<string, ConfigImage> byResource, ScheduleIndex schedules)
+    private ConfigsImage(PersistentMap<string, ConfigImage> byResource, ScheduleIndex schedules, TopicSettingBackups backups)
     {
         _byResource = byResource;
         Schedules = schedules;
+        Backups = backups;
     }
 
     /// <summary>The schedule topics, indexed by the topics that they write to.</summary>
     public ScheduleIndex Schedules { get; }
+
+    /// <summary>The backups of topic settings. They are not among the values of <see cref="ConfigResource.ClusterDefault"/>.</summary>
+    public TopicSettingBackups Backups { get; }
 
     /// <summary>All resources that have dynamic configuration, ordered by type and name.</summary>
     public IEnumerable<ConfigImage> All => _byResource.Values;
@@ -63,9 +70,25 @@ public sealed class ConfigsImage
     internal ConfigsImage With(ConfigResource resource, string key, string? value) =>
         With(resource, value is null ? GetValues(resource).Remove(key) : GetValues(resource).Set(key, value));
 
+    /// <summary>
+    /// Changes a backup. The topic's setting follows its backup, which restores a setting that a Kafka snapshot lacks. A setting that
+    /// differs from its backup stays, because an older release changes only the topic key.
+    /// </summary>
+    /// <param name="topicId">The topic's ID.</param>
+    /// <param name="topic">The topic's name, or null if the topic was deleted.</param>
+    /// <param name="key">The topic key.</param>
+    /// <param name="value">The new value, or null to delete the backup.</param>
+    internal ConfigsImage WithBackup(Uuid topicId, string? topic, string key, string? value)
+    {
+        var resource = topic is null ? null : new ConfigResource(ConfigKind.Topic, topic);
+        var configs = resource is not null && Find(resource, key) == Backups.Find(topicId, key) ? With(resource, key, value) : this;
+        return new ConfigsImage(configs._byResource, configs.Schedules, Backups.With(topicId, key, value));
+    }
+
     internal ConfigsImage Without(ConfigResource resource) => With(resource, NoValues);
 
     private ConfigsImage With(ConfigResource resource, PersistentMap<string, string> values) => new(
         values.Count == 0 ? _byResource.Remove(resource.Key) : _byResource.Set(resource.Key, new ConfigImage(resource, values)),
-        resource.Kind == ConfigKind.Topic ? Schedules.With(resource.Name, GetValues(resource), values) : Schedules);
+        resource.Kind == ConfigKind.Topic ? Schedules.With(resource.Name, GetValues(resource), values) : Schedules,
+        Backups);
 }

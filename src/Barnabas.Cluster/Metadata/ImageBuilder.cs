@@ -142,8 +142,7 @@ internal sealed class ImageBuilder
         switch (record.Message)
         {
             case ConfigRecord config:
-                var resource = new ConfigResource((ConfigKind)config.ResourceType, config.ResourceName);
-                _image = _image with { Configs = _image.Configs.With(resource, config.Name, config.Value) };
+                _image = _image with { Configs = ApplyConfig(config) };
                 break;
             case FeatureLevelRecord feature:
                 CheckLevel(feature);
@@ -155,6 +154,18 @@ internal sealed class ImageBuilder
             default:
                 throw new MalformedException($"the metadata log contains a record of unsupported type {record.Type}");
         }
+    }
+
+    private ConfigsImage ApplyConfig(ConfigRecord config)
+    {
+        var resource = new ConfigResource((ConfigKind)config.ResourceType, config.ResourceName);
+        if (resource != ConfigResource.ClusterDefault || TopicSettingBackups.ParseBrokerKey(config.Name) is not var (topicId, key))
+        {
+            return _image.Configs.With(resource, config.Name, config.Value);
+        }
+
+        var topic = _open.GetValueOrDefault(topicId)?.Name ?? _image.Topics.Find(topicId)?.Name;
+        return _image.Configs.WithBackup(topicId, topic, key, config.Value);
     }
 
     private static void CheckLevel(FeatureLevelRecord feature)
@@ -224,6 +235,8 @@ internal sealed class ImageBuilder
     private sealed class TopicBuilder(string name, Uuid id, ImmutableArray<PartitionImage> partitions)
     {
         private readonly ImmutableArray<PartitionImage>.Builder _partitions = partitions.ToBuilder();
+
+        public string Name => name;
 
         public PartitionImage Get(int partition) =>
             (uint)partition < (uint)_partitions.Count ? _partitions[partition] : throw Missing("partition", $"{name}-{partition}");

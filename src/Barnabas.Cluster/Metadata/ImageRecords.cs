@@ -1,3 +1,4 @@
+using Barnabas.Base;
 using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Metadata;
@@ -14,6 +15,7 @@ public static class ImageRecords
             .Concat(version.HasControllerRegistration ? image.Controllers.Values.Select(controller => controller.ToRecord()) : [])
             .Concat(image.Topics.All.SelectMany(topic => GetTopicRecords(topic, version)))
             .Concat(image.Configs.All.SelectMany(GetConfigRecords))
+            .Concat(image.Configs.Backups.All.Select(backup => CreateBackup(backup.TopicId, backup.Key, backup.Value)))
             .Concat(image.Security.Quotas.Select(quota => new MetadataRecord(ClientQuotaRecord.RecordType, 0, quota)))
             .Concat(GetRemainingRecords(image));
     }
@@ -48,16 +50,19 @@ public static class ImageRecords
         }
     }
 
-    private static IEnumerable<MetadataRecord> GetConfigRecords(ConfigImage config)
-    {
-        foreach (var (key, value) in config.Values.Entries)
+    /// <summary>Creates the record that sets a key, or deletes it if <paramref name="value"/> is null.</summary>
+    internal static MetadataRecord CreateConfig(ConfigResource resource, string key, string? value) =>
+        new(ConfigRecord.RecordType, 0, new ConfigRecord
         {
-            yield return new MetadataRecord(ConfigRecord.RecordType, 0, new ConfigRecord
-            {
-                ResourceType = (sbyte)config.Resource.Kind, ResourceName = config.Resource.Name, Name = key, Value = value,
-            });
-        }
-    }
+            ResourceType = (sbyte)resource.Kind, ResourceName = resource.Name, Name = key, Value = value,
+        });
+
+    /// <summary>Creates the record that sets the backup of a topic key, or deletes it if <paramref name="value"/> is null.</summary>
+    internal static MetadataRecord CreateBackup(Uuid topicId, string key, string? value) =>
+        CreateConfig(ConfigResource.ClusterDefault, TopicSettingBackups.GetBrokerKey(topicId, key), value);
+
+    private static IEnumerable<MetadataRecord> GetConfigRecords(ConfigImage config) =>
+        config.Values.Entries.Select(entry => CreateConfig(config.Resource, entry.Key, entry.Value));
 
     private static IEnumerable<MetadataRecord> GetRemainingRecords(MetadataImage image)
     {

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Security.Authorization;
 using Barnabas.Messages;
@@ -29,35 +30,42 @@ internal static class ConfigAuthorizationRules
 
     public static RequestAuthorization Alter(Permissions permissions, AlterConfigsRequest request)
     {
-        var denied = Denials.RemoveDenied(request.Resources,
-            resource => Authorize(permissions, AclOperationCode.AlterConfigs, resource.ResourceType, resource.ResourceName));
+        var denied = Denials.RemoveWithMessages(request.Resources, resource => AuthorizeAlter(
+            permissions, resource.ResourceType, resource.ResourceName, resource.Configs.Select(config => (config.Name, config.Value))));
         return denied.Count == 0
             ? RequestAuthorization.Allowed
             : RequestAuthorization.WithAmendment<AlterConfigsResponse>(response => response.Responses.AddRange(
-            denied.ConvertAll(resource => new AlterConfigsResponse.AlterConfigsResourceResponse
+            denied.ConvertAll(denial => new AlterConfigsResponse.AlterConfigsResourceResponse
             {
-                ErrorCode = GetErrorCode(resource.ResourceType),
-                ErrorMessage = Denials.GetMessage(GetErrorCode(resource.ResourceType)),
-                ResourceType = resource.ResourceType,
-                ResourceName = resource.ResourceName,
+                ErrorCode = GetErrorCode(denial.Item.ResourceType),
+                ErrorMessage = denial.Message,
+                ResourceType = denial.Item.ResourceType,
+                ResourceName = denial.Item.ResourceName,
             })));
     }
 
     public static RequestAuthorization Alter(Permissions permissions, IncrementalAlterConfigsRequest request)
     {
-        var denied = Denials.RemoveDenied(request.Resources,
-            resource => Authorize(permissions, AclOperationCode.AlterConfigs, resource.ResourceType, resource.ResourceName));
+        var denied = Denials.RemoveWithMessages(request.Resources, resource => AuthorizeAlter(
+            permissions, resource.ResourceType, resource.ResourceName, resource.Configs
+                .Where(config => config.ConfigOperation != (sbyte)ConfigChangeKind.Delete).Select(config => (config.Name, config.Value))));
         return denied.Count == 0
             ? RequestAuthorization.Allowed
             : RequestAuthorization.WithAmendment<IncrementalAlterConfigsResponse>(response => response.Responses.AddRange(
-            denied.ConvertAll(resource => new IncrementalAlterConfigsResponse.AlterConfigsResourceResponse
+            denied.ConvertAll(denial => new IncrementalAlterConfigsResponse.AlterConfigsResourceResponse
             {
-                ErrorCode = GetErrorCode(resource.ResourceType),
-                ErrorMessage = Denials.GetMessage(GetErrorCode(resource.ResourceType)),
-                ResourceType = resource.ResourceType,
-                ResourceName = resource.ResourceName,
+                ErrorCode = GetErrorCode(denial.Item.ResourceType),
+                ErrorMessage = denial.Message,
+                ResourceType = denial.Item.ResourceType,
+                ResourceName = denial.Item.ResourceName,
             })));
     }
+
+    // Returns the message for a denial, or null.
+    private static string? AuthorizeAlter(Permissions permissions, sbyte type, string name, IEnumerable<(string, string?)> settings) =>
+        !Authorize(permissions, AclOperationCode.AlterConfigs, type, name) ? Denials.GetMessage(GetErrorCode(type))
+        : (ConfigKind)type == ConfigKind.Topic ? ScheduleRules.AuthorizeSettings(permissions, name, settings)
+        : null;
 
     // An unknown resource type is allowed here, because the handler rejects it.
     private static bool Authorize(Permissions permissions, AclOperationCode operation, sbyte type, string name) =>

@@ -23,6 +23,23 @@ internal static class Denials
         return denied;
     }
 
+    /// <summary>Removes the items for which <paramref name="findDenial"/> returns a message, and returns them with the messages.</summary>
+    public static List<(T Item, string Message)> RemoveWithMessages<T>(List<T> items, Func<T, string?> findDenial)
+    {
+        var denied = new List<(T, string)>();
+        items.RemoveAll(item =>
+        {
+            if (findDenial(item) is not { } message)
+            {
+                return false;
+            }
+
+            denied.Add((item, message));
+            return true;
+        });
+        return denied;
+    }
+
     /// <summary>Returns the authorization error for a resource type.</summary>
     public static ErrorCode GetErrorCode(ResourceKind kind) => kind switch
     {

@@ -20,6 +20,9 @@ internal static class TopicChangeRules
         var denied = permissions.IsAllowed(AclOperationCode.Create)
             ? []
             : TopicRules.RemoveDenied(permissions, AclOperationCode.Create, request.Topics, topic => topic.Name);
+        var messages = denied.ConvertAll(topic => (Item: topic, Message: "Authorization failed."));
+        messages.AddRange(Denials.RemoveWithMessages(request.Topics,
+            topic => ScheduleRules.AuthorizeSettings(permissions, null, topic.Configs.Select(config => (config.Name, config.Value)))));
         return RequestAuthorization.WithAmendment<CreateTopicsResponse>(response =>
         {
             foreach (var topic in response.Topics)
@@ -32,10 +35,11 @@ internal static class TopicChangeRules
                 }
             }
 
-            response.Topics.AddRange(denied.DistinctBy(topic => topic.Name).Select(topic => new CreateTopicsResponse.CreatableTopicResult
-            {
-                Name = topic.Name, ErrorCode = Forbidden, ErrorMessage = "Authorization failed.", Configs = [],
-            }));
+            response.Topics.AddRange(messages.DistinctBy(denial => denial.Item.Name).Select(denial =>
+                new CreateTopicsResponse.CreatableTopicResult
+                {
+                    Name = denial.Item.Name, ErrorCode = Forbidden, ErrorMessage = denial.Message, Configs = [],
+                }));
         });
     }
 
@@ -84,13 +88,17 @@ internal static class TopicChangeRules
     /// <summary>Adding partitions requires Alter on the topic.</summary>
     public static RequestAuthorization CreatePartitions(Permissions permissions, CreatePartitionsRequest request)
     {
-        var denied = TopicRules.RemoveDenied(permissions, AclOperationCode.Alter, request.Topics, topic => topic.Name);
+        var denied = TopicRules.RemoveDenied(permissions, AclOperationCode.Alter, request.Topics, topic => topic.Name)
+            .ConvertAll(topic => (topic.Name, Message: (string?)null));
+        denied.AddRange(Denials
+            .RemoveWithMessages(request.Topics, topic => ScheduleRules.AuthorizeGrowth(permissions, topic.Name, topic.Count))
+            .Select(denial => (denial.Item.Name, (string?)denial.Message)));
         return denied.Count == 0
             ? RequestAuthorization.Allowed
             : RequestAuthorization.WithAmendment<CreatePartitionsResponse>(response => response.Results.AddRange(
             denied.DistinctBy(topic => topic.Name).Select(topic => new CreatePartitionsResponse.CreatePartitionsTopicResult
             {
-                Name = topic.Name, ErrorCode = Forbidden,
+                Name = topic.Name, ErrorCode = Forbidden, ErrorMessage = topic.Message,
             })));
     }
 

@@ -69,7 +69,7 @@ public static class InternalTopicReplicas
         if (stateMachine.Image.Configs.Find(resource, ClusterMinIsr.Key) == "1")
         {
             var change = new ConfigChange(ClusterMinIsr.Key, ConfigChangeKind.Set, minIsr.ToString(CultureInfo.InvariantCulture));
-            ConfigChanges.Add(stateMachine, resource, [change], decision);
+            ConfigChanges.Add(stateMachine, new RequestImage(stateMachine.Image), resource, [change], decision);
         }
     }
 }

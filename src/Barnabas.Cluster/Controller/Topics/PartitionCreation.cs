@@ -4,7 +4,9 @@ using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 namespace Barnabas.Cluster.Controller.Topics;
 
-/// <summary>Decides CreatePartitions. Each topic succeeds or fails independently. Stateless.</summary>
+/// <summary>
+/// Decides CreatePartitions. Each topic succeeds or fails independently. A target and its schedule topics grow together. Stateless.
+/// </summary>
 public static class PartitionCreation
 {
     /// <summary>Adds partitions to the requested topics.</summary>
@@ -14,6 +16,7 @@ public static class PartitionCreation
         var response = new CreatePartitionsResponse();
         var names = new HashSet<string>(StringComparer.Ordinal);
         var duplicates = new HashSet<string>(request.Topics.Where(topic => !names.Add(topic.Name)).Select(topic => topic.Name));
+        var image = new RequestImage(stateMachine.Image);
         var added = 0;
         foreach (var topic in request.Topics)
         {
@@ -26,7 +29,12 @@ public static class PartitionCreation
             var before = decision.Count;
             var error = isDuplicate
                 ? new ApiError(ErrorCode.InvalidRequest, "Duplicate topic name.")
-                : Extend(stateMachine, topic, decision, ref added);
+                : Extend(stateMachine, image, request, topic, decision, ref added);
+            if (error.IsNone)
+            {
+                image.Accept(decision.Records[before..]);
+            }
+
             if (!error.IsNone || request.ValidateOnly)
             {
                 decision.Truncate(before);
@@ -43,54 +51,89 @@ public static class PartitionCreation
 
     private static ApiError Extend(
         ControllerStateMachine stateMachine,
+        RequestImage requestImage,
+        CreatePartitionsRequest request,
         CreatePartitionsRequest.CreatePartitionsTopic requested,
         Decision<MetadataRecord> decision,
         ref int added)
     {
-        var image = stateMachine.Image;
-        if (image.Topics.Find(requested.Name) is not { } topic)
+        if (stateMachine.Image.Topics.Find(requested.Name) is not { } topic)
         {
             return new ApiError(ErrorCode.UnknownTopicOrPartition, null);
         }
 
-        var (count, additional) = (topic.Partitions.Length, requested.Count - topic.Partitions.Length);
-        if (additional == 0)
+        var count = topic.Partitions.Length;
+        if (requested.Count == count)
         {
             return new ApiError(ErrorCode.InvalidPartitions, $"Topic already has {count} partition(s).");
         }
 
-        if (additional < 0)
+        if (requested.Count < count)
         {
             return new ApiError(ErrorCode.InvalidPartitions,
                 $"The topic {requested.Name} currently has {count} partition(s); {requested.Count} would not be an increase.");
         }
 
+        var growing = FindGrowing(requestImage.Current, requested.Name, requested.Count);
+        var total = growing.Sum(other => (long)requested.Count - other.Partitions.Length);
+
         // Kafka has no limit here and can run out of memory. Apply the per-request limit of CreateTopics.
-        if ((added += additional) > TopicCreation.MaxPartitionsPerRequest)
+        if (added + total > TopicCreation.MaxPartitionsPerRequest)
         {
-            return new ApiError(ErrorCode.PolicyViolation, "Excessively large number of partitions per request.");
+            return TopicCreation.ExcessivePartitions;
         }
 
-        if (stateMachine.Settings.ValidateCapacity(added) is { IsNone: false } capacityError)
+        var error = stateMachine.Settings.ValidateCapacity(added + (int)total);
+        for (var i = 0; error.IsNone && i < growing.Count; i++)
         {
-            added -= additional;
-            return capacityError;
+            var name = growing[i].Name;
+            var own = name == requested.Name ? requested : request.Topics.Find(t => t.Name == name && t.Count == requested.Count);
+            error = AddPartitions(stateMachine, growing[i], requested.Count, own?.Assignments, decision);
+            if (!error.IsNone && name != requested.Name)
+            {
+                return new ApiError(error.Error, $"The topic {name} must grow together with {requested.Name}, but cannot: {error.Message}");
+            }
         }
 
+        error = error.IsNone && total > 0 ? stateMachine.PartitionQuota.Acquire((int)total) : error;
+        added += error.IsNone ? (int)total : 0;
+        return error;
+    }
+
+    /// <summary>
+    /// Returns the topics that grow if a topic is extended to <paramref name="count"/> partitions: the topic itself, its target if that is
+    /// too small, and all smaller schedule topics of a target that grows. Keys then have the same partition in all of them.
+    /// </summary>
+    private static List<TopicImage> FindGrowing(MetadataImage image, string topic, int count)
+    {
+        var target = ScheduleTopics.FindTarget(image, topic) ?? topic;
+        IEnumerable<string> names = image.Topics.Find(target)?.Partitions.Length < count
+            ? [topic, target, .. image.Configs.Schedules.WithTarget(target)]
+            : [topic];
+        return [.. names.Distinct().Select(image.Topics.Find).OfType<TopicImage>().Where(found => found.Partitions.Length < count)];
+    }
+
+    private static ApiError AddPartitions(
+        ControllerStateMachine stateMachine,
+        TopicImage topic,
+        int count,
+        List<CreatePartitionsRequest.CreatePartitionsAssignment>? assignments,
+        Decision<MetadataRecord> decision)
+    {
+        var (image, first) = (stateMachine.Image, topic.Partitions.Length);
         var placed = new List<List<int>>();
-        var error = requested.Assignments is { } assignments
-            ? PlaceManually(image, topic, assignments, additional, placed)
-            : ReplicaPlacement.Place(image, stateMachine.Settings.Random, additional, topic.Partitions[0].Replicas.Length, placed);
-        error = error.IsNone ? stateMachine.PartitionQuota.Acquire(additional) : error;
+        var error = assignments is not null
+            ? PlaceManually(image, topic, assignments, count - first, placed)
+            : ReplicaPlacement.Place(image, stateMachine.Settings.Random, count - first, topic.Partitions[0].Replicas.Length, placed);
         for (var i = 0; error.IsNone && i < placed.Count; i++)
         {
-            if (ReplicaPlacement.NewPartition(image, topic.Id, count + i, placed[i]) is { } record)
+            if (ReplicaPlacement.NewPartition(image, topic.Id, first + i, placed[i]) is { } record)
             {
                 decision.Add(record);
                 continue;
             }
 
-            error = ReplicaPlacement.NoActiveReplica(count + i);
+            error = ReplicaPlacement.NoActiveReplica(first + i);
         }
 
         return error;

@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
+using Barnabas.Protocol.Schedules;
 namespace Barnabas.Cluster.Controller.Topics;
 
 /// <summary>Decides CreateTopics. Each topic succeeds or fails independently. Stateless.</summary>
@@ -10,29 +11,37 @@ public static class TopicCreation
     /// <summary>The maximum number of partitions that one request may create.</summary>
     public const int MaxPartitionsPerRequest = 10_000;
 
+    /// <summary>The error for a request that exceeds <see cref="MaxPartitionsPerRequest"/>.</summary>
+    internal static readonly ApiError ExcessivePartitions =
+        new(ErrorCode.PolicyViolation, "Excessively large number of partitions per request.");
+
     /// <summary>Validates and creates the requested topics.</summary>
     public static CreateTopicsResponse Decide(
         ControllerStateMachine stateMachine, CreateTopicsRequest request, Decision<MetadataRecord> decision)
     {
-        var response = new CreateTopicsResponse();
-        var image = stateMachine.Image;
+        var image = new RequestImage(stateMachine.Image);
         var isExcessive = CountPartitions(stateMachine.Settings, request) > MaxPartitionsPerRequest;
         var created = 0;
         var seen = new HashSet<string>(StringComparer.Ordinal);
         var duplicates = new HashSet<string>(request.Topics.Where(topic => !seen.Add(topic.Name)).Select(topic => topic.Name));
-        foreach (var topic in request.Topics)
+        var topics = request.Topics.DistinctBy(topic => topic.Name).ToList();
+        var response = new CreateTopicsResponse
         {
-            var isDuplicate = duplicates.Contains(topic.Name);
-            if (isDuplicate && !seen.Remove(topic.Name))
+            Topics = topics.ConvertAll(topic => new CreateTopicsResponse.CreatableTopicResult { Name = topic.Name, Configs = [] }),
+        };
+
+        // Schedule topics come last, because the same request may create their targets.
+        foreach (var (topic, result) in topics.Zip(response.Topics).OrderBy(pair => FindTarget(pair.First) is not null))
+        {
+            var before = decision.Count;
+            var error = duplicates.Contains(topic.Name) ? new ApiError(ErrorCode.InvalidRequest, "Duplicate topic name.")
+                : isExcessive ? ExcessivePartitions
+                : Create(stateMachine, image, topic, decision, result, ref created);
+            if (error.IsNone)
             {
-                continue;
+                image.Accept(decision.Records[before..]);
             }
 
-            var before = decision.Count;
-            var result = new CreateTopicsResponse.CreatableTopicResult { Name = topic.Name, Configs = [] };
-            var error = isDuplicate ? new ApiError(ErrorCode.InvalidRequest, "Duplicate topic name.")
-                : isExcessive ? new ApiError(ErrorCode.PolicyViolation, "Excessively large number of partitions per request.")
-                : Create(stateMachine, image, topic, decision, result, ref created);
             if (!error.IsNone || request.ValidateOnly)
             {
                 decision.Truncate(before);
@@ -40,11 +49,13 @@ public static class TopicCreation
 
             result.ErrorCode = error.Error;
             result.ErrorMessage = error.Message;
-            response.Topics.Add(result);
         }
 
         return response;
     }
+
+    private static string? FindTarget(CreateTopicsRequest.CreatableTopic topic) =>
+        topic.Configs.FindLast(config => config.Name == ScheduleSettings.TargetKey)?.Value?.Trim();
 
     private static long CountPartitions(ControllerSettings settings, CreateTopicsRequest request) => request.Topics.Sum(topic =>
         topic.Assignments.Count > 0 ? topic.Assignments.Count
@@ -52,12 +63,13 @@ public static class TopicCreation
 
     private static ApiError Create(
         ControllerStateMachine stateMachine,
-        MetadataImage image,
+        RequestImage requestImage,
         CreateTopicsRequest.CreatableTopic topic,
         Decision<MetadataRecord> decision,
         CreateTopicsResponse.CreatableTopicResult result,
         ref int created)
     {
+        var image = stateMachine.Image;
         var error = CheckName(image, topic.Name);
         if (!error.IsNone)
         {
@@ -66,14 +78,17 @@ public static class TopicCreation
 
         var id = NewId(stateMachine, image);
         decision.Add(new MetadataRecord(TopicRecord.RecordType, 0, new TopicRecord { Name = topic.Name, TopicId = id }));
-        error = AddConfigs(stateMachine, topic, decision);
+        error = AddConfigs(stateMachine, requestImage, topic, id, decision);
         if (!error.IsNone)
         {
             return error;
         }
 
         var placed = new List<List<int>>();
-        error = Place(stateMachine, image, topic, placed);
+        var target = FindTarget(topic) is { } name ? requestImage.Current.Topics.Find(name) : null;
+        error = Place(stateMachine, image, topic, target?.Partitions.Length ?? GetDefaultPartitions(stateMachine, topic.Name), placed);
+        error = error.IsNone && target is not null ? ScheduleTopics.CheckPartitions(topic.Name, placed.Count, target) : error;
+        error = error.IsNone && created + placed.Count > MaxPartitionsPerRequest ? ExcessivePartitions : error;
         error = error.IsNone ? stateMachine.Settings.ValidateCapacity(created + placed.Count) : error;
         error = error.IsNone ? stateMachine.PartitionQuota.Acquire(placed.Count) : error;
         for (var partition = 0; error.IsNone && partition < placed.Count; partition++)
@@ -97,6 +112,11 @@ public static class TopicCreation
 
         return error;
     }
+
+    // A target that is recreated needs a partition for each partition of its schedule topics.
+    private static int GetDefaultPartitions(ControllerStateMachine stateMachine, string topic) => stateMachine.Image.Configs.Schedules
+        .WithTarget(topic).Select(schedule => stateMachine.Image.Topics.Find(schedule)?.Partitions.Length ?? 0)
+        .Append(stateMachine.Settings.DefaultPartitions).Max();
 
     private static ApiError CheckName(MetadataImage image, string name)
     {
@@ -133,7 +153,8 @@ public static class TopicCreation
     }
 
     private static ApiError AddConfigs(
-        ControllerStateMachine stateMachine, CreateTopicsRequest.CreatableTopic topic, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine, RequestImage image, CreateTopicsRequest.CreatableTopic topic, Uuid id,
+        Decision<MetadataRecord> decision)
     {
         if (topic.Configs.Count == 0)
         {
@@ -153,11 +174,12 @@ public static class TopicCreation
         }
 
         var resource = new ConfigResource(ConfigKind.Topic, topic.Name);
-        return ConfigChanges.Add(stateMachine, resource, [.. changes.Values], decision);
+        return ConfigChanges.Add(stateMachine, image, resource, [.. changes.Values], decision, id);
     }
 
     private static ApiError Place(
-        ControllerStateMachine stateMachine, MetadataImage image, CreateTopicsRequest.CreatableTopic topic, List<List<int>> placed)
+        ControllerStateMachine stateMachine, MetadataImage image, CreateTopicsRequest.CreatableTopic topic, int defaultPartitions,
+        List<List<int>> placed)
     {
         if (topic.Assignments.Count > 0)
         {
@@ -176,7 +198,7 @@ public static class TopicCreation
         }
 
         var settings = stateMachine.Settings;
-        var partitions = topic.NumPartitions == -1 ? settings.DefaultPartitions : topic.NumPartitions;
+        var partitions = topic.NumPartitions == -1 ? defaultPartitions : topic.NumPartitions;
         var factor = topic.ReplicationFactor == -1 ? settings.DefaultReplicationFactor : topic.ReplicationFactor;
         return ReplicaPlacement.Place(image, settings.Random, partitions, factor, placed);
     }

@@ -89,6 +89,10 @@ public static class TopicDeletion
         if (deleted.Add(topic.Id))
         {
             decision.Add(new MetadataRecord(RemoveTopicRecord.RecordType, 0, new RemoveTopicRecord { TopicId = topic.Id }));
+            foreach (var backup in stateMachine.Image.Configs.Backups.FindAll(topic.Id))
+            {
+                decision.Add(ImageRecords.CreateBackup(topic.Id, backup.Key, null));
+            }
         }
 
         return ApiError.None;

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Broker.Network;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Messages;
@@ -10,6 +11,20 @@ namespace Barnabas.Broker.Handlers.Admin.Configs;
 public sealed class AlterConfigsHandler(AdminContext context)
     : ConfigsHandler<AlterConfigsRequest, AlterConfigsResource, AlterConfigsResponse>(context, ApiKey.AlterConfigs)
 {
+    /// <inheritdoc/>
+    protected override void Handle(Request request, AlterConfigsRequest message)
+    {
+        // A Kafka controller deletes every cluster-wide key that the request omits, and clients do not see the backups of topic settings.
+        if (message.Resources.Find(resource => resource is { ResourceType: (sbyte)ConfigKind.Broker, ResourceName: "" }) is { } cluster)
+        {
+            var listed = cluster.Configs.Select(config => config.Name).ToHashSet(StringComparer.Ordinal);
+            cluster.Configs.AddRange(Context.Image.Configs.Backups.All.Where(backup => !listed.Contains(backup.BrokerKey))
+                .Select(backup => new AlterConfigsRequest.AlterableConfig { Name = backup.BrokerKey, Value = backup.Value }));
+        }
+
+        base.Handle(request, message);
+    }
+
     /// <inheritdoc/>
     protected override List<AlterConfigsResource> GetResources(AlterConfigsRequest message) => message.Resources;
 
