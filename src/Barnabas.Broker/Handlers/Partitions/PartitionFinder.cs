@@ -24,6 +24,9 @@ internal sealed class PartitionFinder(ReplicaTable replicas, Func<MetadataImage>
     /// <summary>The replicas on this broker. Produce and Fetch check here first, and consult the metadata only on a miss.</summary>
     public ReplicaTable LocalReplicas => replicas;
 
+    /// <summary>The latest committed metadata.</summary>
+    public MetadataImage Image => image();
+
     /// <summary>Whether the topic exists in the metadata.</summary>
     public bool IsTopicKnown(string topic) => image().Topics.Find(topic) is not null;
 

@@ -50,6 +50,11 @@ internal sealed class ProduceHandler(
     public void Handle(Request request)
     {
         var view = ProduceRequestView.Parse(request.Body, 0, request.ApiVersion);
+        if (request.Allowance is not null && ReleaseClientId.IsValid(request.ClientId, partitions.Image))
+        {
+            request.ExemptIfBroker();
+        }
+
         var work = _pool.Rent();
         work.Begin(request, view);
         Read(view, work);
