@@ -152,7 +152,7 @@ public static class BatchCheck
     /// </summary>
     private static bool IsHeaderSufficient(in RecordBatchHeader header, in BatchRules rules)
     {
-        if (rules.KeysRequired || rules.MaxDecompressedRecordBytes < BatchRules.DefaultMaxDecompressedRecordBytes)
+        if (rules.KeysRequired || rules.IsScheduleTarget || rules.MaxDecompressedRecordBytes < BatchRules.DefaultMaxDecompressedRecordBytes)
         {
             return false;
         }

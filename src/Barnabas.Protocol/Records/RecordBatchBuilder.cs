@@ -130,4 +130,8 @@ public static class RecordHeaders
         output.WriteVarInt(value.Length);
         output.WriteSpan(value.Span);
     }
+
+    /// <summary>Returns the number of bytes that <see cref="Write"/> appends.</summary>
+    public static int GetSize(ReadOnlySpan<byte> key, OptionalBytes value) =>
+        RecordBatchBuilder.VarIntSize(key.Length) + key.Length + RecordBatchBuilder.VarIntSize(value.Length) + value.Span.Length;
 }

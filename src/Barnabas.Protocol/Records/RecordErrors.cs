@@ -49,6 +49,22 @@ public sealed class RecordErrors
         }
     }
 
+    internal void AddInvalid(int index, string message)
+    {
+        if (CountError())
+        {
+            Add(index, message);
+        }
+    }
+
+    internal void AddMisdirected(int index, in BatchRules rules)
+    {
+        if (CountError())
+        {
+            Add(index, $"topic {rules.Topic} is the target of a schedule topic; send records with time or action headers to that topic");
+        }
+    }
+
     internal void AddKeyMissing(int index, in BatchRules rules)
     {
         if (CountError())

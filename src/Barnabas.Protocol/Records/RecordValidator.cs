@@ -1,3 +1,6 @@
+using System.Runtime.CompilerServices;
+using Barnabas.Protocol.Schedules;
+
 namespace Barnabas.Protocol.Records;
 
 /// <summary>
@@ -84,6 +87,10 @@ internal ref struct RecordValidator
             {
                 RejectTimestamp(bytes[at..], timestamp);
             }
+            else if (_rules.IsScheduleTarget)
+            {
+                RejectIfMisdirected(bytes[at..]);
+            }
         }
 
         return RecordParseError.None;
@@ -101,7 +108,18 @@ internal ref struct RecordValidator
         return run.SizeBytes;
     }
 
-    // Parses the record again, so that the hot loop need not keep fields that only the error message uses.
+    // The next two methods parse the record again, so that the hot loop need not keep fields that only they use.
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private void RejectIfMisdirected(ReadOnlySpan<byte> bytes)
+    {
+        var record = default(RecordFields);
+        RecordFields.Read(bytes, 0, _maxRecordBytes, ref record);
+        if (ScheduleBatchCheck.HasInstruction(new Record(bytes, record).Headers))
+        {
+            (Errors ??= new RecordErrors()).AddMisdirected(Index, _rules);
+        }
+    }
+
     private void RejectTimestamp(ReadOnlySpan<byte> bytes, long timestamp)
     {
         var record = default(RecordFields);

@@ -1,0 +1,23 @@
+using Barnabas.Protocol.Records;
+
+namespace Barnabas.Protocol.Schedules;
+
+/// <summary>The limits that a target or check topic places on released records. Immutable.</summary>
+/// <param name="Topic">The topic's name.</param>
+/// <param name="MaxBatchBytes">The topic's maximum batch size.</param>
+/// <param name="KeysRequired">Whether the topic is compacted.</param>
+/// <param name="IsCheck">Whether the records are sent as checks, which have more headers.</param>
+public readonly record struct DestinationLimits(string Topic, int MaxBatchBytes, bool KeysRequired, bool IsCheck)
+{
+    // Upper bounds for a record's fixed fields and the headers that the broker adds. A check includes the longest possible topic name.
+    private const int ReleaseOverheadBytes = 120, CheckOverheadBytes = 480;
+
+    /// <summary>Returns an upper bound for the size of a released record.</summary>
+    public int GetRecordBytes(int payloadBytes) => payloadBytes + (IsCheck ? CheckOverheadBytes : ReleaseOverheadBytes);
+
+    /// <summary>Returns whether the topic accepts a batch that has only this record.</summary>
+    public bool Accepts(int payloadBytes, bool hasKey) => (hasKey || !KeysRequired) && payloadBytes <= MaxPayloadBytes;
+
+    /// <summary>The maximum size of a record's key, value and headers.</summary>
+    public int MaxPayloadBytes => MaxBatchBytes - RecordBatchHeader.HeaderBytes - GetRecordBytes(0);
+}

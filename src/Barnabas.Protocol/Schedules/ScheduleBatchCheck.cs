@@ -1,0 +1,69 @@
+using Barnabas.Protocol.Records;
+
+namespace Barnabas.Protocol.Schedules;
+
+/// <summary>The result of validating a batch for a schedule topic.</summary>
+/// <param name="Errors">The invalid records, or null.</param>
+/// <param name="HasHold">Whether a record is held.</param>
+/// <param name="HasDeliverable">Whether a record is more than a cancel, commit or rollback.</param>
+public readonly record struct ScheduleCheckResult(RecordErrors? Errors, bool HasHold, bool HasDeliverable);
+
+/// <summary>Validates the scheduling headers of produced records. Stateless.</summary>
+public static class ScheduleBatchCheck
+{
+    /// <summary>Validates the records of a batch for a schedule topic.</summary>
+    /// <param name="records">The uncompressed records, which <see cref="BatchCheck"/> has accepted.</param>
+    /// <param name="settings">The schedule topic's settings.</param>
+    /// <param name="nowMs">The append time.</param>
+    /// <param name="target">The target's limits, or null while the target does not exist.</param>
+    /// <param name="checkTopic">The check topic's limits, or null while it does not exist.</param>
+    public static ScheduleCheckResult Check(
+        RecordReader records, ScheduleSettings settings, long nowMs, DestinationLimits? target, DestinationLimits? checkTopic)
+    {
+        RecordErrors? errors = null;
+        var (hasHold, hasDeliverable) = (false, false);
+        while (records.TryRead(out var record))
+        {
+            var parsed = ScheduleRecord.Parse(record);
+            var isHold = parsed.Action == ScheduleAction.Hold;
+            (hasHold, hasDeliverable) = (hasHold || isHold, hasDeliverable || parsed.IsDeliverable);
+            var error = parsed.Error ?? CheckSettings(parsed, settings, nowMs)
+                ?? (parsed.IsDeliverable ? CheckLimits(target, parsed.PayloadBytes, record.Key.HasValue) : null)
+                ?? (isHold ? CheckLimits(checkTopic, parsed.PayloadBytes, record.Key.HasValue) : null);
+            if (error is not null)
+            {
+                (errors ??= new RecordErrors()).AddInvalid(records.Index - 1, error);
+            }
+        }
+
+        return new ScheduleCheckResult(errors, hasHold, hasDeliverable);
+    }
+
+    /// <summary>Returns whether a record has a time or action header.</summary>
+    internal static bool HasInstruction(RecordHeaderReader headers)
+    {
+        while (headers.TryRead(out var key, out _))
+        {
+            if (ScheduleHeaderNames.IsInstruction(ScheduleHeaderNames.Identify(key)))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    private static string? CheckSettings(in ScheduleRecord record, ScheduleSettings settings, long nowMs) =>
+        record.Journal.HasValue ? $"{ScheduleHeaders.Journal} is reserved for the broker"
+        : record.Action == ScheduleAction.Hold && settings.CheckTopic is null
+            ? $"hold needs a check topic; set {ScheduleSettings.CheckTopicKey} on the schedule topic"
+        : record.GetDueMs(nowMs, defaultDelayMs: 0) - nowMs is var delayMs && delayMs > settings.MaxDelayMs
+            ? $"the delay of {delayMs} ms exceeds {ScheduleSettings.MaxDelayKey}, which is {settings.MaxDelayMs}"
+        : null;
+
+    private static string? CheckLimits(DestinationLimits? destination, int payloadBytes, bool hasKey) =>
+        destination is not { } limits || limits.Accepts(payloadBytes, hasKey) ? null
+        : payloadBytes > limits.MaxPayloadBytes
+            ? $"the record has {payloadBytes} bytes, but max.message.bytes of topic {limits.Topic} leaves room for {limits.MaxPayloadBytes}"
+        : $"the record needs a key, because topic {limits.Topic} is compacted";
+}

@@ -1,0 +1,45 @@
+using System.Text;
+
+namespace Barnabas.Protocol.Schedules;
+
+/// <summary>The role of a record header in scheduling.</summary>
+internal enum ScheduleHeader : byte
+{
+    /// <summary>An application's header.</summary>
+    Other,
+    DeliverAt,
+    DelayMs,
+    DelayLevel,
+    Id,
+    Action,
+    Journal,
+
+    /// <summary>A header that the broker added in an earlier release or check.</summary>
+    Added,
+
+    /// <summary>An unknown header that starts like a time header. Ignoring it would deliver the record early.</summary>
+    Misspelled,
+}
+
+/// <summary>Recognizes the names in <see cref="ScheduleHeaders"/> without decoding them. Stateless.</summary>
+internal static class ScheduleHeaderNames
+{
+    public static ScheduleHeader Identify(ReadOnlySpan<byte> key) =>
+        !key.StartsWith("barnabas."u8) ? ScheduleHeader.Other
+        : Ascii.Equals(key, ScheduleHeaders.DelayMs) ? ScheduleHeader.DelayMs
+        : Ascii.Equals(key, ScheduleHeaders.DeliverAt) ? ScheduleHeader.DeliverAt
+        : Ascii.Equals(key, ScheduleHeaders.DelayLevel) ? ScheduleHeader.DelayLevel
+        : Ascii.Equals(key, ScheduleHeaders.Id) ? ScheduleHeader.Id
+        : Ascii.Equals(key, ScheduleHeaders.Action) ? ScheduleHeader.Action
+        : Ascii.Equals(key, ScheduleHeaders.Journal) ? ScheduleHeader.Journal
+        : key.StartsWith("barnabas.scheduled."u8) || Ascii.Equals(key, ScheduleHeaders.CheckAttempt) ? ScheduleHeader.Added
+        : key.StartsWith("barnabas.delay"u8) || key.StartsWith("barnabas.deliver"u8) ? ScheduleHeader.Misspelled
+        : ScheduleHeader.Other;
+
+    /// <summary>Returns whether a released record keeps the header.</summary>
+    public static bool IsKept(ScheduleHeader header) => header is ScheduleHeader.Other or ScheduleHeader.Id;
+
+    /// <summary>Returns whether the header asks for a delay or an action, which only a schedule topic can provide.</summary>
+    public static bool IsInstruction(ScheduleHeader header) =>
+        !IsKept(header) && header is not (ScheduleHeader.Journal or ScheduleHeader.Added);
+}
