@@ -81,6 +81,10 @@ public sealed class LogView
         }
     }
 
+    /// <summary>Returns the offsets and sizes of all segments but the active one, in order. The end offsets are exclusive.</summary>
+    public (long BaseOffset, long EndOffset, int SizeBytes)[] ListSealedSegments() =>
+        [.. Segments[..^1].Select((segment, index) => (segment.BaseOffset, GetNextOffset(index), segment.SizeBytes))];
+
     /// <summary>
     /// Returns whether the high watermark has reached the start of the given leader epoch. Until then, the high watermark can be lower than
     /// the one that a previous leader reported. Also returns false for a view from an earlier epoch.

@@ -142,6 +142,10 @@ public sealed class PartitionLog
         return AppendResult.Accepted(baseOffset, lastOffset, isAppendTime ? maxTimestamp : -1, _logStart, header.ProducerId);
     }
 
+    /// <summary>Returns whether a client's batch is a retry of one that the log already has.</summary>
+    public bool IsDuplicate(in RecordBatchHeader header) => header.HasProducerId
+        && _producers.Validate(header, default, AppendOrigin.Client, out var duplicate) == ErrorCode.None && duplicate is not null;
+
     /// <summary>Returns whether the producer has an open transaction in this epoch, and the offset of its latest marker or -1.</summary>
     public (bool IsOpen, long MarkerOffset) GetTransactionState(long producerId, short epoch) =>
         _producers.GetTransactionState(producerId, epoch);

@@ -210,7 +210,9 @@ public sealed class Loop
         }
     }
 
-    private void ReadClock() => (NowWallMs, NowUs) = (_clock.WallMs, _clock.MonotonicUs);
+    // The wall clock is read last. If time passes between the readings, an AgeClock then ignores this pair. In the other order, it would
+    // trust the pair and take the next one for a jump.
+    private void ReadClock() => (NowUs, NowWallMs) = (_clock.MonotonicUs, _clock.WallMs);
 
     /// <summary>
     /// Returns whether the host must be notified of an earlier due time. The exchange is atomic because the host may tick concurrently.

@@ -1,4 +1,5 @@
 using Barnabas.Base.Loops;
+using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Coordinators;
@@ -9,7 +10,9 @@ using Barnabas.Broker.Membership;
 using Barnabas.Broker.Metrics;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Peers;
+using Barnabas.Broker.Quotas;
 using Barnabas.Broker.Replication;
+using Barnabas.Broker.Schedules;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Log.Directories;
 
@@ -25,6 +28,7 @@ internal sealed class BrokerStage
     private readonly DirectoryReporter _reports;
     private readonly BrokerStageDependencies _dependencies;
     private readonly BrokerReplication _replication;
+    private readonly BrokerSchedules _schedules;
 
     /// <summary>
     /// Creates the components without opening a log, so that the coordinators and replication are subscribed before the first replica
@@ -45,12 +49,12 @@ internal sealed class BrokerStage
             metadata.Driver.Publisher.Image.Brokers.Find(brokerId)?.FindEndpoint(listener) is { } endpoint
             ? new HostAndPort(endpoint.Host, endpoint.Port)
             : null;
-        var peers = new PeerConnectionPool(
-            network.BrokerTransport, new Loop("coordinator-requests", threads.Io[0], clock), random.Split(),
-            $"broker-{config.NodeId}-coordinators")
-        {
-            Authentication = network.Sasl?.ToBrokers,
-        };
+        PeerConnectionPool CreatePeers(string loopName, string clientId, Randomness randomness) =>
+            new(network.BrokerTransport, new Loop(loopName, threads.Io[0], clock), randomness, clientId)
+            {
+                Authentication = network.Sasl?.ToBrokers,
+            };
+        var peers = CreatePeers("coordinator-requests", $"broker-{config.NodeId}-coordinators", random.Split());
         _dependencies = new BrokerStageDependencies(
             config, metadata.Live, metadata.Admin, Logs, threads, clock, random.Split(), () => lifecycle.BrokerEpoch, dependencies.Log,
             traffic)
@@ -65,6 +69,11 @@ internal sealed class BrokerStage
         Coordinators = new BrokerCoordinators(_dependencies);
         _replication = new BrokerReplication(_dependencies, network.BrokerTransport, network.Sasl?.ToBrokers);
         Logs.Replicas.Changed += _replication.OnReplica;
+        var releaseRandom = random.Split();
+        var releaseClientId = ReleaseClientId.Create(config.NodeId, metadata.Driver.Dependencies.Node.Controller.IncarnationId);
+        _schedules = new BrokerSchedules(
+            _dependencies, Coordinators.ProducerIds,
+            () => new BrokerConnections(CreatePeers("release-requests", releaseClientId, releaseRandom), FindAddress));
     }
 
     public LogManager Logs { get; }
@@ -88,6 +97,7 @@ internal sealed class BrokerStage
             publisher.SubscribeToChanges(_reports);
             publisher.SubscribeToChanges(_metadata.Lifecycle);
             publisher.SubscribeToChanges(_replication.IsrProposals);
+            publisher.SubscribeToChanges(_schedules);
             if (watcher is not null)
             {
                 publisher.SubscribeToChanges(watcher);
@@ -155,6 +165,7 @@ internal sealed class BrokerStage
     public void StopCoordinators()
     {
         Coordinators.Stop();
+        _schedules.Stop();
         _dependencies.Brokers.Close();
         MetricsConnections.Close();
     }

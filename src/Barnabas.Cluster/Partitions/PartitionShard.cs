@@ -34,6 +34,9 @@ public sealed class PartitionShard
     /// <summary>Runs the slow work for this shard's logs. Set once, before the first replica is created.</summary>
     internal LogMaintenance Maintenance { get; set; } = null!;
 
+    /// <summary>Creates the state machine of a schedule partition, on any thread. Set once, before the first replica is created.</summary>
+    internal Func<Replica, ReplicaStateMachine>? CreateScheduler { get; set; }
+
     /// <summary><c>replica.lag.time.max.ms</c>. Set once, before the first replica is created.</summary>
     public long MaxLagMs { get; set; } = 30_000;
 

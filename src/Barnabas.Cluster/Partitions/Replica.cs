@@ -50,6 +50,7 @@ public sealed class Replica
         _highWatermark = Math.Clamp(highWatermark, log.View.LogStartOffset, log.LogEndOffset);
         _highWatermark = NextHighWatermark();
         _publishedView = _log.Publish(_highWatermark);
+        AttachSchedulerIfNeeded();
     }
 
     /// <summary>The shard that owns this replica.</summary>
@@ -82,7 +83,7 @@ public sealed class Replica
     /// <summary>Schedules flushes and tracks jobs that use the log's files. Use only on the shard.</summary>
     internal ReplicaFlushes Flushes { get; }
 
-    /// <summary>The coordinator hosted on this partition, or null. Use only on the shard.</summary>
+    /// <summary>The coordinator or scheduler of this partition, or null. Use only on the shard.</summary>
     public ReplicaStateMachine? StateMachine { get; private set; }
 
     /// <summary>Whether acks=1 must wait for a flush or for the followers. Use only on the shard.</summary>
@@ -153,17 +154,19 @@ public sealed class Replica
             Followers.EndJoining();
         }
 
+        AttachSchedulerIfNeeded();
         StateMachine?.OnStateChanged(state);
         Touch();
     }
 
     /// <summary>
-    /// Schedules a flush of the records that a crash left above the recovery point, because they are visible and may be compacted. Call on
-    /// the shard.
+    /// Starts the scheduler, if there is one, and schedules a flush of the records that a crash left above the recovery point, because they
+    /// are visible and may be compacted. Call on the shard.
     /// </summary>
     internal void Begin()
     {
         Shard.Loop.CheckOwned();
+        StateMachine?.OnStateChanged(_state);
         if (_highWatermark < _log.LogEndOffset || _log.HasFlushWork)
         {
             Touch();
@@ -183,7 +186,7 @@ public sealed class Replica
     {
         Shard.Loop.CheckOwned();
         part.LeaderEpoch = _state.LeaderEpoch;
-        if (!CanAppend(part) || !CanJoinTransaction(part))
+        if (!CanAppend(part) || !CanJoinTransaction(part) || StateMachine?.Admit(part) == false)
         {
             return;
         }
@@ -193,6 +196,11 @@ public sealed class Replica
         if (part.Error == ErrorCode.None)
         {
             Touch();
+            if (!result.IsDuplicate)
+            {
+                StateMachine?.OnAppended(part.Batch.Span);
+            }
+
             if (part.Origin is AppendOrigin.TransactionEnd or AppendOrigin.TransactionEndV2)
             {
                 StateMachine?.OnTransactionEnded(result.ProducerId, part.IsCommit, result.BaseOffset);
@@ -566,6 +574,9 @@ public sealed class Replica
         part.IsHeld = true;
         return false;
     }
+
+    // Unlike a coordinator, a scheduler is attached together with the configuration, because it must validate the very first batch.
+    private void AttachSchedulerIfNeeded() => StateMachine ??= _state.Config.Schedule is null ? null : Shard.CreateScheduler?.Invoke(this);
 
     private void CompleteHandOverIfReplicated()
     {

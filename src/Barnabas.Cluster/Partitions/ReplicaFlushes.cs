@@ -44,7 +44,7 @@ internal sealed class ReplicaFlushes(Replica replica)
         else if (UnflushedCount > 0 && Config.FlushMs != long.MaxValue && _timer is not { IsSet: true })
         {
             var loop = replica.Shard.Loop;
-            _timer ??= new ActionTimer(FlushByTime);
+            _timer ??= new ActionTimer(FlushSoon);
             loop.Timers.Set(_timer, loop.DueIn(Config.FlushMs));
         }
     }
@@ -76,7 +76,8 @@ internal sealed class ReplicaFlushes(Replica replica)
         }
     }
 
-    private void FlushByTime()
+    /// <summary>Flushes the whole log, including the active segment, as soon as no other flush is running.</summary>
+    public void FlushSoon()
     {
         _isDue = true;
         replica.Touch();

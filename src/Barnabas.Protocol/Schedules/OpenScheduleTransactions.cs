@@ -24,7 +24,7 @@ public sealed class OpenScheduleTransactions : IDisposable
     /// The uncommitted records that are to be delivered. Actions apply to them too, because a producer learns that its transaction is
     /// committed before the marker is written, and may then cancel the record.
     /// </summary>
-    internal ScheduleIndex Entries { get; } = new();
+    internal ScheduleEntryIndex Entries { get; } = new();
 
     /// <summary>Returns whether an uncommitted action applies to a name.</summary>
     public bool HasAction(UInt128 name) => _actionCounts.ContainsKey(name);

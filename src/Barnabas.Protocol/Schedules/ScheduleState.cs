@@ -43,7 +43,7 @@ public sealed class ScheduleState : IDisposable
     public WaitingRecords Waiting { get; }
 
     /// <summary>All held and parked records, in the order of their next checks.</summary>
-    public ScheduleIndex Held { get; } = new();
+    public ScheduleEntryIndex Held { get; } = new();
 
     /// <summary>The number of parked records in <see cref="Held"/>.</summary>
     public int ParkedCount { get; private set; }
@@ -214,7 +214,7 @@ public sealed class ScheduleState : IDisposable
     {
         var cancels = action is ScheduleAction.Cancel or ScheduleAction.Replace;
         CancelCount += cancels ? 1 : 0;
-        ReadOnlySpan<ScheduleIndex> indexes = [Transactions.Entries, Held, Waiting.Next, Waiting.Distant];
+        ReadOnlySpan<ScheduleEntryIndex> indexes = [Transactions.Entries, Held, Waiting.Next, Waiting.Distant];
         foreach (var index in cancels ? indexes : indexes[..2])
         {
             index.FindByName(name, actionOffset, _matches);

@@ -26,12 +26,12 @@ public sealed class WaitingRecords : IDisposable
     internal WaitingRecords(ScheduleFloor floor, ScheduleFloor journalFloor) => (_floor, _journalFloor) = (floor, journalFloor);
 
     /// <summary>Every waiting record whose key is before <see cref="Horizon"/>.</summary>
-    public ScheduleIndex Next { get; } = new();
+    public ScheduleEntryIndex Next { get; } = new();
 
     /// <summary>
     /// The other waiting records that are located below <see cref="CompleteBelowOffset"/>. Their sort key is the offset, not the time.
     /// </summary>
-    public ScheduleIndex Distant { get; } = new();
+    public ScheduleEntryIndex Distant { get; } = new();
 
     /// <summary>The key from which records are missing in <see cref="Next"/>. It never increases.</summary>
     public ScheduleKey Horizon { get; private set; } = ScheduleKey.Infinite;

@@ -129,7 +129,7 @@ internal sealed class ProduceHandler(
                     failureMessage = frame.Message;
                 }
 
-                var error = isDenied
+                var error = isDenied || (permissions is not null && IsTargetDenied(part.Replica, permissions))
                     ? ErrorCode.TopicAuthorizationFailed
                     : ValidatePartition(frame, part.Replica, work.GetTopicName(part, cursor), cursor.Partition, acksError);
                 if (error != ErrorCode.None)
@@ -193,6 +193,10 @@ internal sealed class ProduceHandler(
         frame.IsTransactional && (!view.HasTransactionalId || permissions?.Authorize(
             AclOperationCode.Write, ResourceKind.TransactionalId, Encoding.UTF8.GetString(view.TransactionalId)) == false);
 
+    // A schedule topic writes to its target on the client's behalf.
+    private static bool IsTargetDenied(Replica? replica, Permissions permissions) => replica?.State.Config.Schedule is { } schedule
+        && !permissions.Authorize(AclOperationCode.Write, ResourceKind.Topic, schedule.Target);
+
     private static Permissions? GetPermissions(Request request) => request.Connection.Listener.Handlers.Authorizer?.GetPermissions(request);
 
     private BatchRules CreateRules(Replica replica, long nowMs)
@@ -207,6 +211,7 @@ internal sealed class ProduceHandler(
             TimestampBeforeMaxMs = config.TimestampBeforeMaxMs,
             TimestampAfterMaxMs = config.TimestampAfterMaxMs,
             KeysRequired = (config.Cleanup & Log.CleanupPolicy.Compact) != 0,
+            IsScheduleTarget = config.IsScheduleTarget,
             MaxBatchBytes = config.MaxMessageBytes,
             MaxDecompressedRecordBytes = config.MaxDecompressedMessageBytes,
             StoredCompression = config.StoredCompression,

@@ -7,7 +7,7 @@ namespace Barnabas.Protocol.Schedules;
 /// A set of entries that can be taken in key order, and found by original offset or by name. The entries are stored without gaps, so the
 /// memory follows their number. Allocates nothing per entry. Owned by the owner of its <see cref="ScheduleState"/>.
 /// </summary>
-public sealed class ScheduleIndex : IDisposable
+public sealed class ScheduleEntryIndex : IDisposable
 {
     /// <summary>The average memory for one entry, with its share of the heap and the hash tables.</summary>
     public const int BytesPerEntry = 96;

@@ -1,0 +1,37 @@
+using System.Collections.Concurrent;
+using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Dynamic;
+using Barnabas.Cluster.Controller;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Schedules;
+
+namespace Barnabas.Broker.Schedules;
+
+/// <summary>
+/// Looks up target and check topics. Each lookup is cached until the metadata changes, because every produced batch needs one, and a topic's
+/// configuration is costly to parse. Thread-safe.
+/// </summary>
+internal sealed class DestinationCache(MetadataPublisher metadata, LiveConfig config)
+{
+    private Generation? _generation;
+
+    /// <summary>Returns null for a topic that does not exist, is internal, or is itself a schedule topic.</summary>
+    public ScheduleDestination? Find(string topic)
+    {
+        var (image, broker) = (metadata.Image, config.Broker);
+        var generation = Volatile.Read(ref _generation);
+        if (generation is null || !ReferenceEquals(generation.Image, image) || generation.Broker != broker)
+        {
+            Volatile.Write(ref _generation, generation = new Generation(image, broker, new(StringComparer.Ordinal)));
+        }
+
+        return generation.Topics.TryGetValue(topic, out var destination) ? destination : generation.Topics[topic] = Read(image, topic);
+    }
+
+    private ScheduleDestination? Read(MetadataImage image, string name) =>
+        image.Topics.Find(name) is { } topic && !TopicNames.IsInternal(name) && config.GetLogConfig(image, name) is { Schedule: null } log
+            ? new ScheduleDestination(topic, log)
+            : null;
+
+    private sealed record Generation(MetadataImage Image, BrokerConfig Broker, ConcurrentDictionary<string, ScheduleDestination?> Topics);
+}

@@ -1,0 +1,197 @@
+using System.Runtime.InteropServices;
+using Barnabas.Base;
+using Barnabas.Base.Loops;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Protocol.Records;
+using Barnabas.Protocol.Schedules;
+
+namespace Barnabas.Cluster.Schedules;
+
+/// <summary>
+/// Selects the records that are due for the target or for the check topic, and journals their release under its producer ID. Records that
+/// cannot be delivered are parked instead. Owned by the replica's shard.
+/// </summary>
+internal sealed class ReleaseOpener(ScheduleLeader leader, RecordCarrier carrier, bool isCheck)
+{
+    private const int MaxRecords = 4096;
+    private const long PollMs = 100, ReportAfterMs = 10_000;
+
+    private readonly List<ScheduleEntry> _due = [], _undeliverable = [], _postponed = [];
+    private long _producerId = -1;
+    private int _nextSequence;
+    private (Uuid TopicId, int Partition) _producerDestination;
+    private bool _isAllocating;
+
+    /// <summary>The name of the destination, or null if there is no check topic.</summary>
+    public string? Topic => isCheck ? leader.Settings.CheckTopic : leader.Settings.Target;
+
+    public ScheduleDestination? FindDestination() => Topic is null ? null : leader.Dependencies.FindDestination(Topic);
+
+    /// <summary>Opens a release or starts to park records, if anything is due. Returns whether it did.</summary>
+    public bool TryStart(ScheduleState state)
+    {
+        var index = isCheck ? state.Held : state.Waiting.Next;
+        if (index.Count == 0 || index.First.IsParked)
+        {
+            return false;
+        }
+
+        // The ID is requested before anything is due, so that a release does not wait for the controller.
+        var hasProducerId = EnsureProducerId();
+        var nowMs = leader.Scheduler.NowMs;
+        if (index.First.TimeMs > nowMs)
+        {
+            leader.WakeIn(index.First.TimeMs - nowMs);
+            return false;
+        }
+
+        // While the destination is unavailable, no release is opened, so that the records can still be cancelled.
+        var destination = FindDestination();
+        var partition = leader.Replica.Partition.Partition;
+        partition = isCheck && destination is not null ? partition % destination.Topic.Partitions.Length : partition;
+        if ((hasProducerId ? DescribeOutage(destination, partition) : "the controller has not assigned a producer ID") is { } outage)
+        {
+            if (nowMs - index.First.TimeMs >= ReportAfterMs)
+            {
+                leader.ReportStalled(outage);
+            }
+
+            return false;
+        }
+
+        return TryBind(destination!, partition) && TryOpen(state, index, destination!, partition);
+    }
+
+    /// <summary>Opens a release again under a new producer ID, once that ID is available.</summary>
+    public void Reopen(ScheduleRelease release, ScheduleDestination destination)
+    {
+        if (_producerId == release.Identity.ProducerId)
+        {
+            _producerId = -1;
+        }
+
+        if (EnsureProducerId() && TryBind(destination, release.Identity.Partition))
+        {
+            _due.Clear();
+            foreach (var entry in release)
+            {
+                _due.Add(entry);
+            }
+
+            AppendRelease(leader.State!, release.Identity.Partition);
+        }
+    }
+
+    /// <summary>Gives up the producer ID, because the destination may not have the sequence numbers that were used.</summary>
+    public void DropProducerId() => _producerId = -1;
+
+    /// <summary>Returns why a partition cannot receive records, or null if it can.</summary>
+    public string? DescribeOutage(ScheduleDestination? destination, int partition) =>
+        Topic is null ? $"they are held, but {ScheduleSettings.CheckTopicKey} is not set"
+        : destination is null ? $"topic {Topic} does not exist or cannot receive released records"
+        : destination.Topic.Find(partition) is not { } image ? $"topic {Topic} has no partition {partition}"
+        : image.Leader == PartitionImage.NoLeader ? $"{Topic}-{partition} has no leader"
+        : null;
+
+    private bool TryOpen(ScheduleState state, ScheduleEntryIndex index, ScheduleDestination destination, int partition)
+    {
+        TakeDue(state, index, destination);
+        var parks = _undeliverable.Count > 0;
+
+        // Only a release to the target removes records from the state.
+        _postponed.AddRange(_undeliverable);
+        _postponed.AddRange(isCheck || parks ? _due : []);
+        _postponed.ForEach(entry => index.Add(entry));
+        if (parks)
+        {
+            return carrier.TryCopy([.. _undeliverable], parks: true);
+        }
+
+        if (_due.Count == 0)
+        {
+            leader.WakeIn(PollMs);
+            return false;
+        }
+
+        AppendRelease(state, partition);
+        return true;
+    }
+
+    /// <summary>Moves one batch of due entries from the index into the three lists.</summary>
+    private void TakeDue(ScheduleState state, ScheduleEntryIndex index, ScheduleDestination destination)
+    {
+        var (limits, nowMs) = (destination.GetLimits(isCheck), leader.Scheduler.NowMs);
+
+        // Compression can enlarge incompressible records slightly.
+        var maxBytes = Math.Min(leader.Journal.MaxBatchBytes, limits.MaxBatchBytes - (limits.MaxBatchBytes / 32));
+        long bytes = RecordBatchHeader.HeaderBytes;
+        _due.Clear();
+        _undeliverable.Clear();
+        _postponed.Clear();
+        while (index.Count > 0 && index.First is var entry && entry.TimeMs <= nowMs && _due.Count + _undeliverable.Count < MaxRecords)
+        {
+            var isDeliverable = (entry.Traits & ScheduleTraits.Undeliverable) == 0
+                && limits.Accepts(entry.PayloadBytes, (entry.Traits & ScheduleTraits.HasKey) != 0)
+                && !(isCheck && entry.Attempts >= leader.Settings.CheckAttempts);
+            var list = isDeliverable ? _due : state.Transactions.HasAction(entry.Name) ? _postponed : _undeliverable;
+            bytes += list == _postponed ? 0 : limits.GetRecordBytes(entry.PayloadBytes);
+            if (bytes > maxBytes && _due.Count + _undeliverable.Count > 0)
+            {
+                break;
+            }
+
+            list.Add(index.RemoveFirst());
+        }
+    }
+
+    // A journal record of this size fails only if the replica is offline or no longer leads. The state is then dropped, so the entries that
+    // were taken from it need not be restored.
+    private void AppendRelease(ScheduleState state, int partition)
+    {
+        var identity = new ReleaseIdentity(isCheck, partition, _producerId, _nextSequence);
+        _nextSequence = (_nextSequence + _due.Count) & int.MaxValue;
+        var error = leader.Journal.Append(writer =>
+            writer.AppendRelease(identity, state.Waiting.FirstKey, state.Settings.DelayMs, CollectionsMarshal.AsSpan(_due)));
+        Check.That(error == ErrorCode.None || leader.Replica.CheckLeader(-1) != ErrorCode.None);
+    }
+
+    /// <summary>
+    /// Binds the producer ID to its first destination, and replaces it for any other. If it wrote to several partitions, a new batch could
+    /// have the sequence numbers of an old one, and be discarded as a duplicate.
+    /// </summary>
+    private bool TryBind(ScheduleDestination destination, int partition)
+    {
+        if (_producerDestination == default || _producerDestination == (destination.Topic.Id, partition))
+        {
+            _producerDestination = (destination.Topic.Id, partition);
+            return true;
+        }
+
+        DropProducerId();
+        leader.Wake();
+        return false;
+    }
+
+    private bool EnsureProducerId()
+    {
+        if (_producerId < 0 && !_isAllocating)
+        {
+            _isAllocating = true;
+            leader.Dependencies.AllocateProducerId((error, id) => leader.Post(() => OnAllocated(error, id)));
+        }
+
+        return _producerId >= 0;
+    }
+
+    private void OnAllocated(ErrorCode error, long id)
+    {
+        if (error == ErrorCode.None)
+        {
+            (_producerId, _nextSequence, _producerDestination, _isAllocating) = (id, 0, default, false);
+        }
+        else
+        {
+            new LoopTimer(leader.Loop, () => leader.Post(() => _isAllocating = false)).Set(PollMs);
+        }
+    }
+}

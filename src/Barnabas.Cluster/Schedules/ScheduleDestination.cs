@@ -1,0 +1,22 @@
+using Barnabas.Cluster.Metadata;
+using Barnabas.Log;
+using Barnabas.Protocol.Records;
+using Barnabas.Protocol.Schedules;
+
+namespace Barnabas.Cluster.Schedules;
+
+/// <summary>A target or check topic, as of one metadata image. Immutable.</summary>
+public sealed record ScheduleDestination(TopicImage Topic, LogConfig Config)
+{
+    internal CompressionType Compression => Config.StoredCompression ?? CompressionType.None;
+
+    internal DestinationLimits GetLimits(bool isCheck)
+    {
+        var maxBytes = Math.Min(Config.MaxMessageBytes, Config.SegmentBytes);
+        return new DestinationLimits(
+            Topic.Name,
+            Compression == CompressionType.None ? maxBytes : Math.Min(maxBytes, Config.MaxDecompressedMessageBytes),
+            (Config.Cleanup & CleanupPolicy.Compact) != 0,
+            isCheck);
+    }
+}

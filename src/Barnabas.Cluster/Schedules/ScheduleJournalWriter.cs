@@ -1,0 +1,44 @@
+using Barnabas.Base;
+using Barnabas.Base.Bytes;
+using Barnabas.Cluster.Partitions;
+using Barnabas.Log;
+using Barnabas.Protocol.Records;
+using Barnabas.Protocol.Schedules;
+
+namespace Barnabas.Cluster.Schedules;
+
+/// <summary>
+/// Appends the leader's own records to a schedule partition. They change the state in the same way as a client's records: through the
+/// replica's append. Owned by the replica's shard.
+/// </summary>
+internal sealed class ScheduleJournalWriter(Scheduler scheduler)
+{
+    /// <summary>The size at which a batch of released or copied records is full.</summary>
+    public int MaxBatchBytes => Math.Min(1 << 20, scheduler.Replica.State.Config.SegmentBytes / 4);
+
+    /// <summary>Appends the records that <paramref name="write"/> adds, if there are any, as one atomic batch.</summary>
+    public ErrorCode Append(Action<ScheduledRecordWriter> write)
+    {
+        var (replica, nowMs) = (scheduler.Replica, scheduler.NowMs);
+        using var bytes = new ByteWriter();
+        using var batch = new RecordBatchBuilder(bytes);
+        using var writer = new ScheduledRecordWriter(batch, replica.Partition.Topic, replica.Partition.Partition, nowMs);
+        batch.Begin(new BatchOptions { LogAppendTimeMs = nowMs });
+        write(writer);
+        if (batch.Count == 0)
+        {
+            return ErrorCode.None;
+        }
+
+        batch.End();
+        var part = new PartitionAppend { Origin = AppendOrigin.Coordinator };
+        part.ReplaceBatch(bytes.Written);
+        replica.Append(part);
+
+        // The staged bytes must be written before they are freed.
+        replica.PublishStaged();
+        var error = part.Error;
+        part.Reset();
+        return error;
+    }
+}

@@ -1,0 +1,107 @@
+using Barnabas.Base;
+using Barnabas.Protocol.Schedules;
+
+namespace Barnabas.Cluster.Schedules;
+
+/// <summary>
+/// Frees the disk space of a schedule partition, which has no retention. It copies the few survivors of a log prefix to the end of the log,
+/// and advances the log start offset once that is safe. Retention then deletes the segments. Owned by the replica's shard.
+/// </summary>
+internal sealed class ScheduleTrimmer(ScheduleLeader leader, ScheduleLoader loader, RecordCarrier carrier)
+{
+    // The original offsets of the records to copy, in descending order.
+    private readonly List<long> _survivors = [];
+    private long _planAtUs = leader.Loop.DueIn(leader.Dependencies.TrimIntervalMs), _plannedEndOffset = -1;
+    private ScheduleState? _plannedState;
+    private Deletion? _deletion;
+    private bool _hasCopied;
+
+    /// <summary>Copies the next survivors, or plans the next trimming when it is time. Returns whether a copy has started.</summary>
+    public bool TryStart(ScheduleState state)
+    {
+        if (_survivors.Count == 0 && _deletion is null && (_hasCopied || leader.Loop.NowUs >= _planAtUs))
+        {
+            Plan(state);
+        }
+
+        var (entries, bytes) = (new List<ScheduleEntry>(), 0L);
+        for (; _survivors.Count > 0; _survivors.RemoveAt(_survivors.Count - 1))
+        {
+            if (state.TryFind(_survivors[^1], out var entry))
+            {
+                bytes += entry.PayloadBytes + TrimPlan.CopyOverheadBytes;
+                if (bytes > leader.Journal.MaxBatchBytes && entries.Count > 0)
+                {
+                    break;
+                }
+
+                entries.Add(entry);
+            }
+        }
+
+        _hasCopied |= entries.Count > 0;
+        return entries.Count > 0 && carrier.TryCopy([.. entries], parks: false);
+    }
+
+    /// <summary>Advances the log start offset if the records that made the prefix unnecessary can no longer be lost.</summary>
+    public void DeleteIfSafe()
+    {
+        // A replay would fail if the log start passed it.
+        var replica = leader.Replica;
+        if (_deletion is not { } deletion || loader.IsReplaying || replica.View.HighWatermark < deletion.CommittedOffset)
+        {
+            return;
+        }
+
+        if (replica.Log.RecoveryPoint < deletion.FlushedOffset)
+        {
+            replica.Flushes.FlushSoon();
+        }
+        else if (replica.DeleteRecords(deletion.Offset) is (ErrorCode.None, var logStartOffset))
+        {
+            loader.OnTrimmed(logStartOffset);
+            _deletion = null;
+        }
+    }
+
+    private void Plan(ScheduleState state)
+    {
+        var (view, endOffset) = (leader.Replica.View, leader.Replica.Log.LogEndOffset);
+        var followsCopies = _hasCopied;
+        (_planAtUs, _hasCopied) = (leader.Loop.DueIn(leader.Dependencies.TrimIntervalMs), false);
+        if (NeedsReplay(state, view.LogStartOffset))
+        {
+            loader.StartReplay();
+        }
+
+        if (endOffset == _plannedEndOffset && state == _plannedState)
+        {
+            return;
+        }
+
+        var plan = TrimPlan.Create(state, view);
+        (_plannedEndOffset, _plannedState) = (plan.CarryOffset > plan.FreeOffset ? -1 : endOffset, state);
+        if (plan.FreeOffset > view.LogStartOffset)
+        {
+            _deletion = new Deletion(plan.FreeOffset, endOffset, state.CarriedEndOffset);
+            DeleteIfSafe();
+        }
+
+        // Records that could not be copied wait for the next interval.
+        if (plan.CarryOffset > plan.FreeOffset && !followsCopies)
+        {
+            _survivors.AddRange(TrimPlan.ListEntries(state, plan.CarryOffset).Select(entry => entry.OriginalOffset));
+            _survivors.Sort(static (left, right) => right.CompareTo(left));
+        }
+    }
+
+    /// <summary>
+    /// Returns whether an incomplete state knows too little about the start of the log: all that it covers has been deleted, or many
+    /// records that are not in memory may have been cancelled.
+    /// </summary>
+    private bool NeedsReplay(ScheduleState state, long logStartOffset) => state.Waiting.CompleteBelowOffset != long.MaxValue
+        && (logStartOffset >= state.Waiting.CompleteBelowOffset || state.CancelCount - loader.CancelCountAtLoad > state.Waiting.Limit / 8);
+
+    /// <summary>A new log start offset, and the offsets that the high watermark and the recovery point must reach first.</summary>
+    private readonly record struct Deletion(long Offset, long CommittedOffset, long FlushedOffset);
+}
