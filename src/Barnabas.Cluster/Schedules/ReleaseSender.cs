@@ -6,9 +6,9 @@ using Barnabas.Protocol.Schedules;
 namespace Barnabas.Cluster.Schedules;
 
 /// <summary>
-/// Completes the open release: sends its batch until the destination acknowledges or permanently rejects it, and journals the outcome. Every
-/// attempt, on any leader, has the same producer ID and sequence numbers, so the destination stores the batch once. Owned by the replica's
-/// shard.
+/// Completes the open release: sends its batch until the destination acknowledges or permanently rejects it, and journals the outcome.
+/// Every attempt, on any leader, has the same producer ID and sequence numbers, so the destination stores the batch once. Owned by the
+/// replica's shard.
 /// </summary>
 internal sealed class ReleaseSender(ScheduleLeader leader, RecordCarrier carrier, ReleaseOpener releases, ReleaseOpener checks)
 {
@@ -108,7 +108,8 @@ internal sealed class ReleaseSender(ScheduleLeader leader, RecordCarrier carrier
     }
 
     /// <summary>Builds the batch in the background, without any records that DeleteRecords has removed, and returns their number.</summary>
-    private int BuildBatch(ScheduledRecordReader reader, ScheduleRelease release, ScheduleDestination destination, long nowMs, ByteWriter bytes)
+    private int BuildBatch(
+        ScheduledRecordReader reader, ScheduleRelease release, ScheduleDestination destination, long nowMs, ByteWriter bytes)
     {
         using var batch = new RecordBatchBuilder(bytes);
         using var writer = new ScheduledRecordWriter(batch, leader.Replica.Partition.Topic, leader.Replica.Partition.Partition, nowMs);

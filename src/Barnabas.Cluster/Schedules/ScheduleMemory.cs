@@ -3,9 +3,9 @@ using Barnabas.Protocol.Schedules;
 namespace Barnabas.Cluster.Schedules;
 
 /// <summary>
-/// Divides <c>barnabas.schedule.memory.bytes</c> among the schedule states of a broker, counted in entries. A state may use all free memory.
-/// When none is left, the states that exceed an equal share drop their later records. Held, parked and uncommitted records are pinned: they
-/// are never dropped. Thread-safe.
+/// Divides <c>barnabas.schedule.memory.bytes</c> among the schedule states of a broker, counted in entries. A state may use all free
+/// memory. When none is left, the states that exceed an equal share drop their later records. Held, parked and uncommitted records are
+/// pinned: they are never dropped. Thread-safe.
 /// </summary>
 /// <param name="getBudgetBytes">Returns the current budget.</param>
 public sealed class ScheduleMemory(Func<long> getBudgetBytes)

@@ -5,7 +5,9 @@ namespace Barnabas.Cluster.Schedules;
 
 /// <summary>How much of a schedule partition's log can be deleted. Immutable.</summary>
 /// <param name="FreeOffset">The offset below which no record is needed.</param>
-/// <param name="CarryOffset">The offset below which the surviving records are worth copying. At least <paramref name="FreeOffset"/>.</param>
+/// <param name="CarryOffset">
+/// The offset below which the surviving records are worth copying. At least <paramref name="FreeOffset"/>.
+/// </param>
 internal readonly record struct TrimPlan(long FreeOffset, long CarryOffset)
 {
     /// <summary>An estimate of what a copy takes in addition to its key, value and headers.</summary>

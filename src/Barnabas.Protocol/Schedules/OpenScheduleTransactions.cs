@@ -8,7 +8,9 @@ namespace Barnabas.Protocol.Schedules;
 /// <param name="Name">The name that the action applies to, or 0 if the record affects no other record.</param>
 internal readonly record struct UncommittedRecord(long Offset, ScheduleAction Action, UInt128 Name);
 
-/// <summary>The records of a schedule partition that wait for a transaction marker. Owned by the owner of its <see cref="ScheduleState"/>.</summary>
+/// <summary>
+/// The records of a schedule partition that wait for a transaction marker. Owned by the owner of its <see cref="ScheduleState"/>.
+/// </summary>
 public sealed class OpenScheduleTransactions : IDisposable
 {
     private readonly Dictionary<long, List<UncommittedRecord>> _byProducer = [];
@@ -41,7 +43,9 @@ public sealed class OpenScheduleTransactions : IDisposable
         }
     }
 
-    /// <summary>Ends a producer's transaction and returns its records in order. The caller removes them from <see cref="Entries"/>.</summary>
+    /// <summary>
+    /// Ends a producer's transaction and returns its records in order. The caller removes them from <see cref="Entries"/>.
+    /// </summary>
     internal ReadOnlySpan<UncommittedRecord> End(long producerId)
     {
         _byProducer.Remove(producerId, out var list);

@@ -1,6 +1,8 @@
 namespace Barnabas.Protocol.Schedules;
 
-/// <summary>The properties of a scheduled record. A record that is neither held nor parked is waiting. The journal stores the values.</summary>
+/// <summary>
+/// The properties of a scheduled record. A record that is neither held nor parked is waiting. The journal stores the values.
+/// </summary>
 [Flags]
 public enum ScheduleTraits : byte
 {
@@ -40,7 +42,9 @@ public readonly record struct ScheduleEntry
     /// <summary>The hash of the record's name, or 0 if it has none.</summary>
     public UInt128 Name { get; init; }
 
-    /// <summary>The offset at which the record was produced. It identifies the record, and does not change when the record is copied.</summary>
+    /// <summary>
+    /// The offset at which the record was produced. It identifies the record, and does not change when the record is copied.
+    /// </summary>
     public long OriginalOffset { get; init; }
 
     /// <summary>The earliest release time, in Unix milliseconds.</summary>

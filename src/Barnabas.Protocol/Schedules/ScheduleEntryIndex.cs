@@ -22,7 +22,9 @@ public sealed class ScheduleEntryIndex : IDisposable
     /// <summary>The entry with the lowest key. The index must not be empty.</summary>
     public ScheduleEntry First => this[_heap[0]];
 
-    /// <summary>Returns an entry by position, from 0 to <see cref="Count"/> - 1. The order is arbitrary, and any removal changes it.</summary>
+    /// <summary>
+    /// Returns an entry by position, from 0 to <see cref="Count"/> - 1. The order is arbitrary, and any removal changes it.
+    /// </summary>
     public ScheduleEntry this[int position]
     {
         get
@@ -77,7 +79,9 @@ public sealed class ScheduleEntryIndex : IDisposable
         _byName.Dispose();
     }
 
-    /// <summary>Replaces the contents of a list with the original offsets of the entries that have a name and are below an offset.</summary>
+    /// <summary>
+    /// Replaces the contents of a list with the original offsets of the entries that have a name and are below an offset.
+    /// </summary>
     internal void FindByName(UInt128 name, long belowOffset, List<long> originalOffsets)
     {
         originalOffsets.Clear();

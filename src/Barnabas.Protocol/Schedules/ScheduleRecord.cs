@@ -58,7 +58,8 @@ public ref struct ScheduleRecord
     public readonly bool HasTime => _time != ScheduleHeader.Other;
 
     /// <summary>RocketMQ's 18 delay levels, in seconds.</summary>
-    private static ReadOnlySpan<short> LevelSeconds => [1, 5, 10, 30, 60, 120, 180, 240, 300, 360, 420, 480, 540, 600, 1200, 1800, 3600, 7200];
+    private static ReadOnlySpan<short> LevelSeconds =>
+        [1, 5, 10, 30, 60, 120, 180, 240, 300, 360, 420, 480, 540, 600, 1200, 1800, 3600, 7200];
 
     /// <summary>Parses a record's headers. Allocates only for an error message.</summary>
     public static ScheduleRecord Parse(Record record)

@@ -3,7 +3,9 @@ using Barnabas.Base.Bytes;
 
 namespace Barnabas.Protocol.Schedules;
 
-/// <summary>The destination and producer sequence of a release. A resend repeats them, so that the destination detects a duplicate.</summary>
+/// <summary>
+/// The destination and producer sequence of a release. A resend repeats them, so that the destination detects a duplicate.
+/// </summary>
 /// <param name="IsCheck">Whether the batch goes to the check topic rather than the target.</param>
 /// <param name="Partition">The destination's partition.</param>
 /// <param name="ProducerId">The producer ID. Its epoch is always 0.</param>
@@ -39,7 +41,8 @@ public sealed class ScheduleRelease
 
     /// <summary>Writes the value of the journal header.</summary>
     public static void Write(
-        ByteWriter output, in ReleaseIdentity identity, ScheduleKey firstWaitingKey, long defaultDelayMs, ReadOnlySpan<ScheduleEntry> entries)
+        ByteWriter output, in ReleaseIdentity identity, ScheduleKey firstWaitingKey, long defaultDelayMs,
+        ReadOnlySpan<ScheduleEntry> entries)
     {
         output.WriteUInt8((byte)JournalType.Release);
         output.WriteBool(identity.IsCheck);

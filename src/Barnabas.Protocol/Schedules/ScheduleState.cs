@@ -12,7 +12,9 @@ namespace Barnabas.Protocol.Schedules;
 /// </summary>
 public sealed class ScheduleState : IDisposable
 {
-    /// <summary>The limit for a compressed batch. Only a batch that was stored before the topic became a schedule topic is compressed.</summary>
+    /// <summary>
+    /// The limit for a compressed batch. Only a batch that was stored before the topic became a schedule topic is compressed.
+    /// </summary>
     public const int MaxDecompressedBytes = 256 << 20;
 
     private readonly long _nameSeed;
@@ -91,7 +93,8 @@ public sealed class ScheduleState : IDisposable
         else
         {
             using var decompressed = new ByteWriter(body.Length);
-            if (RecordCompression.Decompress(header.Compression, body, decompressed, MaxDecompressedBytes) is var error and not ErrorCode.None)
+            if (RecordCompression.Decompress(
+                header.Compression, body, decompressed, MaxDecompressedBytes) is var error and not ErrorCode.None)
             {
                 throw new MalformedException($"the batch at offset {header.BaseOffset} cannot be decompressed: {error}");
             }

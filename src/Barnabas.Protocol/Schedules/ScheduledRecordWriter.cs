@@ -34,7 +34,9 @@ public sealed class ScheduledRecordWriter(RecordBatchBuilder batch, string topic
         Append(record.Key, record.Value);
     }
 
-    /// <summary>Appends a copy of a record for the schedule topic. A parked record without a name gets one, so that actions reach it.</summary>
+    /// <summary>
+    /// Appends a copy of a record for the schedule topic. A parked record without a name gets one, so that actions reach it.
+    /// </summary>
     public void AppendCarried(Record record, in CarriedRecord carried)
     {
         CopyHeaders(record, isReleased: false);
@@ -50,7 +52,8 @@ public sealed class ScheduledRecordWriter(RecordBatchBuilder batch, string topic
     }
 
     /// <summary>Appends the journal record that opens a release. See <see cref="ScheduleRelease.Write"/>.</summary>
-    public void AppendRelease(in ReleaseIdentity identity, ScheduleKey firstWaitingKey, long defaultDelayMs, ReadOnlySpan<ScheduleEntry> entries)
+    public void AppendRelease(
+        in ReleaseIdentity identity, ScheduleKey firstWaitingKey, long defaultDelayMs, ReadOnlySpan<ScheduleEntry> entries)
     {
         ScheduleRelease.Write(_value, identity, firstWaitingKey, defaultDelayMs, entries);
         AddHeader(ScheduleHeaders.Journal);
