@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using Barnabas.Client.Connections;
 using Barnabas.Client.Producing;
 using Barnabas.Client.Producing.Transactions;
+using Barnabas.Client.Scheduling;
 using Barnabas.Client.Serialization;
 using Barnabas.Client.Telemetry;
 using Barnabas.Protocol.Records;
@@ -37,6 +38,8 @@ public sealed class Producer<TKey, TValue> : IProducer<TKey, TValue>
         _values = values;
     }
 
+    internal ProducerCore Core => _core;
+
     /// <summary>The connections, for health checks.</summary>
     internal ClientCore Client => _core.Client;
 
@@ -52,6 +55,7 @@ public sealed class Producer<TKey, TValue> : IProducer<TKey, TValue>
     /// <param name="cancel">Cancels the wait. A record that is already in a batch is still sent.</param>
     /// <returns>The topic, partition and offset of the record.</returns>
     /// <exception cref="BarnabasException">The record was not written, or may not have been: the message states which.</exception>
+    /// <exception cref="ArgumentException">The record's delay, delivery time, name and action are inconsistent.</exception>
     public ValueTask<RecordPlace> SendAsync(ProduceRecord<TKey, TValue> record, CancellationToken cancel = default)
     {
         cancel.ThrowIfCancellationRequested();
@@ -60,13 +64,26 @@ public sealed class Producer<TKey, TValue> : IProducer<TKey, TValue>
         try
         {
             var hasKey = _keys.Serialize(record.Key, scratch.Key);
-            var hasValue = _values.Serialize(record.Value, scratch.Value);
-            foreach (var (name, value) in record.Headers ?? [])
+            var key = hasKey ? scratch.Key.Written : OptionalBytes.Null;
+            var needsScheduleTopic = record.NeedsScheduleTopic;
+            bool hasValue;
+            int headerCount;
+            if (needsScheduleTopic || record.Id is not null)
             {
-                scratch.AddHeader(name, value);
+                ScheduledRecordEncoder.Validate(record, key, _core.Sender.Settings);
+                hasValue = record.HasValue && _values.Serialize(record.Value, scratch.Value);
+                headerCount = ScheduledRecordEncoder.WriteHeaders(record, scratch);
+            }
+            else
+            {
+                hasValue = _values.Serialize(record.Value, scratch.Value);
+                headerCount = record.Headers?.Count ?? 0;
+                foreach (var (name, value) in record.Headers ?? [])
+                {
+                    scratch.AddHeader(name, value);
+                }
             }
 
-            var headerCount = record.Headers?.Count ?? 0;
             if (ClientTelemetry.Spans.HasListeners())
             {
                 span = SendSpan.Begin(record, _core.Client.Settings.ClientId, scratch, ref headerCount);
@@ -77,11 +94,13 @@ public sealed class Producer<TKey, TValue> : IProducer<TKey, TValue>
                 record.Partition ?? -1,
                 new SerializedRecord
                 {
-                    Key = hasKey ? scratch.Key.Written : OptionalBytes.Null,
+                    Key = key,
                     Value = hasValue ? scratch.Value.Written : OptionalBytes.Null,
                     Headers = scratch.Headers.Written,
                     HeaderCount = headerCount,
                     TimestampMs = (record.Timestamp ?? DateTimeOffset.UtcNow).ToUnixTimeMilliseconds(),
+                    Id = record.Id,
+                    NeedsScheduleTopic = needsScheduleTopic,
                 },
                 span,
                 cancel);

@@ -106,6 +106,13 @@ public sealed class ProducerOptions : ClientOptions
     /// </summary>
     public int MaxInFlight { get; set; } = 5;
 
+    /// <summary>
+    /// Whether a record with a delay, a delivery time or an action fails unless its topic is a schedule topic. Any other topic would
+    /// deliver the record immediately. The producer reads each topic's configuration once; without the DescribeConfigs permission, it warns
+    /// and sends. The default is true.
+    /// </summary>
+    public bool VerifyScheduleTopics { get; set; } = true;
+
     /// <summary>The compression codec (<c>compression.type</c>). The default is none.</summary>
     public CompressionType Compression { get; set; }
 
@@ -234,7 +241,7 @@ public sealed class ProducerOptions : ClientOptions
             MaxBlockMs = MaxBlockMs, EndTxnTimeoutMs = MaxBlockMs, DeliveryTimeoutMs = DeliveryTimeoutMs,
             DisposeTimeoutMs = DisposeTimeoutMs, MaxInFlight = MaxInFlight,
             Compression = Compression, CompressionLevel = CodecLevels.GetValueOrDefault(Compression, CompressionLevel), KeyHash = KeyHash,
-            KeylessSpread = KeylessSpread,
+            KeylessSpread = KeylessSpread, VerifiesScheduleTopics = VerifyScheduleTopics,
         };
     }
 

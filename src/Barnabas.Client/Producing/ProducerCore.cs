@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Client.Connections;
 using Barnabas.Client.Producing.Transactions;
+using Barnabas.Client.Scheduling;
 using Barnabas.Client.Telemetry;
 
 namespace Barnabas.Client.Producing;
@@ -25,7 +26,8 @@ internal sealed class ProducerCore : IAsyncDisposable
         _core = new ClientCore(connections, allowAutoCreateTopics: true);
         _sender = new BatchSender(_core, settings);
         _topics = new ProducerTopics(topic => new TopicQueues(topic, _sender, settings));
-        _unrouted = new UnroutedRecords(_sender, _topics);
+        ScheduleTopics = new VerifiedScheduleTopics(_core, settings);
+        _unrouted = new UnroutedRecords(_sender, _topics, ScheduleTopics);
         _deliveryTimeouts = new DeliveryTimeoutMonitor(_sender, () => _topics.Queues);
         _sender.OnBatchPending = _deliveryTimeouts.Start;
         if (settings.TransactionalId is not null)
@@ -43,6 +45,8 @@ internal sealed class ProducerCore : IAsyncDisposable
     public ClientCore Client => _core;
 
     public BatchSender Sender => _sender;
+
+    public VerifiedScheduleTopics ScheduleTopics { get; }
 
     /// <summary>
     /// Appends a record to a batch, and returns its result. Blocks for at most <c>max.block.ms</c> while memory is exhausted.
@@ -66,7 +70,8 @@ internal sealed class ProducerCore : IAsyncDisposable
 
         while (true)
         {
-            if (_topics.Find(topic) is { } queues && partition < queues.Partitions.Length)
+            if (_topics.Find(topic) is { IsPaused: false } queues && partition < queues.Partitions.Length
+                && (!record.NeedsScheduleTopic || ScheduleTopics.Contains(topic)))
             {
                 var queue = partition < 0 ? queues.Choose(record) : queues.Partitions[partition];
                 if (queue.TryAppend(record, isAdmitted: false, out var results, out var index))

@@ -49,6 +49,9 @@ internal sealed record ProducerSettings
 
     public int CompressionLevel { get; init; } = CompressionLevels.Default;
 
+    /// <inheritdoc cref="ProducerOptions.VerifyScheduleTopics"/>
+    public bool VerifiesScheduleTopics { get; init; } = true;
+
     public KeyHash KeyHash { get; init; }
 
     public KeylessSpread KeylessSpread { get; init; }

@@ -17,6 +17,12 @@ internal readonly ref struct SerializedRecord
     /// <summary>The timestamp in Unix milliseconds.</summary>
     public long TimestampMs { get; init; }
 
+    /// <summary>The record's name in a schedule topic, for the partitioner. The headers already contain it.</summary>
+    public string? Id { get; init; }
+
+    /// <summary>Whether the record has a time or an action, which any other topic would ignore.</summary>
+    public bool NeedsScheduleTopic { get; init; }
+
     /// <summary>An upper bound on the encoded size, at any position in a batch.</summary>
     public int MaxSize => Key.Span.Length + Value.Span.Length + Headers.Length + RecordEncoder.MaxOverhead;
 }

@@ -1,3 +1,4 @@
+using System.Text;
 using Barnabas.Base.Seams;
 using Barnabas.Client.Connections;
 using Barnabas.Client.Partitioners;
@@ -12,6 +13,7 @@ internal sealed class TopicQueues
     private readonly KeyHash _keyHash;
     private readonly KeylessPartitioner _keyless;
     private long[] _queuedBytes = [], _choosableBytes = [];
+    private volatile bool _isPaused;
 
     public TopicQueues(string name, BatchSender sender, ProducerSettings settings)
     {
@@ -22,6 +24,9 @@ internal sealed class TopicQueues
     }
 
     public string Name { get; }
+
+    /// <summary>Whether new records must wait in <see cref="UnroutedRecords"/>, so that they cannot overtake the records there.</summary>
+    public bool IsPaused { get => _isPaused; set => _isPaused = value; }
 
     /// <summary>The queues, indexed by partition. The array is replaced, never modified.</summary>
     public PartitionQueue[] Partitions { get; private set; } = [];
@@ -54,12 +59,17 @@ internal sealed class TopicQueues
         Partitions = partitions;
     }
 
-    /// <summary>Chooses a partition by the record's key, or by the strategy for records without one.</summary>
+    /// <summary>Chooses a partition by the record's key, by its ID, or by the strategy for records that have neither.</summary>
     public PartitionQueue Choose(in SerializedRecord record)
     {
         var partitions = Partitions;
         var chosen = KeyPartitioner.GetPartition(record.Key, _keyHash, partitions.Length);
-        if (chosen < 0)
+        if (chosen < 0 && record.Id is { } id)
+        {
+            // A later action must reach the same partition. The ID is hashed like a key, because a key can be the same name.
+            chosen = ChooseById(id, partitions.Length);
+        }
+        else if (chosen < 0)
         {
             lock (_lock)
             {
@@ -82,5 +92,13 @@ internal sealed class TopicQueues
                 _choosableBytes[partition] = _queuedBytes[partition];
             }
         }
+    }
+
+    private int ChooseById(string id, int partitions)
+    {
+        var length = Encoding.UTF8.GetByteCount(id);
+        var bytes = length <= 256 ? stackalloc byte[length] : new byte[length];
+        Encoding.UTF8.GetBytes(id, bytes);
+        return KeyPartitioner.GetPartition((ReadOnlySpan<byte>)bytes, _keyHash == KeyHash.None ? KeyHash.Murmur2 : _keyHash, partitions);
     }
 }

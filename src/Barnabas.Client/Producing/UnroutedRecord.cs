@@ -7,6 +7,10 @@ internal sealed class UnroutedRecord(in SerializedRecord record, int partition, 
     private readonly byte[] _headers = record.Headers.ToArray();
     private readonly int _headerCount = record.HeaderCount;
     private readonly long _timestampMs = record.TimestampMs;
+    private readonly string? _id = record.Id;
+
+    /// <inheritdoc cref="SerializedRecord.NeedsScheduleTopic"/>
+    public bool NeedsScheduleTopic { get; } = record.NeedsScheduleTopic;
 
     /// <summary>The requested partition, or -1 to let the partitioner choose.</summary>
     public int Partition => partition;
@@ -23,6 +27,6 @@ internal sealed class UnroutedRecord(in SerializedRecord record, int partition, 
     /// <summary>A view of the copied record.</summary>
     public SerializedRecord Bytes => new()
     {
-        Key = _key, Value = _value, Headers = _headers, HeaderCount = _headerCount, TimestampMs = _timestampMs,
+        Key = _key, Value = _value, Headers = _headers, HeaderCount = _headerCount, TimestampMs = _timestampMs, Id = _id,
     };
 }

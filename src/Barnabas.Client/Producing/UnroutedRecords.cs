@@ -1,25 +1,29 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Client.Connections;
+using Barnabas.Client.Scheduling;
 
 namespace Barnabas.Client.Producing;
 
 /// <summary>
-/// Holds records, in order, until the metadata of their topic or partition is known. Any thread may add a record. The client's loop either
-/// fails the records or moves them to their partition queues, ahead of later records.
+/// Holds records, in order, until the metadata of their topic or partition is known, and until a schedule topic is verified. Any thread may
+/// add a record. The client's loop either fails the records or moves them to their partition queues, ahead of later records.
 /// </summary>
 internal sealed class UnroutedRecords
 {
     private const int CheckIntervalMs = 100;
     private readonly Lock _lock = new();
     private readonly Dictionary<string, List<UnroutedRecord>> _records = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _verifying = new(StringComparer.Ordinal);
+    private readonly VerifiedScheduleTopics _scheduleTopics;
     private readonly BatchSender _sender;
     private readonly ProducerTopics _topics;
     private readonly LoopTimer _timer;
     private readonly List<Action> _onEmpty = [];
 
-    public UnroutedRecords(BatchSender sender, ProducerTopics topics)
+    public UnroutedRecords(BatchSender sender, ProducerTopics topics, VerifiedScheduleTopics scheduleTopics)
     {
+        _scheduleTopics = scheduleTopics;
         _sender = sender;
         _topics = topics;
         _timer = new LoopTimer(sender.Core.Loop, CheckDeadlines);
@@ -28,9 +32,12 @@ internal sealed class UnroutedRecords
     /// <summary>Adds a record. Returns false if its partition has become known in the meantime. Safe on any thread.</summary>
     public bool TryAdd(string topic, UnroutedRecord record)
     {
+        Action next;
         lock (_lock)
         {
-            if (_topics.Find(topic) is { } known && record.Partition < known.Partitions.Length)
+            var isUnverified = record.NeedsScheduleTopic && !_scheduleTopics.Contains(topic);
+            var known = _topics.Find(topic);
+            if (!isUnverified && known is { IsPaused: false } && record.Partition < known.Partitions.Length)
             {
                 return false;
             }
@@ -41,18 +48,23 @@ internal sealed class UnroutedRecords
             }
 
             records.Add(record);
-            if (records.Count > 1)
+            if (isUnverified && _verifying.Add(topic))
+            {
+                // The topic's metadata is requested only afterwards, because that request could create an ordinary topic of this name.
+                known?.IsPaused = true;
+                next = () => Task.Run(() => VerifyAsync(topic));
+            }
+            else if (records.Count == 1 && !_verifying.Contains(topic))
+            {
+                next = () => RequestMetadata(topic);
+            }
+            else
             {
                 return true;
             }
         }
 
-        _sender.Core.Run(() =>
-        {
-            _sender.Core.Metadata.AddTopic(topic);
-            _sender.Core.Metadata.Refresh();
-            _timer.Set(CheckIntervalMs);
-        });
+        _sender.Core.Run(next);
         return true;
     }
 
@@ -87,6 +99,11 @@ internal sealed class UnroutedRecords
         {
             foreach (var (topic, records) in _records)
             {
+                if (_verifying.Contains(topic))
+                {
+                    continue;
+                }
+
                 _sender.Core.Metadata.View.Topics.TryGetValue(topic, out var view);
                 Route(records, view);
                 FailExpired(records, topic, view);
@@ -112,6 +129,47 @@ internal sealed class UnroutedRecords
         }
     }
 
+    private void RequestMetadata(string topic)
+    {
+        _sender.Core.Metadata.AddTopic(topic);
+        _sender.Core.Metadata.Refresh();
+        _timer.Set(CheckIntervalMs);
+    }
+
+    private async Task VerifyAsync(string topic)
+    {
+        CallFailure? failure = null;
+        try
+        {
+            await _scheduleTopics.VerifyAsync(topic).ConfigureAwait(false);
+        }
+        catch (BarnabasException error)
+        {
+            failure = new CallFailure(error.Error, error.Message, error.InnerException);
+        }
+
+        _sender.Core.Run(() => OnVerified(topic, failure));
+    }
+
+    private void OnVerified(string topic, CallFailure? failure)
+    {
+        bool hasRecords;
+        lock (_lock)
+        {
+            _verifying.Remove(topic);
+            var records = _records.GetValueOrDefault(topic, []);
+            records.RemoveAll(record => failure is not null && record.NeedsScheduleTopic && Fail(record, failure));
+            hasRecords = records.Count > 0;
+        }
+
+        if (hasRecords)
+        {
+            RequestMetadata(topic);
+        }
+
+        CheckDeadlines();
+    }
+
     private void Route(List<UnroutedRecord> records, TopicView? view)
     {
         if (view is not { Partitions.Length: > 0 })
@@ -133,6 +191,7 @@ internal sealed class UnroutedRecords
         }
 
         records.RemoveAll(record => record.Partition < queues.Partitions.Length);
+        queues.IsPaused = false;
         _topics.Publish(queues);
     }
 

@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Client.Connections;
 using Barnabas.Client.Producing;
+using Barnabas.Client.Scheduling;
 using Barnabas.Client.Tests.Support;
 
 namespace Barnabas.Client.Tests.Producing;
@@ -19,7 +20,7 @@ public sealed class UnroutedRecordsTests(BrokersFixture brokers)
         await using var client = brokers.Connect(BrokerKind.Barnabas);
         var sender = new BatchSender(client, settings);
         var topics = new ProducerTopics(name => new TopicQueues(name, sender, settings));
-        var unrouted = new UnroutedRecords(sender, topics);
+        var unrouted = new UnroutedRecords(sender, topics, new VerifiedScheduleTopics(sender.Core, sender.Settings));
 
         var (isRefreshed, waiting) = await client.CallAsync(() =>
         {
