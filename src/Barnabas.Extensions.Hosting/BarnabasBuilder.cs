@@ -128,6 +128,42 @@ public sealed class BarnabasBuilder
         string groupId, string topic, Func<IReadOnlyList<ConsumeRecord<TKey, TValue>>, CancellationToken, ValueTask> handle,
         Action<HandlingOptions>? configure = null) => AddBatchHandler<TKey, TValue>(groupId, topic, configure, _ => handle);
 
+    /// <summary>
+    /// Registers a hosted consumer that resolves the checks of half messages with a checker class, in a new service scope for each check.
+    /// A check counts as processed only after the broker has acknowledged its outcome. A new group starts at the earliest offset.
+    /// </summary>
+    /// <param name="groupId">The consumer group, which all instances of the service share.</param>
+    /// <param name="checkTopic">The check topic, or a comma-separated list of check topics.</param>
+    /// <param name="configure">Sets the concurrency and retries. <see cref="HandlingOptions.Backoff"/> is not supported.</param>
+    public BarnabasBuilder AddTransactionChecker<
+        TKey, TValue, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TChecker>(
+        string groupId, string checkTopic, Action<HandlingOptions>? configure = null)
+        where TChecker : class, ITransactionChecker<TKey, TValue>
+    {
+        _services.TryAddScoped<TChecker>();
+        return AddHostedConsumer(groupId, checkTopic, Configure, CreateHandlers, forwardingAcks: Acks.All);
+
+        void Configure(HandlingOptions options)
+        {
+            options.Consumer.OffsetReset = OffsetReset.Earliest;
+            configure?.Invoke(options);
+            if (options.Backoff is not null)
+            {
+                // The schedule topic would replace the headers that identify the held record.
+                throw new ArgumentException($"The checker of group {groupId} cannot use Backoff. The broker repeats unresolved checks.");
+            }
+        }
+
+        static Handlers CreateHandlers(IServiceProvider services, FailedRecordForwarder forwarder) => new(new CheckHandler<TKey, TValue>(
+            async (check, cancellationToken) =>
+            {
+                await using var scope = services.CreateAsyncScope();
+                var checker = scope.ServiceProvider.GetRequiredService<TChecker>();
+                return await checker.CheckAsync(check, cancellationToken).ConfigureAwait(false);
+            },
+            CreateDeserializer<TKey, TValue>(services), forwarder, CreateLogger(services, "Barnabas.Consumer")).HandleAsync);
+    }
+
     private static ILogger CreateLogger(IServiceProvider services, string name) =>
         services.GetRequiredService<ILoggerFactory>().CreateLogger(name);
 
@@ -137,7 +173,7 @@ public sealed class BarnabasBuilder
     private BarnabasBuilder AddRecordHandler<TKey, TValue>(
         string groupId, string topic, Action<HandlingOptions>? configure,
         Func<IServiceProvider, Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask>> createHandler) =>
-        AddHostedConsumer(groupId, topic, configure, services =>
+        AddHostedConsumer(groupId, topic, configure, (services, _) =>
         {
             var (handle, deserializer) = (createHandler(services), CreateDeserializer<TKey, TValue>(services));
             return new Handlers((record, cancellationToken) => handle(deserializer.Deserialize(record), cancellationToken));
@@ -146,7 +182,7 @@ public sealed class BarnabasBuilder
     private BarnabasBuilder AddBatchHandler<TKey, TValue>(
         string groupId, string topic, Action<HandlingOptions>? configure,
         Func<IServiceProvider, Func<IReadOnlyList<ConsumeRecord<TKey, TValue>>, CancellationToken, ValueTask>> createHandler) =>
-        AddHostedConsumer(groupId, topic, configure, services =>
+        AddHostedConsumer(groupId, topic, configure, (services, _) =>
         {
             var (handle, deserializer) = (createHandler(services), CreateDeserializer<TKey, TValue>(services));
             return new Handlers(
@@ -155,7 +191,8 @@ public sealed class BarnabasBuilder
         });
 
     private BarnabasBuilder AddHostedConsumer(
-        string groupId, string topic, Action<HandlingOptions>? configure, Func<IServiceProvider, Handlers> createHandlers)
+        string groupId, string topic, Action<HandlingOptions>? configure,
+        Func<IServiceProvider, FailedRecordForwarder, Handlers> createHandlers, Acks? forwardingAcks = null)
     {
         // AddHostedService would deduplicate two consumers of the same class.
         _services.AddSingleton<IHostedService>(services =>
@@ -168,9 +205,10 @@ public sealed class BarnabasBuilder
 
             // A configured transactional ID belongs to the application's producer, which a second producer would fence.
             forwarding.TransactionalId = null;
+            forwarding.Acks = forwardingAcks ?? forwarding.Acks;
+            var forwarder = new FailedRecordForwarder(forwarding, groupId);
             var health = services.GetRequiredService<BarnabasHealthCheck>();
-            return new HostedConsumer(
-                topic, options, createHandlers(services), new FailedRecordForwarder(forwarding, groupId), health, logger);
+            return new HostedConsumer(topic, options, createHandlers(services, forwarder), forwarder, health, logger);
         });
         return this;
     }

@@ -33,8 +33,8 @@ public sealed class HandlingOptions
     public int MaxRetryDelayMs { get; set; } = 60_000;
 
     /// <summary>
-    /// The number of attempts after which a record is forwarded to <see cref="RetryTopics"/> or <see cref="DeadLetterTopic"/>. Without
-    /// either, attempts are unlimited. The default is 5.
+    /// The number of attempts after which a record is forwarded to <see cref="Backoff"/>, <see cref="RetryTopics"/> or
+    /// <see cref="DeadLetterTopic"/>. Without any of them, attempts are unlimited. The default is 5.
     /// </summary>
     public int MaxAttempts { get; set; } = 5;
 
@@ -80,6 +80,12 @@ public sealed class HandlingOptions
     /// failed record, so use retry topics only where order does not matter. No other group may use these topics. The default is none.
     /// </summary>
     public IList<RetryTopic> RetryTopics { get; } = [];
+
+    /// <summary>
+    /// Retries with exponential backoff through one schedule topic, instead of <see cref="RetryTopics"/>. Requires Barnabas brokers. The
+    /// default is null, for none.
+    /// </summary>
+    public BackoffOptions? Backoff { get; set; }
 
     /// <summary>
     /// The topic that receives a record after its last attempt, with its original key, value and headers, and added headers that describe

@@ -45,4 +45,11 @@ internal static partial class Log
         "A batch of {Count} records from {Partition} at offset {Offset} failed {Failures} times. Retrying in {DelayMs} ms")]
     public static partial void BatchFailed(
         ILogger logger, int count, string partition, long offset, int failures, long delayMs, Exception error);
+
+    [LoggerMessage(13, LogLevel.Warning, "{Partition} at offset {Offset} has failed. Retry {Retry} is scheduled in {Topic} after {Delay}")]
+    public static partial void RetryScheduled(
+        ILogger logger, string partition, long offset, int retry, string topic, TimeSpan delay, Exception error);
+
+    [LoggerMessage(14, LogLevel.Warning, "{Partition} at offset {Offset} is not a check, and is skipped. Subscribe only to check topics")]
+    public static partial void NotACheck(ILogger logger, string partition, long offset);
 }

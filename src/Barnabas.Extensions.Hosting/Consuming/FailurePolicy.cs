@@ -25,8 +25,8 @@ internal sealed class FailurePolicy(
         : null;
 
     /// <summary>
-    /// Forwards a failed record to the next retry or dead-letter topic. Returns false if the record must be retried in place, or if the
-    /// send failed.
+    /// Forwards a failed record to the next retry, schedule or dead-letter topic. Returns false if the record must be retried in place,
+    /// or if the send failed.
     /// </summary>
     public async ValueTask<bool> TryForwardAsync(RawRecord record, Exception error, int failures, CancellationToken cancellationToken)
     {
@@ -35,10 +35,25 @@ internal sealed class FailurePolicy(
             return false;
         }
 
+        // A record that was replayed from a dead-letter topic still has its old count, which only the retry topic may trust.
+        var backoff = options.Backoff;
+        var retries = backoff is not null && isRetryTopic ? FailedRecordForwarder.GetRetries(record) : 0;
+        topic = retries >= backoff?.MaxRetries ? options.DeadLetterTopic ?? topic : topic;
         try
         {
-            await forwarder.SendAsync(record, topic, error, failures, cancellationToken).ConfigureAwait(false);
-            Log.SentOn(logger, record.Partition.ToString(), record.Offset, failures, topic, error);
+            if (topic == backoff?.ScheduleTopic)
+            {
+                var delay = backoff.GetDelay(retries);
+                await forwarder.ScheduleAsync(record, backoff, delay, error, failures, retries + 1, cancellationToken)
+                    .ConfigureAwait(false);
+                Log.RetryScheduled(logger, record.Partition.ToString(), record.Offset, retries + 1, topic, delay, error);
+            }
+            else
+            {
+                await forwarder.SendAsync(record, topic, error, failures, retries, cancellationToken).ConfigureAwait(false);
+                Log.SentOn(logger, record.Partition.ToString(), record.Offset, failures, topic, error);
+            }
+
             return true;
         }
         catch (BarnabasException sendError)

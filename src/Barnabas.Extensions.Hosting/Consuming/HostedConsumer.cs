@@ -1,3 +1,4 @@
+using Barnabas.Client;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
@@ -32,19 +33,25 @@ internal sealed class HostedConsumer(
             throw new ArgumentException($"The consumer of group {options.Consumer.GroupId} has no topic. Pass at least one topic name.");
         }
 
+        options.Backoff?.Validate(options, names);
+
         // Only handled records are committed, which also satisfies enable.auto.offset.store=false.
         (options.Consumer.EnableAutoCommit, options.Consumer.ExpectsManualOffsetStore) = (true, false);
         LoggingListener.AddTo(options.Consumer, logger);
-        var instance = options.Consumer.GroupInstanceId;
+        var (instance, reset) = (options.Consumer.GroupInstanceId, options.Consumer.OffsetReset);
         Add(names, TimeSpan.Zero, 0);
-        for (var i = 0; i < options.RetryTopics.Count; i++)
+
+        // A retry topic has only this group's unfinished records, including those that arrived before its first committed offset.
+        options.Consumer.OffsetReset = OffsetReset.Earliest;
+        var retryTopics = options.Backoff is { } backoff ? [new RetryTopic(backoff.RetryTopic, TimeSpan.Zero)] : options.RetryTopics;
+        for (var i = 0; i < retryTopics.Count; i++)
         {
-            var (topic, delay) = options.RetryTopics[i];
+            var (topic, delay) = retryTopics[i];
             options.Consumer.GroupInstanceId = instance is null ? null : $"{instance}-{topic}";
             Add([topic], delay, i + 1);
         }
 
-        options.Consumer.GroupInstanceId = instance;
+        (options.Consumer.GroupInstanceId, options.Consumer.OffsetReset) = (instance, reset);
         return Task.CompletedTask;
     }
 
@@ -71,7 +78,8 @@ internal sealed class HostedConsumer(
 
     private void Add(string[] names, TimeSpan delay, int stage)
     {
-        var next = stage < options.RetryTopics.Count ? options.RetryTopics[stage].Topic : options.DeadLetterTopic;
+        var next = options.Backoff?.ScheduleTopic
+            ?? (stage < options.RetryTopics.Count ? options.RetryTopics[stage].Topic : options.DeadLetterTopic);
         var loop = new HandlingLoop(names, options, health, logger);
         _loops.Add(loop);
         var policy = new FailurePolicy(options, isRetryTopic: stage > 0, next, forwarder, loop.Health, logger);
