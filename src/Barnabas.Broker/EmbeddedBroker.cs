@@ -24,6 +24,12 @@ public sealed record EmbeddedBrokerOptions
     /// </summary>
     public TimeProvider TimeProvider { get; init; } = TimeProvider.System;
 
+    /// <summary>
+    /// Whether timeouts also elapse in real time while a custom <see cref="TimeProvider"/> is not advanced. Timestamps and the due times of
+    /// delayed records still follow only the provider. The default is false.
+    /// </summary>
+    public bool UseRealTimeTimeouts { get; init; }
+
     /// <summary>Broker configuration keys, such as <c>num.partitions</c>, which override the single-node defaults.</summary>
     public IReadOnlyDictionary<string, string> Config { get; init; } = new Dictionary<string, string>();
 
@@ -96,9 +102,7 @@ public sealed class EmbeddedBroker : IAsyncDisposable
             var node = await BrokerNode.StartAsync(new BrokerNodeOptions
             {
                 Config = BrokerConfig.FromSettings(CreateSettings(options, directory)),
-                Clock = ReferenceEquals(options.TimeProvider, TimeProvider.System)
-                    ? SystemClock.Instance
-                    : new SystemClock(options.TimeProvider),
+                Clock = RealTimeTimeouts.CreateClock(options.TimeProvider, options.UseRealTimeTimeouts),
                 OpensController = options.EnableControllerListener,
                 Faults = faults,
                 Log = options.LogOutput is { } output

@@ -19,9 +19,17 @@ public sealed record EmbeddedClusterOptions
     public string? DataDirectory { get; init; }
 
     /// <summary>The clock for the timestamps and timeouts of all nodes. The default is the system clock.</summary>
-    /// <remarks>With a custom provider, elections also need the clock to advance. Keep advancing it while you await a start, restart, stop
-    /// or leader change. Use steps of a few milliseconds, not much faster than real time, or the nodes time each other out.</remarks>
+    /// <remarks>With a custom provider, elections also need the clock to advance. Set <see cref="UseRealTimeTimeouts"/>, or keep advancing
+    /// the clock while you await a start, restart, stop or leader change. Then use steps of a few milliseconds, not much faster than real
+    /// time, or the nodes time each other out.</remarks>
     public TimeProvider TimeProvider { get; init; } = TimeProvider.System;
+
+    /// <summary>
+    /// Whether timeouts also elapse in real time while a custom <see cref="TimeProvider"/> is not advanced. The cluster then starts without
+    /// a step of the clock, and recovers from a step of any size. Timestamps and the due times of delayed records still follow only the
+    /// provider. The default is false.
+    /// </summary>
+    public bool UseRealTimeTimeouts { get; init; }
 
     /// <summary>
     /// Broker configuration keys, such as <c>num.partitions</c>, for every node. The defaults are
@@ -54,7 +62,7 @@ public sealed class EmbeddedCluster : IAsyncDisposable
         (ClusterId, DataDirectory, _isTemporary) = (plan.ClusterId, dataDirectory, options.DataDirectory is null);
         _partitions = new NetworkPartitions(plan.Nodes);
         _hasCustomClock = !ReferenceEquals(options.TimeProvider, TimeProvider.System);
-        var clock = _hasCustomClock ? new SystemClock(options.TimeProvider) : SystemClock.Instance;
+        var clock = RealTimeTimeouts.CreateClock(options.TimeProvider, options.UseRealTimeTimeouts);
         var log = options.LogOutput is { } output
             ? new OperatorLog(output, isJson: false, LogLevel.Info, options.TimeProvider)
             : OperatorLog.None;

@@ -10,6 +10,9 @@ public sealed class LoopHost : ILoopHost, IDisposable
 {
     // The minimum wait of the custom clock's timer. A shorter wait would be rounded down to zero.
     private const long MinCustomTimerWaitUs = 1000;
+
+    // Bounds the corrections of that timer for a clock that advances with every reading.
+    private const int MaxCustomTimerAttempts = 3;
     private readonly SystemClock _clock;
     private readonly BackgroundPool? _pool;
     private readonly ITimer? _customTimer;
@@ -161,9 +164,19 @@ public sealed class LoopHost : ILoopHost, IDisposable
         // Concurrent callers can arrive in any order, so each sets the timer to the currently earliest due time.
         lock (timer)
         {
-            var remainingUs = Volatile.Read(ref _earliestUs) - _clock.MonotonicUs;
-            var waitUs = remainingUs <= 0 ? 0 : Math.Clamp(remainingUs, minWaitUs, (long)int.MaxValue * 1000);
-            timer.Change(TimeSpan.FromMicroseconds(waitUs), Timeout.InfiniteTimeSpan);
+            // The wait is relative. If a test advances the clock between the reading and the change, the timer would miss that step.
+            var nowUs = _clock.MonotonicUs;
+            for (var attempt = 0; attempt < MaxCustomTimerAttempts; attempt++)
+            {
+                var remainingUs = Volatile.Read(ref _earliestUs) - nowUs;
+                var waitUs = remainingUs <= 0 ? 0 : Math.Clamp(remainingUs, minWaitUs, (long)int.MaxValue * 1000);
+                timer.Change(TimeSpan.FromMicroseconds(waitUs), Timeout.InfiniteTimeSpan);
+                (var beforeUs, nowUs) = (nowUs, _clock.MonotonicUs);
+                if (nowUs - beforeUs < MinCustomTimerWaitUs)
+                {
+                    return;
+                }
+            }
         }
     }
 
