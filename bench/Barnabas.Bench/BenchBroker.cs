@@ -66,10 +66,10 @@ internal sealed class BenchBroker : IDisposable
     }
 
     /// <summary>Returns the broker's resident memory in MiB.</summary>
-    public long ResidentMiB() => long.Parse(
-        File.ReadLines($"/proc/{_process.Id}/status").First(line => line.StartsWith("VmRSS:", StringComparison.Ordinal))
-            .Split(' ', StringSplitOptions.RemoveEmptyEntries)[1],
-        CultureInfo.InvariantCulture) / 1024;
+    public long ResidentMiB() => ReadStatusMiB("VmRSS:");
+
+    /// <summary>Returns the highest resident memory since the broker started, in MiB.</summary>
+    public long PeakResidentMiB() => ReadStatusMiB("VmHWM:");
 
     /// <summary>Shuts the broker down cleanly.</summary>
     public void Stop()
@@ -112,6 +112,11 @@ internal sealed class BenchBroker : IDisposable
         process.BeginErrorReadLine();
         return process;
     }
+
+    private long ReadStatusMiB(string field) => long.Parse(
+        File.ReadLines($"/proc/{_process.Id}/status").First(line => line.StartsWith(field, StringComparison.Ordinal))
+            .Split(' ', StringSplitOptions.RemoveEmptyEntries)[1],
+        CultureInfo.InvariantCulture) / 1024;
 
     private void WaitUntilReady(string data)
     {

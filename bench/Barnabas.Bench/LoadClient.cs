@@ -54,14 +54,17 @@ internal sealed class LoadClient : IDisposable
 
     /// <summary>Reads the response to the oldest pending request.</summary>
     public T Receive<T>(short version)
-        where T : IMessage<T>
+        where T : IMessage<T> => FrameCodec.DecodeResponse<T>(ReceiveFrame(), version, out _);
+
+    /// <summary>Returns the next response without its size prefix and without copying it. It is valid until the next call.</summary>
+    public ReadOnlySpan<byte> ReceiveFrame()
     {
         Fill(4);
         var length = BinaryPrimitives.ReadInt32BigEndian(_in.AsSpan(_inStart));
         _inStart += 4;
         Fill(length);
         _inStart += length;
-        return FrameCodec.DecodeResponse<T>(_in.AsSpan(_inStart - length, length), version, out _);
+        return _in.AsSpan(_inStart - length, length);
     }
 
     /// <summary>Checks that the broker responds.</summary>

@@ -1,5 +1,6 @@
 using Barnabas.Bench;
 using Barnabas.Bench.Coordinators;
+using Barnabas.Bench.Schedules;
 using BenchmarkDotNet.Configs;
 using BenchmarkDotNet.Jobs;
 using BenchmarkDotNet.Running;
@@ -18,6 +19,11 @@ if (args is ["access"])
 if (args is ["coordinators", .. var rest])
 {
     return CoordinatorBench.Run(rest);
+}
+
+if (args is ["schedule", .. var scheduleOptions])
+{
+    return ScheduleBench.Run(scheduleOptions);
 }
 
 // Run in-process, because building a project for each benchmark takes longer than the benchmarks themselves.
