@@ -1,4 +1,4 @@
-using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Dynamic;
 using Barnabas.Cluster.Controller;
@@ -22,10 +22,17 @@ internal sealed class DestinationCache(MetadataPublisher metadata, LiveConfig co
         var generation = Volatile.Read(ref _generation);
         if (generation is null || !ReferenceEquals(generation.Image, image) || generation.Broker != broker)
         {
-            Volatile.Write(ref _generation, generation = new Generation(image, broker, new(StringComparer.Ordinal)));
+            generation = new Generation(image, broker, []);
         }
 
-        return generation.Topics.TryGetValue(topic, out var destination) ? destination : generation.Topics[topic] = Read(image, topic);
+        if (!generation.Topics.TryGetValue(topic, out var destination))
+        {
+            // If another thread overwrites this entry, the next lookup only reads the topic again.
+            destination = Read(image, topic);
+            Volatile.Write(ref _generation, generation with { Topics = generation.Topics.Add(topic, destination) });
+        }
+
+        return destination;
     }
 
     private ScheduleDestination? Read(MetadataImage image, string name) =>
@@ -33,5 +40,5 @@ internal sealed class DestinationCache(MetadataPublisher metadata, LiveConfig co
             ? new ScheduleDestination(topic, log)
             : null;
 
-    private sealed record Generation(MetadataImage Image, BrokerConfig Broker, ConcurrentDictionary<string, ScheduleDestination?> Topics);
+    private sealed record Generation(MetadataImage Image, BrokerConfig Broker, ImmutableDictionary<string, ScheduleDestination?> Topics);
 }

@@ -1,4 +1,3 @@
-using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Protocol.Records;
 using Barnabas.Protocol.Schedules;
@@ -19,7 +18,7 @@ internal sealed class RecordCarrier(ScheduleLeader leader)
     public bool IsBusy { get; private set; }
 
     /// <summary>Starts to copy records of the state, unless the previous copy failed just now. Returns whether it started.</summary>
-    public bool TryCopy(ScheduleEntry[] entries, bool parks) => TryRead(entries, (state, records) => Append(writer =>
+    public bool TryCopy(ScheduleEntry[] entries, bool parks) => TryRead(entries, (state, records) => leader.Journal.TryAppend(writer =>
     {
         foreach (var record in records)
         {
@@ -36,7 +35,7 @@ internal sealed class RecordCarrier(ScheduleLeader leader)
     public void ParkRejected(ScheduleRelease release)
     {
         ScheduleEntry[] entries = [.. release];
-        TryRead(entries, (state, records) => records.TrueForAll(record => CanCopy(state, record)) && Append(writer =>
+        TryRead(entries, (state, records) => records.TrueForAll(record => CanCopy(state, record)) && leader.Journal.TryAppend(writer =>
         {
             records.ForEach(record => Write(writer, state, record, Park(record.Entry)));
             writer.AppendDone(ReleaseOutcome.Rejected);
@@ -61,17 +60,6 @@ internal sealed class RecordCarrier(ScheduleLeader leader)
         writer.AppendCarried(record.Parse(), new CarriedRecord(
             entry.OriginalOffset, appendMs, isDueByHeaders ? appendMs : entry.DueMs,
             entry is { AwaitsOutcome: true, IsParked: false } ? entry.TimeMs : 0, entry.Attempts, entry.Traits));
-    }
-
-    private bool Append(Action<ScheduledRecordWriter> write)
-    {
-        var error = leader.Journal.Append(write);
-        if (error != ErrorCode.None)
-        {
-            leader.ReportStalled($"records cannot be copied within the log: {error.ProtocolName()}");
-        }
-
-        return error == ErrorCode.None;
     }
 
     /// <summary>Reads the records in the background, and passes them to <paramref name="tryAppend"/> on the shard.</summary>

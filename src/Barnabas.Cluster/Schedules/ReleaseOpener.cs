@@ -78,7 +78,7 @@ internal sealed class ReleaseOpener(ScheduleLeader leader, RecordCarrier carrier
                 _due.Add(entry);
             }
 
-            AppendRelease(leader.State!, release.Identity.Partition);
+            TryAppendRelease(leader.State!, release.Identity.Partition);
         }
     }
 
@@ -113,8 +113,13 @@ internal sealed class ReleaseOpener(ScheduleLeader leader, RecordCarrier carrier
             return false;
         }
 
-        AppendRelease(state, partition);
-        return true;
+        var isOpen = TryAppendRelease(state, partition);
+        if (!isOpen && !isCheck)
+        {
+            _due.ForEach(entry => index.Add(entry));
+        }
+
+        return isOpen;
     }
 
     /// <summary>Moves one batch of due entries from the index into the three lists.</summary>
@@ -144,15 +149,13 @@ internal sealed class ReleaseOpener(ScheduleLeader leader, RecordCarrier carrier
         }
     }
 
-    // A journal record of this size fails only if the replica is offline or no longer leads. The state is then dropped, so the entries that
-    // were taken from it need not be restored.
-    private void AppendRelease(ScheduleState state, int partition)
+    private bool TryAppendRelease(ScheduleState state, int partition)
     {
         var identity = new ReleaseIdentity(isCheck, partition, _producerId, _nextSequence);
-        _nextSequence = (_nextSequence + _due.Count) & int.MaxValue;
-        var error = leader.Journal.Append(writer =>
+        var isAppended = leader.Journal.TryAppend(writer =>
             writer.AppendRelease(identity, state.Waiting.FirstKey, state.Settings.DelayMs, CollectionsMarshal.AsSpan(_due)));
-        Check.That(error == ErrorCode.None || leader.Replica.CheckLeader(-1) != ErrorCode.None);
+        _nextSequence = (_nextSequence + (isAppended ? _due.Count : 0)) & int.MaxValue;
+        return isAppended;
     }
 
     /// <summary>

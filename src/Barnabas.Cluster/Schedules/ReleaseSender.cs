@@ -164,7 +164,7 @@ internal sealed class ReleaseSender(ScheduleLeader leader, RecordCarrier carrier
         }
 
         leader.Scheduler.ReleasedCount += release.Identity.IsCheck ? 0 : sentCount;
-        leader.Journal.Append(writer => writer.AppendDone(outcome));
+        leader.Journal.TryAppend(writer => writer.AppendDone(outcome));
     }
 
     private void BackOff(string problem)

@@ -11,15 +11,15 @@ namespace Barnabas.Cluster.Schedules;
 /// Appends the leader's own records to a schedule partition. They change the state in the same way as a client's records: through the
 /// replica's append. Owned by the replica's shard.
 /// </summary>
-internal sealed class ScheduleJournalWriter(Scheduler scheduler)
+internal sealed class ScheduleJournalWriter(ScheduleLeader leader)
 {
     /// <summary>The size at which a batch of released or copied records is full.</summary>
-    public int MaxBatchBytes => Math.Min(1 << 20, scheduler.Replica.State.Config.SegmentBytes / 4);
+    public int MaxBatchBytes => Math.Min(1 << 20, leader.Replica.State.Config.SegmentBytes / 4);
 
     /// <summary>Appends the records that <paramref name="write"/> adds, if there are any, as one atomic batch.</summary>
-    public ErrorCode Append(Action<ScheduledRecordWriter> write)
+    public bool TryAppend(Action<ScheduledRecordWriter> write)
     {
-        var (replica, nowMs) = (scheduler.Replica, scheduler.NowMs);
+        var (replica, nowMs) = (leader.Replica, leader.Scheduler.NowMs);
         using var bytes = new ByteWriter();
         using var batch = new RecordBatchBuilder(bytes);
         using var writer = new ScheduledRecordWriter(batch, replica.Partition.Topic, replica.Partition.Partition, nowMs);
@@ -27,7 +27,7 @@ internal sealed class ScheduleJournalWriter(Scheduler scheduler)
         write(writer);
         if (batch.Count == 0)
         {
-            return ErrorCode.None;
+            return true;
         }
 
         batch.End();
@@ -39,6 +39,11 @@ internal sealed class ScheduleJournalWriter(Scheduler scheduler)
         replica.PublishStaged();
         var error = part.Error;
         part.Reset();
-        return error;
+        if (error != ErrorCode.None)
+        {
+            leader.ReportStalled($"the leader cannot append to the partition: {error.ProtocolName()}");
+        }
+
+        return error == ErrorCode.None;
     }
 }

@@ -29,7 +29,7 @@ internal sealed class ScheduleLeader
         (Scheduler, Settings) = (scheduler, settings);
         _timer = new LoopTimer(Loop, Wake);
         _run = new ActionTask(Run);
-        Journal = new ScheduleJournalWriter(scheduler);
+        Journal = new ScheduleJournalWriter(this);
         _loader = new ScheduleLoader(this);
         _carrier = new RecordCarrier(this);
         var (releases, checks) = (new ReleaseOpener(this, _carrier, isCheck: false), new ReleaseOpener(this, _carrier, isCheck: true));

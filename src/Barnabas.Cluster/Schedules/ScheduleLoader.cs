@@ -144,6 +144,7 @@ internal sealed class ScheduleLoader(ScheduleLeader leader)
             _refillCount = _current is null ? int.MaxValue : replay.Account.State.Waiting.Next.Count / 4;
             _current?.Dispose();
             (_current, _replay, CancelCountAtLoad) = (replay.Account, null, replay.Account.State.CancelCount);
+            _current.IsLoaded = true;
         }
 
         leader.Wake();

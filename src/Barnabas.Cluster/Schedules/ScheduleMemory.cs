@@ -36,6 +36,12 @@ public sealed class ScheduleMemory(Func<long> getBudgetBytes)
 
         public ScheduleState State { get; }
 
+        /// <summary>
+        /// Whether the state has finished its replay. Until then, its pinned records are not counted as such, because the state that it
+        /// will replace has them too.
+        /// </summary>
+        public bool IsLoaded { get; set; }
+
         /// <summary>Reports the state's size and applies its new limit. Call it after each batch, and periodically.</summary>
         public void Update()
         {
@@ -57,7 +63,7 @@ public sealed class ScheduleMemory(Func<long> getBudgetBytes)
         private void Report()
         {
             var pinned = State.Held.Count + State.Transactions.Count;
-            Report(State.Waiting.Count + pinned, pinned);
+            Report(State.Waiting.Count + pinned, IsLoaded ? pinned : 0);
         }
 
         private void Report(long entries, long pinned)

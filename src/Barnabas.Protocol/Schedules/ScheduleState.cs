@@ -93,8 +93,8 @@ public sealed class ScheduleState : IDisposable
         else
         {
             using var decompressed = new ByteWriter(body.Length);
-            if (RecordCompression.Decompress(
-                header.Compression, body, decompressed, MaxDecompressedBytes) is var error and not ErrorCode.None)
+            var error = RecordCompression.Decompress(header.Compression, body, decompressed, MaxDecompressedBytes);
+            if (error != ErrorCode.None)
             {
                 throw new MalformedException($"the batch at offset {header.BaseOffset} cannot be decompressed: {error}");
             }
