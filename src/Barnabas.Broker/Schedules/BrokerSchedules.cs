@@ -39,7 +39,9 @@ internal sealed class BrokerSchedules : IMetadataSubscriber
         }
     }
 
-    /// <summary>Retries waiting releases as soon as the local replicas reflect the change, which may have restored their destination.</summary>
+    /// <summary>
+    /// Retries waiting releases as soon as the local replicas reflect the change, which may have restored their destination.
+    /// </summary>
     public void OnMetadata(MetadataDelta delta)
     {
         lock (_schedulers)
@@ -54,7 +56,8 @@ internal sealed class BrokerSchedules : IMetadataSubscriber
             if (delta.ChangedTopics.Count > 0 || delta.ChangedConfigs.Count > 0 || delta.BrokersChanged)
             {
                 var schedulers = _schedulers.ToArray();
-                _broker.Logs.Replicas.WhenApplied(delta.After.EndOffset, () => Array.ForEach(schedulers, scheduler => scheduler.RetryNow()));
+                _broker.Logs.Replicas.WhenApplied(
+                    delta.After.EndOffset, () => Array.ForEach(schedulers, scheduler => scheduler.RetryNow()));
             }
         }
     }

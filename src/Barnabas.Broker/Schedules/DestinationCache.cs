@@ -8,8 +8,8 @@ using Barnabas.Cluster.Schedules;
 namespace Barnabas.Broker.Schedules;
 
 /// <summary>
-/// Looks up target and check topics. Each lookup is cached until the metadata changes, because every produced batch needs one, and a topic's
-/// configuration is costly to parse. Thread-safe.
+/// Looks up target and check topics. Each lookup is cached until the metadata changes, because every produced batch needs one, and a
+/// topic's configuration is costly to parse. Thread-safe.
 /// </summary>
 internal sealed class DestinationCache(MetadataPublisher metadata, LiveConfig config)
 {

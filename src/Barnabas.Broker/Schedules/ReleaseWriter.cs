@@ -32,7 +32,10 @@ internal sealed class ReleaseWriter(int nodeId, ReplicaTable replicas, BrokerCon
             {
                 Acks = -1,
                 TimeoutMs = AckTimeoutMs,
-                TopicData = [new() { Name = topic.Name, TopicId = topic.Id, PartitionData = [new() { Index = partition, Records = batch.ToArray() }] }],
+                TopicData = [new()
+                {
+                    Name = topic.Name, TopicId = topic.Id, PartitionData = [new() { Index = partition, Records = batch.ToArray() }],
+                }],
             };
             brokers.Send<ProduceResponse>(leader, request, RequestTimeoutMs, response =>
                 done(response?.Responses is [{ PartitionResponses: [var result] }] ? result.ErrorCode : ErrorCode.NetworkException));
