@@ -22,7 +22,7 @@ public sealed class Admin : IAsyncDisposable, IDisposable
         var connections = options.ToConnectionSettings();
         var limitMs = Math.Max((int)(options.CallTimeoutMs * 0.9), 1);
         _client = new ClientCore(connections with { RequestTimeoutMs = Math.Min(connections.RequestTimeoutMs, limitMs) });
-        var calls = new AdminCalls(_client, options.CallTimeoutMs);
+        var calls = Calls = new AdminCalls(_client, options.CallTimeoutMs);
         Topics = new TopicAdmin(calls);
         Configs = new ConfigAdmin(calls);
         Cluster = new ClusterAdmin(calls);
@@ -72,6 +72,9 @@ public sealed class Admin : IAsyncDisposable, IDisposable
 
     /// <summary>Creates schedule topics, and lists the records that wait in them.</summary>
     public ScheduleAdmin Schedules { get; }
+
+    /// <summary>Sends requests for the diagnoses of the command line, which the public API does not cover.</summary>
+    internal AdminCalls Calls { get; }
 
     /// <summary>Fails pending calls, and closes all connections.</summary>
     public ValueTask DisposeAsync() => _client.DisposeAsync();

@@ -257,7 +257,7 @@ public sealed class BrokerConfig
         // A Kafka controller does not enforce the locked values, so the stored ones may differ.
         if (valid.ContainsKey(ScheduleSettings.TargetKey))
         {
-            foreach (var (name, value) in ScheduleTopics.LockedValues)
+            foreach (var (name, value) in ScheduleSettings.LockedValues)
             {
                 valid[name] = value;
             }

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+using Barnabas.Base;
 using Barnabas.Client.Administering.Schedules;
 
 namespace Barnabas.Client.Administering;
@@ -43,9 +45,38 @@ public sealed class ScheduleAdmin
     /// <exception cref="BarnabasException">The topic does not exist, or is not a schedule topic (INVALID_TOPIC_EXCEPTION).</exception>
     public async Task<ScheduleTopic> DescribeAsync(string topic, CancellationToken cancellationToken = default)
     {
-        var config = AdminCalls.GetSingle(
-            await ScheduleTopicConfig.FindAsync(_calls, [topic], _calls.Begin(cancellationToken)).ConfigureAwait(false));
+        var config = await FindConfigAsync(topic, cancellationToken).ConfigureAwait(false);
         AdminFailureCollector.ThrowIf(topic, config.Error);
         return config.ToScheduleTopic() ?? throw config.CreateNotScheduleError();
     }
+
+    /// <summary>
+    /// Lists the waiting, held and parked records of a schedule topic by due time. Records of open transactions are omitted. It needs the
+    /// Read permission on the topic.
+    /// </summary>
+    /// <remarks>The client replays the topic, so the first record takes one pass over the whole log. Memory is bounded: above a million
+    /// waiting records, further passes follow. A record that stays in the topic throughout is listed exactly once. A record that is
+    /// produced, released or dropped meanwhile may be omitted. <see cref="AdminOptions.CallTimeout"/> applies to each request.</remarks>
+    /// <exception cref="BarnabasException">The topic does not exist or is an ordinary topic, or a partition cannot be read.</exception>
+    public async IAsyncEnumerable<ScheduledRecord> ListRecordsAsync(
+        string topic, ScheduledRecordFilter? filter = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        var info = await new TopicAdmin(_calls).DescribeAsync(topic, cancellationToken).ConfigureAwait(false);
+        var config = await FindConfigAsync(topic, cancellationToken).ConfigureAwait(false);
+        if (config.Error != ErrorCode.TopicAuthorizationFailed)
+        {
+            AdminFailureCollector.ThrowIf(topic, config.Error);
+        }
+
+        var listing = config.IsOrdinary ? throw config.CreateNotScheduleError()
+            : new ScheduleListing(_calls, info, config);
+        await foreach (var record in listing.ReadAsync(filter ?? new(), cancellationToken).ConfigureAwait(false))
+        {
+            yield return record;
+        }
+    }
+
+    /// <summary>Reads the configuration of a topic. An error for the topic is returned, not thrown.</summary>
+    internal async Task<ScheduleTopicConfig> FindConfigAsync(string topic, CancellationToken cancellationToken) =>
+        AdminCalls.GetSingle(await ScheduleTopicConfig.FindAsync(_calls, [topic], _calls.Begin(cancellationToken)).ConfigureAwait(false));
 }

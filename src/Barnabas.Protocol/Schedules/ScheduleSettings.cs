@@ -16,6 +16,20 @@ public sealed record ScheduleSettings(string Target)
     /// <summary>The highest value of <see cref="CheckAttempts"/>.</summary>
     public const int MaxCheckAttempts = short.MaxValue;
 
+    /// <summary>
+    /// The values of Kafka's keys on every schedule topic. They are also stored, so that a Kafka broker never deletes a waiting record.
+    /// </summary>
+    public static IReadOnlyDictionary<string, string> LockedValues { get; } = new Dictionary<string, string>(StringComparer.Ordinal)
+    {
+        ["cleanup.policy"] = "delete",
+        ["retention.ms"] = "-1",
+        ["retention.bytes"] = "-1",
+        ["message.timestamp.type"] = "LogAppendTime",
+        ["compression.type"] = "uncompressed",
+        ["segment.bytes"] = "67108864",
+        ["max.message.bytes"] = "16777216",
+    };
+
     /// <summary>The delay of records that have no time header.</summary>
     public long DelayMs { get; init; }
 

@@ -19,6 +19,7 @@ public sealed class ScheduleState : IDisposable
 
     private readonly long _nameSeed;
     private readonly List<long> _matches = [];
+    private readonly ScheduleFloor _floor;
     private ScheduleFloor _journalFloor;
 
     /// <summary>Creates an empty state.</summary>
@@ -32,11 +33,14 @@ public sealed class ScheduleState : IDisposable
 
     private ScheduleState(ScheduleSettings settings, long logStartOffset, long nameSeed, ScheduleFloor floor, ScheduleFloor journalFloor)
     {
-        (Settings, NextOffset, _nameSeed, _journalFloor) = (settings, logStartOffset, nameSeed, journalFloor);
+        (Settings, NextOffset, _nameSeed, _floor, _journalFloor) = (settings, logStartOffset, nameSeed, floor, journalFloor);
         Waiting = new WaitingRecords(floor, journalFloor);
     }
 
     public ScheduleSettings Settings { get; }
+
+    /// <summary>The name of the only records to keep, so that a search by name needs one replay. Null keeps all records.</summary>
+    public byte[]? OnlyName { get; init; }
 
     /// <summary>The offset after the last applied batch.</summary>
     public long NextOffset { get; private set; }
@@ -66,7 +70,11 @@ public sealed class ScheduleState : IDisposable
     /// Records that the caller has removed from <see cref="WaitingRecords.Next"/> in key order also count as gone.
     /// </summary>
     public ScheduleState Continue(long logStartOffset) =>
-        new(Settings, logStartOffset, _nameSeed, new ScheduleFloor(Waiting.FirstKey, NextOffset), _journalFloor);
+        new(Settings, logStartOffset, _nameSeed, new ScheduleFloor(Waiting.FirstKey, NextOffset), _journalFloor) { OnlyName = OnlyName };
+
+    /// <summary>Creates an empty state to repeat an unfinished replay from a later start. It skips the same records.</summary>
+    public ScheduleState Restart(long logStartOffset) =>
+        new(Settings, logStartOffset, _nameSeed, _floor, _journalFloor) { OnlyName = OnlyName };
 
     /// <summary>Returns the value of <see cref="ScheduleEntry.Name"/> for a name.</summary>
     public UInt128 HashName(OptionalBytes name) => name.HasValue ? XxHash128.HashToUInt128(name.Span, _nameSeed) | 1 : 0;
@@ -157,7 +165,7 @@ public sealed class ScheduleState : IDisposable
             ApplyAction(action, name, record.Offset, now);
         }
 
-        if (isValid && !parsed.IsDeliverable)
+        if ((isValid && !parsed.IsDeliverable) || !HasWantedName(parsed))
         {
             return;
         }
@@ -173,6 +181,8 @@ public sealed class ScheduleState : IDisposable
             AddNew(CreateEntry(record, record.Offset, dueMs, traits), now);
         }
     }
+
+    private bool HasWantedName(in ScheduleRecord record) => OnlyName is null || record.Name.Span.SequenceEqual(OnlyName);
 
     private ScheduleEntry CreateEntry(in StoredRecord record, long originalOffset, long dueMs, ScheduleTraits traits) => new()
     {
@@ -267,7 +277,11 @@ public sealed class ScheduleState : IDisposable
             var dueMs = record.Parsed.Error is null ? record.Parsed.GetDueMs(carried.AppendMs, Settings.DelayMs) : carried.AppendMs;
             var entry = CreateEntry(record, carried.OriginalOffset, Math.Max(dueMs, carried.NotBeforeMs), carried.Traits);
             TryRemove(carried.OriginalOffset, out _);
-            Add(entry with { Attempts = carried.Attempts }, carried.NextCheckMs, now.Offset);
+            if (HasWantedName(record.Parsed))
+            {
+                Add(entry with { Attempts = carried.Attempts }, carried.NextCheckMs, now.Offset);
+            }
+
             CarriedEndOffset = now.Offset + 1;
         }
         else if (ScheduleRelease.TryRead(journal, now.Offset) is { } release)

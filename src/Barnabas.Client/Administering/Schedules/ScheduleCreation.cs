@@ -18,10 +18,8 @@ internal sealed class ScheduleCreation(AdminCalls calls, ScheduleTopic schedule,
     {
         try
         {
-            // The controller validates first, so that a rejected request creates no target and adds no partitions.
             var existing = await FindAsync(schedule.Name).ConfigureAwait(false);
-            await (existing is null ? _topics.ValidateAsync(new NewTopic(schedule.Name, 1, 1) { Configs = _configs }, cancellationToken)
-                : ValidateExistingAsync(existing)).ConfigureAwait(false);
+            await ValidateAsync(existing).ConfigureAwait(false);
             var target = await FindOrCreateAsync(new NewTopic(schedule.Target)).ConfigureAwait(false);
             var (partitions, replicas) = (target.Partitions.Count, target.Partitions.Min(partition => partition.Replicas.Count));
             if (schedule.CheckTopic is { } checkTopic)
@@ -45,6 +43,21 @@ internal sealed class ScheduleCreation(AdminCalls calls, ScheduleTopic schedule,
                 $"the active controller does not know {ScheduleSettings.TargetKey}, so it is Apache Kafka or an older Barnabas; schedule "
                     + "topics need a current Barnabas as the active controller",
                 exception);
+        }
+    }
+
+    /// <summary>Lets the controller validate the request first, so that a rejected request leaves no target behind.</summary>
+    private async Task ValidateAsync(TopicInfo? existing)
+    {
+        try
+        {
+            await (existing is null ? _topics.ValidateAsync(new NewTopic(schedule.Name, 1, 1) { Configs = _configs }, cancellationToken)
+                : ValidateExistingAsync(existing)).ConfigureAwait(false);
+        }
+        catch (AdminException exception) when (exception.Error == ErrorCode.InvalidConfig
+            && exception.Message.Contains("the topic does not exist", StringComparison.Ordinal))
+        {
+            // The target or the check topic is missing, which the controller checks after the other settings.
         }
     }
 
@@ -104,7 +117,7 @@ internal sealed class ScheduleCreation(AdminCalls calls, ScheduleTopic schedule,
                 + $"'{current}'; to redirect its records to '{schedule.Target}', change its {ScheduleSettings.TargetKey}");
         }
 
-        if (config is { Settings: null, HasLockedKeys: false } && await HasRecordsAsync(existing).ConfigureAwait(false))
+        if (config.IsOrdinary && await HasRecordsAsync(existing).ConfigureAwait(false))
         {
             throw new BarnabasException(ErrorCode.TopicAlreadyExists, $"topic '{schedule.Name}' is an ordinary topic with records; as a "
                 + $"schedule topic, it would move them to '{schedule.Target}'. Choose another name, or delete its records first");
@@ -129,7 +142,7 @@ internal sealed class ScheduleCreation(AdminCalls calls, ScheduleTopic schedule,
 
         // With the target's partition count, a key has the same partition in both topics. A topic that may hold scheduled records keeps its
         // count, because a cancel by key would otherwise miss them.
-        if (config is { Settings: null, HasLockedKeys: false } && existing.Partitions.Count < partitions)
+        if (config.IsOrdinary && existing.Partitions.Count < partitions)
         {
             await _topics.SetPartitionCountAsync(schedule.Name, partitions, cancellationToken).ConfigureAwait(false);
         }

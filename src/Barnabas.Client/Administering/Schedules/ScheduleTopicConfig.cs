@@ -14,11 +14,8 @@ namespace Barnabas.Client.Administering.Schedules;
 /// topic even to Apache Kafka, which does not report its other settings.</param>
 internal sealed record ScheduleTopicConfig(string Topic, ErrorCode Error, ScheduleSettings? Settings, bool HasLockedKeys)
 {
-    private static readonly Dictionary<string, string> LockedKeys = new()
-    {
-        ["cleanup.policy"] = "delete", ["retention.ms"] = "-1", ["retention.bytes"] = "-1", ["message.timestamp.type"] = "LogAppendTime",
-        ["compression.type"] = "uncompressed",
-    };
+    /// <summary>Whether the configuration shows that the topic is not a schedule topic.</summary>
+    public bool IsOrdinary => this is { Error: ErrorCode.None, Settings: null, HasLockedKeys: false };
 
     /// <summary>Reads the configuration of topics. In a cluster with Apache Kafka brokers, it looks for a Barnabas broker.</summary>
     public static async Task<List<ScheduleTopicConfig>> FindAsync(AdminCalls calls, IReadOnlyList<string> topics, Deadline deadline)
@@ -47,7 +44,7 @@ internal sealed record ScheduleTopicConfig(string Topic, ErrorCode Error, Schedu
 
         List<string> keys =
         [
-            .. LockedKeys.Keys, ScheduleSettings.TargetKey, ScheduleSettings.DelayKey, ScheduleSettings.MaxDelayKey,
+            .. ScheduleSettings.LockedValues.Keys, ScheduleSettings.TargetKey, ScheduleSettings.DelayKey, ScheduleSettings.MaxDelayKey,
             ScheduleSettings.CheckTopicKey, ScheduleSettings.CheckAfterKey, ScheduleSettings.CheckIntervalKey,
             ScheduleSettings.CheckAttemptsKey,
         ];
@@ -108,7 +105,8 @@ internal sealed record ScheduleTopicConfig(string Topic, ErrorCode Error, Schedu
             CheckIntervalMs = FindNumber(ScheduleSettings.CheckIntervalKey) ?? settings.CheckIntervalMs,
             CheckAttempts = (int?)FindNumber(ScheduleSettings.CheckAttemptsKey) ?? settings.CheckAttempts,
         };
-        return new(result.ResourceName, result.ErrorCode, settings, LockedKeys.All(locked => Find(locked.Key) == locked.Value));
+        var hasLockedKeys = ScheduleSettings.LockedValues.All(locked => Find(locked.Key) == locked.Value);
+        return new(result.ResourceName, result.ErrorCode, settings, hasLockedKeys);
 
         string? Find(string key) => values[key].FirstOrDefault(value => !string.IsNullOrEmpty(value));
 

@@ -8,20 +8,6 @@ namespace Barnabas.Cluster.Controller.Topics;
 /// <summary>The controller's rules for schedule topics. Stateless.</summary>
 public static class ScheduleTopics
 {
-    /// <summary>
-    /// The values of Kafka's keys on every schedule topic. They are also stored, so that a Kafka broker never deletes a waiting record.
-    /// </summary>
-    public static IReadOnlyDictionary<string, string> LockedValues { get; } = new Dictionary<string, string>(StringComparer.Ordinal)
-    {
-        ["cleanup.policy"] = "delete",
-        ["retention.ms"] = "-1",
-        ["retention.bytes"] = "-1",
-        ["message.timestamp.type"] = "LogAppendTime",
-        ["compression.type"] = "uncompressed",
-        ["segment.bytes"] = "67108864",
-        ["max.message.bytes"] = "16777216",
-    };
-
     /// <summary>Returns the name of a topic's target, or null if the topic is not a schedule topic.</summary>
     public static string? FindTarget(MetadataImage image, string topic) =>
         image.Configs.Find(new ConfigResource(ConfigKind.Topic, topic), ScheduleSettings.TargetKey)?.Trim();
@@ -51,7 +37,7 @@ public static class ScheduleTopics
     /// </summary>
     internal static ApiError KeepOnReplace(string topic, List<ConfigChange> changes)
     {
-        changes.RemoveAll(change => change.Kind == ConfigChangeKind.Delete && LockedValues.ContainsKey(change.Key));
+        changes.RemoveAll(change => change.Kind == ConfigChangeKind.Delete && ScheduleSettings.LockedValues.ContainsKey(change.Key));
         return changes.Exists(change => change is { Kind: ConfigChangeKind.Delete, Key: ScheduleSettings.TargetKey })
             ? new ApiError(ErrorCode.InvalidConfig,
                 $"AlterConfigs replaces all settings of the schedule topic '{topic}', but the request lacks {ScheduleSettings.TargetKey}. "
@@ -127,7 +113,7 @@ public static class ScheduleTopics
     // The earlier settings are null if the topic was not a schedule topic. Deleting a value then resolves a conflict.
     private static string? Lock(string topic, PersistentMap<string, string>? before, Dictionary<string, string> after)
     {
-        foreach (var (key, locked) in LockedValues)
+        foreach (var (key, locked) in ScheduleSettings.LockedValues)
         {
             var value = Find(after, key);
             if (value is null && before?.Find(key) is not null)

@@ -1,5 +1,6 @@
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.StateMachines;
+using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.Cluster.Controller.Topics;
 
@@ -40,7 +41,7 @@ public static class TopicSettingsRepair
         var backups = config.Values.Entries
             .Where(entry => TopicSettingBackups.IsBackedUp(entry.Key) && image.Configs.Backups.Find(topic.Id, entry.Key) != entry.Value)
             .Select(entry => ImageRecords.CreateBackup(topic.Id, entry.Key, entry.Value));
-        return ScheduleTopics.FindTarget(image, topic.Name) is null ? backups : backups.Concat(ScheduleTopics.LockedValues
+        return ScheduleTopics.FindTarget(image, topic.Name) is null ? backups : backups.Concat(ScheduleSettings.LockedValues
             .Where(locked => config.Values.Find(locked.Key) != locked.Value)
             .Select(locked => ImageRecords.CreateConfig(config.Resource, locked.Key, locked.Value)));
     }

@@ -61,7 +61,7 @@ public sealed class ScheduleTopicTests : IDisposable
     public void Setting_the_target_stores_the_locked_values()
     {
         AssertSuccess(Alter("other", ".target=orders retention.ms=-01"));
-        Assert.All(ScheduleTopics.LockedValues, locked =>
+        Assert.All(ScheduleSettings.LockedValues, locked =>
             Assert.Equal((locked.Value, locked.Value), (Find("later", locked.Key), Find("other", locked.Key))));
     }
 
@@ -159,7 +159,7 @@ public sealed class ScheduleTopicTests : IDisposable
         AssertInvalid("lacks barnabas.schedule.target", Replace("later", "min.insync.replicas=1"));
         AssertSuccess(Replace("later", ".target=orders .delay.ms=5"));
         Assert.Equal(new ScheduleSettings("orders") { DelayMs = 5 }, GetLogConfig("later").Schedule);
-        Assert.All(ScheduleTopics.LockedValues, locked => Assert.Equal(locked.Value, Find("later", locked.Key)));
+        Assert.All(ScheduleSettings.LockedValues, locked => Assert.Equal(locked.Value, Find("later", locked.Key)));
     }
 
     [Fact]
