@@ -8,6 +8,7 @@ using Barnabas.App.Commands.Completion;
 using Barnabas.App.Commands.Doctor;
 using Barnabas.App.Commands.LogFiles;
 using Barnabas.App.Commands.ProduceConsume;
+using Barnabas.App.Commands.Schedules;
 using Barnabas.App.Commands.Security;
 using Barnabas.App.Output;
 using Barnabas.App.Parsing;
@@ -65,7 +66,7 @@ internal static class CommandLine
         var root = new RootCommand("Barnabas is an event streaming platform compatible with Apache Kafka.")
         {
             StartOptions.ForStart().Command, TopicCommands.CreateCommand(), ProduceCommand.CreateCommand(), ConsumeCommand.CreateCommand(),
-            GroupCommands.CreateCommand(),
+            GroupCommands.CreateCommand(), ScheduleCommands.CreateCommand(),
             ConfigCommands.CreateCommand(), UserCommands.CreateCommand(), CertCommands.CreateCommand(), AclCommands.CreateCommand(),
             QuotaCommands.CreateCommand(), TransactionCommands.CreateCommand(),
             LogCommands.CreateCommand(), BenchCommand.CreateCommand(), DoctorCommand.CreateCommand(), CompletionCommand.CreateCommand(),

@@ -52,6 +52,7 @@ internal static class JsonRecordParser
     {
         var (record, kind) = (new PlainRecord(null, -1, -1, -1, null, null, []), JsonRecordKind.Record);
         var (hasKey, hasValue, hasTime, hasHeaders) = (false, false, false, false);
+        var isListing = ScheduledRecordJson.IsListing(json);
         foreach (var field in json.EnumerateObject())
         {
             switch (field.Name)
@@ -77,7 +78,11 @@ internal static class JsonRecordParser
                     break;
                 case "type" when field.Value.ToString() is "Commit" or "Abort" && json.TryGetProperty("coordinatorEpoch", out _):
                     return (record, JsonRecordKind.Marker);
+                case RecordJson.Journal when json.TryGetProperty("offset", out _):
+                    throw new FormatException("this is a dump of a schedule topic, which also has the records that were already released; "
+                        + "export the waiting records with 'barnabas schedule list TOPIC -o jsonl' instead");
                 case "topic" or "offset" or "tstype" or "broker":
+                case var name when isListing && ScheduledRecordJson.IsScheduleField(name):
                     break;
                 default:
                     throw new FormatException($"the field '{field.Name}' is unknown; a record has key, value, headers, time, topic, "
@@ -85,7 +90,7 @@ internal static class JsonRecordParser
             }
         }
 
-        return (record, kind);
+        return (isListing ? record with { Headers = ScheduledRecordJson.Reschedule(json, record.Headers) } : record, kind);
     }
 
     private static JsonProperty Once(JsonProperty field, ref bool isSeen)

@@ -15,7 +15,11 @@ internal static class RecordJson
     /// <summary>The JSON property that marks aborted records and records of open transactions in a log dump, and its two values.</summary>
     public const string Transaction = "transaction", Aborted = "aborted", Unresolved = "unresolved";
 
-    private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    /// <summary>The JSON property that has the type of a schedule topic's journal record in a log dump.</summary>
+    public const string Journal = "journal";
+
+    /// <summary>Leaves text that is not ASCII readable.</summary>
+    public static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>Writes a record as one line.</summary>
     public static void Write(in PlainRecord record, IBufferWriter<byte> output) => Write(record, null, output);
@@ -39,29 +43,35 @@ internal static class RecordJson
                 json.WriteString(Transaction, transaction);
             }
 
-            WriteBytes(json, "key", record.Key);
-            WriteBytes(json, "value", record.Value);
-            if (record.Headers.Count > 0)
-            {
-                json.WriteStartArray("headers");
-                foreach (var (name, value) in record.Headers)
-                {
-                    json.WriteStartObject();
-                    json.WriteString("name", name);
-                    WriteBytes(json, "value", value);
-                    json.WriteEndObject();
-                }
-
-                json.WriteEndArray();
-            }
-
+            WriteContent(json, record.Key, record.Value, record.Headers);
             json.WriteEndObject();
         }
 
         output.Write("\n"u8);
     }
 
-    private static void WriteBytes(Utf8JsonWriter json, string name, byte[]? bytes)
+    /// <summary>Writes the fields for the key, the value and the headers.</summary>
+    public static void WriteContent(Utf8JsonWriter json, byte[]? key, byte[]? value, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
+    {
+        WriteBytes(json, "key", key);
+        WriteBytes(json, "value", value);
+        if (headers.Count > 0)
+        {
+            json.WriteStartArray("headers");
+            foreach (var header in headers)
+            {
+                json.WriteStartObject();
+                json.WriteString("name", header.Key);
+                WriteBytes(json, "value", header.Value);
+                json.WriteEndObject();
+            }
+
+            json.WriteEndArray();
+        }
+    }
+
+    /// <summary>Writes a field as text, as Base64 or as null.</summary>
+    public static void WriteBytes(Utf8JsonWriter json, string name, byte[]? bytes)
     {
         if (bytes is null)
         {

@@ -35,6 +35,10 @@ internal static class ResourceNames
     /// <summary>Completes group IDs. The option needs a help name; otherwise printing the help would query the cluster.</summary>
     public static Option<T> CompleteGroups<T>(this Option<T> option) => option.Complete(ListGroupsAsync);
 
+    /// <summary>Completes the names of schedule topics.</summary>
+    public static Argument<T> CompleteScheduleTopics<T>(this Argument<T> argument) => argument.Complete(async (admin, cancellationToken) =>
+        (await admin.Schedules.ListAsync(cancellationToken).ConfigureAwait(false)).Select(topic => topic.Name));
+
     /// <summary>Completes transactional IDs.</summary>
     public static Argument<T> CompleteTransactionalIds<T>(this Argument<T> argument) =>
         argument.Complete(async (admin, cancellationToken) =>

@@ -48,7 +48,8 @@ internal sealed class ClusterDiagnosis(Admin admin, Func<string, Task<Admin>> co
         [
             () => QuorumDiagnosis.RunAsync(admin, cancellationToken), () => CheckDisksAsync(cancellationToken),
             () => CheckVersionsAsync(cluster, cancellationToken),
-            () => CheckTopicsAsync(cluster, cancellationToken), () => CheckGroupsAsync(cancellationToken),
+            () => CheckTopicsAsync(cluster, cancellationToken), new ScheduleDiagnosis(admin, cancellationToken).RunAsync,
+            () => CheckGroupsAsync(cancellationToken),
         ];
         foreach (var check in checks)
         {

@@ -11,6 +11,7 @@ using Barnabas.Broker.Platform.Disk;
 using Barnabas.Log;
 using Barnabas.Log.Inspection;
 using Barnabas.Protocol.Records;
+using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.App.Commands.LogFiles;
 
@@ -212,7 +213,8 @@ internal sealed class FileDump(bool isJson, CancellationToken cancellationToken)
     {
         var (offset, timestampMs) = (batch.BaseOffset + record.OffsetDelta, GetTimestamp(batch, record));
         var kind = batch.IsControl ? null : InternalRecordJson.FindSchemas(topicPartition.Topic, record);
-        if (kind is null && !batch.IsControl && topicPartition.Topic != MetadataTopic)
+        var journal = batch.HasProducerId ? OptionalBytes.Null : ScheduleRecord.Parse(record).Journal;
+        if (kind is null && !batch.IsControl && !journal.HasValue && topicPartition.Topic != MetadataTopic)
         {
             // This is the format that 'barnabas produce -i jsonl' reads.
             RecordJson.Write(ToPlainRecord(record, topicPartition, offset, timestampMs), transaction, _line);
@@ -233,6 +235,10 @@ internal sealed class FileDump(bool isJson, CancellationToken cancellationToken)
             else if (kind is { } known)
             {
                 InternalRecordJson.Write(json, known, record);
+            }
+            else if (journal.HasValue)
+            {
+                ScheduleJournalJson.Write(json, journal.Span, ToPlainRecord(record, topicPartition, offset, timestampMs));
             }
             else
             {

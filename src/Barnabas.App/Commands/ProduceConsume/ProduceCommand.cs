@@ -32,7 +32,8 @@ internal sealed class ProduceCommand
 
     private readonly Option<string?> _input = new Option<string?>("--input", "-i")
     {
-        Description = "Read the JSON records that consume -o jsonl, log dump -o jsonl, rpk or kcat -J print", HelpName = "jsonl",
+        Description = "Read the JSON records that consume -o jsonl, log dump -o jsonl, schedule list -o jsonl, rpk or kcat -J print",
+        HelpName = "jsonl",
     }.OneOf("jsonl");
 
     private readonly Option<string?> _key = new("--key", "-k") { Description = "The key for records that have none", HelpName = "TEXT" };

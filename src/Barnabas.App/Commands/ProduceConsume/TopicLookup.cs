@@ -63,9 +63,9 @@ internal static class TopicLookup
         }
     }
 
-    /// <summary>Describes a topic.</summary>
+    /// <summary>Describes a topic. The error for a missing topic suggests <paramref name="createCommand"/>, if it is given.</summary>
     /// <exception cref="ArgumentException">The topic does not exist.</exception>
-    public static async Task<TopicInfo> FindAsync(Admin admin, string name, CancellationToken cancellationToken)
+    public static async Task<TopicInfo> FindAsync(Admin admin, string name, CancellationToken cancellationToken, string? createCommand = null)
     {
         try
         {
@@ -76,7 +76,7 @@ internal static class TopicLookup
             var topics = await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false);
             throw new ArgumentException(
                 $"there is no topic '{name}'; " + (NearestName.Find(name, topics.Select(topic => topic.Name)) is { } nearest
-                ? $"did you mean '{nearest}'?" : $"create it with 'barnabas topic create {name}'"));
+                ? $"did you mean '{nearest}'?" : $"create it with '{createCommand ?? $"barnabas topic create {name}"}'"));
         }
     }
 }

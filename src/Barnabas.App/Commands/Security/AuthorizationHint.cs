@@ -50,7 +50,8 @@ internal static class AuthorizationHint
         var resource = kind == "cluster" ? kind : $"{kind}:{name}";
         var (principal, operations) = (GetPrincipal(settings.Configure(new AdminOptions()).Security), GetOperations(command, kind));
         return $"{exception.Message.TrimEnd('.')}. {principal} is not authorized: this command needs {string.Join(" and ", operations)} on "
-            + $"{resource}. An administrator can see why with: barnabas acl explain '{principal}' {operations[0]} '{resource}'";
+            + $"{resource}{GetOtherNeeds(command)}. "
+            + $"An administrator can see why with: barnabas acl explain '{principal}' {operations[0]} '{resource}'";
     }
 
     /// <summary>Returns the resource type of an authorization error, as <c>barnabas acl</c> spells it; null for any other error.</summary>
@@ -76,9 +77,19 @@ internal static class AuthorizationHint
         ("config set" or "config unset" or "quota set" or "quota remove", _) => ["AlterConfigs", "DescribeConfigs"],
         ("config get" or "quota list" or "cert show", _) => ["DescribeConfigs"],
         ("acl explain" or "doctor" or "topic describe", "cluster" or "topic") => ["Describe", "DescribeConfigs"],
+        ("schedule list", _) => ["Read"],
+        ("schedule cancel" or "schedule commit" or "schedule rollback", _) => ["Write", "Read"],
+        ("schedule create", _) => ["Create"],
         ("txn abort", "cluster") => ["Alter"],
         ("txn abort" or "txn describe", "topic") => ["Read"],
         _ => ["Describe"],
+    };
+
+    private static string GetOtherNeeds(string command) => command switch
+    {
+        "schedule create" => " (DescribeConfigs and AlterConfigs if it exists), and AlterConfigs and Write on its target and check topic",
+        "schedule cancel" or "schedule commit" or "schedule rollback" => ", and Write on its target",
+        _ => "",
     };
 
     // This is a best guess: the broker may map a certificate or a token to another name.

@@ -1,0 +1,96 @@
+using System.CommandLine;
+using System.Text;
+using Barnabas.App.ClientConfig;
+using Barnabas.App.Commands.Administration;
+using Barnabas.App.Commands.Completion;
+using Barnabas.App.Output;
+using Barnabas.App.Records;
+using Barnabas.Client;
+using Barnabas.Client.Administering;
+using Barnabas.Protocol.Schedules;
+
+namespace Barnabas.App.Commands.Schedules;
+
+/// <summary><c>barnabas schedule cancel</c>, <c>commit</c> and <c>rollback</c>: write an action for a name. Stateless.</summary>
+internal static class ScheduleActionCommand
+{
+    /// <summary>The most records that a plan shows. Any number of records can share a name.</summary>
+    private const int MaxPlanRows = 100;
+
+    /// <summary>Creates the command for a value of the action header.</summary>
+    public static Command Create(string action, string description)
+    {
+        var topic = new Argument<string>("topic") { Description = "The schedule topic" }.CompleteScheduleTopics();
+        var id = new Argument<string>("id") { Description = $"The name of the records: their {ScheduleHeaders.Id} header, or else their key" };
+        var execute = AdminCommand.CreateExecuteOption();
+        return AdminCommand.Create(action, description, [topic, id, execute], async (admin, parsed, token) =>
+        {
+            var name = parsed.GetValue(id) is { Length: > 0 } text ? text
+                : throw new ArgumentException($"the ID is empty; specify the {ScheduleHeaders.Id} header or the key of a record");
+            var schedule = await ScheduleLookup.FindAsync(admin, parsed.GetValue(topic)!, token).ConfigureAwait(false);
+            var (plan, matches, waiting) = await PlanAsync(admin, schedule.Name, action, name, token).ConfigureAwait(false);
+            var isConfirmed = await AdminCommand.ConfirmAsync(admin, parsed, plan, execute, token).ConfigureAwait(false);
+            if (isConfirmed)
+            {
+                await WriteAsync(parsed, schedule, action, name, token).ConfigureAwait(false);
+                Console.Error.WriteLine($"{action} written to {schedule.Name}; it matched {RecordSender.FormatCount(matches)}");
+            }
+            else if (matches > MaxPlanRows)
+            {
+                Console.Error.WriteLine($"The plan shows {MaxPlanRows} of {matches} records.");
+            }
+
+            if (matches == 0)
+            {
+                ErrorOutput.Report(waiting > 0
+                    ? $"'{name}' is waiting, not held, so {action} has no effect on it; to drop it, use 'barnabas schedule cancel'"
+                    : $"{schedule.Name} has no record named '{name}'; it may have been released or dropped already");
+            }
+        }, ClientKinds.Producer);
+    }
+
+    private static async Task<(Table Plan, long Matches, long Waiting)> PlanAsync(
+        Admin admin, string topic, string action, string name, CancellationToken cancellationToken)
+    {
+        var (plan, matches, waiting) = (ScheduledRecordPrinter.CreateTable(), 0L, 0L);
+        await foreach (var record in admin.Schedules.ListRecordsAsync(topic, new() { Name = name }, cancellationToken).ConfigureAwait(false))
+        {
+            if (record.State == ScheduledRecordState.Waiting && action != ScheduleHeaders.Cancel)
+            {
+                waiting++;
+            }
+            else if (++matches <= MaxPlanRows)
+            {
+                ScheduledRecordPrinter.AddRow(plan, record);
+            }
+        }
+
+        return (plan, matches, waiting);
+    }
+
+    // An action reaches only its own partition. The plan cannot select the partitions, because it omits records of open transactions.
+    private static async Task WriteAsync(ParseResult parsed, TopicInfo topic, string action, string name, CancellationToken cancellationToken)
+    {
+        var defaults = new ProducerOptions { MaxBlockMs = ConnectionOptions.Shared.GetSettings(parsed).DefaultConnectTimeoutMs };
+        var options = await ConnectionOptions.Shared.ReadAsync(parsed, defaults, cancellationToken).ConfigureAwait(false);
+
+        // The command reports success only after the in-sync replicas have the action, whatever a shared properties file says.
+        options.Set("acks", "all");
+        options.TransactionalId = null;
+        var producer = new Producer<byte[]?, byte[]?>(options);
+        await using var _ = producer.ConfigureAwait(false);
+        KeyValuePair<string, byte[]?>[] headers =
+            [new(ScheduleHeaders.Action, Encoding.UTF8.GetBytes(action)), new(ScheduleHeaders.Id, Encoding.UTF8.GetBytes(name))];
+        try
+        {
+            await Task.WhenAll(topic.Partitions.Select(partition => producer.SendAsync(
+                new ProduceRecord<byte[]?, byte[]?>(topic.Name, null, null) { Partition = partition.Partition, Headers = headers },
+                cancellationToken).AsTask())).ConfigureAwait(false);
+        }
+        catch (BarnabasException exception) when (exception.IsRetriable)
+        {
+            throw new BarnabasException(
+                exception.Error, $"{exception.Message}. The {action} may have reached only some partitions; repeat the command", exception);
+        }
+    }
+}
