@@ -70,7 +70,9 @@ public sealed class AdminNetworkTests
     {
         var broker = await EmbeddedBroker.StartAsync();
         var admin = new Admin(new AdminOptions { BootstrapServers = $"127.0.0.1:{broker.Port}", CallTimeoutMs = 1000 });
-        await admin.Topics.ListAsync();
+        var isConnected = false;
+        await Polling.Until(
+            () => isConnected, async () => isConnected = await Record.ExceptionAsync(() => admin.Topics.ListAsync()) is null);
         await broker.DisposeAsync();
         Func<Task>[] calls =
         [

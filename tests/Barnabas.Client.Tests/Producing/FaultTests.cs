@@ -209,12 +209,21 @@ public sealed class FaultTests : IAsyncLifetime
         using var relay = await RestartBehindRelay();
         var settings = new ProducerSettings { MemoryBytes = 200_000, BatchBytes = 16_000, MaxBlockMs = 2000, DisposeTimeoutMs = 30_000 };
         await using var producer = Producers.To(BrokersFixture.CreateSettings(relay.Port), settings);
-        await producer.SendAsync(Topic, null, "first");
+        await SendUntilAcknowledged(producer, Topic);
         relay.IsStalled = true;
         var sent = 0;
         var error = Assert.Throws<BarnabasException>((Action)Fill);
-        using var cancellation = new CancellationTokenSource(10);
+
+        // A timer would need the thread pool, which other tests may block for longer than the sender waits.
+        using var cancellation = new CancellationTokenSource();
+        var canceller = new Thread(() =>
+        {
+            Thread.Sleep(10);
+            cancellation.Cancel();
+        });
+        canceller.Start();
         var cancelled = Record.Exception(() => { _ = producer.SendAsync(Topic, null, new string('x', 1000), cancellation.Token); });
+        canceller.Join();
         relay.IsStalled = false;
         Assert.IsAssignableFrom<OperationCanceledException>(cancelled);
         Assert.Contains("no buffer space for a record", error.Message, StringComparison.Ordinal);
@@ -242,7 +251,7 @@ public sealed class FaultTests : IAsyncLifetime
         using var relay = await RestartBehindRelay();
         var settings = new ProducerSettings
         {
-            DeliveryTimeoutMs = 300, BatchBytes = 1 << 20, RequestBytes = 1, MaxInFlight = 50, IsIdempotent = false,
+            DeliveryTimeoutMs = 1000, BatchBytes = 1 << 20, RequestBytes = 1, MaxInFlight = 50, IsIdempotent = false,
         };
         await using (var producer = Producers.To(BrokersFixture.CreateSettings(relay.Port), settings))
         {

@@ -60,13 +60,11 @@ public sealed class FetchFromFollowerTests : IDisposable
         _brokers.Add(BrokerProcess.Join(_brokers[0], 3, changes: CreateRackConfig("c")));
         _tools.Run("topics", "--bootstrap-server", _brokers[0].Bootstrap, "--create", "--topic", "t", "--replica-assignment", "1:2:3");
         Kcat.Produce(_brokers[0], "t", "a\nb\nc\n"u8.ToArray(), "-X", "acks=all").Succeeded();
-        Polling.Until(() => Fetch(ExpectedWhenCaughtUp[8]) == ExpectedWhenCaughtUp[8]);
-        Assert.Equal(ExpectedWhenCaughtUp, ExpectedWhenCaughtUp.Select(Fetch));
+        Assert.Equal(ExpectedWhenCaughtUp, FetchUntil(ExpectedWhenCaughtUp));
 
         _brokers[2].Process.Signal(SigStop);
         Kcat.Produce(_brokers[0], "t", "d\ne\n"u8.ToArray(), "-X", "acks=1").Succeeded();
-        Polling.Until(() => Fetch(ExpectedWhenLagging[5]) == ExpectedWhenLagging[5]);
-        var responses = ExpectedWhenLagging.Select(Fetch).ToList();
+        var responses = FetchUntil(ExpectedWhenLagging);
         _brokers[2].Process.Signal(SigCont);
         Assert.Equal(ExpectedWhenLagging, responses);
     }
@@ -74,7 +72,14 @@ public sealed class FetchFromFollowerTests : IDisposable
     private static Dictionary<string, string> CreateRackConfig(string rack) => new()
     {
         ["broker.rack"] = rack, ["replica.selector.class"] = "org.apache.kafka.common.replica.RackAwareReplicaSelector",
+
+        // The frozen follower must stay in the ISR.
+        ["broker.session.timeout.ms"] = "300000", ["replica.lag.time.max.ms"] = "300000",
     };
+
+    /// <summary>The leader and each follower learn of the other's progress at different times, with the follower's next fetch.</summary>
+    private List<string> FetchUntil(string[] expected) =>
+        Polling.Retry(() => expected.Select(Fetch).ToList(), responses => !responses.SequenceEqual(expected));
 
     /// <summary>Sends the fetch that a line describes and returns the line with the actual response.</summary>
     private string Fetch(string line)

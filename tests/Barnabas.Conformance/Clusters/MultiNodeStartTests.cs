@@ -52,11 +52,9 @@ public sealed class MultiNodeStartTests
 
     private static void Kill(ChildProcess program, int node)
     {
-        var children = Directory.GetDirectories($"/proc/{program.Id}/task").SelectMany(task =>
-            File.ReadAllText(Path.Combine(task, "children")).Split(' ', StringSplitOptions.RemoveEmptyEntries));
-        var id = children.First(
+        var id = ProcessThreads.WaitForChildren(program.Id, count: 3).First(
             child => File.ReadAllText($"/proc/{child}/cmdline").Contains($"node.id={node}\0", StringComparison.Ordinal));
-        using var killed = Process.GetProcessById(int.Parse(id));
+        using var killed = Process.GetProcessById(id);
         killed.Kill();
     }
 }

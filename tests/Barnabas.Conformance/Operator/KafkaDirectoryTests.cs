@@ -58,18 +58,16 @@ public sealed class KafkaDirectoryTests
     {
         var watch = System.Diagnostics.Stopwatch.StartNew();
         var before = directory.Capture();
-        while (true)
+        for (var unchanged = 0; unchanged < 3;)
         {
-            Thread.Sleep(1000); // Five rounds of the cleaner.
+            Assert.True(watch.Elapsed < Polling.Limit, "the directory keeps changing, or nothing is compacted");
+            Thread.Sleep(500); // At least two rounds of the cleaner.
             var after = directory.Capture();
-            if (after.SequenceEqual(before))
-            {
-                return after;
-            }
-
-            Assert.True(watch.Elapsed < Polling.Limit, "the directory keeps changing");
+            unchanged = after.SequenceEqual(before) && IsCompacted(after) ? unchanged + 1 : 0;
             before = after;
         }
+
+        return before;
     }
 
     private static void AssertCoversAllFeatures(List<string> picture)
@@ -82,11 +80,13 @@ public sealed class KafkaDirectoryTests
         {
             Assert.Contains(picture, line => line.StartsWith("batch ", StringComparison.Ordinal) && line.Contains($" attributes={codec} "));
         }
+    }
 
-        // Compacted batches keep their offset range but lose records.
+    // Compacted batches keep their offset range but lose records.
+    private static bool IsCompacted(List<string> picture)
+    {
         var offsets = picture.Where(line => line.StartsWith("batch compacted", StringComparison.Ordinal))
             .Select(line => line.Split(' ')[2].Split('-')).Sum(ends => long.Parse(ends[1]) - long.Parse(ends[0]) + 1);
-        var records = picture.Count(line => line.StartsWith("record compacted", StringComparison.Ordinal));
-        Assert.True(records < offsets, $"{records} records at {offsets} offsets: nothing was compacted");
+        return picture.Count(line => line.StartsWith("record compacted", StringComparison.Ordinal)) < offsets;
     }
 }

@@ -109,7 +109,7 @@ public sealed class ProgramTests : IDisposable
         var address = await WaitUntilReady(process);
         using var client = new TcpClient();
         await client.ConnectAsync(address).WaitAsync(Timeout);
-        var thread = Directory.GetDirectories($"/proc/{process.Id}/task").First(t => File.ReadAllText(Path.Combine(t, "comm")) == "io-0\n");
+        var thread = ProcessThreads.Read(process.Id, "comm").First(t => t.Text == "io-0\n").Directory;
 
         // The thread may be about to wait, or briefly blocked on a lock.
         var waiting = Polling.Retry(

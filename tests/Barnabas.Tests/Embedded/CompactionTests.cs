@@ -36,7 +36,15 @@ public sealed class CompactionTests : IDisposable
             Assert.Equal(ErrorCode.None, client.Call<ProduceResponse>(request, 13).Responses[0].PartitionResponses[0].ErrorCode);
         }
 
-        for (var attempts = 0; LogBytes("t-0") > 1_500_000 && (isEnabled == "true" || attempts < 20); attempts++)
+        if (isEnabled == "true")
+        {
+            // A pass covers only the segments that are flushed, so it may take several. The files do not show when the last one has ended,
+            // because a segment has no .log file for a moment during its swap.
+            await Polling.Until(() => CountFetchedRecords(client, topic) <= 2, () => AdvanceCleaner(client));
+            await Polling.Until(() => LogBytes("t-0") is > 1_200_000 and < 1_500_000, () => AdvanceCleaner(client));
+        }
+
+        for (var i = 0; i < 20; i++)
         {
             AdvanceCleaner(client);
         }

@@ -41,7 +41,7 @@ internal sealed class ConfiguredBroker : IAsyncDisposable
         var broker = new ConfiguredBroker(settings);
         foreach (var file in copyOf is null ? [] : Directory.GetFiles(copyOf.Data, "*", SearchOption.AllDirectories))
         {
-            if (file.EndsWith(".lock", StringComparison.Ordinal))
+            if (Path.GetExtension(file) is ".lock" or ".tmp") // A temporary file may be renamed at any time.
             {
                 continue;
             }

@@ -73,13 +73,14 @@ public sealed class RequestKeyTests
         await TestServer.Until(() => broker.Broker.Faults.Pending == 0);
 
         // The delayed request counts shortly after it starts. From then on, other connections are not read.
-        do
+        List<TestClient> clients = [other, broker.Client], answered = clients;
+        Polling.Until(() =>
         {
-            other.SendMessage(new ApiVersionsRequest(), 0);
-        }
-        while (other.Socket.Poll(TimeSpan.FromMilliseconds(100), SelectMode.SelectRead) && other.Receive() is not null);
-        broker.Client.SendMessage(new ApiVersionsRequest(), 0);
-        Assert.False(broker.Client.Socket.Poll(TimeSpan.FromMilliseconds(100), SelectMode.SelectRead));
+            answered.ForEach(client => client.SendMessage(new ApiVersionsRequest(), 0));
+            answered = clients.FindAll(client => client.Socket.Poll(TimeSpan.FromMilliseconds(100), SelectMode.SelectRead));
+            answered.ForEach(client => Assert.NotNull(client.Receive()));
+            return answered.Count == 0;
+        });
         await broker.AdvanceUntil(() => slow.Socket.Available > 0, TimeSpan.FromSeconds(1));
         Assert.NotNull(slow.Receive());
         Assert.NotNull(other.Receive());

@@ -80,9 +80,11 @@ public sealed class RetentionKeyTests
         await using var broker = await ConfiguredBroker.Start("log.initial.task.delay.ms=0 log.retention.check.interval.ms=36000000");
         broker.Create("t", "retention.ms=1");
         broker.Produce("t");
-        await broker.AdvanceUntil(() => broker.Earliest("t") == 1, TimeSpan.FromMinutes(1));
+
+        // The clock may run far ahead before the first deletion is visible, so only the total has a lower bound.
+        var passed = await broker.AdvanceUntil(() => broker.Earliest("t") == 1, TimeSpan.FromMinutes(1));
         broker.Produce("t");
-        var passed = await broker.AdvanceUntil(() => broker.Earliest("t") == 2, TimeSpan.FromMinutes(1));
+        passed += await broker.AdvanceUntil(() => broker.Earliest("t") == 2, TimeSpan.FromMinutes(1));
         Assert.True(passed > TimeSpan.FromHours(9), $"after {passed}");
     }
 
@@ -96,8 +98,8 @@ public sealed class RetentionKeyTests
         await using var broker = await ConfiguredBroker.Start(brokerSetting + " log.initial.task.delay.ms=1000");
         broker.Create("t", topicSetting + " retention.ms=1");
         broker.Produce("t");
-        await broker.AdvanceUntil(() => broker.Files("t-0", "*.log.deleted").Length == 1, OneSecond, paceMs: 1);
-        var passed = await broker.AdvanceUntil(() => broker.Files("t-0", "*.deleted").Length == 0, TimeSpan.FromMinutes(1));
+        var passed = await broker.AdvanceUntil(() => broker.Files("t-0", "*.log.deleted").Length == 1, OneSecond, paceMs: 1);
+        passed += await broker.AdvanceUntil(() => broker.Files("t-0", "*.deleted").Length == 0, TimeSpan.FromMinutes(1));
         Assert.True(passed > TimeSpan.FromHours(9), $"after {passed}");
 
         var request = new DeleteTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "t" }] };

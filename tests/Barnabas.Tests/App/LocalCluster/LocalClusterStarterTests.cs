@@ -13,10 +13,22 @@ public sealed class LocalClusterStarterTests : IDisposable
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
     private readonly string _folder = Directory.CreateTempSubdirectory("barnabas-nodes-").FullName;
+    private readonly List<Process> _supervisors = [];
 
     private string Data => Path.Combine(_folder, "data");
 
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
+    public void Dispose()
+    {
+        // A supervisor is still running if its test has failed.
+        foreach (var supervisor in _supervisors)
+        {
+            supervisor.Kill(entireProcessTree: true);
+            supervisor.WaitForExit();
+            supervisor.Dispose();
+        }
+
+        Directory.Delete(_folder, recursive: true);
+    }
 
     [PeerFact(Need.Linux)]
     [Trait("Category", "Slow")]
@@ -25,7 +37,7 @@ public sealed class LocalClusterStarterTests : IDisposable
         var clusters = new HashSet<string>();
         for (var start = 0; start < 2; start++)
         {
-            using var process = Start();
+            var process = Start();
             var clients = GetClientAddresses(await WaitForMessage(process, "ready"));
             Assert.Equal(3, clients.Length);
             foreach (var address in clients)
@@ -39,7 +51,6 @@ public sealed class LocalClusterStarterTests : IDisposable
             // A terminal sends SIGINT to the whole process group. Tests that run in the background ignore SIGINT, and their children
             // inherit that.
             var children = GetChildren(process);
-            Assert.Equal(3, children.Length);
             Array.ForEach(children, id => SendSignal("INT", id));
             SendSignal(IgnoresSignal(process, 2) ? "TERM" : "INT", process.Id);
             await process.WaitForExitAsync().WaitAsync(Timeout);
@@ -59,7 +70,7 @@ public sealed class LocalClusterStarterTests : IDisposable
     [Trait("Category", "Slow")]
     public async Task Killed_node_is_restarted_and_no_node_outlives_the_supervisor()
     {
-        using var process = Start();
+        var process = Start();
         await WaitForMessage(process, "ready");
         var victim = GetChildren(process).First(id => File.ReadAllText($"/proc/{id}/cmdline").Contains("node.id=2\0"));
         SendSignal("KILL", victim);
@@ -74,7 +85,6 @@ public sealed class LocalClusterStarterTests : IDisposable
         await WaitForMessage(process, "is ready again");
 
         var children = GetChildren(process);
-        Assert.Equal(3, children.Length);
         process.Kill();
         try
         {
@@ -89,7 +99,7 @@ public sealed class LocalClusterStarterTests : IDisposable
     [Fact]
     public async Task Startup_error_is_reported_once()
     {
-        using var process = Start("--config", "node.id=7");
+        var process = Start("--config", "node.id=7");
         var errors = await process.StandardError.ReadToEndAsync();
         await process.WaitForExitAsync().WaitAsync(Timeout);
         Assert.Equal(1, process.ExitCode);
@@ -99,15 +109,18 @@ public sealed class LocalClusterStarterTests : IDisposable
         Directory.CreateDirectory(Path.Combine(Data, "node-1", "strange"));
         Directory.CreateDirectory(Path.Combine(Data, "node-2", "strange"));
         Directory.CreateDirectory(Path.Combine(Data, "node-3", "strange"));
-        using var second = Start();
+        var second = Start();
         errors = await second.StandardError.ReadToEndAsync();
         await second.WaitForExitAsync().WaitAsync(Timeout);
         Assert.Equal(1, second.ExitCode);
         Assert.Contains("strange", Assert.Single(errors.TrimEnd('\n').Split('\n')));
     }
 
-    private Process Start(params string[] extraArguments) =>
-        ProgramTests.Start(["start", "--nodes", "3", "--listen", "0", "--data", Data, .. extraArguments]);
+    private Process Start(params string[] extraArguments)
+    {
+        _supervisors.Add(ProgramTests.Start(["start", "--nodes", "3", "--listen", "0", "--data", Data, .. extraArguments]));
+        return _supervisors[^1];
+    }
 
     // The first request creates the topic, because automatic topic creation is enabled.
     private static MetadataResponse.MetadataResponseTopic GetTopic(TestClient client) => client.Call<MetadataResponse>(
@@ -134,11 +147,7 @@ public sealed class LocalClusterStarterTests : IDisposable
         return (Convert.ToUInt64(line[7..].Trim(), 16) & (1UL << (signal - 1))) != 0;
     }
 
-    private static int[] GetChildren(Process process) =>
-    [
-        .. Directory.GetDirectories($"/proc/{process.Id}/task").SelectMany(task => File.ReadAllText(Path.Combine(task, "children"))
-            .Split(' ', StringSplitOptions.RemoveEmptyEntries)).Select(int.Parse),
-    ];
+    private static int[] GetChildren(Process process) => ProcessThreads.WaitForChildren(process.Id, count: 3);
 
     // A zombie process has an empty command line.
     private static bool IsRunning(int process)

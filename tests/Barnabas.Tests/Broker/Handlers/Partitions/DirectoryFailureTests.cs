@@ -132,7 +132,7 @@ public sealed class DirectoryFailureTests : IAsyncLifetime
         var rejected = Produce(_inB[1]);
         Assert.Equal(ErrorCode.KafkaStorageError, rejected.ErrorCode);
         Assert.Contains("barnabas.disk.reserve.bytes", rejected.ErrorMessage);
-        Assert.Contains("produce requests are rejected until 1125000 bytes are free", _node.Log);
+        Polling.Until(() => _node.Log.Contains("produce requests are rejected until 1125000 bytes are free", StringComparison.Ordinal));
         var stored = Fetch(_inB[1]);
         Assert.Equal(1, stored.HighWatermark);
         Assert.All(_inA, p => Assert.Equal(ErrorCode.None, Produce(p).ErrorCode));
@@ -148,7 +148,7 @@ public sealed class DirectoryFailureTests : IAsyncLifetime
         Assert.Equal(ErrorCode.KafkaStorageError, Produce(_inB[1]).ErrorCode);
         _disk.Free = path => 10_000_000;
         Polling.Until(() => Produce(_inB[1]).ErrorCode == ErrorCode.None);
-        Assert.Contains("produce requests are accepted again", _node.Log);
+        Polling.Until(() => _node.Log.Contains("produce requests are accepted again", StringComparison.Ordinal));
         AssertNothingIsOffline();
     }
 
