@@ -22,6 +22,7 @@ public sealed class CampaignTests(ITestOutputHelper output)
     public void Remaining_seeds_hold_all_invariants() => RunSeeds(Range.Remaining);
 
     [Theory, InlineData(1), InlineData(2), InlineData(3), InlineData(4), InlineData(5), InlineData(6)]
+    [Trait("Category", "Slow")]
     public void Same_seed_gives_the_same_history(ulong seed)
     {
         var first = Campaign.Run(seed);

@@ -66,6 +66,7 @@ public sealed class AdminNetworkTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Calls_without_a_broker_fail_with_the_reason()
     {
         var broker = await EmbeddedBroker.StartAsync();

@@ -158,6 +158,7 @@ public sealed class NetworkTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Burst_of_metadata_refreshes_sends_at_most_two_requests()
     {
         await using var client = CreateClient(_broker.Port);

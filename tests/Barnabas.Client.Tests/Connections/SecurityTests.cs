@@ -6,7 +6,7 @@ using Barnabas.Client.Tests.Support;
 namespace Barnabas.Client.Tests.Connections;
 
 /// <summary>Tests TLS and SASL authentication against both brokers.</summary>
-[Collection(BrokersCollection.Name)]
+[Collection(SlowBrokersCollection.Name)]
 public sealed class SecurityTests(BrokersFixture brokers)
 {
     [Theory, OnBarnabas, OnKafka]

@@ -8,7 +8,7 @@ using Barnabas.Shared;
 namespace Barnabas.Client.Tests.Consuming;
 
 /// <summary>Tests the consumer against brokers that fail, stop responding or lose leadership.</summary>
-[Collection(BrokersCollection.Name)]
+[Collection(SlowBrokersCollection.Name)]
 public sealed class FaultTests(BrokersFixture brokers)
 {
     [Fact]

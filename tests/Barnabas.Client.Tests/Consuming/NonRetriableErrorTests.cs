@@ -37,6 +37,7 @@ public sealed class NonRetriableErrorTests(BrokersFixture brokers)
     [InlineData("assign", ApiKey.OffsetFetch, ErrorCode.GroupAuthorizationFailed)]
     [InlineData("assign", ApiKey.FindCoordinator, ErrorCode.GroupAuthorizationFailed)]
     [InlineData("assign", ApiKey.OffsetCommit, ErrorCode.GroupAuthorizationFailed)]
+    [Trait("Category", "Slow")]
     public async Task Non_retriable_error_ends_the_loop_and_a_later_loop_recovers(string mode, ApiKey api, ErrorCode error)
     {
         await using var broker = await Consumers.StartBrokerAsync();

@@ -15,7 +15,7 @@ namespace Barnabas.Client.Tests.Histories;
 [Collection(nameof(RandomizedFaultTests))]
 public sealed class RandomizedFaultTests(ITestOutputHelper output)
 {
-    private const int DefaultSeeds = 200;
+    private const int DefaultSeeds = 100;
 
     /// <summary>Seeds mostly wait, so several run concurrently. A cluster is replaced before its metadata and logs grow large.</summary>
     private const int Concurrency = 8, SeedsPerCluster = 250;

@@ -145,6 +145,7 @@ public sealed class HostedConsumerTests(BrokersFixture brokers)
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Record_is_not_committed_until_the_dead_letter_topic_exists()
     {
         await using var broker = await EmbeddedBroker.StartAsync(

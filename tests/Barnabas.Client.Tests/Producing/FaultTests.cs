@@ -176,6 +176,7 @@ public sealed class FaultTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Close_without_a_broker_times_out_and_reports_the_unsent_count()
     {
         var producer = Producers.To(_broker.Port, new ProducerSettings { DisposeTimeoutMs = 200 });

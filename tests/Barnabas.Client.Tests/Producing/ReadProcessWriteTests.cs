@@ -10,7 +10,7 @@ using Barnabas.Shared;
 namespace Barnabas.Client.Tests.Producing;
 
 /// <summary>Tests exactly-once read-process-write loops with aborted transactions.</summary>
-[Collection(BrokersCollection.Name)]
+[Collection(SlowBrokersCollection.Name)]
 public sealed class ReadProcessWriteTests(BrokersFixture brokers)
 {
     private const int Count = 300;

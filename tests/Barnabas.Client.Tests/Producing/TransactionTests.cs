@@ -86,6 +86,7 @@ public sealed class TransactionTests(BrokersFixture brokers)
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Commit_without_a_response_is_in_doubt_and_can_only_be_retried()
     {
         await using var broker = await EmbeddedBroker.StartAsync();

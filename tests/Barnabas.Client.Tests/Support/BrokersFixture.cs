@@ -6,7 +6,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Support;
 
-/// <summary>One broker of each kind for the whole test run. Kafka is started on first use.</summary>
+/// <summary>One broker of each kind for a collection of tests. Kafka is started on first use.</summary>
 public sealed class BrokersFixture : IAsyncLifetime
 {
     /// <summary>Short rebalance delays and heartbeat intervals keep the tests fast.</summary>
@@ -98,4 +98,11 @@ public sealed class BrokersFixture : IAsyncLifetime
 public sealed class BrokersCollection : ICollectionFixture<BrokersFixture>
 {
     public const string Name = "brokers";
+}
+
+/// <summary>A collection runs its tests one at a time, so the slowest classes share a second pair of brokers.</summary>
+[CollectionDefinition(Name)]
+public sealed class SlowBrokersCollection : ICollectionFixture<BrokersFixture>
+{
+    public const string Name = "brokers for slow tests";
 }

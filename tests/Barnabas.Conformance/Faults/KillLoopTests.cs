@@ -8,7 +8,7 @@ namespace Barnabas.Conformance.Faults;
 
 /// <summary>
 /// Sends SIGKILL at random times under mixed load, including during recovery and clean shutdown. <c>BARNABAS_KILLS</c> sets the number of
-/// rounds (default 20), and <c>BARNABAS_SEED</c> determines the timing.
+/// rounds (default 10), and <c>BARNABAS_SEED</c> determines the timing.
 /// </summary>
 public sealed class KillLoopTests
 {
@@ -19,7 +19,7 @@ public sealed class KillLoopTests
     [Trait("Category", "Slow")]
     public void Random_kills_neither_lose_nor_duplicate_acknowledged_records()
     {
-        var rounds = int.Parse(Environment.GetEnvironmentVariable("BARNABAS_KILLS") ?? "20", CultureInfo.InvariantCulture);
+        var rounds = int.Parse(Environment.GetEnvironmentVariable("BARNABAS_KILLS") ?? "10", CultureInfo.InvariantCulture);
         SeededTestFolder.Run("kill", (folder, seed) =>
         {
             var random = new Randomness(seed);

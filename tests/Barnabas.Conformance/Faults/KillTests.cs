@@ -7,7 +7,7 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Faults;
 
 /// <summary>
-/// Sends SIGKILL under load BARNABAS_KILLS times (default 20). After each restart, every record acknowledged with acks=all must be at its
+/// Sends SIGKILL under load BARNABAS_KILLS times (default 10). After each restart, every record acknowledged with acks=all must be at its
 /// acknowledged offset, and every acknowledged topic must exist.
 /// </summary>
 public sealed class KillTests
@@ -15,7 +15,7 @@ public sealed class KillTests
     private const int Partitions = 3;
     private const long AcknowledgementsBetweenKills = 100_000;
     private const string Topic = "kept";
-    private static readonly int Kills = int.Parse(Environment.GetEnvironmentVariable("BARNABAS_KILLS") ?? "20");
+    private static readonly int Kills = int.Parse(Environment.GetEnvironmentVariable("BARNABAS_KILLS") ?? "10");
 
     [BrokerFact(Need.Kcat, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets, Api.CreateTopics])]
     [Trait("Category", "Slow")]

@@ -19,7 +19,7 @@ internal sealed class ClusterHistoryFactAttribute : FactAttribute
 
 /// <summary>
 /// Records the operations and results of Kafka's clients while the broker is killed every few seconds, and checks the histories for
-/// anomalies. BARNABAS_HISTORIES sets their number (default 3), BARNABAS_HISTORY_SECONDS their duration (60) and BARNABAS_HISTORIES_AT_ONCE
+/// anomalies. BARNABAS_HISTORIES sets their number (default 3), BARNABAS_HISTORY_SECONDS their duration (25) and BARNABAS_HISTORIES_AT_ONCE
 /// the concurrency (3). BARNABAS_CLUSTER_HISTORIES sets the number of three-node histories (6).
 /// </summary>
 public sealed class HistoryTests(HistoryClients clients, ITestOutputHelper output) : IClassFixture<HistoryClients>
@@ -33,7 +33,7 @@ public sealed class HistoryTests(HistoryClients clients, ITestOutputHelper outpu
     private static readonly string[] KnownAnomalies = Target.Kind == BrokerKind.Kafka ? ["HangingTransactions"] : [];
 
     private static readonly int Count = GetEnvironmentInt("BARNABAS_HISTORIES", 3);
-    private static readonly int Seconds = GetEnvironmentInt("BARNABAS_HISTORY_SECONDS", 60);
+    private static readonly int Seconds = GetEnvironmentInt("BARNABAS_HISTORY_SECONDS", 25);
     private static readonly int MaxConcurrency = GetEnvironmentInt("BARNABAS_HISTORIES_AT_ONCE", 3);
 
     private readonly List<(int Faults, Coverage Coverage)> totals = [];

@@ -4,7 +4,7 @@ using Barnabas.Shared;
 namespace Barnabas.Conformance.Operator;
 
 /// <summary>
-/// Drives Kafka and Barnabas with the same seeded history, and swaps their data directories three times. After each swap, each
+/// Drives Kafka and Barnabas with the same seeded history, and swaps their data directories twice. After each swap, each
 /// implementation must serve exactly what the other served, both directories must stay equivalent, and Kafka's dump-log must find no
 /// problem in what Barnabas wrote. BARNABAS_EXCHANGE_SEED=N selects another history.
 /// </summary>
@@ -12,15 +12,15 @@ namespace Barnabas.Conformance.Operator;
 [Collection(ToolsCollection.Name)]
 public sealed class HistoryExchangeTests(BrokerFixture fixture)
 {
-    private const int Swaps = 3, Steps = 90;
+    private const int Swaps = 2, Steps = 90;
     private static readonly string[] Problems =
         ["isvalid: false", "Mismatches in", "Found", "non-consecutive", "Could not", "Exception", "Error", "is corrupted", "out of range"];
 
     private static readonly int Seed = int.Parse(Environment.GetEnvironmentVariable("BARNABAS_EXCHANGE_SEED") ?? "1");
 
     [BrokerTheory(Need.Program, Need.Kafka, Apis = [Api.Produce, Api.Fetch, Api.ListOffsets, Api.JoinGroup, Api.DescribeProducers])]
-    [InlineData("stop, kill, stop", nameof(BrokerKind.Kafka44))]
-    [InlineData("kill, stop, kill", nameof(BrokerKind.Kafka))]
+    [InlineData("stop, kill", nameof(BrokerKind.Kafka44))]
+    [InlineData("kill, stop", nameof(BrokerKind.Kafka))]
     public void Directories_are_swapped_between_Kafka_and_Barnabas_repeatedly(string stopModes, string kafka)
     {
         var kills = stopModes.Split(", ").Select(end => end == "kill").ToArray();

@@ -89,6 +89,7 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Wiped_nodes_do_not_bootstrap_a_cluster_while_the_node_with_data_is_down() => Assert.DoesNotContain(
         Enumerable.Range(0, 10),
         seed => new WholeClusterWorld((ulong)seed, cutsPowerOfAll: false, seed % 2 == 0

@@ -24,6 +24,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
     public void Remaining_seeds_hold_all_invariants() => RunSeeds(Range.Remaining);
 
     [Theory, InlineData(1), InlineData(2), InlineData(3)]
+    [Trait("Category", "Slow")]
     public void Same_seed_gives_the_same_history(ulong seed)
     {
         var first = Run(seed);

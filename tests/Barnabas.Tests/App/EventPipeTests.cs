@@ -17,6 +17,7 @@ public sealed class EventPipeTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Meters_are_readable_over_EventPipe()
     {
         using var process = ProgramTests.Start("start", "--listen", "127.0.0.1:0", "--data", Path.Combine(_folder, "d"));

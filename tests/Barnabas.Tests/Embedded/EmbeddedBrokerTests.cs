@@ -38,6 +38,7 @@ public class EmbeddedBrokerTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Many_brokers_run_in_one_process_and_delete_their_directories()
     {
         var brokers = await Task.WhenAll(Enumerable.Range(0, 50).Select(_ => EmbeddedBroker.StartAsync()));

@@ -24,6 +24,7 @@ public sealed class MetadataKeyTests
 
     [Fact]
     [ConfigKey("metadata.log.max.snapshot.interval.ms")]
+    [Trait("Category", "Slow")]
     public async Task Snapshot_is_taken_after_the_configured_interval()
     {
         await using var broker = await ConfiguredBroker.Start(RetainAll + "metadata.log.max.snapshot.interval.ms=36000000");

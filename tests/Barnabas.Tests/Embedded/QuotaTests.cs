@@ -33,6 +33,7 @@ public sealed class QuotaTests
 
     /// <summary>A consumer must not starve if its fetches are larger than its quota.</summary>
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Consumer_gets_its_rate_even_if_one_fetch_exceeds_it()
     {
         await using var broker = await ConfiguredBroker.Start("");

@@ -14,6 +14,7 @@ public sealed class ProducerMemoryTests
     /// never evicted.
     /// </summary>
     [Fact]
+    [Trait("Category", "Slow")]
     public void Million_short_lived_producers_use_bounded_memory()
     {
         var states = new ProducerStates();

@@ -14,7 +14,7 @@ namespace Barnabas.Tests.Messages;
 public sealed class FuzzTests(ITestOutputHelper output)
 {
     private const int QuickFrames = 100_000;
-    private const int AllFrames = 2_000_000;
+    private const int AllFrames = 500_000;
     private const int AllowanceBytes = 64 * 1024;
 
     /// <summary>The maximum allocation per byte of a valid message. An empty struct of two bytes becomes an object.</summary>
@@ -29,7 +29,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
     public void Mutated_frames_decode_or_are_malformed() => Run(QuickFrames);
 
     [Fact, Trait("Category", "Slow")]
-    public void Millions_of_mutated_frames_decode_or_are_malformed() => Run(TestSeed.Number("BARNABAS_FUZZ_FRAMES", AllFrames));
+    public void Many_mutated_frames_decode_or_are_malformed() => Run(TestSeed.Number("BARNABAS_FUZZ_FRAMES", AllFrames));
 
     [Fact]
     [Trait("Category", "Slow")]

@@ -3,7 +3,7 @@ using Barnabas.Client.Tests.Support;
 namespace Barnabas.Client.Tests.Consuming.Java;
 
 /// <summary>Checks that in a group with Java consumers, each record is read once and each partition has one owner.</summary>
-[Collection(BrokersCollection.Name)]
+[Collection(SlowBrokersCollection.Name)]
 [Trait("Category", "Slow")]
 public sealed class JavaGroupTests(BrokersFixture brokers, JavaMembers java) : IClassFixture<JavaMembers>
 {

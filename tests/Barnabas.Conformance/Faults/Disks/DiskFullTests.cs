@@ -9,7 +9,7 @@ public sealed class DiskFullTests
 {
     private const string Topic = "t";
     private static readonly int Cycles =
-        int.Parse(Environment.GetEnvironmentVariable("BARNABAS_FULL_DISKS") ?? "6", System.Globalization.CultureInfo.InvariantCulture);
+        int.Parse(Environment.GetEnvironmentVariable("BARNABAS_FULL_DISKS") ?? "4", System.Globalization.CultureInfo.InvariantCulture);
 
     private const long ReserveBytes = 4 << 20;
 

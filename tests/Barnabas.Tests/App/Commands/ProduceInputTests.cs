@@ -60,6 +60,7 @@ public sealed class ProduceInputTests(CommandShell shell)
     [InlineData("-i jsonl", """{"value":"v","headers":[{"key":"h","value":"1"}],"timestamp":1591012800000}""", "null=v h:1")]
     [InlineData("-i jsonl", """{"tstype":"create","ts":-1,"broker":1,"headers":["h","1","n",null],"key":null,"payload":"v"}""",
         "null=v h:1 n:null")]
+    [Trait("Category", "Slow")]
     public async Task Options_control_how_input_is_split_into_records(string options, string latin1, string records)
     {
         var topic = await shell.CreateTopicAsync();

@@ -14,6 +14,7 @@ public sealed class BackpressureTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
+    [Trait("Category", "Slow")]
     public async Task Client_that_does_not_read_responses_is_not_read(TransportKind kind)
     {
         const int Requests = 2_000;
@@ -173,6 +174,7 @@ public sealed class BackpressureTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
+    [Trait("Category", "Slow")]
     public async Task Stalled_frames_hold_memory_only_for_the_bytes_received(TransportKind kind)
     {
         await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)));

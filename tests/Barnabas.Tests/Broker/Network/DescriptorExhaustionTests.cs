@@ -17,6 +17,7 @@ public sealed partial class DescriptorExhaustionTests
     [PeerTheory(Need.Linux)]
     [InlineData(TransportKind.Epoll)]
     [InlineData(TransportKind.Sockets)]
+    [Trait("Category", "Slow")]
     public async Task Descriptor_exhaustion_rejects_new_connections_and_serves_existing_ones(TransportKind kind)
     {
         await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)));

@@ -115,6 +115,7 @@ public sealed class FrameTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
+    [Trait("Category", "Slow")]
     public async Task Frame_at_the_size_limit_is_accepted_and_a_larger_one_is_rejected(TransportKind kind)
     {
         var seen = 0;

@@ -59,6 +59,7 @@ public sealed class PeerAuthenticationTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Authentication_failure_is_reported_once()
     {
         var connection = CreateConnection("wrong");

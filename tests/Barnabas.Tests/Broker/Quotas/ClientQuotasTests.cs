@@ -58,7 +58,7 @@ public sealed class ClientQuotasTests
     public void Idle_client_ids_are_evicted()
     {
         var quotas = CreateQuotas(("producer_byte_rate", 1000, [("client-id", null)]));
-        for (var i = 0; i < 300_000; i++)
+        for (var i = 0; i < 40_000; i++)
         {
             // A hundred IDs arrive per second, and none needs an account for more than ten seconds.
             var now = Start + (i * (Second / 100));

@@ -296,6 +296,7 @@ public sealed class BatchCheckTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Gigabyte_batch_is_validated_with_bounded_memory()
     {
         var bomb = DecompressionBomb.Create(RawBatch.Now);

@@ -141,6 +141,7 @@ public sealed class BearerServerTests : IDisposable
     [Theory]
     [InlineData(2_000, false), InlineData(3_600_000, false), InlineData(2_000, true)]
     [ConfigKey("sasl.oauthbearer.jwks.endpoint.refresh.ms")]
+    [Trait("Category", "Slow")]
     public void Withdrawn_key_is_rejected_after_the_refresh_interval_without_any_authentication_in_between(long refreshMs, bool isEmpty)
     {
         var (keys, token) = (CreateKeys(refreshMs), _issuer.Token());

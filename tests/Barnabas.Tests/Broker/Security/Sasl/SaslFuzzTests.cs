@@ -17,6 +17,7 @@ public sealed class SaslFuzzTests
     ];
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Mutated_SASL_messages_never_throw_or_bypass_a_password()
     {
         using var issuer = new TokenIssuer();

@@ -61,6 +61,7 @@ public sealed class TlsSocketTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
+    [Trait("Category", "Slow")]
     public async Task Full_duplex_traffic_with_a_slow_reader_loses_nothing(TransportKind kind)
     {
         const int Frames = 60;
