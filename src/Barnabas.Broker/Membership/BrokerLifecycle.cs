@@ -62,7 +62,10 @@ public sealed class BrokerLifecycle(
                 done(error, response);
             });
 
-    /// <summary>Requests unfencing. <paramref name="done"/> runs on the metadata loop once the broker is unfenced.</summary>
+    /// <summary>
+    /// Requests unfencing. <paramref name="done"/> runs on the metadata loop once the broker is unfenced, or after an error that is not
+    /// retriable.
+    /// </summary>
     public void Unfence(Action<ErrorCode, BrokerHeartbeatResponse?> done)
     {
         lock (_lock)
@@ -93,7 +96,8 @@ public sealed class BrokerLifecycle(
     }
 
     /// <summary>
-    /// Requests a controlled shutdown. <paramref name="done"/> runs on the metadata loop once the broker leads no partitions.
+    /// Requests a controlled shutdown. <paramref name="done"/> runs on the metadata loop once the broker leads no partitions, after an
+    /// error that is not retriable, or after a timeout.
     /// </summary>
     public void ShutDown(Action<ErrorCode, BrokerHeartbeatResponse?> done)
     {
@@ -182,13 +186,13 @@ public sealed class BrokerLifecycle(
         {
             SendHeartbeat((error, result) =>
             {
-                if (result is { ErrorCode: ErrorCode.None } && !isDone(result))
+                if (result is not null && (result.ErrorCode == ErrorCode.None ? !isDone(result) : result.ErrorCode.IsRetriable()))
                 {
                     new LoopTimer(quorum.Loop, () => HeartbeatUntil(isDone, done)).Set(FastHeartbeatMs);
                 }
                 else
                 {
-                    done(error, result);
+                    done(result?.ErrorCode ?? error, result);
                 }
             });
         }

@@ -1,7 +1,9 @@
 using Barnabas.Base;
+using Barnabas.Base.Loops;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Dynamic;
 using Barnabas.Broker.ControllerClient;
+using Barnabas.Broker.Logging;
 using Barnabas.Broker.LogManagement;
 using Barnabas.Broker.Raft;
 using Barnabas.Cluster.Controller;
@@ -12,8 +14,11 @@ namespace Barnabas.Broker.Membership;
 
 /// <summary>Registers a node with the active controller at startup, and announces its controlled shutdown. Immutable.</summary>
 internal sealed class NodeRegistration(
-    BrokerConfig config, NodeDirectories directories, QuorumDriver driver, ControllerChannel controller, BrokerLifecycle lifecycle)
+    BrokerConfig config, NodeDirectories directories, QuorumDriver driver, ControllerChannel controller, BrokerLifecycle lifecycle,
+    OperatorLog log)
 {
+    private const long RetryMs = 100;
+
     /// <summary>
     /// Registers the controller, if the node has that role. <paramref name="done"/> receives the error, or null, on the metadata loop.
     /// </summary>
@@ -39,7 +44,24 @@ internal sealed class NodeRegistration(
             })],
         };
         controller.Send<ControllerRegistrationResponse>(
-            request, ControllerRegistrationRequest.HighestVersion, long.MaxValue, (error, _) => done(ToException(error)));
+            request, ControllerRegistrationRequest.HighestVersion, long.MaxValue, (error, response) =>
+            {
+                var rejection = response?.ErrorCode ?? ErrorCode.None;
+                if (rejection.IsRetriable())
+                {
+                    new LoopTimer(driver.Loop, () => RegisterController(endpoints, done)).Set(RetryMs);
+                    return;
+                }
+
+                if (rejection != ErrorCode.None)
+                {
+                    // As in Kafka, the startup continues, because a controller takes part in the quorum without a registration.
+                    log.Warn("metadata", $"the active controller rejected the registration of controller {config.NodeId} "
+                        + $"({rejection.ProtocolName()}); check the active controller's log, and restart this node to register it");
+                }
+
+                done(ToException(error));
+            });
     }
 
     /// <summary>Registers the broker as fenced. <paramref name="done"/> is called as in <see cref="RegisterController"/>.</summary>
@@ -74,7 +96,10 @@ internal sealed class NodeRegistration(
     }
 
     /// <summary>Unfences the broker. <paramref name="done"/> is called as in <see cref="RegisterController"/>.</summary>
-    public void Unfence(Action<Exception?> done) => lifecycle.Unfence((error, _) => done(ToException(error)));
+    public void Unfence(Action<Exception?> done) => lifecycle.Unfence((error, response) => done(
+        response is null || error == ErrorCode.None ? ToException(error) : new StartupException(
+            $"the controller did not unfence broker {config.NodeId} ({error.ProtocolName()}); "
+            + "check the active controller's log, and check that no other broker uses this node.id")));
 
     /// <summary>Requests a controlled shutdown. <paramref name="done"/> is called as in <see cref="RegisterController"/>.</summary>
     public void ShutDown(Action<Exception?> done) => lifecycle.ShutDown((error, _) => done(ToException(error)));

@@ -38,6 +38,9 @@ public sealed record BrokerNodeOptions
 
     /// <summary>Wraps the handlers of the broker listeners.</summary>
     internal Func<IRequestHandler, IRequestHandler>? WrapHandler { get; init; }
+
+    /// <summary>Wraps the handlers of the controller listeners, from the end of the startup on.</summary>
+    internal Func<IRequestHandler, IRequestHandler>? WrapControllerHandler { get; init; }
 }
 
 /// <summary>
@@ -203,6 +206,11 @@ public sealed class BrokerNode : IAsyncDisposable
         if (_options.WrapHandler is { } wrap)
         {
             core.Network.BrokerApis.Wrap(wrap);
+        }
+
+        if (_options.WrapControllerHandler is { } wrapController)
+        {
+            core.Network.ControllerApis.Wrap(wrapController);
         }
     }
 

@@ -54,7 +54,7 @@ internal sealed class MetadataStage
             config.NodeId, Controller, Driver, config.Quorum.BrokerHeartbeatIntervalMs, isSingleNode: !config.HasPeers,
             sessionTimeoutMs: config.Quorum.BrokerSessionTimeoutMs);
         Driver.OnOtherVoterAdded = Lifecycle.OnOtherVoterAdded;
-        Registration = new NodeRegistration(config, directories, Driver, Controller, Lifecycle);
+        Registration = new NodeRegistration(config, directories, Driver, Controller, Lifecycle, dependencies.Log);
         SubscribeToMetadata(authorizer);
         MetadataLogOpener.Load(Driver);
         DirectoryChecks = new StartupDirectoryChecks(dependencies, config, directories, Driver, failure, CreateDirectoryReports);

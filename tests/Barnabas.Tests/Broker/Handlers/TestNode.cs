@@ -6,6 +6,7 @@ using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.Faults;
 using Barnabas.Broker.Logging;
+using Barnabas.Broker.Network;
 using Barnabas.Broker.Node;
 using Barnabas.Broker.Platform;
 using Barnabas.Broker.Platform.Disk;
@@ -44,6 +45,9 @@ internal sealed class TestNode : IAsyncDisposable
 
     /// <summary>The request faults to inject after the next startup.</summary>
     public RequestFaults? Faults { get; set; }
+
+    /// <summary>Wraps the handlers of the controller listener after the next startup.</summary>
+    public Func<IRequestHandler, IRequestHandler>? WrapControllerHandler { get; set; }
 
     /// <summary>Everything that the node has logged.</summary>
     public string Log => _log.Text;
@@ -92,6 +96,7 @@ internal sealed class TestNode : IAsyncDisposable
             Config = config,
             OpensController = OpensController,
             Faults = Faults,
+            WrapControllerHandler = WrapControllerHandler,
             Disk = Disk,
             Clock = ReferenceEquals(Time, TimeProvider.System) ? SystemClock.Instance : new SystemClock(Time),
             Log = new OperatorLog(_log, isJson: false, LogLevel.Info),
