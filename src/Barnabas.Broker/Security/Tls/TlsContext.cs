@@ -112,14 +112,15 @@ internal sealed unsafe class TlsContext : SafeHandle
 
     private static void SetVersions(nint context, string[] versions, string[] ciphers)
     {
-        var numbers = versions.Select(version => version switch
+        // As in Kafka, an empty list selects the default versions.
+        var numbers = (versions.Length > 0 ? versions : ["TLSv1.2", "TLSv1.3"]).Select(version => version switch
         {
             "TLSv1" => OpenSsl.Tls10,
             "TLSv1.1" => OpenSsl.Tls11,
             "TLSv1.2" => OpenSsl.Tls12,
             "TLSv1.3" => OpenSsl.Tls13,
             _ => throw new CertificateStoreException($"ssl.enabled.protocols contains the unknown version {version}; use TLSv1.2,TLSv1.3"),
-        }).DefaultIfEmpty(OpenSsl.Tls12).ToList();
+        }).ToList();
         var (minVersion, maxVersion) = (numbers.Min(), numbers.Max());
         if (ciphers.Length > 0)
         {

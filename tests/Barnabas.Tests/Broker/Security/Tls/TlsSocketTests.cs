@@ -173,6 +173,8 @@ public sealed class TlsSocketTests
     [InlineData(SslProtocols.Tls13, "TLSv1.3", true)]
     [InlineData(SslProtocols.Tls12, "TLSv1.3", false)]
     [InlineData(SslProtocols.Tls13, "TLSv1.2", false)]
+    [InlineData(SslProtocols.Tls12, "", true)]
+    [InlineData(SslProtocols.Tls13, "", true)]
     [ConfigKey("ssl.enabled.protocols")]
     public async Task Only_enabled_TLS_versions_are_negotiated(SslProtocols version, string enabled, bool isAccepted)
     {
