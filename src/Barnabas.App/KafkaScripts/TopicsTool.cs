@@ -135,11 +135,11 @@ internal static class TopicsTool
             (await admin.Replicas.ListReassignmentsAsync(cancellationToken).ConfigureAwait(false)).ToDictionary(move => move.Partition);
         var settings = topics.Select(topic => admin.Configs.DescribeAsync(ConfigResource.Topic(topic.Name), cancellationToken)).ToList();
         await Task.WhenAll(settings).ConfigureAwait(false);
-        var filter = PartitionFilters.FirstOrDefault(arguments.Has);
+        var filters = PartitionFilters.Where(arguments.Has).ToList();
         foreach (var (topic, configs) in topics.Zip(settings.Select(task => task.Result)))
         {
             var changed = configs.Where(config => config.Source != ConfigSource.Default).ToList();
-            if (filter is null && (changed.Count > 0 || !arguments.Has("topics-with-overrides")))
+            if (filters.Count == 0 && (changed.Count > 0 || !arguments.Has("topics-with-overrides")))
             {
                 var first = topic.Partitions.FirstOrDefault();
                 var replicas = first is null ? 0
@@ -152,8 +152,8 @@ internal static class TopicsTool
             }
 
             var minIsr = int.Parse(configs.FirstOrDefault(config => config.Name == MinIsrKey)?.Value ?? "1", CultureInfo.InvariantCulture);
-            var shown = topic.Partitions.Where(
-                partition => !arguments.Has("topics-with-overrides") && MatchesFilter(filter, partition, minIsr)).ToList();
+            var shown = topic.Partitions.Where(partition => !arguments.Has("topics-with-overrides")
+                && (filters.Count == 0 || filters.Exists(filter => MatchesFilter(filter, partition, minIsr)))).ToList();
 
             // Only a partition below its minimum ISR has eligible leader replicas (ELR).
             var eligibleLeaders = !shown.Exists(partition => partition.Isr.Count < Math.Min(minIsr, partition.Replicas.Count)) ? null
@@ -168,13 +168,13 @@ internal static class TopicsTool
         }
     }
 
-    private static bool MatchesFilter(string? filter, PartitionInfo partition, int minIsr) => filter switch
+    private static bool MatchesFilter(string filter, PartitionInfo partition, int minIsr) => filter switch
     {
         "under-replicated-partitions" => partition.Isr.Count < partition.Replicas.Count,
         "unavailable-partitions" => partition.Leader is null,
         "under-min-isr-partitions" => partition.Isr.Count < minIsr,
         "at-min-isr-partitions" => partition.Isr.Count == minIsr,
-        _ => true,
+        _ => throw new ArgumentOutOfRangeException(nameof(filter)),
     };
 
     private static string FormatPartition(
