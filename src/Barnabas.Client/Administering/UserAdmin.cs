@@ -28,9 +28,10 @@ public sealed class UserAdmin
     public async Task SetPasswordAsync(string name, string password, CancellationToken cancel = default)
     {
         // Kafka rejects a request that changes the same user twice.
+        var deadline = _calls.Begin(cancel);
         foreach (var hash in ScramHash.All)
         {
-            await ChangeAsync(name, [new ScramChange(hash, password, DefaultIterations)], cancel).ConfigureAwait(false);
+            await ChangeAsync(name, [new ScramChange(hash, password, DefaultIterations)], deadline).ConfigureAwait(false);
         }
     }
 
@@ -38,14 +39,15 @@ public sealed class UserAdmin
     /// <exception cref="BarnabasException">The user does not exist, or the cluster rejects the request.</exception>
     public async Task RemoveAsync(string name, CancellationToken cancel = default)
     {
+        var deadline = _calls.Begin(cancel);
         var request = new DescribeUserScramCredentialsRequest { Users = [new() { Name = name }] };
         var reply = await _calls.SendAsync<DescribeUserScramCredentialsResponse>(
             RequestTarget.Any, request, name, response => response.ErrorCode != ErrorCode.None ? (response.ErrorCode, response.ErrorMessage)
                 : (AdminCalls.GetSingle(response.Results).ErrorCode, AdminCalls.GetSingle(response.Results).ErrorMessage),
-            _calls.Begin(cancel)).ConfigureAwait(false);
+            deadline).ConfigureAwait(false);
         foreach (var hash in GetCredentials(AdminCalls.GetSingle(reply.Results)))
         {
-            await ChangeAsync(name, [new ScramChange(hash.Hash, null, 0)], cancel).ConfigureAwait(false);
+            await ChangeAsync(name, [new ScramChange(hash.Hash, null, 0)], deadline).ConfigureAwait(false);
         }
     }
 
@@ -64,7 +66,10 @@ public sealed class UserAdmin
     /// Changes a user's credentials in one request. Brokers reject a request with more than one change for the same user.
     /// </summary>
     /// <exception cref="PlatformNotSupportedException">The host has no cryptography library.</exception>
-    internal Task ChangeAsync(string name, IReadOnlyList<ScramChange> changes, CancellationToken cancellationToken)
+    internal Task ChangeAsync(string name, IReadOnlyList<ScramChange> changes, CancellationToken cancellationToken) =>
+        ChangeAsync(name, changes, _calls.Begin(cancellationToken));
+
+    private Task ChangeAsync(string name, IReadOnlyList<ScramChange> changes, Deadline deadline)
     {
         var request = new AlterUserScramCredentialsRequest
         {
@@ -76,7 +81,7 @@ public sealed class UserAdmin
         return _calls.SendAsync<AlterUserScramCredentialsResponse>(
             RequestTarget.AnyWithoutHedging, request, name,
             response => (AdminCalls.GetSingle(response.Results).ErrorCode, AdminCalls.GetSingle(response.Results).ErrorMessage),
-            _calls.Begin(cancellationToken));
+            deadline);
     }
 
     private static AlterUserScramCredentialsRequest.ScramCredentialUpsertion CreateUpsertion(string name, ScramChange change)

@@ -51,6 +51,20 @@ public sealed class AdminNetworkTests
         await admin.Topics.DeleteAsync("t");
     }
 
+    /// <summary>Each response is in time for a request, but the responses together are too late for the call.</summary>
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task Requests_of_a_user_change_share_the_call_timeout()
+    {
+        await using var broker = await EmbeddedBroker.StartAsync();
+        await using var patient = Admins.To(broker.Port);
+        await patient.Users.SetPasswordAsync("removed", "s3cret");
+        broker.Faults.Add(ApiKey.AlterUserScramCredentials, new RequestFault { Delay = TimeSpan.FromMilliseconds(600) }, int.MaxValue);
+        await using var admin = new Admin(new AdminOptions { BootstrapServers = $"127.0.0.1:{broker.Port}", CallTimeoutMs = 1000 });
+        await Assert.ThrowsAnyAsync<BarnabasException>(() => admin.Users.SetPasswordAsync("added", "s3cret"));
+        await Assert.ThrowsAnyAsync<BarnabasException>(() => admin.Users.RemoveAsync("removed"));
+    }
+
     [Fact]
     public async Task Disposing_the_client_fails_a_call_that_waits_for_a_leader()
     {
