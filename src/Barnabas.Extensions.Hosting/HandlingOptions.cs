@@ -12,6 +12,24 @@ public sealed class HandlingOptions
 {
     internal HandlingOptions(ConsumerOptions consumer) => Consumer = consumer;
 
+    // The configuration binder sets properties in the order of declaration. The aliases come first, so that the current names win.
+
+    /// <summary>The former name of <see cref="MinRetryDelayMs"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int PauseMsMin { get => MinRetryDelayMs; set => MinRetryDelayMs = value; }
+
+    /// <summary>The former name of <see cref="MaxRetryDelayMs"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int PauseMsMax { get => MaxRetryDelayMs; set => MaxRetryDelayMs = value; }
+
+    /// <summary>The former name of <see cref="MaxAttempts"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int AttemptsMax { get => MaxAttempts; set => MaxAttempts = value; }
+
+    /// <summary>The former name of <see cref="AttemptTimeoutMs"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int AttemptMsMax { get => AttemptTimeoutMs; set => AttemptTimeoutMs = value; }
+
     /// <summary>
     /// The options of the underlying consumer, initialized from configuration. Processed records are always committed, regardless of
     /// <c>enable.auto.commit</c>.
@@ -92,22 +110,6 @@ public sealed class HandlingOptions
     /// the failure. The default is null, for none.
     /// </summary>
     public string? DeadLetterTopic { get; set; }
-
-    /// <summary>The former name of <see cref="MinRetryDelayMs"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public int PauseMsMin { get => MinRetryDelayMs; set => MinRetryDelayMs = value; }
-
-    /// <summary>The former name of <see cref="MaxRetryDelayMs"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public int PauseMsMax { get => MaxRetryDelayMs; set => MaxRetryDelayMs = value; }
-
-    /// <summary>The former name of <see cref="MaxAttempts"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public int AttemptsMax { get => MaxAttempts; set => MaxAttempts = value; }
-
-    /// <summary>The former name of <see cref="AttemptTimeoutMs"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public int AttemptMsMax { get => AttemptTimeoutMs; set => AttemptTimeoutMs = value; }
 }
 
 /// <summary>A topic that delays failed records before their next attempt.</summary>

@@ -108,6 +108,17 @@ public sealed class AliasTests
         Assert.Equal(2, settings.CreateProducerOptions(NullLogger.Instance).MaxInFlight);
     }
 
+    [Fact]
+    public void Current_name_overrides_its_alias_when_handling_options_are_bound()
+    {
+        foreach (var (alias, current) in GetPairs(typeof(HandlingOptions)))
+        {
+            var options = new HandlingOptions(new());
+            new ConfigurationBuilder().AddInMemoryCollection([new(current.Name, "2"), new(alias.Name, "3")]).Build().Bind(options);
+            Assert.Equal((current.Name, (object)2), (current.Name, current.GetValue(options)));
+        }
+    }
+
     [Theory]
     [InlineData("Acks", "Leader")]
     [InlineData("MaxRetries", "0")]
