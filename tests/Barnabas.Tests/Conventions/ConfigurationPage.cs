@@ -183,9 +183,6 @@ internal static class ConfigurationPage
             ? Code(setting.Value)
             : $"{FormatValue(ConfigTable.Broker.Find(setting.Key)!.Default)}; without a file, {FormatValue(setting.Value)}");
 
-        var sasl = SaslConfigReader.Read(
-            BrokerConfig.FromSettings(KeyValuePair.Create("sasl.enabled.mechanisms", "SCRAM-SHA-512")), "PLAINTEXT");
-        defaults["sasl.server.max.receive.size"] = $"`{sasl.MaxFrameBytes}`";
         defaults["queued.max.request.bytes"] = $"`-1` ({NetworkLimits.DefaultMaxQueuedRequestBytes >> 20} MiB)";
         defaults["broker.id"] = "`node.id`";
         defaults["log.dir"] = "";

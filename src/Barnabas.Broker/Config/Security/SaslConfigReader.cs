@@ -21,11 +21,6 @@ internal static class SaslConfigReader
         HandlerKey = "sasl.server.callback.handler.class", JwksUrlKey = "sasl.oauthbearer.jwks.endpoint.url",
         FrameKey = "sasl.server.max.receive.size";
 
-    /// <summary>
-    /// The default request size limit before authentication. It fits any realistic token; Kafka's default is eight times as large.
-    /// </summary>
-    private const int DefaultMaxFrameBytes = 64 * 1024;
-
     /// <summary>Returns the SASL settings of a listener.</summary>
     /// <exception cref="StartupException">The settings are invalid or unsupported.</exception>
     public static ListenerSaslConfig Read(BrokerConfig config, string listener)
@@ -40,8 +35,7 @@ internal static class SaslConfigReader
 
         return new ListenerSaslConfig(
             [.. names.Select(name => ReadMechanism(config, listener, name.ToUpperInvariant()))],
-            (config.Find(ConfigLoader.GetListenerPrefix(listener) + FrameKey) ?? config.Find(FrameKey)) is null
-                ? DefaultMaxFrameBytes : (int)keys.Long(FrameKey),
+            (int)keys.Long(FrameKey),
             (int)keys.Long("connection.failed.authentication.delay.ms"));
     }
 

@@ -105,7 +105,7 @@ internal static class SaslKeys
             The https, http or file URL from which this node obtains its token.
         sasl.server.callback.handler.class | class | null | read-only
             The callback handler class that validates credentials. Only Kafka's built-in handlers are accepted.
-        sasl.server.max.receive.size | int | 524288 | read-only
-            The maximum size of a request before authentication completes. If this key is not set, the limit is 64 KiB.
+        sasl.server.max.receive.size | int | 65536 | read-only
+            The maximum size of a request before authentication completes. Kafka's default is 512 KiB.
         """u8;
 }

@@ -415,6 +415,24 @@ public sealed class SaslAuthenticationTests
     }
 
     [Fact]
+    public async Task DescribeConfigs_reports_the_effective_size_limit_before_authentication()
+    {
+        await using var node = await TestNode.Start(Settings);
+        using var alice = node.Connect();
+        alice.Authenticate(SaslClient.Plain("alice", "s3cret"));
+        var described = alice.Call<DescribeConfigsResponse>(
+            new DescribeConfigsRequest
+            {
+                Resources = [new() { ResourceType = 4, ResourceName = "1", ConfigurationKeys = ["sasl.server.max.receive.size"] }],
+            },
+            4);
+        Assert.Equal("65536", Assert.Single(described.Results[0].Configs).Value);
+        using var large = node.Connect();
+        large.Send([0, 1, 0, 1]);
+        Assert.Null(large.Receive());
+    }
+
+    [Fact]
     public async Task PLAIN_passwords_can_be_changed_dynamically()
     {
         const string Key = "listener.name.sasl_plaintext.plain.sasl.jaas.config";
