@@ -14,9 +14,15 @@ public sealed class RequestCounters
     /// </summary>
     public const int LatencyBuckets = 28;
 
-    private readonly long[] _requests = new long[ApiTable.KeyCount];
-    private readonly long[] _latencyUs = new long[ApiTable.KeyCount];
-    private readonly long[] _byLatency = new long[ApiTable.KeyCount * LatencyBuckets];
+    /// <summary>The keys after the API keys, under which a fetch is counted a second time, by the kind of its sender.</summary>
+    internal const int ConsumerFetchKey = ApiTable.KeyCount, FollowerFetchKey = ConsumerFetchKey + 1;
+
+    /// <summary>The number of keys: the API keys and the two keys for fetches.</summary>
+    internal const int KeyCount = FollowerFetchKey + 1;
+
+    private readonly long[] _requests = new long[KeyCount];
+    private readonly long[] _latencyUs = new long[KeyCount];
+    private readonly long[] _byLatency = new long[KeyCount * LatencyBuckets];
     private long _bytesIn;
     private long _bytesOut;
 
@@ -45,14 +51,23 @@ public sealed class RequestCounters
     public static long GetBucketUpperBoundUs(int bucket) => 1L << bucket;
 
     /// <summary>Counts a request whose response has been sent or dropped. Only the owning loop may call it.</summary>
-    internal void Count(ApiKey key, int bytesIn, int bytesOut, long latencyUs)
+    internal void Count(ApiKey key, int bytesIn, int bytesOut, long latencyUs, bool isFollowerFetch = false)
     {
-        var api = (int)key;
+        CountLatency((int)key, latencyUs);
+        if (key == ApiKey.Fetch)
+        {
+            CountLatency(isFollowerFetch ? FollowerFetchKey : ConsumerFetchKey, latencyUs);
+        }
+
+        Volatile.Write(ref _bytesIn, _bytesIn + bytesIn);
+        Volatile.Write(ref _bytesOut, _bytesOut + bytesOut);
+    }
+
+    private void CountLatency(int api, long latencyUs)
+    {
         var bucket = Math.Min(64 - BitOperations.LeadingZeroCount((ulong)Math.Max(latencyUs, 0)), LatencyBuckets - 1);
         Volatile.Write(ref _requests[api], _requests[api] + 1);
         Volatile.Write(ref _latencyUs[api], _latencyUs[api] + latencyUs);
         Volatile.Write(ref _byLatency[(api * LatencyBuckets) + bucket], _byLatency[(api * LatencyBuckets) + bucket] + 1);
-        Volatile.Write(ref _bytesIn, _bytesIn + bytesIn);
-        Volatile.Write(ref _bytesOut, _bytesOut + bytesOut);
     }
 }

@@ -8,10 +8,11 @@ namespace Barnabas.Broker.Metrics;
 /// </summary>
 /// <param name="counters">The counters of all loops.</param>
 /// <param name="quantiles">The quantiles to compute, from 0 to 1.</param>
-internal sealed class RequestLatencies(IReadOnlyList<RequestCounters> counters, double[] quantiles)
+/// <param name="keyCount">The number of keys to read. <see cref="RequestCounters.KeyCount"/> includes the fetches by sender.</param>
+internal sealed class RequestLatencies(IReadOnlyList<RequestCounters> counters, double[] quantiles, int keyCount = ApiTable.KeyCount)
 {
     private readonly Lock _lock = new();
-    private readonly LatencyWindow?[] _windows = new LatencyWindow?[ApiTable.KeyCount];
+    private readonly LatencyWindow?[] _windows = new LatencyWindow?[keyCount];
 
     /// <summary>Returns the quantiles, in microseconds, of each API that had requests since the previous reading.</summary>
     public IReadOnlyList<(int ApiKey, long[] QuantilesUs)> Read()
@@ -20,7 +21,7 @@ internal sealed class RequestLatencies(IReadOnlyList<RequestCounters> counters, 
         Span<long> sums = stackalloc long[RequestCounters.LatencyBuckets];
         lock (_lock)
         {
-            for (var key = 0; key < ApiTable.KeyCount; key++)
+            for (var key = 0; key < keyCount; key++)
             {
                 sums.Clear();
                 foreach (var loop in counters)

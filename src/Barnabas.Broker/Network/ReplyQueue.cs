@@ -119,7 +119,8 @@ internal sealed class ReplyQueue(NetworkLoop network)
 
             nowUs = nowUs < 0 ? network.Loop.MeasureUs() : nowUs;
             var bytesOut = request.HasReply ? request.ReplyParts.TotalBytes : 0;
-            network.Counters.Count(request.ApiKey, request.FrameBytes + sizeof(int), bytesOut, nowUs - request.ReceivedUs);
+            network.Counters.Count(
+                request.ApiKey, request.FrameBytes + sizeof(int), bytesOut, nowUs - request.ReceivedUs, request.IsFollowerFetch);
             _hasTruncated = request.HasReply && request.ReplyParts.IsTruncated;
             network.Return(RemoveFirst());
         }

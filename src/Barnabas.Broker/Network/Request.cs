@@ -119,6 +119,9 @@ public sealed class Request : LoopTask
     /// <summary>Whether this is a fetch that got an empty response because its client is throttled.</summary>
     internal bool IsThrottledFetch { get; set; }
 
+    /// <summary>Whether this is a fetch with a replica ID.</summary>
+    internal bool IsFollowerFetch { get; set; }
+
     internal Request? NextInConnection { get; set; }
 
     internal bool IsDone { get; private set; }
@@ -341,6 +344,7 @@ public sealed class Request : LoopTask
         HandledUs = 0;
         ThrottleTimeOffset = 0;
         IsThrottledFetch = false;
+        IsFollowerFetch = false;
     }
 
     /// <summary>

@@ -159,10 +159,26 @@ public sealed class HttpKeyTests
             && broker.Client.Call<OffsetCommitResponse>(request, 9).Topics[0].Partitions[0].ErrorCode == ErrorCode.None);
     }
 
-    private static void Fetch(ConfiguredBroker broker, string topic, long offset) => broker.Client.Call<FetchResponse>(
+    [Fact]
+    public async Task Fetch_latency_is_reported_separately_for_consumers_and_followers()
+    {
+        await using var broker = await ConfiguredBroker.Start("barnabas.http.listen=0");
+        broker.Create("t");
+        Fetch(broker, "t", offset: 0, replicaId: 2);
+        Fetch(broker, "t", offset: 0);
+        Fetch(broker, "t", offset: 0, replicaId: 2);
+
+        // A request is counted after its response is sent, and before the next request on its connection is.
+        broker.Client.Call<ApiVersionsResponse>(new ApiVersionsRequest(), 0);
+        var metrics = await Scrape(broker);
+        double Count(string request) => metrics[$"kafka_network_requestmetrics_totaltimems_count{{request=\"{request}\"}}"];
+        Assert.Equal((3, 1, 2), (Count("Fetch"), Count("FetchConsumer"), Count("FetchFollower")));
+    }
+
+    private static void Fetch(ConfiguredBroker broker, string topic, long offset, int replicaId = -1) => broker.Client.Call<FetchResponse>(
         new FetchRequest
         {
-            ReplicaId = -1,
+            ReplicaId = replicaId,
             MaxBytes = 1 << 20,
             SessionEpoch = -1,
             Topics = [new()

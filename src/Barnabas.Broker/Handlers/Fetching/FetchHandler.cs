@@ -45,6 +45,7 @@ internal sealed class FetchHandler(
         var view = FetchRequestView.Parse(request.Body, 0, request.ApiVersion);
         if (view.ReplicaId >= 0)
         {
+            request.IsFollowerFetch = true;
             request.ExemptIfBroker();
         }
 

@@ -13,10 +13,11 @@ internal sealed class RequestFamilies(NetworkTotals network, IoLoopGroup loops)
     private static readonly string[] Quantiles = ["0.50", "0.75", "0.95", "0.98", "0.99", "0.999"];
 
     private readonly RequestLatencies _latencies = new(
-        network.Counters, Array.ConvertAll(Quantiles, name => double.Parse(name, System.Globalization.CultureInfo.InvariantCulture)));
+        network.Counters, Array.ConvertAll(Quantiles, name => double.Parse(name, System.Globalization.CultureInfo.InvariantCulture)),
+        RequestCounters.KeyCount);
 
     // As in Kafka, an API without new requests keeps its previous quantiles.
-    private readonly long[]?[] _quantilesUs = new long[]?[ApiTable.KeyCount];
+    private readonly long[]?[] _quantilesUs = new long[]?[RequestCounters.KeyCount];
     private long _lastScrapeUs = SystemClock.Instance.MonotonicUs;
     private long _lastBusyUs = loops.Io.Sum(host => host.Thread.BusyUs);
 
@@ -53,14 +54,13 @@ internal sealed class RequestFamilies(NetworkTotals network, IoLoopGroup loops)
                 continue;
             }
 
-            var name = ApiTable.Find((short)key)?.Name ?? "unknown";
-            Write(text, name, key, quantilesUs);
-            if (key == (int)ApiKey.Fetch)
+            var name = key switch
             {
-                // Kafka dashboards query FetchConsumer. Barnabas does not count follower fetches separately, so this repeats the Fetch
-                // values.
-                Write(text, "FetchConsumer", key, quantilesUs);
-            }
+                RequestCounters.ConsumerFetchKey => "FetchConsumer",
+                RequestCounters.FollowerFetchKey => "FetchFollower",
+                _ => ApiTable.Find((short)key)?.Name ?? "unknown",
+            };
+            Write(text, name, key, quantilesUs);
         }
     }
 
