@@ -23,6 +23,7 @@ public sealed class MixedClusterTests
         using var barnabas = BrokerProcess.Start(BrokerKind.Barnabas);
         using var kafka = BrokerProcess.Join(barnabas, 2, BrokerKind.Kafka);
         CheckReplication(barnabas, kafka);
+        MixedScheduleTests.CheckKafkaBroker(barnabas, kafka);
     }
 
     private static void CheckReplication(BrokerProcess first, BrokerProcess second)

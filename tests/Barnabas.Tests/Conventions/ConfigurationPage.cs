@@ -4,6 +4,7 @@ using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.Config.Security;
 using Barnabas.Broker.Network;
+using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.Tests.Conventions;
 
@@ -82,6 +83,27 @@ internal static class ConfigurationPage
 
         """;
 
+    private const string ScheduleSection = """
+
+        ### Schedule topics
+
+        Setting `barnabas.schedule.target` turns a topic into a schedule topic. The records that the topic already contains are scheduled
+        too. The controller rejects a change with `INVALID_CONFIG` unless these rules hold:
+
+        - The target and the check topic exist, differ from each other, and are neither internal topics nor schedule topics. The same
+          CreateTopics request may create them. If one is deleted later, the records wait until it is recreated.
+        - The target has at least as many partitions as the schedule topic.
+        - The other `barnabas.schedule.*` keys are set only together with the target.
+        - An AlterConfigs request, which replaces all settings, repeats the target.
+
+        Setting the target also sets and locks the following keys. Removing the target stops the releases and unlocks the keys. Their
+        values stay until you change them, so that retention does not delete the records that were waiting.
+
+        | Locked key | Value |
+        |---|---|
+
+        """;
+
     private const string UnsupportedSection = """
 
         ## Unsupported safety-critical keys
@@ -114,6 +136,7 @@ internal static class ConfigurationPage
         ("Storage and durability", @"^(log\.|cordoned\.|barnabas\.(disk|flush)\.)"),
         ("Consumer groups and offsets", @"^(group|offsets?)\."),
         ("Transactions and producers", @"^(transaction|producer\.id|add\.partitions)"),
+        ("Delayed messages", @"^barnabas\.schedule\."),
         ("Quotas", @"quota\."),
         ("TLS", @"^(barnabas\.)?ssl\."),
         ("OAuth", @"oauth|^sasl\.login\."),
@@ -144,6 +167,7 @@ internal static class ConfigurationPage
 
         page.Append("\n## Topic keys\n\nA topic that does not set a key uses the value of the corresponding broker key.\n");
         AppendTable(page, GetDocumentedKeys(ConfigTable.Topic), "Broker key", key => Code(key.Synonym), []);
+        page.Append(ScheduleSection).AppendJoin("", ScheduleSettings.LockedValues.Select(pair => $"| `{pair.Key}` | `{pair.Value}` |\n"));
         page.Append("\n## Group keys\n\nThese keys apply to groups that use the `consumer` rebalance protocol.\n");
         AppendTable(page, GetDocumentedKeys(ConfigTable.Group), "Broker key", key => Code(key.Synonym), []);
 

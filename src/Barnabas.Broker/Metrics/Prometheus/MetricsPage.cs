@@ -107,6 +107,7 @@ internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposabl
             .. PartitionFamilies.ReplicaMetrics.Select(
                 family => new Action<PrometheusText>(text => family.Write(text, partitions, p => p.Labels))),
             .. PartitionFamilies.LeaderMetrics.Select(family => new Action<PrometheusText>(text => family.Write(text, led, p => p.Labels))),
+            text => ScheduleFamilies.Write(text, led),
             .. GroupFamilies.GetWriters(groups),
         ];
     }

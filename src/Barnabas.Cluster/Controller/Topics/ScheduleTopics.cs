@@ -25,7 +25,7 @@ public static class ScheduleTopics
         // The locked values outlast the removal of the target, so that retention does not delete the records that still wait.
         if (problem is null && (target ?? oldTarget) is not null)
         {
-            problem = Lock(topic, oldTarget is null ? null : before, after);
+            problem = AddLockedValues(topic, oldTarget is null ? null : before, after);
         }
 
         return problem is null ? ApiError.None : new ApiError(ErrorCode.InvalidConfig, problem);
@@ -111,7 +111,7 @@ public static class ScheduleTopics
             : null);
 
     // The earlier settings are null if the topic was not a schedule topic. Deleting a value then resolves a conflict.
-    private static string? Lock(string topic, PersistentMap<string, string>? before, Dictionary<string, string> after)
+    private static string? AddLockedValues(string topic, PersistentMap<string, string>? before, Dictionary<string, string> after)
     {
         foreach (var (key, locked) in ScheduleSettings.LockedValues)
         {
