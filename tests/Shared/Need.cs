@@ -77,6 +77,9 @@ public enum Need
 
     /// <summary>The git history, back to the last release.</summary>
     ReleaseHistory,
+
+    /// <summary>The PostgreSQL server and psql. See <see cref="PostgreSqlServer"/>.</summary>
+    PostgreSql,
 }
 
 /// <summary>Checks which prerequisites are available.</summary>
@@ -127,7 +130,7 @@ public static class Needs
 
     private static bool IsInstallable(Need need) =>
         need is Need.Kcat or Need.ConfluentPython or Need.KafkaPython or Need.Node or Need.Strace or Need.OldProcessor
-            or Need.Prometheus or Need.ShellCheck;
+            or Need.Prometheus or Need.ShellCheck or Need.PostgreSql;
 
     private static bool IsMet(Need need) => need switch
     {
@@ -157,6 +160,7 @@ public static class Needs
         Need.ShellCheck => IsOnPath("shellcheck"),
         Need.SystemCallFilter => IsOnPath("systemd-analyze") && NativeLibrary.TryLoad("libseccomp.so.2", out _),
         Need.ReleaseHistory => HasReleaseHistory.Value,
+        Need.PostgreSql => IsMet(Need.Unix) && PostgreSqlServer.FindPrograms() is not null,
         _ => throw new ArgumentOutOfRangeException(nameof(need), need, "unknown need"),
     };
 
@@ -180,6 +184,7 @@ public static class Needs
         Need.Arm64 => "needs qemu-user, gcc-aarch64-linux-gnu and the archive for linux-arm64: ./package linux-arm64",
         Need.SystemCallFilter => "needs systemd-analyze and libseccomp: sudo apt-get install systemd libseccomp2",
         Need.ReleaseHistory => $"needs the git history back to the released commit {ReleasedCommit}: git fetch --unshallow",
+        Need.PostgreSql => "needs PostgreSQL: sudo ./test --install-clients",
         _ => "needs third-party clients or tools: sudo ./test --install-clients",
     };
 

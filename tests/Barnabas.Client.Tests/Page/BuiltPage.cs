@@ -65,16 +65,17 @@ public partial class BuiltPage : IDisposable
     }
 
     /// <summary>Runs the one snippet that contains <paramref name="text"/>, against the broker on <paramref name="port"/>.</summary>
-    internal Process Run(string text, int port)
+    internal Process Run(string text, int port, Action<ProcessStartInfo>? configure = null)
     {
         Assert.True(Errors.Length == 0, Errors);
         var program = _snippets.IndexOf(_snippets.Single(snippet => snippet.Contains(text, StringComparison.Ordinal)));
         var runtime = Path.Join(AppContext.BaseDirectory, "Barnabas.Client.Tests.runtimeconfig.json");
-        return Programs.Start(
-            new ProcessStartInfo("dotnet", ["exec", "--runtimeconfig", runtime, "page.dll", $"{program}", $"127.0.0.1:{port}"])
+        var start = new ProcessStartInfo("dotnet", ["exec", "--runtimeconfig", runtime, "page.dll", $"{program}", $"127.0.0.1:{port}"])
         {
             RedirectStandardOutput = true, WorkingDirectory = _folder.FullName,
-        })!;
+        };
+        configure?.Invoke(start);
+        return Programs.Start(start);
     }
 
     [GeneratedRegex("^using [A-Za-z.]+;\n", RegexOptions.Multiline)]
