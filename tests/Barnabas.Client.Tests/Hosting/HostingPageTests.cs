@@ -29,7 +29,7 @@ public sealed class HostingPageTests
     {
         var parts = Snippets.In("docs/develop/hosted-consumers.md", "csharp")
             .ToLookup(text => text.StartsWith("public class", StringComparison.Ordinal));
-        Assert.Equal((7, 2), (parts[false].Count(), parts[true].Count()));
+        Assert.Equal((9, 3), (parts[false].Count(), parts[true].Count()));
         var assemblies = ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator);
         var compilation = CSharpCompilation.Create(
             "page",
@@ -62,5 +62,9 @@ public sealed class HostingPageTests
         Assert.Equal((5, OffsetReset.Earliest), (bound.Producer.LingerMs, bound.Handling.Consumer.OffsetReset));
         Assert.Equal((4, "orders.dead", 5), (bound.Handling.Concurrency, bound.Handling.DeadLetterTopic, bound.Handling.MaxAttempts));
         Assert.Equal([new RetryTopic("orders.ledger.1m", TimeSpan.FromMinutes(1))], bound.Handling.RetryTopics);
+        Assert.Null(bound.Handling.Backoff);
+
+        builder.Configuration.GetSection("Sms").Bind(bound.Handling);
+        Assert.Equal(("orders.sms.later", 30), (bound.Handling.Backoff!.ScheduleTopic, bound.Handling.Backoff.InitialDelay.TotalSeconds));
     }
 }

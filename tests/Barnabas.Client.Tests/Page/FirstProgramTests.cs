@@ -30,17 +30,12 @@ public sealed class FirstProgramTests
     }
 
     [Fact]
-    public void Embedded_broker_snippets_compile()
+    public async Task Embedded_broker_snippets_compile_and_release_a_delayed_record()
     {
         const string Readers = """
             abstract class Reader
             {
                 protected static readonly Barnabas.Broker.EmbeddedBroker broker = null!;
-            }
-
-            class MyManualTimeProvider : TimeProvider
-            {
-                public void Advance(TimeSpan time) { }
             }
 
             namespace Confluent.Kafka
@@ -50,7 +45,15 @@ public sealed class FirstProgramTests
             """;
         using var page = new BuiltPage(
             Snippets.In("docs/develop/embedded-broker.md", "csharp"), Readers,
-            "using Barnabas.Broker; using Barnabas.Broker.Faults; using Confluent.Kafka;");
-        Assert.True(page.Errors.Length == 0, page.Errors);
+            "using Barnabas.Broker; using Barnabas.Broker.Faults; using Confluent.Kafka; using Microsoft.Extensions.Time.Testing;");
+        using var program = page.Run("orders.later", port: 0);
+        try
+        {
+            Assert.Equal("close\n", await program.StandardOutput.ReadToEndAsync().WaitAsync(Polling.Limit));
+        }
+        finally
+        {
+            program.Kill();
+        }
     }
 }

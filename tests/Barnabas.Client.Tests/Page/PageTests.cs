@@ -55,6 +55,16 @@ public sealed class PageTests(ClientPage page) : IClassFixture<ClientPage>, IAsy
         Assert.Equal(Enumerable.Range(0, _orders).Select(order => $"invoice for {order}"), Invoices());
     }
 
+    [Fact]
+    public async Task Delay_program_cancels_both_of_its_records()
+    {
+        using var program = page.Run("orders.later", _broker.Port);
+        await program.WaitForExitAsync().WaitAsync(Polling.Limit);
+        await using var admin = Admins.To(_broker.Port);
+        Assert.Equal((0, 4), (program.ExitCode, TopicReader.ReadAll(_broker.Port, "orders.later").Count));
+        Assert.Empty(await admin.Schedules.ListRecordsAsync("orders.later").ToListAsync());
+    }
+
     public async Task InitializeAsync()
     {
         _broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions { Config = BrokersFixture.Settings });
