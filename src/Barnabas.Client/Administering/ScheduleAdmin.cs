@@ -19,8 +19,8 @@ public sealed class ScheduleAdmin
     /// ordinary topic becomes a schedule topic.</remarks>
     /// <returns>The names of the topics that the call created.</returns>
     /// <exception cref="ArgumentException">A name is empty, or two of the three topics are the same.</exception>
-    /// <exception cref="BarnabasException">A setting is invalid, or the active controller is Apache Kafka (INVALID_CONFIG). The name belongs
-    /// to an ordinary topic with records, or to a schedule topic with another target (TOPIC_ALREADY_EXISTS).</exception>
+    /// <exception cref="BarnabasException">A setting is invalid, or the active controller is Apache Kafka (INVALID_CONFIG). The name
+    /// belongs to an ordinary topic with records, or to a schedule topic with another target (TOPIC_ALREADY_EXISTS).</exception>
     public Task<IReadOnlyList<string>> CreateAsync(ScheduleTopic topic, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(topic);

@@ -129,7 +129,10 @@ internal sealed class ProduceResponseHandler(BatchSender sender)
                 + "max.message.bytes of the topic or message.max.bytes of the broker";
         }
 
-        var text = result.ErrorCode.ProtocolName() + (result.ErrorMessage is { } message ? $": {message}" : "");
+        // For rejected records, the broker's message only repeats their errors.
+        var isRepeated = result.RecordErrors is [{ BatchIndexErrorMessage: { } reason }, ..]
+            && result.ErrorMessage?.Contains(reason, StringComparison.Ordinal) == true;
+        var text = result.ErrorCode.ProtocolName() + (!isRepeated && result.ErrorMessage is { } message ? $": {message}" : "");
         return result.RecordErrors is [var first, ..]
             ? $"{text} (record {first.BatchIndex} of {batch.Count}: {first.BatchIndexErrorMessage})"
             : text;

@@ -108,8 +108,10 @@ internal static class AdminCommand
         Admin admin, ParseResult parsed, Table plan, Option<bool> execute, CancellationToken cancellationToken)
     {
         var settings = ConnectionOptions.Shared.GetSettings(parsed);
-        var cluster = await admin.Cluster.DescribeAsync(cancellationToken).ConfigureAwait(false);
-        Console.Error.WriteLine($"Cluster {cluster.Id} at {settings.Brokers} (from {settings.Origin})");
+
+        // Metadata has the cluster ID too, and needs no permission on the cluster.
+        var cluster = await admin.Calls.GetMetadataAsync([], admin.Calls.Begin(cancellationToken)).ConfigureAwait(false);
+        Console.Error.WriteLine($"Cluster {cluster.ClusterId} at {settings.Brokers} (from {settings.Origin})");
         Print(plan, null);
         if (!parsed.GetValue(execute))
         {

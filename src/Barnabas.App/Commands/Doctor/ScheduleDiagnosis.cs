@@ -8,7 +8,7 @@ using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.App.Commands.Doctor;
 
-/// <summary>Finds overdue and parked records in schedule topics, and the reasons why records are not released. Used by one caller.</summary>
+/// <summary>Finds overdue and parked records in schedule topics, and the causes of delays. Used by one caller.</summary>
 internal sealed class ScheduleDiagnosis(Admin admin, CancellationToken cancellationToken)
 {
     private const string About = "schedules";
@@ -30,8 +30,8 @@ internal sealed class ScheduleDiagnosis(Admin admin, CancellationToken cancellat
         var topics = (await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false)).ToDictionary(topic => topic.Name);
         var configs = await ScheduleTopicConfig.FindAsync(admin.Calls, [.. topics.Keys], admin.Calls.Begin(cancellationToken))
             .ConfigureAwait(false);
-        List<(TopicInfo Topic, ScheduleTopicConfig Config)> schedules =
-            [.. configs.Where(config => config is { Error: ErrorCode.None, IsOrdinary: false }).Select(config => (topics[config.Topic], config))];
+        var schedules = configs.FindAll(config => config is { Error: ErrorCode.None, IsOrdinary: false })
+            .ConvertAll(config => (topics[config.Topic], config));
         await ReadBacklogsAsync(schedules).ConfigureAwait(false);
         foreach (var (topic, config) in schedules)
         {
@@ -81,7 +81,8 @@ internal sealed class ScheduleDiagnosis(Admin admin, CancellationToken cancellat
                 try
                 {
                     _backlogs[partition] = ends[partition] == starts[partition] ? new(null, null, 0)
-                        : await ScheduleBacklog.ReadAsync(listings[partition.Topic], partition.Partition, limit.Token).ConfigureAwait(false);
+                        : await ScheduleBacklog.ReadAsync(listings[partition.Topic], partition.Partition, limit.Token)
+                            .ConfigureAwait(false);
                 }
                 catch (BarnabasException exception)
                 {
@@ -98,10 +99,10 @@ internal sealed class ScheduleDiagnosis(Admin admin, CancellationToken cancellat
         foreach (var topic in partitions.Where(partition => !_backlogs.ContainsKey(partition)).GroupBy(partition => partition.Topic))
         {
             var reason = failures.GetValueOrDefault(topic.Key) ?? $"reading took more than {ReadTimeLimit.TotalSeconds} seconds; run "
-                + $"'barnabas schedule list {topic.Key} -n 10', or see the metrics barnabas_schedule_overdue_seconds and barnabas_schedule_parked";
-            _findings.Add(new(
-                About, $"overdue and parked records were not checked in {FormatPartitions(topic.Key, [.. topic.Select(each => each.Partition)])}: "
-                    + reason, IsProblem: false));
+                + $"'barnabas schedule list {topic.Key} -n 10', or see the metrics barnabas_schedule_overdue_seconds and "
+                + "barnabas_schedule_parked";
+            var names = FormatPartitions(topic.Key, [.. topic.Select(each => each.Partition)]);
+            _findings.Add(new(About, $"overdue and parked records were not checked in {names}: {reason}", IsProblem: false));
         }
     }
 
@@ -127,15 +128,16 @@ internal sealed class ScheduleDiagnosis(Admin admin, CancellationToken cancellat
 
         if (GetBacklogs(topic).Sum(backlog => (long)backlog.Parked) is > 0 and var parked)
         {
-            _findings.Add(new(About, $"{topic.Name} has {parked} parked record{(parked == 1 ? "" : "s")}, for which no check got an outcome "
-                + $"or which the target rejects: list them with 'barnabas schedule list {topic.Name} --state parked', and resolve each "
-                + "with 'barnabas schedule commit' or 'barnabas schedule rollback'"));
+            _findings.Add(new(About, $"{topic.Name} has {parked} parked record{(parked == 1 ? "" : "s")}, for which no check got an "
+                + $"outcome or which the target rejects: list them with 'barnabas schedule list {topic.Name} --state parked', and resolve "
+                + "each with 'barnabas schedule commit' or 'barnabas schedule rollback'"));
         }
     }
 
     /// <summary>Reports the partitions that are overdue or have a known obstacle, with one finding for each cause.</summary>
     private void AddDelays(
-        TopicInfo topic, string work, Func<ScheduleBacklog, long?> getFirstMs, Func<PartitionInfo, string?> explain, string? fallback = null)
+        TopicInfo topic, string work, Func<ScheduleBacklog, long?> getFirstMs, Func<PartitionInfo, string?> explain,
+        string? fallback = null)
     {
         var delays =
             from partition in topic.Partitions
@@ -148,9 +150,9 @@ internal sealed class ScheduleDiagnosis(Admin admin, CancellationToken cancellat
                 ?? $"their leader, broker {partition.Leader}, is behind or cannot write: check its log, its clock and its permissions";
         foreach (var group in delays)
         {
-            var (partitions, lateMs) = (FormatPartitions(topic.Name, [.. group.Select(each => each.Partition)]), group.Max(each => each.LateMs));
-            _findings.Add(new(
-                About, $"the {work} of {partitions} are {(lateMs > ToleranceMs ? $"{FormatAge(lateMs)} overdue" : "blocked")}, because {group.Key}"));
+            var partitions = FormatPartitions(topic.Name, [.. group.Select(each => each.Partition)]);
+            var state = group.Max(each => each.LateMs) is > ToleranceMs and var lateMs ? $"{FormatAge(lateMs)} overdue" : "blocked";
+            _findings.Add(new(About, $"the {work} of {partitions} are {state}, because {group.Key}"));
         }
     }
 
@@ -160,8 +162,9 @@ internal sealed class ScheduleDiagnosis(Admin admin, CancellationToken cancellat
         var foreign = new List<int>();
         foreach (var leader in topic.Partitions.Select(partition => partition.Leader).OfType<int>().Distinct())
         {
-            if (await ScheduleTopicConfig.ReadAsync(admin.Calls, new RequestTarget.Node(leader), [topic.Name], admin.Calls.Begin(cancellationToken))
-                .ConfigureAwait(false) is [{ HasLockedKeys: true, Settings: null }])
+            var configs = await ScheduleTopicConfig.ReadAsync(
+                admin.Calls, new RequestTarget.Node(leader), [topic.Name], admin.Calls.Begin(cancellationToken)).ConfigureAwait(false);
+            if (configs is [{ HasLockedKeys: true, Settings: null }])
             {
                 foreign.Add(leader);
             }
@@ -170,7 +173,7 @@ internal sealed class ScheduleDiagnosis(Admin admin, CancellationToken cancellat
         return foreign;
     }
 
-    /// <summary>Returns a function that gives the reason why a schedule partition cannot write to its target or check topic, or null.</summary>
+    /// <summary>Returns a function that gives the reason why a schedule partition cannot write to a topic, or null.</summary>
     private async Task<Func<int, string?>> InspectDestinationAsync(TopicInfo schedule, string name, bool isTarget)
     {
         var (role, count) = (isTarget ? "target" : "check topic", schedule.Partitions.Count);
@@ -178,7 +181,8 @@ internal sealed class ScheduleDiagnosis(Admin admin, CancellationToken cancellat
         {
             var partitions = (await admin.Topics.DescribeAsync(name, cancellationToken).ConfigureAwait(false)).Partitions;
             return partition => isTarget && partition >= partitions.Count
-                ? $"the target {name} has only {partitions.Count} of {count} partitions: run 'barnabas topic alter {name} --partitions {count}'"
+                ? $"the target {name} has only {partitions.Count} of {count} partitions: "
+                    + $"run 'barnabas topic alter {name} --partitions {count}'"
                 : partitions[partition % partitions.Count].Leader is null
                     ? $"their partition of the {role} {name} is offline: start the brokers that have its replicas" : null;
         }

@@ -126,7 +126,10 @@ internal sealed class FileDump(bool isJson, CancellationToken cancellationToken)
     private void PrintBatches(string path, bool isSnapshot)
     {
         var directory = Path.GetFileName(Path.GetDirectoryName(Path.GetFullPath(path)))!;
-        var topicPartition = TopicPartition.TryParse(directory.Split('.')[0], out var partition)
+
+        // A topic name may contain dots. The directory of a deleted or moving replica has a suffix after its last dot.
+        var topicPartition = TopicPartition.TryParse(directory, out var partition)
+            || TopicPartition.TryParse(Path.GetFileNameWithoutExtension(directory), out partition)
             ? partition
             : new TopicPartition(null!, -1);
         topicPartition = isSnapshot ? new TopicPartition(MetadataTopic, 0) : topicPartition;

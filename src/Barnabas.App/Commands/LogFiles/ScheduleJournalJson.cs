@@ -30,7 +30,8 @@ internal static class ScheduleJournalJson
             json.WriteString("state", carried.Traits.HasFlag(ScheduleTraits.Parked) ? "parked"
                 : carried.Traits.HasFlag(ScheduleTraits.Held) ? "held" : "waiting");
             json.WriteNumber("checks", carried.Attempts);
-            RecordJson.WriteContent(json, record.Key, record.Value, [.. record.Headers.Where(header => header.Key != ScheduleHeaders.Journal)]);
+            RecordJson.WriteContent(
+                json, record.Key, record.Value, [.. record.Headers.Where(header => header.Key != ScheduleHeaders.Journal)]);
         }
         else
         {

@@ -65,7 +65,8 @@ internal static class TopicLookup
 
     /// <summary>Describes a topic. The error for a missing topic suggests <paramref name="createCommand"/>, if it is given.</summary>
     /// <exception cref="ArgumentException">The topic does not exist.</exception>
-    public static async Task<TopicInfo> FindAsync(Admin admin, string name, CancellationToken cancellationToken, string? createCommand = null)
+    public static async Task<TopicInfo> FindAsync(
+        Admin admin, string name, CancellationToken cancellationToken, string? createCommand = null)
     {
         try
         {

@@ -21,7 +21,10 @@ internal static class ScheduleActionCommand
     public static Command Create(string action, string description)
     {
         var topic = new Argument<string>("topic") { Description = "The schedule topic" }.CompleteScheduleTopics();
-        var id = new Argument<string>("id") { Description = $"The name of the records: their {ScheduleHeaders.Id} header, or else their key" };
+        var id = new Argument<string>("id")
+        {
+            Description = $"The name of the records: their {ScheduleHeaders.Id} header, or else their key",
+        };
         var execute = AdminCommand.CreateExecuteOption();
         return AdminCommand.Create(action, description, [topic, id, execute], async (admin, parsed, token) =>
         {
@@ -53,7 +56,8 @@ internal static class ScheduleActionCommand
         Admin admin, string topic, string action, string name, CancellationToken cancellationToken)
     {
         var (plan, matches, waiting) = (ScheduledRecordPrinter.CreateTable(), 0L, 0L);
-        await foreach (var record in admin.Schedules.ListRecordsAsync(topic, new() { Name = name }, cancellationToken).ConfigureAwait(false))
+        var records = admin.Schedules.ListRecordsAsync(topic, new() { Name = name }, cancellationToken);
+        await foreach (var record in records.ConfigureAwait(false))
         {
             if (record.State == ScheduledRecordState.Waiting && action != ScheduleHeaders.Cancel)
             {
@@ -69,7 +73,8 @@ internal static class ScheduleActionCommand
     }
 
     // An action reaches only its own partition. The plan cannot select the partitions, because it omits records of open transactions.
-    private static async Task WriteAsync(ParseResult parsed, TopicInfo topic, string action, string name, CancellationToken cancellationToken)
+    private static async Task WriteAsync(
+        ParseResult parsed, TopicInfo topic, string action, string name, CancellationToken cancellationToken)
     {
         var defaults = new ProducerOptions { MaxBlockMs = ConnectionOptions.Shared.GetSettings(parsed).DefaultConnectTimeoutMs };
         var options = await ConnectionOptions.Shared.ReadAsync(parsed, defaults, cancellationToken).ConfigureAwait(false);

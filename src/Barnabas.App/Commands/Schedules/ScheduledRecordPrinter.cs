@@ -7,7 +7,7 @@ using Barnabas.Client.Administering;
 
 namespace Barnabas.App.Commands.Schedules;
 
-/// <summary>Prints the records of a schedule topic as they arrive, so that a listing of any length needs little memory. Stateless.</summary>
+/// <summary>Prints the records of a schedule topic as they arrive, so that a long listing needs little memory. Stateless.</summary>
 internal static class ScheduledRecordPrinter
 {
     /// <summary>The rows after which a long table starts again with its heading, because aligning columns needs all their rows.</summary>

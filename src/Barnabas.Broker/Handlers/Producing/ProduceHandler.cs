@@ -134,7 +134,8 @@ internal sealed class ProduceHandler(
                     : ValidatePartition(frame, part.Replica, work.GetTopicName(part, cursor), cursor.Partition, acksError);
                 if (error != ErrorCode.None)
                 {
-                    part.Reject(error);
+                    part.Reject(error, error == ErrorCode.TopicAuthorizationFailed && !isDenied
+                        ? "Producing to a schedule topic also requires the Write permission on its target." : null);
                     continue;
                 }
 

@@ -13,12 +13,13 @@ namespace Barnabas.Client.Administering.Schedules;
 /// <param name="config">The topic's configuration. Without settings, the defaults are assumed.</param>
 /// <param name="filter">The entries to return. Entries of an open release have no name, so the caller must compare names again.</param>
 /// <param name="maxWaiting">The most waiting entries in memory.</param>
-internal sealed class ScheduleCursor(ScheduleLog log, ScheduleTopicConfig config, ScheduledRecordFilter filter, int maxWaiting) : IDisposable
+internal sealed class ScheduleCursor(ScheduleLog log, ScheduleTopicConfig config, ScheduledRecordFilter filter, int maxWaiting)
+    : IDisposable
 {
     /// <summary>Held and parked entries, and those of the open release. The state does not order them by due time.</summary>
     private readonly PriorityQueue<ScheduleEntry, (long DueMs, long Offset)> _others = new();
 
-    /// <summary>The held and parked entries that were returned. A commit moves their due time, so a later replay can find them again.</summary>
+    /// <summary>The returned held and parked entries. A commit moves their due time, so a later replay can find them again.</summary>
     private readonly HashSet<long> _returnedHeld = [];
 
     private ScheduleState? _state;
@@ -78,7 +79,8 @@ internal sealed class ScheduleCursor(ScheduleLog log, ScheduleTopicConfig config
                 return false;
             }
 
-            if (_returned.IsBefore(GetKey(entry)) && entry.OriginalOffset < _firstEnd && (filter.State ?? GetState(entry)) == GetState(entry)
+            if (_returned.IsBefore(GetKey(entry)) && entry.OriginalOffset < _firstEnd
+                && (filter.State ?? GetState(entry)) == GetState(entry)
                 && (entry.AwaitsOutcome ? _returnedHeld.Add(entry.OriginalOffset) : !_returnedHeld.Contains(entry.OriginalOffset)))
             {
                 (Current, _returned) = (entry, GetKey(entry));

@@ -28,7 +28,8 @@ internal sealed class ScheduleListing(AdminCalls calls, TopicInfo topic, Schedul
         ScheduledRecordFilter filter, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         var name = filter.Name is null ? null : Encoding.UTF8.GetBytes(filter.Name);
-        List<ScheduleCursor> cursors = [.. topic.Partitions.Select(partition => CreateCursor(partition.Partition, filter, cancellationToken))];
+        List<ScheduleCursor> cursors =
+            [.. topic.Partitions.Select(partition => CreateCursor(partition.Partition, filter, cancellationToken))];
         try
         {
             var merge = await StartAsync(cursors).ConfigureAwait(false);

@@ -25,7 +25,8 @@ internal sealed record ScheduleTopicConfig(string Topic, ErrorCode Error, Schedu
         {
             string[] unreported = [.. configs.Where(IsUnreported).Select(config => config.Topic)];
             var found = await ReadAsync(calls, new RequestTarget.Node(broker), unreported, deadline).ConfigureAwait(false);
-            configs = configs.ConvertAll(config => found.Find(other => other.Topic == config.Topic && other.Settings is not null) ?? config);
+            configs = configs.ConvertAll(
+                config => found.Find(other => other.Topic == config.Topic && other.Settings is not null) ?? config);
         }
 
         return configs;
