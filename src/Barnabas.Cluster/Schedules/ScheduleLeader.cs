@@ -27,6 +27,7 @@ internal sealed class ScheduleLeader
     public ScheduleLeader(Scheduler scheduler, ScheduleSettings settings)
     {
         (Scheduler, Settings) = (scheduler, settings);
+        Term = Dependencies.BatchPositions.NewTerm();
         _timer = new LoopTimer(Loop, Wake);
         _run = new ActionTask(Run);
         Journal = new ScheduleJournalWriter(this);
@@ -39,6 +40,9 @@ internal sealed class ScheduleLeader
     }
 
     public Scheduler Scheduler { get; }
+
+    /// <summary>A number that no other term has on this broker.</summary>
+    public long Term { get; }
 
     public ScheduleSettings Settings { get; private set; }
 

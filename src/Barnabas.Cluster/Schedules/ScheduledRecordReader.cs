@@ -14,7 +14,7 @@ namespace Barnabas.Cluster.Schedules;
 /// Reads single records of a schedule partition by their locations, without reading the whole batch around each. It reads further ahead
 /// while the records are adjacent. Owned by the background task that created it.
 /// </summary>
-internal sealed class ScheduledRecordReader(Replica replica) : IDisposable
+internal sealed class ScheduledRecordReader(Replica replica, BatchPositionCache positions, long term) : IDisposable
 {
     private const int MinReadBytes = 512, MaxReadBytes = 64 * 1024, MaxLengthBytes = 5;
 
@@ -26,13 +26,15 @@ internal sealed class ScheduledRecordReader(Replica replica) : IDisposable
     /// <summary>The append time of the batch that contains the last record read.</summary>
     public long AppendMs => _batch.MaxTimestamp;
 
+    private long SliceEnd => (long)_slice.Position + _slice.Length;
+
     /// <summary>
     /// Runs <paramref name="read"/> in the background, and then <paramref name="done"/> on the shard, with false if a read failed.
     /// </summary>
     public static void Run(ScheduleLeader leader, Action<ScheduledRecordReader> read, Action<bool> done) =>
         leader.Dependencies.Reads.Post(new ActionTask(() =>
         {
-            using var reader = new ScheduledRecordReader(leader.Replica);
+            using var reader = new ScheduledRecordReader(leader.Replica, leader.Dependencies.BatchPositions, leader.Term);
             try
             {
                 read(reader);
@@ -94,19 +96,14 @@ internal sealed class ScheduledRecordReader(Replica replica) : IDisposable
 
         // Small adjacent batches are usually in the window already, which saves the lookups in the log.
         while (!_slice.IsEmpty && offset > _batch.LastOffset && _batchPosition + _batch.SizeBytes is var next
-            && next + RecordBatchHeader.HeaderBytes <= _windowPosition + _window.Length && next >= _windowPosition)
+            && next >= _windowPosition && next + RecordBatchHeader.HeaderBytes <= Math.Min(_windowPosition + _window.Length, SliceEnd))
         {
             ReadHeader((int)next);
         }
 
-        if (_slice.IsEmpty || offset < _batch.BaseOffset || offset > _batch.LastOffset)
+        if ((_slice.IsEmpty || offset < _batch.BaseOffset || offset > _batch.LastOffset) && !TrySeek(offset))
         {
-            if (!TrySeek(offset))
-            {
-                return false;
-            }
-
-            ReadHeader(_slice.Position);
+            return false;
         }
 
         if (_batch.Compression != CompressionType.None)
@@ -119,9 +116,16 @@ internal sealed class ScheduledRecordReader(Replica replica) : IDisposable
         return true;
     }
 
-    /// <summary>Replaces the slice with one that starts at the batch of an offset, and extends to the end of its segment.</summary>
+    /// <summary>Moves to the batch of an offset. The new slice starts with that batch, and extends to the end of its segment.</summary>
     private bool TrySeek(long offset)
     {
+        if (positions.TryFind(term, offset, out var cached, out var header))
+        {
+            ReplaceSlice(cached);
+            (_batchPosition, _batch) = (cached.Position, header);
+            return true;
+        }
+
         LogSlice found;
         do
         {
@@ -136,14 +140,21 @@ internal sealed class ScheduledRecordReader(Replica replica) : IDisposable
                 : throw new MalformedException($"offset {offset} cannot be read: {found.ErrorCode.ProtocolName()}");
         }
 
-        if (_slice.IsEmpty || _slice.Lease != found.Bytes.Lease)
+        ReplaceSlice(found.Bytes);
+        ReadHeader(_slice.Position);
+        positions.Add(term, offset, _slice, _batch);
+        return true;
+    }
+
+    private void ReplaceSlice(FileSlice slice)
+    {
+        if (_slice.IsEmpty || _slice.Lease != slice.Lease)
         {
             _window.Reset();
         }
 
         _slice.Release();
-        _slice = found.Bytes;
-        return true;
+        _slice = slice;
     }
 
     private void ReadHeader(int position)
@@ -175,7 +186,7 @@ internal sealed class ScheduledRecordReader(Replica replica) : IDisposable
         {
             var isAdjacent = _window.Length > 0 && position >= _windowPosition && position <= windowEnd + MinReadBytes;
             _readBytes = isAdjacent ? Math.Min(_readBytes * 4, MaxReadBytes) : MinReadBytes;
-            var available = (long)_slice.Position + _slice.Length - position;
+            var available = SliceEnd - position;
             _window.Reset();
             if (length <= available)
             {

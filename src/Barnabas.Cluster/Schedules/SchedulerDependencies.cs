@@ -39,4 +39,6 @@ public sealed record SchedulerDependencies
 
     /// <summary>Reports a problem to the operator.</summary>
     public required Action<string> Report { get; init; }
+
+    internal BatchPositionCache BatchPositions { get; } = new();
 }

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Barnabas.Base;
 
@@ -16,10 +17,15 @@ internal sealed unsafe class NativeArray<T> : IDisposable
 
     public int Length { get; private set; }
 
-    public Span<T> Span => new(_items, Length);
+    public Span<T> Span
+    {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        get => new(_items, Length);
+    }
 
     public ref T this[int index]
     {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
         get
         {
             Check.That((uint)index < (uint)Length);

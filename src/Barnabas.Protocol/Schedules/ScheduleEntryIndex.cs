@@ -1,4 +1,6 @@
 using System.Numerics;
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using Barnabas.Base;
 
 namespace Barnabas.Protocol.Schedules;
@@ -10,17 +12,21 @@ namespace Barnabas.Protocol.Schedules;
 public sealed class ScheduleEntryIndex : IDisposable
 {
     /// <summary>The average memory for one entry, with its share of the heap and the hash tables.</summary>
-    public const int BytesPerEntry = 96;
+    public const int BytesPerEntry = 104;
 
     private const int None = -1, MinCapacity = 16, MedianSamples = 255;
 
+    // A large heap is limited by cache misses. With four children per node, it has half as many levels as a binary heap.
+    private const int HeapChildren = 4;
+
     private readonly NativeArray<Slot> _slots = new();
-    private readonly NativeArray<int> _heap = new(), _byOffset = new(), _byName = new();
+    private readonly NativeArray<HeapNode> _heap = new();
+    private readonly NativeArray<int> _byOffset = new(), _byName = new();
 
     public int Count { get; private set; }
 
     /// <summary>The entry with the lowest key. The index must not be empty.</summary>
-    public ScheduleEntry First => this[_heap[0]];
+    public ScheduleEntry First => this[_heap[0].Slot];
 
     /// <summary>
     /// Returns an entry by position, from 0 to <see cref="Count"/> - 1. The order is arbitrary, and any removal changes it.
@@ -50,7 +56,7 @@ public sealed class ScheduleEntryIndex : IDisposable
         var slot = Count++;
         _slots[slot].Entry = entry;
         Link(slot);
-        SiftUp(slot, slot);
+        SiftUp(slot, new HeapNode(entry.TimeMs, slot));
     }
 
     public bool TryFind(long originalOffset, out ScheduleEntry entry)
@@ -68,7 +74,7 @@ public sealed class ScheduleEntryIndex : IDisposable
     }
 
     /// <summary>Removes and returns <see cref="First"/>.</summary>
-    public ScheduleEntry RemoveFirst() => Remove(_heap[0]);
+    public ScheduleEntry RemoveFirst() => Remove(_heap[0].Slot);
 
     public void Dispose()
     {
@@ -117,13 +123,13 @@ public sealed class ScheduleEntryIndex : IDisposable
             if (_slots[slot].Entry.Key.IsBefore(key))
             {
                 _slots[kept].Entry = _slots[slot].Entry;
-                Place(kept, kept);
+                Place(kept, new HeapNode(_slots[kept].Entry.TimeMs, kept));
                 kept++;
             }
         }
 
         Count = kept;
-        for (var position = (Count / 2) - 1; position >= 0; position--)
+        for (var position = Math.Min(Count - 1, Count / HeapChildren); position >= 0; position--)
         {
             SiftDown(position, _heap[position]);
         }
@@ -140,7 +146,7 @@ public sealed class ScheduleEntryIndex : IDisposable
         if (position != last)
         {
             var moved = _heap[last];
-            if (position > 0 && IsBefore(moved, _heap[(position - 1) / 2]))
+            if (position > 0 && IsBefore(moved, _heap[(position - 1) / HeapChildren]))
             {
                 SiftUp(position, moved);
             }
@@ -152,10 +158,7 @@ public sealed class ScheduleEntryIndex : IDisposable
 
         if (slot != last)
         {
-            Unlink(last);
-            _slots[slot].Entry = _slots[last].Entry;
-            Place(_slots[last].HeapPosition, slot);
-            Link(slot);
+            Move(last, slot);
         }
 
         // Pages that entries no longer use stay resident until the array shrinks.
@@ -170,6 +173,15 @@ public sealed class ScheduleEntryIndex : IDisposable
         }
 
         return entry;
+    }
+
+    private void Move(int from, int to)
+    {
+        ref var moved = ref _slots[to];
+        moved = _slots[from];
+        _heap[moved.HeapPosition] = new HeapNode(moved.Entry.TimeMs, to);
+        FindOffsetLink(moved.Entry.OriginalOffset) = to;
+        RedirectNameLinks(moved, to, to);
     }
 
     private void ResizeSlots()
@@ -216,16 +228,21 @@ public sealed class ScheduleEntryIndex : IDisposable
     {
         ref var linked = ref _slots[slot];
         FindOffsetLink(linked.Entry.OriginalOffset) = linked.NextByOffset;
-        if (linked.Entry.Name == 0)
+        RedirectNameLinks(linked, linked.NextByName, linked.PreviousByName);
+    }
+
+    /// <summary>Changes the two links of a name chain that refer to a slot.</summary>
+    private void RedirectNameLinks(in Slot slot, int forward, int backward)
+    {
+        if (slot.Entry.Name == 0)
         {
             return;
         }
 
-        (linked.PreviousByName == None ? ref GetNameBucket(linked.Entry.Name) : ref _slots[linked.PreviousByName].NextByName) =
-            linked.NextByName;
-        if (linked.NextByName != None)
+        (slot.PreviousByName == None ? ref GetNameBucket(slot.Entry.Name) : ref _slots[slot.PreviousByName].NextByName) = forward;
+        if (slot.NextByName != None)
         {
-            _slots[linked.NextByName].PreviousByName = linked.PreviousByName;
+            _slots[slot.NextByName].PreviousByName = backward;
         }
     }
 
@@ -247,36 +264,59 @@ public sealed class ScheduleEntryIndex : IDisposable
 
     private ref int GetNameBucket(UInt128 name) => ref _byName[(int)(name >> 64) & (_byName.Length - 1)];
 
-    private void SiftUp(int position, int slot)
+    private void SiftUp(int position, HeapNode node)
     {
-        for (; position > 0 && IsBefore(slot, _heap[(position - 1) / 2]); position = (position - 1) / 2)
+        while (position > 0 && (position - 1) / HeapChildren is var parent && IsBefore(node, _heap[parent]))
         {
-            Place(position, _heap[(position - 1) / 2]);
+            Place(position, _heap[parent]);
+            position = parent;
         }
 
-        Place(position, slot);
+        Place(position, node);
     }
 
-    private void SiftDown(int position, int slot)
+    private void SiftDown(int position, HeapNode node)
     {
-        for (var child = (2 * position) + 1; child < Count; child = (2 * position) + 1)
+        var heap = _heap.Span[..Count];
+        while ((HeapChildren * (long)position) + 1 is var firstChild && firstChild < heap.Length)
         {
-            child += child + 1 < Count && IsBefore(_heap[child + 1], _heap[child]) ? 1 : 0;
-            if (!IsBefore(_heap[child], slot))
+            var (lowest, end) = ((int)firstChild, (int)Math.Min(firstChild + HeapChildren, heap.Length));
+            for (var child = lowest + 1; child < end; child++)
+            {
+                lowest = IsBefore(heap[child], heap[lowest]) ? child : lowest;
+            }
+
+            if (!IsBefore(heap[lowest], node))
             {
                 break;
             }
 
-            Place(position, _heap[child]);
-            position = child;
+            Place(position, heap[lowest]);
+            position = lowest;
         }
 
-        Place(position, slot);
+        Place(position, node);
     }
 
-    private void Place(int position, int slot) => (_heap[position], _slots[slot].HeapPosition) = (slot, position);
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private void Place(int position, HeapNode node)
+    {
+        _heap[position] = node;
+        _slots[node.Slot].HeapPosition = position;
+    }
 
-    private bool IsBefore(int slot, int otherSlot) => _slots[slot].Entry.Key.IsBefore(_slots[otherSlot].Entry.Key);
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private bool IsBefore(HeapNode node, HeapNode other) => node.TimeMs != other.TimeMs
+        ? node.TimeMs < other.TimeMs
+        : _slots[node.Slot].Entry.OriginalOffset < _slots[other.Slot].Entry.OriginalOffset;
+
+    /// <summary>A node has a copy of its entry's time, so that most comparisons need not read the entries.</summary>
+    [StructLayout(LayoutKind.Sequential, Pack = 4)]
+    private readonly struct HeapNode(long timeMs, int slot)
+    {
+        public readonly long TimeMs = timeMs;
+        public readonly int Slot = slot;
+    }
 
     /// <summary>An entry and its links. The name chain is doubly linked, because millions of records may have the same name.</summary>
     private struct Slot
