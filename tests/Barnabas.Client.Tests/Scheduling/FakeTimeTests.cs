@@ -1,4 +1,6 @@
+using Barnabas.Base.Loops;
 using Barnabas.Broker;
+using Barnabas.Broker.Platform;
 using Barnabas.Client.Administering;
 using Barnabas.Client.Tests.Support;
 using Barnabas.Shared;
@@ -29,10 +31,27 @@ public sealed class FakeTimeTests
         await AssertReleasedAsync(cluster.BootstrapServers, time, TimeSpan.FromMinutes(minutes), group: null);
     }
 
-    /// <summary>The step happens at the worst moments: while the broker reads the clock, and while it sets its timer.</summary>
-    [Theory, InlineData(Moment.AfterWallReading), InlineData(Moment.AfterMonotonicReading), InlineData(Moment.BeforeTimerChange)]
-    [Trait("Category", "Slow")]
-    public async Task Step_during_a_clock_operation_is_not_missed(Moment moment)
+    [Fact]
+    public async Task Timer_that_is_set_during_the_step_fires()
+    {
+        var time = new InterruptingTime();
+        var clock = new SystemClock(time);
+        using var thread = new PortableIoLoop("test");
+        using var host = new LoopHost(thread, clock);
+        var loop = new Loop("test", host, clock);
+        var fired = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        time.StepAt(Moment.BeforeTimerChange, skipped: 0);
+        loop.PostOrRun(new ActionTask(() => new LoopTimer(loop, fired.SetResult).Set(1000)));
+
+        // The callback matters, because an idle thread does not look at the clock without it.
+        var callbacks = time.Callbacks;
+        thread.Start();
+        Assert.Equal(1, callbacks);
+        await fired.Task.WaitAsync(Polling.Limit);
+    }
+
+    [Theory, InlineData(Moment.AfterWallReading), InlineData(Moment.AfterMonotonicReading), Trait("Category", "Slow")]
+    public async Task Step_between_the_readings_of_the_two_clocks_is_not_taken_for_a_jump(Moment moment)
     {
         for (var skipped = 0; skipped < 8; skipped++)
         {
@@ -100,7 +119,9 @@ public sealed class FakeTimeTests
 
         private readonly FakeTimeProvider _time = new();
         private volatile Moment _moment;
-        private int _countdown = -1;
+        private int _countdown = -1, _callbacks;
+
+        public int Callbacks => Volatile.Read(ref _callbacks);
 
         public override long TimestampFrequency => _time.TimestampFrequency;
 
@@ -123,7 +144,9 @@ public sealed class FakeTimeTests
         public override long GetTimestamp() => Pass(Moment.AfterMonotonicReading, _time.GetTimestamp());
 
         public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
-            new InterruptingTimer(this, _time.CreateTimer(callback, state, dueTime, period));
+            new InterruptingTimer(this, _time.CreateTimer(callback + CountCallback, state, dueTime, period));
+
+        private void CountCallback(object? state) => Interlocked.Increment(ref _callbacks);
 
         private T Pass<T>(Moment moment, T value)
         {
