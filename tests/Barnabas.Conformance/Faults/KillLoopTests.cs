@@ -12,6 +12,7 @@ namespace Barnabas.Conformance.Faults;
 /// </summary>
 public sealed class KillLoopTests
 {
+    private const int MaxExtraRounds = 60;
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(120);
 
     [BrokerFact(Apis = [Api.Produce, Api.Fetch, Api.ListOffsets, Api.CreateTopics, Api.DeleteRecords, Api.OffsetCommit,
@@ -26,7 +27,9 @@ public sealed class KillLoopTests
             var load = new MixedLoad(random.Split());
             using var broker = BrokerProcess.Start(MixedLoad.BrokerSettings, folder);
             load.CreateTopics(broker.Port);
-            for (var round = 1; round <= rounds; round++)
+
+            // On a slow host, the rounds may write too few records for compaction and retention to show. More rounds follow then.
+            for (var round = 1; round <= rounds || (round <= rounds + MaxExtraRounds && !load.HasSufficientCoverage); round++)
             {
                 load.Start(broker.Port);
                 var minResponses = 200 + random.Next(4_000);
@@ -43,13 +46,7 @@ public sealed class KillLoopTests
                 }
 
                 broker.Start();
-                load.Verify(broker.Port, DurabilityGuarantee.All, readAll: round == rounds);
-            }
-
-            var end = Stopwatch.StartNew();
-            while (!load.HasSufficientCoverage && end.Elapsed < Limit)
-            {
-                load.Verify(broker.Port, DurabilityGuarantee.All, readAll: false);
+                load.Verify(broker.Port, DurabilityGuarantee.All, readAll: round >= rounds);
             }
 
             load.AssertSufficientCoverage();

@@ -137,18 +137,18 @@ internal sealed class MixedLoad
         _actors.ForEach(actor => actor.Verify(connection, promise));
     }
 
-    /// <summary>Whether retention and compaction have removed records. Some of this work runs on timers.</summary>
+    /// <summary>Whether retention and compaction have removed records, and an aborted transaction was read.</summary>
     public bool HasSufficientCoverage =>
         _partitions.TrueForAll(partition => !partition.HasRetention || partition.Start > 0)
-        && _keyed.TrueForAll(writer => writer.Model.HasShrunk);
+        && _keyed.TrueForAll(writer => writer.Model.HasShrunk) && _keyed.Exists(writer => writer.Model.HasAborted);
 
     /// <summary>Fails unless the load exercised deletion, compaction and aborted transactions.</summary>
     public void AssertSufficientCoverage()
     {
         var starts = string.Join(", ", _partitions.Select(partition => $"{partition} starts at {partition.Start}"));
         var shrunk = string.Join(", ", _keyed.Where(writer => writer.Model.HasShrunk).Select(writer => writer.Topic));
-        DataLossException.ThrowUnless(HasSufficientCoverage, $"too few records were deleted: {starts}; compacted topics: {shrunk}");
         DataLossException.ThrowUnless(_keyed.Exists(writer => writer.Model.HasAborted), "no aborted transaction was read");
+        DataLossException.ThrowUnless(HasSufficientCoverage, $"too few records were deleted: {starts}; compacted topics: {shrunk}");
     }
 
     private void Add(string topic, int number, RetentionLimits trimming, params WriterOptions[] writers)
