@@ -49,13 +49,14 @@ public sealed class MixedScheduleTests
         {
             await using var admin = new Admin(new AdminOptions { BootstrapServers = broker.Bootstrap });
             ReplaceClusterDefaults(broker);
+            AssertSettings(broker);
             await admin.Replicas.ReassignAsync(new Dictionary<TopicPartition, IReadOnlyList<int>?> { [new(Later, 0)] = [2] });
             Polling.Until(() => ReadTarget(kafka).Count >= 3);
-            AssertSettings(broker);
             Produce(broker, "mixed", $"barnabas.delay.ms={DelayMs}");
             Polling.Until(() => ReadTarget(kafka).Count >= 4);
             await admin.Replicas.ReassignAsync(new Dictionary<TopicPartition, IReadOnlyList<int>?> { [new(Later, 0)] = [1] });
             Polling.Until(() => Kcat.List(kafka, "-t", Later).Text.Contains("leader 1, replicas: 1, isrs: 1", StringComparison.Ordinal));
+            Assert.Equal(0, broker.Terminate());
         }
 
         Produce(kafka, "last", $"barnabas.delay.ms={DelayMs}");
