@@ -131,4 +131,28 @@ internal enum Invariant
 
     /// <summary>No message advises the operator to start with an empty directory.</summary>
     SafeAdvice,
+
+    /// <summary>No scheduled record is released before its due time, by a clock that ignores large forward jumps.</summary>
+    NeverEarly,
+
+    /// <summary>A scheduled record reaches its target exactly once and unchanged, unless it is cancelled or parked.</summary>
+    ReleasedOnce,
+
+    /// <summary>A schedule partition releases by due time, and then by original offset.</summary>
+    ReleaseOrder,
+
+    /// <summary>A leader releases, checks and copies only records that the preceding log leaves committed and not cancelled.</summary>
+    LogOrderDecides,
+
+    /// <summary>A replay of a schedule partition gives the same state from every permitted log start and with any memory limit.</summary>
+    ReplayMatchesModel,
+
+    /// <summary>A record is sent to the target or the check topic only after its release is committed.</summary>
+    ReleaseCommitted,
+
+    /// <summary>Trimming never passes a live record, an open transaction or an open release of the committed log.</summary>
+    ScheduledRecordsKept,
+
+    /// <summary>A held record gets each check once and on time, and is parked only after its last check.</summary>
+    ChecksCounted,
 }

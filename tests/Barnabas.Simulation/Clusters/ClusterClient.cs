@@ -38,6 +38,9 @@ internal abstract class ClusterClient
 
     protected Randomness Random { get; }
 
+    /// <summary>The topic to which the client produces.</summary>
+    protected virtual (string Name, Uuid Id) Topic => (WholeClusterWorld.Topic, World.TopicId);
+
     /// <summary>The ID of a random broker.</summary>
     protected int RandomNode => 1 + Random.Next(World.Size);
 
@@ -56,9 +59,11 @@ internal abstract class ClusterClient
 
     /// <summary>
     /// Sends a batch to the partition's leader, and passes its base offset to the callback (-1 for a duplicate). After an error, the
-    /// callback is not called and the client must retry.
+    /// callback is not called and the client must retry. An error that is not retriable is a violation, unless
+    /// <paramref name="handleRejection"/> returns true for it.
     /// </summary>
-    protected void Produce(int partition, byte[] batch, string? transactionalId, Action<long> onAcknowledged)
+    protected void Produce(
+        int partition, byte[] batch, string? transactionalId, Action<long> onAcknowledged, Func<ErrorCode, bool>? handleRejection = null)
     {
         var leader = _leaders[partition].Node;
         if (leader <= 0)
@@ -72,13 +77,7 @@ internal abstract class ClusterClient
             TransactionalId = transactionalId,
             Acks = World.Acks,
             TimeoutMs = 1_000,
-            TopicData =
-            [
-                new()
-                {
-                    Name = WholeClusterWorld.Topic, TopicId = World.TopicId, PartitionData = [new() { Index = partition, Records = batch }],
-                },
-            ],
+            TopicData = [new() { Name = Topic.Name, TopicId = Topic.Id, PartitionData = [new() { Index = partition, Records = batch }] }],
         };
         Send<ProduceResponse>(leader, request, reply =>
         {
@@ -92,6 +91,8 @@ internal abstract class ClusterClient
                 case null or ErrorCode.NotLeaderOrFollower or ErrorCode.UnknownTopicId or ErrorCode.UnknownTopicOrPartition
                     or ErrorCode.RequestTimedOut or ErrorCode.NotEnoughReplicas or ErrorCode.NotEnoughReplicasAfterAppend:
                     _leaders[partition].Node = 0;
+                    break;
+                case { } error when handleRejection?.Invoke(error) == true:
                     break;
                 default:
                     throw new ViolationException(
@@ -127,7 +128,7 @@ internal abstract class ClusterClient
     }
 
     private void FindLeader(int partition) => Send<MetadataResponse>(
-        RandomNode, new MetadataRequest { Topics = [new() { Name = WholeClusterWorld.Topic }] }, reply =>
+        RandomNode, new MetadataRequest { Topics = [new() { Name = Topic.Name }] }, reply =>
         {
             if (reply?.Topics[0] is { ErrorCode: ErrorCode.None } topic)
             {

@@ -279,14 +279,15 @@ internal sealed class ClusterFaultInjector(WholeClusterWorld world, ClusterHost[
         ? leaders[Random.Next(leaders.Length)]
         : hosts[Random.Next(world.Size)];
 
-    private static List<Replica> GetLedReplicas(ClusterHost host) =>
-        host.Node?.Replicas.FindAll(replica => replica.Partition.Topic == WholeClusterWorld.Topic && replica.State.IsLeader) ?? [];
+    private List<Replica> GetLedReplicas(ClusterHost host) =>
+        host.Node?.Replicas.FindAll(replica => replica.Partition.Topic == world.FaultedTopic && replica.State.IsLeader) ?? [];
 
     // Times the next fault to a moment when the leader has unreplicated records.
     private void AwaitUnreplicatedRecords(ClusterHost host)
     {
         var led = GetLedReplicas(host).ConvertAll(replica =>
-            (Leader: replica, Others: world.GetReplicas(replica.Partition.Partition).Where(other => other != replica).ToList()));
+            (Leader: replica,
+                Others: world.GetReplicas(replica.Partition.Partition, world.FaultedTopic).Where(other => other != replica).ToList()));
         world.RunUnderLoad(
             led.Count > 0 ? 300 : 0,
             () => led.Exists(each => each.Others.TrueForAll(other => other.View.LogEndOffset < each.Leader.View.LogEndOffset)));
@@ -312,7 +313,7 @@ internal sealed class ClusterFaultInjector(WholeClusterWorld world, ClusterHost[
                 var aheadMs = Random.Next(86_400_000) - 3_000_000;
                 world.Faults.Add("clock jump");
                 world.Log($"the clock of node {host.Id} is set ahead by {aheadMs} ms");
-                host.Clock.JumpWall(world.Clock.WallMs + aheadMs - host.Clock.WallMs);
+                host.TrustedTime.Jump(world.Clock.WallMs + aheadMs - host.Clock.WallMs);
                 break;
             case 6:
                 var other = hosts[Random.Next(hosts.Length)];

@@ -19,6 +19,9 @@ internal sealed class ClusterHost
     /// <summary>The broker session timeout.</summary>
     public const int SessionMs = 2000;
 
+    /// <summary>The segment size of every topic.</summary>
+    public const int SegmentBytes = 3_000;
+
     /// <summary>The port of the SASL_SSL listener, in clusters that have one.</summary>
     public const int SaslPort = 9094;
 
@@ -37,6 +40,7 @@ internal sealed class ClusterHost
         (_world, Id) = (world, id);
         var drifts = world.Random.Chance(0.5);
         Clock = new SimClock(world.Clock, drifts ? world.Random.Next(2 * MaxDriftPpm) - MaxDriftPpm : 0);
+        TrustedTime = new TrustedTime(Clock);
         if (drifts)
         {
             world.Faults.Add(Drift);
@@ -58,7 +62,7 @@ internal sealed class ClusterHost
             HasPeers = true,
             WrapControllerHandler = (node, handler) => WholeClusterBugs.WrapControllerHandler(world.Bug, node, handler),
         };
-        _host = host with { Shape = host.Shape with { Log = log => log with { SegmentBytes = 3_000, IndexIntervalBytes = 300 } } };
+        _host = host with { Shape = host.Shape with { Log = log => log with { SegmentBytes = SegmentBytes, IndexIntervalBytes = 300 } } };
         Disk.CreateDirectory(SimEnvironment.DataPath);
         Disk.SyncAll();
     }
@@ -67,6 +71,9 @@ internal sealed class ClusterHost
 
     /// <summary>The host's clocks, which may drift from the world's time.</summary>
     public SimClock Clock { get; }
+
+    /// <summary>Shifts the wall clock, and tracks which times the process may believe.</summary>
+    public TrustedTime TrustedTime { get; }
 
     public SimDisk Disk { get; }
 
@@ -85,6 +92,7 @@ internal sealed class ClusterHost
     public void Start()
     {
         _world.Log($"node {Id} starts");
+        TrustedTime.Reset();
         Node = new SimNode(_host, node =>
         {
             _world.Log($"node {Id} is ready");
@@ -205,6 +213,7 @@ internal sealed class ClusterHost
                 KeyValuePair.Create("transaction.state.log.replication.factor", "3"),
                 KeyValuePair.Create("transaction.state.log.min.isr", "2"),
                 .. kind == ClusterKind.Authenticated ? GetSecuritySettings() : [],
+                .. world.Settings,
             ],
         });
     }

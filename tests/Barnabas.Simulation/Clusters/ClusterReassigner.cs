@@ -29,14 +29,15 @@ internal sealed class ClusterReassigner(WholeClusterWorld world, PeerConnectionP
         var nodes = Enumerable.Range(1, World.Size).OrderBy(_ => Random.Next(1000)).ToList();
         var replicas = !World.IsReassigning ? nodes : Random.Chance(0.2) ? null : nodes[..(2 + Random.Next(2))];
         var partition = Random.Next(WholeClusterWorld.Partitions);
+        var topic = World.Topics is [var only] ? only : World.Topics[Random.Next(World.Topics.Length)];
         var request = new AlterPartitionReassignmentsRequest
         {
-            Topics = [new() { Name = WholeClusterWorld.Topic, Partitions = [new() { PartitionIndex = partition, Replicas = replicas }] }],
+            Topics = [new() { Name = topic, Partitions = [new() { PartitionIndex = partition, Replicas = replicas }] }],
         };
         Send<AlterPartitionReassignmentsResponse>(RandomNode, request, reply =>
         {
             var error = reply?.Responses.FirstOrDefault()?.Partitions[0].ErrorCode;
-            World.Log($"reassigning partition {partition} to {string.Join(' ', replicas ?? [])}: {error}");
+            World.Log($"reassigning {topic}-{partition} to {string.Join(' ', replicas ?? [])}: {error}");
             ReassignmentCount += error == Barnabas.Base.ErrorCode.None ? 1 : 0;
             Backoff();
         });

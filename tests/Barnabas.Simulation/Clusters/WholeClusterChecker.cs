@@ -19,6 +19,9 @@ internal sealed class WholeClusterChecker(WholeClusterWorld world, Func<int, boo
     private readonly Dictionary<TopicPartition, ObservedPartition> _partitions = [];
     private readonly Dictionary<int, int> _controllers = [];
 
+    /// <summary>Raised after a step that changed a replica's log or state, while the host's disk may be inspected.</summary>
+    public event Action<ClusterHost, Replica>? ReplicaChanged;
+
     /// <summary>The committed batches of each partition of the topic.</summary>
     public CommittedLogModel[] Histories { get; } =
         [.. Enumerable.Range(0, WholeClusterWorld.Partitions).Select(_ => new CommittedLogModel())];
@@ -49,6 +52,7 @@ internal sealed class WholeClusterChecker(WholeClusterWorld world, Func<int, boo
                 _seen[replica] = (view, state);
                 host.Disk.IsInspected = true;
                 Verify(host.Id, replica, before.View);
+                ReplicaChanged?.Invoke(host, replica);
                 host.Disk.IsInspected = false;
             }
         }

@@ -124,7 +124,7 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
     internal static SeedResult Run(ulong seed, bool cutsPowerOfAll = false, WholeClusterBug bug = WholeClusterBug.None) =>
         Run(seed, new WholeClusterWorld(seed, cutsPowerOfAll, GetClusterKind(seed), bug: bug));
 
-    internal static SeedResult Run(ulong seed, WholeClusterWorld world)
+    internal static SeedResult Run(ulong seed, WholeClusterWorld world, Action? run = null)
     {
         // A failed check must end the run, not the process.
         Check.OnFailure = _ => { };
@@ -132,7 +132,7 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
         Invariant? violated = null;
         try
         {
-            world.Run();
+            (run ?? world.Run)();
         }
         catch (Exception e)
         {

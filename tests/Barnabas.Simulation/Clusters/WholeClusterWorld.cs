@@ -67,10 +67,12 @@ internal sealed class WholeClusterWorld
     /// <param name="kind">The layout.</param>
     /// <param name="maxLagMs">The value of <c>replica.lag.time.max.ms</c>. Leaders check their followers twice in this time.</param>
     /// <param name="bug">The bug to plant.</param>
+    /// <param name="settings">Additional broker settings.</param>
     public WholeClusterWorld(
         ulong seed, bool cutsPowerOfAll, ClusterKind kind = ClusterKind.Combined, long maxLagMs = 2000,
-        WholeClusterBug bug = WholeClusterBug.None)
+        WholeClusterBug bug = WholeClusterBug.None, IReadOnlyDictionary<string, string>? settings = null)
     {
+        Settings = settings ?? new Dictionary<string, string>();
         (Kind, MaxLagMs, Bug, Size) = (kind, maxLagMs, bug, kind == ClusterKind.FiveNodes ? 5 : 3);
         Random = new Randomness(seed ^ 0x5EED_A110_0000_0001UL);
         Events = new SimEvents(Clock);
@@ -122,6 +124,21 @@ internal sealed class WholeClusterWorld
 
     public WholeClusterChecker Checker { get; }
 
+    /// <summary>The broker settings that every node has in addition to those of its layout.</summary>
+    public IReadOnlyDictionary<string, string> Settings { get; }
+
+    /// <summary>The hosts in ID order, brokers first.</summary>
+    public IReadOnlyList<ClusterHost> Hosts => _hosts;
+
+    /// <summary>The connections of the clients that do not authenticate.</summary>
+    public PeerConnectionPool Connections => _connections;
+
+    /// <summary>The topics of the workload, whose partitions the operator reassigns.</summary>
+    public string[] Topics { get; init; } = [Topic];
+
+    /// <summary>The topic whose leaders most faults hit.</summary>
+    public string FaultedTopic { get; set; } = Topic;
+
     /// <summary>The topic's ID, set when the topic is created.</summary>
     public Uuid TopicId { get; private set; }
 
@@ -134,8 +151,8 @@ internal sealed class WholeClusterWorld
     public bool AreAllVoters => _hosts.TakeLast(Size).All(host => host.Node is { IsVoter: true } node && node.VoterCount == Size);
 
     /// <summary>Whether every broker sees all partitions fully replicated, with no reassignment in progress.</summary>
-    public bool HasAllReplicas => _hosts.Take(Size).All(host =>
-        host.Node?.Image.Topics.Find(Topic)?.Partitions.All(p => p.Replicas.Length == Size && p.RemovingReplicas.IsEmpty) != false);
+    public bool HasAllReplicas => _hosts.Take(Size).All(host => Topics.All(topic =>
+        host.Node?.Image.Topics.Find(topic)?.Partitions.All(p => p.Replicas.Length == Size && p.RemovingReplicas.IsEmpty) != false));
 
     /// <summary>The acks setting of the writers.</summary>
     public short Acks { get; private set; } = -1;
@@ -151,7 +168,7 @@ internal sealed class WholeClusterWorld
     public Trace Trace { get; } = new();
 
     /// <summary>False when clients only finish their current operations.</summary>
-    public bool IsWriting { get; private set; } = true;
+    public bool IsWriting { get; set; } = true;
 
     /// <summary>False when the full replica sets are being restored.</summary>
     public bool IsReassigning { get; private set; }
@@ -180,13 +197,7 @@ internal sealed class WholeClusterWorld
     /// <summary>Runs clients while rounds of faults are injected and healed.</summary>
     public void Run()
     {
-        StartCluster();
-        RunUntil(() => AreAllVoters, "all controllers are voters");
-        if (!IsElrEnabled)
-        {
-            DisableElr();
-        }
-
+        Bootstrap();
         CreateTopic();
         foreach (var client in Clients)
         {
@@ -195,13 +206,7 @@ internal sealed class WholeClusterWorld
 
         for (var round = 0; round < Rounds; round++)
         {
-            IsReassigning = true;
-            RunUnderLoad(Random.Next(600));
-            (DirectedFault ?? (faults => faults.InjectFaults()))(_faultInjector);
-            _faultInjector.Heal();
-            AwaitProgress();
-            IsReassigning = false;
-            RunUntil(() => AreInSync() && AreAllVoters, "all replicas are in the ISR and all controllers are voters");
+            RunRound(DirectedFault ?? (faults => faults.InjectFaults()), AwaitProgress);
             if (Kind == ClusterKind.Authenticated)
             {
                 // A node that has just lost power must catch up before another node may fail.
@@ -217,6 +222,31 @@ internal sealed class WholeClusterWorld
 
         Array.ForEach(_members, member => member.MustVerifyOffsets = true);
         Finish(Clients);
+    }
+
+    /// <summary>Starts all nodes, and waits until the quorum is complete and has the features that the seed chose.</summary>
+    public void Bootstrap()
+    {
+        StartCluster();
+        RunUntil(() => AreAllVoters, "all controllers are voters");
+        if (!IsElrEnabled)
+        {
+            DisableElr();
+        }
+    }
+
+    /// <summary>Injects faults into a healthy cluster, heals them, and waits until the cluster is healthy again.</summary>
+    /// <param name="inject">Injects the faults.</param>
+    /// <param name="awaitProgress">Runs the healed cluster until its clients have made progress.</param>
+    public void RunRound(Action<ClusterFaultInjector> inject, Action awaitProgress)
+    {
+        IsReassigning = true;
+        RunUnderLoad(Random.Next(600));
+        inject(_faultInjector);
+        _faultInjector.Heal();
+        awaitProgress();
+        IsReassigning = false;
+        RunUntil(() => AreInSync() && AreAllVoters, "all replicas are in the ISR and all controllers are voters");
     }
 
     /// <summary>Shuts down each broker in turn while replication from it is delayed. No record written with acks=1 may be lost.</summary>
@@ -317,10 +347,10 @@ internal sealed class WholeClusterWorld
         _connections.Loop.Post(new ActionTask(() => link.Send(new PeerCall<TResponse>(request, (reply, _) => done(reply)), 10_000)));
     }
 
-    /// <summary>Returns the replicas of a partition of the topic on all running nodes.</summary>
-    public IEnumerable<Replica> GetReplicas(int partition) => _hosts
+    /// <summary>Returns the replicas of a partition on all running nodes.</summary>
+    public IEnumerable<Replica> GetReplicas(int partition, string topic = Topic) => _hosts
         .SelectMany(host => host.Node?.Replicas ?? [])
-        .Where(replica => replica.Partition.Topic == Topic && replica.Partition.Partition == partition);
+        .Where(replica => replica.Partition.Topic == topic && replica.Partition.Partition == partition);
 
     // Each transaction has one record in the partition, and its marker must match the outcome that the client received.
     private void CheckTransactions(List<LoggedBatch> log)
@@ -350,7 +380,8 @@ internal sealed class WholeClusterWorld
         },
         reply => reply.ErrorCode);
 
-    private void SendAndWait<TResponse>(IMessage request, Func<TResponse, ErrorCode> getError, int node = 1)
+    /// <summary>Sends a request and runs the simulation until its response arrives, which must have no error.</summary>
+    public void SendAndWait<TResponse>(IMessage request, Func<TResponse, ErrorCode> getError, int node = 1)
         where TResponse : class, IMessage<TResponse>
     {
         var error = (ErrorCode?)null;
@@ -493,10 +524,10 @@ internal sealed class WholeClusterWorld
         return Array.Exists(_hosts, host => host.Node is { IsOpen: true });
     }
 
-    // Includes the partitions of the internal topics.
-    private bool AreInSync() => _hosts.Take(Size).All(host =>
-        host.Node is { IsOpen: true } node && node.Image.Topics.Find(Topic) is { } topic
-        && topic.Partitions.All(p => p.Replicas.Length == Size && p.RemovingReplicas.IsEmpty)
+    /// <summary>Whether every broker sees all replicas in the ISR, also those of the internal topics.</summary>
+    public bool AreInSync() => _hosts.Take(Size).All(host =>
+        host.Node is { IsOpen: true } node && Topics.All(name => node.Image.Topics.Find(name) is { } topic
+            && topic.Partitions.All(p => p.Replicas.Length == Size && p.RemovingReplicas.IsEmpty))
         && node.Image.Topics.All.All(each => each.Partitions.All(p => p.Isr.Length == p.Replicas.Length)));
 
     private bool AreEqual() => Enumerable.Range(0, Partitions).All(partition =>
@@ -504,16 +535,16 @@ internal sealed class WholeClusterWorld
         && replicas.TrueForAll(
             r => r.View.LogEndOffset == replicas[0].View.LogEndOffset && r.View.LastStableOffset == r.View.LogEndOffset));
 
-    private static string Describe(ClusterHost host)
+    private string Describe(ClusterHost host)
     {
         if (host.Node is not { } node)
         {
             return $"node {host.Id} is down";
         }
 
-        var partitions = node.Image.Topics.Find(Topic)?.Partitions.Select(
+        var partitions = node.Image.Topics.Find(FaultedTopic)?.Partitions.Select(
             p => $"leader {p.Leader}, ISR {string.Join(' ', p.Isr)}, epoch {p.LeaderEpoch}") ?? [];
-        var replicas = node.Replicas.Where(replica => replica.Partition.Topic == Topic).Select(replica =>
+        var replicas = node.Replicas.Where(replica => replica.Partition.Topic == FaultedTopic).Select(replica =>
             $"{replica.Partition.Partition}: "
                 + $"{replica.View.HighWatermark} of {replica.View.LogEndOffset} in epoch {replica.State.LeaderEpoch}");
         return $"node {host.Id}{(node.IsOpen ? "" : " (not ready)")} is {node.Role}, metadata offset {node.Image.EndOffset}: "

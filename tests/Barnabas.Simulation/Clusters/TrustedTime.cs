@@ -1,0 +1,33 @@
+using Barnabas.Base.Loops;
+using Barnabas.Simulation.Seams;
+
+namespace Barnabas.Simulation.Clusters;
+
+/// <summary>
+/// The range of times that a process may believe. It believes its clock until it first uses it, and then ignores a large forward jump for
+/// longer than a run lasts. It may also miss a jump that is undone between two readings. Owned by the simulator's thread.
+/// </summary>
+internal sealed class TrustedTime(SimClock clock)
+{
+    private long _minShiftMs, _maxShiftMs;
+
+    public long MinMs => (clock.MonotonicUs / 1000) + _minShiftMs;
+
+    public long MaxMs => (clock.MonotonicUs / 1000) + Math.Min(ShiftMs, _maxShiftMs);
+
+    /// <summary>Whether the process is known to have read its clock.</summary>
+    public bool IsInUse { get; set; }
+
+    private long ShiftMs => clock.WallMs - (clock.MonotonicUs / 1000);
+
+    /// <summary>Called when a process starts.</summary>
+    public void Reset() => (_minShiftMs, _maxShiftMs, IsInUse) = (ShiftMs, ShiftMs, false);
+
+    /// <summary>Shifts the wall clock.</summary>
+    public void Jump(long ms)
+    {
+        clock.JumpWall(ms);
+        _minShiftMs = Math.Min(_minShiftMs, ShiftMs);
+        _maxShiftMs = !IsInUse || ShiftMs <= _maxShiftMs + AgeClock.MaxStepMs ? Math.Max(_maxShiftMs, ShiftMs) : _maxShiftMs;
+    }
+}

@@ -1,0 +1,34 @@
+using System.Text;
+using Barnabas.Protocol.Records;
+using Barnabas.Protocol.Schedules;
+
+namespace Barnabas.Simulation.Schedules;
+
+/// <summary>Formats the batches of a schedule partition for the trace. Stateless.</summary>
+internal static class ScheduleLogText
+{
+    public static string Describe(RecordBatchHeader header, List<TextRecord> records) => header.IsControl
+        ? $"producer {header.ProducerId} {(records[0].Key![3] == 1 ? "commits" : "aborts")}"
+        : (header.IsTransactional ? $"transaction of {header.ProducerId}: " : "")
+            + string.Join(", ", records.Select((record, index) => Describe(record, header.BaseOffset + index)));
+
+    private static string Describe(TextRecord record, long offset)
+    {
+        var journal = Encoding.Latin1.GetBytes(record[ScheduleHeaders.Journal] ?? "");
+        if (ScheduleRelease.TryRead(journal, offset) is not { } release)
+        {
+            return ScheduleJournal.TryReadCarry(journal, out var carried) ? $"{offset}: Carry {carried.OriginalOffset} ({carried.Traits})"
+                : ScheduleJournal.TryReadDone(journal, out var outcome) ? $"{offset}: Done ({outcome})"
+                : $"{offset}: {record}";
+        }
+
+        var listed = new List<long>();
+        foreach (var entry in release)
+        {
+            listed.Add(entry.OriginalOffset);
+        }
+
+        var identity = release.Identity;
+        return $"{offset}: {(identity.IsCheck ? "Check" : "Release")} {string.Join(' ', listed)} as {identity.ProducerId}/{identity.BaseSequence}";
+    }
+}

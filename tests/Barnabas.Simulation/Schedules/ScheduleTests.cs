@@ -1,0 +1,34 @@
+using Barnabas.Simulation.Checkers;
+using Barnabas.Simulation.Clusters;
+using Barnabas.Simulation.Runs;
+using Xunit.Abstractions;
+
+namespace Barnabas.Simulation.Schedules;
+
+/// <summary>
+/// Runs a schedule topic on whole clusters under faults. Every committed record must be released once, in order and never early, unless it
+/// is cancelled or parked.
+/// </summary>
+public sealed class ScheduleTests(ITestOutputHelper output)
+{
+    private const int MinSteps = 10_000;
+    private static readonly SeedRange Range = new(nameof(ScheduleTests), percent: 6, quickSeeds: 100);
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public void Seeds_hold_all_invariants()
+    {
+        var results = Range.Run(Range.Quick.Concat(Range.Remaining), seed => Run(seed), output);
+        SeedRange.CheckCoverage(results, MinSteps, [.. ScheduleEvents.All, "PowerLoss", "ProcessCrash", "isolation", "lost disk"]);
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public void Same_seed_gives_the_same_history() => Assert.Equal(Run(0).Hash, Run(0).Hash);
+
+    private static SeedResult Run(ulong seed, ScheduleBug bug = ScheduleBug.None)
+    {
+        var world = new ScheduleWorld(seed, bug);
+        return WholeClusterTests.Run(seed, world.Cluster, world.Run);
+    }
+}
