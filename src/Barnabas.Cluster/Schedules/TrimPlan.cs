@@ -37,6 +37,12 @@ internal readonly record struct TrimPlan(long FreeOffset, long CarryOffset)
             free = Math.Min(free, entry.Location.Offset);
         }
 
+        // The records in memory may all be live and hide a long stretch of dead ones. Copying them lets the next replay see further.
+        if (limit == state.Waiting.CompleteBelowOffset && 2 * state.EstimatedLiveCount < view.LogEndOffset - view.LogStartOffset)
+        {
+            return new TrimPlan(free, limit);
+        }
+
         var (carry, gain, bestGain) = (free, 0.0, 0.0);
         for (var i = 0; i < segments.Length; i++)
         {

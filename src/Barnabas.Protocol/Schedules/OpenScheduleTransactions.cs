@@ -53,9 +53,9 @@ public sealed class OpenScheduleTransactions : IDisposable
         Count -= records.Length;
         foreach (var record in records)
         {
-            if (record.Name != 0 && --_actionCounts[record.Name] == 0)
+            if (record.Name != 0 && _actionCounts.Remove(record.Name, out var count) && count > 1)
             {
-                _actionCounts.Remove(record.Name);
+                _actionCounts.Add(record.Name, count - 1);
             }
         }
 

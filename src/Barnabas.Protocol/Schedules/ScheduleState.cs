@@ -66,6 +66,12 @@ public sealed class ScheduleState : IDisposable
     public long CancelCount { get; private set; }
 
     /// <summary>
+    /// An estimate of the number of live records, including those that are not in memory. It assumes that each cancel, replacement and
+    /// rollback drops one record.
+    /// </summary>
+    public long EstimatedLiveCount { get; private set; }
+
+    /// <summary>
     /// Creates an empty state for another replay, which skips the records that this state shows to be gone and so reaches a later horizon.
     /// Records that the caller has removed from <see cref="WaitingRecords.Next"/> in key order also count as gone.
     /// </summary>
@@ -170,6 +176,7 @@ public sealed class ScheduleState : IDisposable
             return;
         }
 
+        EstimatedLiveCount++;
         var dueMs = isValid ? parsed.GetDueMs(now.TimeMs, Settings.DelayMs) : now.TimeMs;
         var traits = !isValid ? ScheduleTraits.Undeliverable : action == ScheduleAction.Hold ? ScheduleTraits.Held : ScheduleTraits.None;
         if (header.IsTransactional)
@@ -227,6 +234,7 @@ public sealed class ScheduleState : IDisposable
     {
         var cancels = action is ScheduleAction.Cancel or ScheduleAction.Replace;
         CancelCount += cancels ? 1 : 0;
+        EstimatedLiveCount -= action == ScheduleAction.Commit ? 0 : 1;
         ReadOnlySpan<ScheduleEntryIndex> indexes = [Transactions.Entries, Held, Waiting.Next, Waiting.Distant];
         foreach (var index in cancels ? indexes : indexes[..2])
         {
@@ -261,7 +269,9 @@ public sealed class ScheduleState : IDisposable
                 ApplyAction(record.Action, record.Name, record.Offset, now);
             }
 
-            if (Transactions.Entries.TryRemove(record.Offset, out var entry) && isCommit)
+            var hasEntry = Transactions.Entries.TryRemove(record.Offset, out var entry);
+            EstimatedLiveCount -= hasEntry && !isCommit ? 1 : 0;
+            if (hasEntry && isCommit)
             {
                 AddNew(entry, now);
             }
@@ -276,7 +286,7 @@ public sealed class ScheduleState : IDisposable
             // The due time is derived again, so that a change of the default delay also affects copies.
             var dueMs = record.Parsed.Error is null ? record.Parsed.GetDueMs(carried.AppendMs, Settings.DelayMs) : carried.AppendMs;
             var entry = CreateEntry(record, carried.OriginalOffset, Math.Max(dueMs, carried.NotBeforeMs), carried.Traits);
-            TryRemove(carried.OriginalOffset, out _);
+            EstimatedLiveCount += TryRemove(carried.OriginalOffset, out _) ? 0 : 1;
             if (HasWantedName(record.Parsed))
             {
                 Add(entry with { Attempts = carried.Attempts }, carried.NextCheckMs, now.Offset);
@@ -310,6 +320,7 @@ public sealed class ScheduleState : IDisposable
 
         if (!release.Identity.IsCheck)
         {
+            EstimatedLiveCount -= release.Count;
             foreach (var entry in release)
             {
                 TryRemove(entry.OriginalOffset, out _);
