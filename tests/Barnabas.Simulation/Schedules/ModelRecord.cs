@@ -64,6 +64,9 @@ internal sealed class ModelRecord(long offset, TextRecord content, long appendMs
     /// <summary>Whether the target has committed the record.</summary>
     public bool IsDelivered { get; set; }
 
+    /// <summary>Whether the target has rejected a release of the record. It may have stored an earlier attempt of that release.</summary>
+    public bool WasRejected { get; set; }
+
     /// <summary>Returns the earliest time of the release.</summary>
     public long GetDueMs(long defaultDelayMs) => Math.Max(NotBeforeMs, Content.GetNumber(ScheduleHeaders.DeliverAt)
         ?? AppendMs + (Content.GetNumber(ScheduleHeaders.DelayMs)

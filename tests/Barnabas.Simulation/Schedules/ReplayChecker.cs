@@ -52,7 +52,8 @@ internal static class ReplayChecker
                 (entry.OriginalOffset, entry.Location.Offset, entry.DueMs, entry.TimeMs, (int)entry.Attempts, entry.IsParked)),
             model.Live.Where(record => record is { Stage: RecordStage.Held or RecordStage.Parked, IsUncommitted: false }).Select(record =>
                 (record.Offset, record.Location, record.GetDueMs(state.Settings.DelayMs),
-                    record.Stage == RecordStage.Held ? record.NextCheckMs : long.MaxValue, record.Attempts, record.Stage == RecordStage.Parked)),
+                    record.Stage == RecordStage.Held ? record.NextCheckMs : long.MaxValue, record.Attempts,
+                    record.Stage == RecordStage.Parked)),
             "held records", source);
     }
 
@@ -77,13 +78,15 @@ internal static class ReplayChecker
         (long, long, long) Expect(ModelRecord record) => (record.Offset, record.Location, record.GetDueMs(delayMs));
     }
 
-    private static IEnumerable<ScheduleEntry> GetEntries(ScheduleEntryIndex index) => Enumerable.Range(0, index.Count).Select(i => index[i]);
+    private static IEnumerable<ScheduleEntry> GetEntries(ScheduleEntryIndex index) =>
+        Enumerable.Range(0, index.Count).Select(i => index[i]);
 
     private static void Compare<T>(IEnumerable<T> replayed, IEnumerable<T> modeled, string what, string source)
     {
         var (actual, expected) = (replayed.Order().ToList(), modeled.Order().ToList());
         Invariant.ReplayMatchesModel.Require(
             actual.SequenceEqual(expected),
-            $"{source} has the extra {what} [{string.Join(' ', actual.Except(expected))}] and lacks [{string.Join(' ', expected.Except(actual))}]");
+            $"{source} has the extra {what} [{string.Join(' ', actual.Except(expected))}] "
+                + $"and lacks [{string.Join(' ', expected.Except(actual))}]");
     }
 }

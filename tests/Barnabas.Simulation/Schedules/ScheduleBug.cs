@@ -1,3 +1,34 @@
 namespace Barnabas.Simulation.Schedules;
-internal enum ScheduleBug { None }
-internal sealed class ScheduleBugPlanter(ScheduleBug bug) { public void Plant(Clusters.ClusterHost h, Barnabas.Cluster.Partitions.Replica r) { _ = bug; } }
+
+/// <summary>A bug that <see cref="ScheduleBugPlanter"/> plants in the schedulers of a cluster.</summary>
+internal enum ScheduleBug
+{
+    None,
+
+    /// <summary>A leader sends a batch before its release is committed.</summary>
+    SentBeforeReleaseCommitted,
+
+    /// <summary>A new leader resends an open release under another producer ID.</summary>
+    NewProducerIdOnResend,
+
+    /// <summary>A release ends although the target did not acknowledge it.</summary>
+    FailedReleaseNotRetried,
+
+    /// <summary>A check counts as an attempt although the check topic did not acknowledge it.</summary>
+    UnsentCheckCounted,
+
+    /// <summary>A leader trims a prefix before the copies of its records are committed.</summary>
+    TrimmedBeforeCopiesCommitted,
+
+    /// <summary>A leader carries a record that an uncommitted action names.</summary>
+    CarriedDespiteUncommittedAction,
+
+    /// <summary>A leader believes a large forward jump of its clock.</summary>
+    ClockJumpTrusted,
+
+    /// <summary>A leader treats an abort marker as a commit marker.</summary>
+    AbortedRecordsReleased,
+
+    /// <summary>A leader forgets that it has dropped waiting records from memory.</summary>
+    HorizonIgnored,
+}

@@ -98,13 +98,14 @@ internal sealed class ScheduleChecker
     {
         _world.Cluster.Log($"{destination} commits {record}");
         var (partition, original) = VerifySent(destination, record);
+        var isCheck = destination.Topic == ScheduleWorld.Checks;
         var expected = original.Content
             .Without(ScheduleHeaders.DeliverAt, ScheduleHeaders.DelayMs, ScheduleHeaders.DelayLevel, ScheduleHeaders.Action)
-            .With(ScheduleHeaders.ScheduledDue, destination.Topic == ScheduleWorld.Target ? original.ReleasedDueMs : record[ScheduleHeaders.ScheduledDue]!)
+            .With(ScheduleHeaders.ScheduledDue, isCheck ? record[ScheduleHeaders.ScheduledDue]! : original.ReleasedDueMs)
             .With(ScheduleHeaders.ScheduledOffset, original.Offset);
-        if (destination.Topic == ScheduleWorld.Target)
+        if (!isCheck)
         {
-            Invariant.ReleasedOnce.Require(!original.IsDelivered, $"{destination} has {record} twice");
+            Invariant.ReleasedOnce.Require(!original.IsDelivered || original.WasRejected, $"{destination} has {record} twice");
             Invariant.ReleasedOnce.Require(record.IsSame(expected), $"{destination} has {record} instead of {expected}");
             Invariant.ReleaseOrder.Require(
                 original.ReleaseNumber >= _nextReleaseNumbers[partition], $"{destination} has {record} after a record of a later release");

@@ -28,7 +28,7 @@ internal static class ScheduleLogText
             listed.Add(entry.OriginalOffset);
         }
 
-        var identity = release.Identity;
-        return $"{offset}: {(identity.IsCheck ? "Check" : "Release")} {string.Join(' ', listed)} as {identity.ProducerId}/{identity.BaseSequence}";
+        var (isCheck, _, producerId, sequence) = release.Identity;
+        return $"{offset}: {(isCheck ? "Check" : "Release")} {string.Join(' ', listed)} as {producerId}/{sequence}";
     }
 }

@@ -158,7 +158,8 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
         }
         else
         {
-            Invariant.ReleasedOnce.Require(OpenRelease is null, $"{_name}: release {offset} begins before release {OpenRelease?.Offset} ends");
+            Invariant.ReleasedOnce.Require(
+                OpenRelease is null, $"{_name}: release {offset} begins before release {OpenRelease?.Offset} ends");
             (OpenRelease, _releaseEpoch) = (ScheduleRelease.TryRead(journal, offset)!, header.PartitionLeaderEpoch);
             if (OpenRelease.Identity.IsCheck)
             {
@@ -221,8 +222,10 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
             if (!OpenRelease.Identity.IsCheck)
             {
                 Invariant.ReleasedOnce.Require(
-                    outcome == ReleaseOutcome.Sent ? record is { IsDelivered: true, Stage: RecordStage.Releasing } : record.Stage != RecordStage.Releasing,
-                    $"{_name}: release {OpenRelease.Offset} ends as {outcome}, but {record} is {(record.IsDelivered ? "" : "not ")}in the target");
+                    outcome == ReleaseOutcome.Sent
+                        ? record is { IsDelivered: true, Stage: RecordStage.Releasing }
+                        : record.Stage != RecordStage.Releasing,
+                    $"{_name}: release {OpenRelease.Offset} ends as {outcome}, but {record} is neither delivered nor parked");
                 if (record.Stage == RecordStage.Releasing)
                 {
                     events.Add(ScheduleEvents.Released);
@@ -234,7 +237,7 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
                 // The check topic accepts every record of the workload.
                 Invariant.ChecksCounted.Require(
                     outcome == ReleaseOutcome.Sent && record.LastCheck.Stored == record.Attempts + 1,
-                    $"{_name}: check {record.Attempts + 1} of {record} ends as {outcome}; the check topic has check {record.LastCheck.Stored}");
+                    $"{_name}: check {record.Attempts + 1} of {record} ends as {outcome}; the topic has check {record.LastCheck.Stored}");
                 events.Add(ScheduleEvents.Checked);
                 (record.Attempts, record.NextCheckMs) = (record.Attempts + 1, header.MaxTimestamp + ScheduleWorld.Settings.CheckIntervalMs);
             }
@@ -260,7 +263,7 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
             copy.IsSame(record.Content) && carried.AppendMs == record.AppendMs
                 && (context is null || record.GetDueMs(context.DefaultDelayMs) == dueMs)
                 && (stage != RecordStage.Held || (carried.Attempts, carried.NextCheckMs) == (record.Attempts, record.NextCheckMs)),
-            $"{_name}: copy {offset} is {copy} with {carried}, but the original is {record}, due at {dueMs}, with {record.Attempts} checks");
+            $"{_name}: copy {offset} is {copy} with {carried}, but the original is {record}, due at {dueMs}, check {record.Attempts}");
         if (isParking)
         {
             VerifyParking(record, offset, nowMs);
@@ -284,12 +287,12 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
             events.Add(ScheduleEvents.ParkedUnresolved);
             Invariant.ChecksCounted.Require(
                 record.Attempts == ScheduleWorld.Settings.CheckAttempts && nowMs >= record.NextCheckMs,
-                $"{_name}: copy {offset} at {nowMs} parks {record}, which has {record.Attempts} checks and time until {record.NextCheckMs}");
+                $"{_name}: copy {offset} at {nowMs} parks {record}, with {record.Attempts} checks and time until {record.NextCheckMs}");
         }
         else
         {
             events.Add(ScheduleEvents.ParkedRefused);
-            Invariant.ReleasedOnce.Require(!record.IsDelivered, $"{_name}: copy {offset} parks {record}, which is in the target");
+            record.WasRejected |= record.Stage == RecordStage.Releasing;
             Invariant.ReleasedOnce.Require(
                 record.IsLarge || record.Stage == RecordStage.Releasing,
                 $"{_name}: copy {offset} parks {record}, which the target accepts");

@@ -115,8 +115,7 @@ internal sealed class SchedulePartitionChecker
         return bytes <= (2 * liveBytes) + (3 * ClusterHost.SegmentBytes)
             ? null
             : $"{Name} has {bytes} bytes from offset {_start} to {_end}, but only {Model.Live.Count} live records with {liveBytes} bytes"
-                + $", and the leader knows those below {GetState(FindLeader()?.Replica)?.Waiting.CompleteBelowOffset}"
-                + $" DEBUG {GetState(FindLeader()?.Replica)?.Waiting.Limit} {GetState(FindLeader()?.Replica)?.Waiting.Next.Count} {string.Join(' ', Model.Live.Select(r => r.Location).Order())}";
+                + $", and the leader knows those below {GetState(FindLeader()?.Replica)?.Waiting.CompleteBelowOffset}";
     }
 
     private static ScheduleState? GetState(Replica? replica) =>
@@ -157,7 +156,8 @@ internal sealed class SchedulePartitionChecker
         Invariant.ScheduledRecordsKept.Require(lost is null, $"node {host.Id} trims {Name} to {start}, but the committed log has {lost}");
         Invariant.ScheduledRecordsKept.Require(
             start <= Math.Min(Model.FirstUncommittedOffset, Model.OpenRelease?.Offset ?? long.MaxValue),
-            $"node {host.Id} trims {Name} to {start}, past transaction {Model.FirstUncommittedOffset} or release {Model.OpenRelease?.Offset}");
+            $"node {host.Id} trims {Name} to {start}, past transaction {Model.FirstUncommittedOffset} "
+                + $"or release {Model.OpenRelease?.Offset}");
 
         // A follower may lag, and a power loss moves its log start offset back to a segment boundary, which differs between replicas.
         VerifyReplay(_start + _cluster.Random.Next((int)(start - _start)));

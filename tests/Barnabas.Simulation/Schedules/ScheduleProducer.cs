@@ -66,7 +66,10 @@ internal sealed class ScheduleProducer(ScheduleWorld world, string? transactiona
 
     private void InitProducerId() => Send<InitProducerIdResponse>(
         transactionalId is null ? RandomNode : _coordinator,
-        new InitProducerIdRequest { TransactionalId = transactionalId, ProducerId = -1, ProducerEpoch = -1, TransactionTimeoutMs = TimeoutMs },
+        new InitProducerIdRequest
+        {
+            TransactionalId = transactionalId, ProducerId = -1, ProducerEpoch = -1, TransactionTimeoutMs = TimeoutMs,
+        },
         reply =>
         {
             if (HandleError(reply?.ErrorCode, "begins"))

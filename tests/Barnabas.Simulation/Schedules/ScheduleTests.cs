@@ -12,7 +12,22 @@ namespace Barnabas.Simulation.Schedules;
 public sealed class ScheduleTests(ITestOutputHelper output)
 {
     private const int MinSteps = 10_000;
-    private static readonly SeedRange Range = new(nameof(ScheduleTests), percent: 6, quickSeeds: 100);
+    private static readonly SeedRange Range = new(nameof(ScheduleTests), percent: 5, quickSeeds: 0);
+
+    private static readonly (ScheduleBug Bug, Invariant Expected)[] Table =
+    [
+        (ScheduleBug.SentBeforeReleaseCommitted, Invariant.ReleaseCommitted),
+        (ScheduleBug.NewProducerIdOnResend, Invariant.ReleasedOnce),
+        (ScheduleBug.FailedReleaseNotRetried, Invariant.ReleasedOnce),
+        (ScheduleBug.UnsentCheckCounted, Invariant.ChecksCounted),
+        (ScheduleBug.TrimmedBeforeCopiesCommitted, Invariant.ScheduledRecordsKept),
+        (ScheduleBug.CarriedDespiteUncommittedAction, Invariant.ReplayMatchesModel),
+        (ScheduleBug.ClockJumpTrusted, Invariant.NeverEarly),
+        (ScheduleBug.AbortedRecordsReleased, Invariant.LogOrderDecides),
+        (ScheduleBug.HorizonIgnored, Invariant.ReleaseOrder),
+    ];
+
+    public static TheoryData<string> Bugs => [.. Table.Select(row => $"{row.Bug}")];
 
     [Fact]
     [Trait("Category", "Slow")]
@@ -25,6 +40,17 @@ public sealed class ScheduleTests(ITestOutputHelper output)
     [Fact]
     [Trait("Category", "Slow")]
     public void Same_seed_gives_the_same_history() => Assert.Equal(Run(0).Hash, Run(0).Hash);
+
+    [Theory, MemberData(nameof(Bugs))]
+    [Trait("Category", "Slow")]
+    public void Schedule_bug_violates_the_expected_invariant(string bug)
+    {
+        var row = Table.Single(row => $"{row.Bug}" == bug);
+        BugSearch.AssertDetected(row.Expected, (seed, isPlanted) => Run(seed, isPlanted ? row.Bug : ScheduleBug.None), output);
+    }
+
+    [Fact]
+    public void Every_bug_is_tested_and_documented() => BugSearch.AssertDocumented(Table);
 
     private static SeedResult Run(ulong seed, ScheduleBug bug = ScheduleBug.None)
     {

@@ -59,7 +59,8 @@ internal sealed class ScheduleWorkload(SimClock clock, Randomness random)
                 undecided.Remove(id);
             }
 
-            var action = random.Next(10) switch { < 6 => ScheduleHeaders.Commit, < 9 => ScheduleHeaders.Rollback, _ => ScheduleHeaders.Cancel };
+            var action = random.Chance(0.6) ? ScheduleHeaders.Commit
+                : random.Chance(0.75) ? ScheduleHeaders.Rollback : ScheduleHeaders.Cancel;
             records.Insert(random.Next(records.Count + 1), CreateAction(id, action));
         }
 

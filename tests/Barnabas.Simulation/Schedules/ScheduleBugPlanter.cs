@@ -1,0 +1,134 @@
+using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
+using Barnabas.Base;
+using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Schedules;
+using Barnabas.Protocol.Records;
+using Barnabas.Protocol.Schedules;
+using Barnabas.Simulation.Clusters;
+using Barnabas.Simulation.Faults;
+
+namespace Barnabas.Simulation.Schedules;
+
+/// <summary>Plants a <see cref="ScheduleBug"/>. Owned by the simulator's thread.</summary>
+internal sealed class ScheduleBugPlanter(ScheduleBug bug)
+{
+    private readonly HashSet<Replica> _planted = [];
+
+    /// <summary>Applies the bug to a replica that has changed.</summary>
+    public void Plant(ClusterHost host, Replica replica)
+    {
+        if (bug == ScheduleBug.None || replica.StateMachine is not Scheduler scheduler)
+        {
+            return;
+        }
+
+        if (_planted.Add(replica))
+        {
+            PrivateField<Scheduler, SchedulerDependencies>.Set(scheduler, Break(scheduler.Dependencies, host.Id));
+            if (bug == ScheduleBug.AbortedRecordsReleased)
+            {
+                PrivateField<Replica, ReplicaStateMachine>.Set(replica, new AbortHidingScheduler(scheduler));
+            }
+        }
+
+        if (PrivateField<Scheduler, ScheduleLeader?>.Get(scheduler) is { State: { } state } leader)
+        {
+            Corrupt(leader, state);
+        }
+    }
+
+    private SchedulerDependencies Break(SchedulerDependencies real, int node) => bug switch
+    {
+        ScheduleBug.NewProducerIdOnResend => real with
+        {
+            Send = (destination, partition, batch, done) => real.Send(destination, partition, ChangeProducerId(batch, node), done),
+        },
+        ScheduleBug.FailedReleaseNotRetried => IgnoreErrors(real, ScheduleWorld.Target),
+        ScheduleBug.UnsentCheckCounted => IgnoreErrors(real, ScheduleWorld.Checks),
+        ScheduleBug.ClockJumpTrusted => real with { GetTrustedMs = loop => loop.NowWallMs },
+        _ => real,
+    };
+
+    private void Corrupt(ScheduleLeader leader, ScheduleState state)
+    {
+        switch (bug)
+        {
+            case ScheduleBug.SentBeforeReleaseCommitted when state.OpenRelease is not null:
+                leader.Post(() => SendOpenRelease(leader));
+                break;
+            case ScheduleBug.TrimmedBeforeCopiesCommitted when state.CarriedEndOffset > leader.Replica.View.HighWatermark:
+                leader.Post(() => Trim(leader));
+                break;
+            case ScheduleBug.CarriedDespiteUncommittedAction:
+                PrivateField<OpenScheduleTransactions, Dictionary<UInt128, int>>.Get(state.Transactions).Clear();
+                break;
+            case ScheduleBug.HorizonIgnored:
+                PrivateField<WaitingRecords, ScheduleKey>.Set(state.Waiting, ScheduleKey.Infinite);
+                break;
+        }
+    }
+
+    // Each node has its own variant of a producer ID.
+    private static byte[] ChangeProducerId(ReadOnlyMemory<byte> batch, long node)
+    {
+        var copy = batch.ToArray();
+        RecordBatchHeader.TryRead(copy, out var header);
+        BinaryPrimitives.WriteInt64BigEndian(copy.AsSpan(RecordBatchHeader.ProducerIdAt), header.ProducerId + (node << 32));
+        BatchStamp.SetCrc(copy);
+        return copy;
+    }
+
+    private static SchedulerDependencies IgnoreErrors(SchedulerDependencies real, string topic) => real with
+    {
+        Send = (destination, partition, batch, done) =>
+            real.Send(destination, partition, batch, error => done(destination.Topic.Name == topic ? ErrorCode.None : error)),
+    };
+
+    private static void SendOpenRelease(ScheduleLeader leader)
+    {
+        if (leader.State?.OpenRelease is { Identity.IsCheck: false } release && release.Offset >= leader.Replica.View.HighWatermark
+            && PrivateField<ScheduleLeader, ReleaseSender>.Get(leader) is { IsBusy: false } sender
+            && leader.Dependencies.FindDestination(ScheduleWorld.Target) is { } target)
+        {
+            Send(sender, release, target);
+        }
+    }
+
+    private static void Trim(ScheduleLeader leader)
+    {
+        if (leader.State is { OpenRelease: null } state)
+        {
+            leader.Replica.DeleteRecords(TrimPlan.Create(state, leader.Replica.View).FreeOffset);
+        }
+    }
+
+    [UnsafeAccessor(UnsafeAccessorKind.Method)]
+    private static extern void Send(ReleaseSender sender, ScheduleRelease release, ScheduleDestination destination);
+
+    /// <summary>Shows a scheduler a commit marker in place of each abort marker. Owned by the replica's shard.</summary>
+    private sealed class AbortHidingScheduler(Scheduler scheduler) : ReplicaStateMachine
+    {
+        // The low byte of the type follows the record's five one-byte fields and the key's version.
+        private const int MarkerTypeAt = RecordBatchHeader.HeaderBytes + 8;
+
+        public override void OnStateChanged(ReplicaState state) => scheduler.OnStateChanged(state);
+
+        public override void OnHighWatermarkAdvanced() => scheduler.OnHighWatermarkAdvanced();
+
+        public override void OnFailed(ErrorCode error) => scheduler.OnFailed(error);
+
+        public override bool Admit(PartitionAppend part) => scheduler.Admit(part);
+
+        public override void OnAppended(ReadOnlySpan<byte> batch)
+        {
+            var copy = batch.ToArray();
+            if (RecordBatchHeader.TryRead(copy, out var header) && header.IsControl)
+            {
+                copy[MarkerTypeAt] = (byte)ControlRecordType.Commit;
+            }
+
+            scheduler.OnAppended(copy);
+        }
+    }
+}
