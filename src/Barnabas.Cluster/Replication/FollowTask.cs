@@ -34,7 +34,7 @@ public sealed class FollowTask(Replica replica, Action<FollowTask> done) : LoopT
     /// <summary>The position that was sent to the leader.</summary>
     public FollowerPosition Requested { get; set; }
 
-    /// <summary>The fetched batches, which must stay valid until the task is done. A partial last batch is ignored.</summary>
+    /// <summary>The fetched batches, which must stay valid until the task is done and clears them. A partial last batch is ignored.</summary>
     public BytePiece Records { get; set; }
 
     /// <summary>The leader's high watermark.</summary>
@@ -67,11 +67,18 @@ public sealed class FollowTask(Replica replica, Action<FollowTask> done) : LoopT
 
         // Write now instead of at the end of the turn, because the response buffer is released once this task completes.
         replica.PublishStaged();
+        if (Error == ErrorCode.ReplicaNotAvailable && Records.Length > 0)
+        {
+            // Another run no longer has the records, so they must be fetched again.
+            Error = ErrorCode.OffsetOutOfRange;
+        }
+
+        Records = default;
         if (Error == ErrorCode.None && replica.State.Config.FlushOnAck && replica.Log.RecoveryPoint < replica.Log.LogEndOffset)
         {
             // The next fetch offset confirms that all earlier records are on disk, so wait for the flush.
             Requested = FollowerPosition.From(replica);
-            (Records, Diverging, ResetsLog) = (default, null, false);
+            (Diverging, ResetsLog) = (null, false);
             Error = ErrorCode.ReplicaNotAvailable;
         }
 

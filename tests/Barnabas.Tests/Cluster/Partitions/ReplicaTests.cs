@@ -3,6 +3,8 @@ using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Replication;
 using Barnabas.Log;
 using Barnabas.Log.Epochs;
+using Barnabas.Protocol.Records;
+using Barnabas.Tests.Log;
 
 namespace Barnabas.Tests.Cluster.Partitions;
 
@@ -350,6 +352,27 @@ public sealed class ReplicaTests
         });
         Assert.Equal((ErrorCode.ReplicaNotAvailable, 2L), (duringFlush, fixture.View.LogEndOffset));
         Assert.Equal((ErrorCode.None, 0L), (fixture.Truncate(epoch: 3, endOffset: 0), fixture.View.LogEndOffset));
+    }
+
+    [Fact]
+    public void Batch_that_must_wait_for_a_flush_is_fetched_again_because_its_buffer_is_released()
+    {
+        using var fixture = new ReplicaFixture(isLeader: false, isr: [1, 2]);
+        var batch = LogFixture.Batch(4, new BatchOptions { BaseOffset = 3, PartitionLeaderEpoch = 5 });
+        var lease = LogFixture.Lease(batch);
+        var task = new FollowTask(fixture.Replica, _ => { }) { LogStartOffset = 5, ResetsLog = true };
+        fixture.Turn(() =>
+        {
+            // The leader's log starts inside the batch, so the log is truncated again while the first truncation is being flushed.
+            task.Requested = FollowerPosition.From(fixture.Replica);
+            task.Run();
+            (task.Requested, task.ResetsLog, task.Records) = (FollowerPosition.From(fixture.Replica), false, lease.Piece(0, batch.Length));
+            task.Run();
+        });
+        lease.Release();
+        Assert.Equal((ErrorCode.OffsetOutOfRange, 0, 5L), (task.Error, task.Records.Length, fixture.View.LogEndOffset));
+        Assert.Equal(ErrorCode.None, fixture.Replicate(epoch: 5, offset: 3, fetchOffset: 5, records: 4));
+        Assert.Equal(7, fixture.View.LogEndOffset);
     }
 
     [Fact]
