@@ -44,6 +44,9 @@ internal sealed class ModelRecord(long offset, TextRecord content, long appendMs
     /// <summary>The offset of the record or of its latest copy.</summary>
     public long Location { get; set; } = offset;
 
+    /// <summary>The location before the latest copy, or null if the record was never copied.</summary>
+    public long? PreviousLocation { get; set; }
+
     /// <summary>The time of the append, or of the marker or verdict that let the record take effect.</summary>
     public long NotBeforeMs { get; set; } = appendMs;
 

@@ -20,6 +20,9 @@ internal enum ScheduleBug
     /// <summary>A leader trims a prefix before the copies of its records are committed.</summary>
     TrimmedBeforeCopiesCommitted,
 
+    /// <summary>A leader trims a prefix before the copies of its records are flushed.</summary>
+    TrimmedBeforeCopiesFlushed,
+
     /// <summary>A leader carries a record that an uncommitted action names.</summary>
     CarriedDespiteUncommittedAction,
 

@@ -60,6 +60,9 @@ internal sealed class ScheduleBugPlanter(ScheduleBug bug)
             case ScheduleBug.TrimmedBeforeCopiesCommitted when state.CarriedEndOffset > leader.Replica.View.HighWatermark:
                 leader.Post(() => Trim(leader));
                 break;
+            case ScheduleBug.TrimmedBeforeCopiesFlushed when state.CarriedEndOffset > leader.Replica.Log.RecoveryPoint:
+                leader.Post(() => Trim(leader, awaitsCommit: true));
+                break;
             case ScheduleBug.CarriedDespiteUncommittedAction:
                 PrivateField<OpenScheduleTransactions, Dictionary<UInt128, int>>.Get(state.Transactions).Clear();
                 break;
@@ -95,9 +98,9 @@ internal sealed class ScheduleBugPlanter(ScheduleBug bug)
         }
     }
 
-    private static void Trim(ScheduleLeader leader)
+    private static void Trim(ScheduleLeader leader, bool awaitsCommit = false)
     {
-        if (leader.State is { OpenRelease: null } state)
+        if (leader.State is { OpenRelease: null } state && (!awaitsCommit || state.NextOffset == leader.Replica.View.HighWatermark))
         {
             leader.Replica.DeleteRecords(TrimPlan.Create(state, leader.Replica.View).FreeOffset);
         }

@@ -273,7 +273,7 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
             events.Add(ScheduleEvents.Carried);
         }
 
-        (record.Stage, record.Location, record.Attempts) = (stage, offset, carried.Attempts);
+        (record.Stage, record.PreviousLocation, record.Location, record.Attempts) = (stage, record.Location, offset, carried.Attempts);
         if (isParking)
         {
             Parked?.Invoke(record);

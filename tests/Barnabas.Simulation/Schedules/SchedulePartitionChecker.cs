@@ -62,7 +62,7 @@ internal sealed class SchedulePartitionChecker
         CommittedLogModel.Read(view, _end, view.HighWatermark).ForEach(Commit);
         if (view.LogStartOffset > _start)
         {
-            VerifyTrim(host, view.LogStartOffset);
+            VerifyTrim(host, view.LogStartOffset, replica.Log.RecoveryPoint);
         }
     }
 
@@ -148,7 +148,7 @@ internal sealed class SchedulePartitionChecker
         Model.Apply(header, records, _contexts.GetValueOrDefault((header.PartitionLeaderEpoch, header.BaseOffset)));
     }
 
-    private void VerifyTrim(ClusterHost host, long start)
+    private void VerifyTrim(ClusterHost host, long start, long recoveryPoint)
     {
         _cluster.Log($"node {host.Id} trims {Name} to {start}");
         _cluster.Faults.Add(ScheduleEvents.Trimmed);
@@ -158,6 +158,11 @@ internal sealed class SchedulePartitionChecker
             start <= Math.Min(Model.FirstUncommittedOffset, Model.OpenRelease?.Offset ?? long.MaxValue),
             $"node {host.Id} trims {Name} to {start}, past transaction {Model.FirstUncommittedOffset} "
                 + $"or release {Model.OpenRelease?.Offset}");
+
+        // Otherwise a power loss on all nodes could take a record that has been on disk for months.
+        var unflushed = Model.Live.FirstOrDefault(
+            record => record.PreviousLocation >= _start && record.PreviousLocation < start && record.Location >= recoveryPoint);
+        Invariant.LogDurable.Require(unflushed is null, $"node {host.Id} trims {Name} to {start}, but has not flushed {unflushed}");
 
         // A follower may lag, and a power loss moves its log start offset back to a segment boundary, which differs between replicas.
         VerifyReplay(_start + _cluster.Random.Next((int)(start - _start)));

@@ -21,6 +21,7 @@ public sealed class ScheduleTests(ITestOutputHelper output)
         (ScheduleBug.FailedReleaseNotRetried, Invariant.ReleasedOnce),
         (ScheduleBug.UnsentCheckCounted, Invariant.ChecksCounted),
         (ScheduleBug.TrimmedBeforeCopiesCommitted, Invariant.ScheduledRecordsKept),
+        (ScheduleBug.TrimmedBeforeCopiesFlushed, Invariant.LogDurable),
         (ScheduleBug.CarriedDespiteUncommittedAction, Invariant.ReplayMatchesModel),
         (ScheduleBug.ClockJumpTrusted, Invariant.NeverEarly),
         (ScheduleBug.AbortedRecordsReleased, Invariant.LogOrderDecides),
