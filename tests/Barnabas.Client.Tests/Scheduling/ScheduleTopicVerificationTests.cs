@@ -1,7 +1,10 @@
 using System.Collections.Concurrent;
 using Barnabas.Base;
+using Barnabas.Broker;
 using Barnabas.Broker.Faults;
 using Barnabas.Client.Administering;
+using Barnabas.Client.Connections;
+using Barnabas.Client.Scheduling;
 using Barnabas.Client.Tests.Support;
 using Barnabas.Messages;
 using Barnabas.Shared;
@@ -96,6 +99,38 @@ public sealed class ScheduleTopicVerificationTests(BrokersFixture brokers)
         await producer.SendAsync(new Scheduled(Schedule, "k", "b") { Delay = TimeSpan.Zero });
         Assert.Single(warnings, warning => warning.Contains("without the DescribeConfigs permission"));
         Assert.Equal(["a", "b"], await broker.ReadDeliveredAsync());
+    }
+
+    [Fact, Trait("Category", "Slow")]
+    public async Task Broker_with_stale_metadata_does_not_fail_the_verification()
+    {
+        await using var cluster = await EmbeddedCluster.StartAsync(3);
+        await using var admin = Admins.To(cluster.GetPort(1));
+        await admin.Topics.CreateAsync([new NewTopic(Target), new NewTopic(Schedule)]);
+        var controller = (await admin.Quorum.DescribeAsync()).Leader ?? 1;
+        var stale = (controller % 3) + 1;
+        cluster.Isolate(stale);
+
+        // The first request of a client goes to its bootstrap server.
+        await using var connected = Admins.To(cluster.GetPort(controller));
+        await connected.Configs.SetAsync(
+            ConfigResource.Topic(Schedule), new Dictionary<string, string?> { ["barnabas.schedule.target"] = Target });
+        await Polling.Until(() => FindTargetAsync(controller).Result is not null, () => Task.Delay(20));
+        Assert.Equal(Target, await FindTargetAsync(stale));
+        cluster.Heal();
+
+        async Task<string?> FindTargetAsync(int node)
+        {
+            await using var client = new ClientCore(BrokersFixture.CreateSettings(cluster.GetPort(node)));
+            try
+            {
+                return await ScheduleTargetLookup.FindAsync(client, Schedule, (long)Polling.Limit.TotalMilliseconds);
+            }
+            catch (BarnabasException error) when (error.Error == ErrorCode.InvalidTopicException)
+            {
+                return null;
+            }
+        }
     }
 
     [Fact]
