@@ -56,6 +56,8 @@ public sealed class MixedScheduleTests
             Polling.Until(() => ReadTarget(kafka).Count >= 4);
             await admin.Replicas.ReassignAsync(new Dictionary<TopicPartition, IReadOnlyList<int>?> { [new(Later, 0)] = [1] });
             Polling.Until(() => Kcat.List(kafka, "-t", Later).Text.Contains("leader 1, replicas: 1, isrs: 1", StringComparison.Ordinal));
+            Polling.Until(() => Command.Run(Checkout.Program, ["doctor", "-b", kafka.Bootstrap]).Text
+                .Contains("because their leader, broker 1, is Apache Kafka", StringComparison.Ordinal));
             Assert.Equal(0, broker.Terminate());
         }
 

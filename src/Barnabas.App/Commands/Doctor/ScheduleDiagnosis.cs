@@ -70,8 +70,8 @@ internal sealed class ScheduleDiagnosis(Admin admin, CancellationToken cancellat
         var listings = schedules.ToDictionary(each => each.Topic.Name, each => new ScheduleListing(admin.Calls, each.Topic, each.Config));
         TopicPartition[] partitions = [.. schedules.SelectMany(each => TopicLookup.GetPartitionsWithLeader(each.Topic))];
         var failures = new Dictionary<string, string>();
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limit.CancelAfter(ReadTimeLimit);
+        using var timeout = new CancellationTokenSource(ReadTimeLimit);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         try
         {
             var starts = await admin.Topics.GetBeginningOffsetsAsync(partitions, limit.Token).ConfigureAwait(false);
