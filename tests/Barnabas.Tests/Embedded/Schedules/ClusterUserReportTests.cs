@@ -102,9 +102,12 @@ public sealed class ClusterUserReportTests : IAsyncLifetime
         Polling.Until(() => GetLeader(askedNode: 1) is 2 or 3);
         await Send("at the same offset");
         await Polling.Until(() => GetLeader(askedNode: 1) == 1, ElectNode1);
+
+        // This comes first, because a change of the default delay rebuilds even a stale index.
+        Assert.Equal(["first"], await SendAndRead("first"));
         await MakeDue();
         Polling.Until(() => ReadTarget().Contains("at the same offset"));
-        Assert.Equal(["before", "at the same offset", "last"], await SendAndRead("last"));
+        Assert.Equal(["first", "before", "at the same offset", "last"], await SendAndRead("last"));
     }
 
     // https://github.com/nats-io/nats-server/issues/8423

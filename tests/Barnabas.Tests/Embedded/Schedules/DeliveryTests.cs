@@ -193,11 +193,13 @@ public sealed class DeliveryTests
     {
         await using var broker = await Start();
         broker.Settle();
-        var offset = broker.Send(Delayed("deleted", Minute), Delayed("also deleted", Hour), Delayed("a", Minute), Delayed("b", Hour));
+        var offset = broker.Send(Delayed("deleted", Hour), Delayed("also deleted", Day), Delayed("a", Hour), Delayed("b", Day));
         await broker.Admin.Topics.DeleteRecordsAsync(new Dictionary<TopicPartition, long> { [new(Later, 0)] = offset + 2 });
-        Assert.Equal(["a"], broker.ValuesAfter(Minute));
+        Assert.Empty(broker.Settle());
+        Polling.Until(() => broker.GetMetric("barnabas_schedule_waiting") == 2);
+        Assert.Equal(["a"], broker.ValuesAfter(Hour));
         await broker.Restart();
-        Assert.Equal(["a", "b"], broker.ValuesAfter(Hour));
+        Assert.Equal(["a", "b"], broker.ValuesAfter(Day));
     }
 
     [Fact]
