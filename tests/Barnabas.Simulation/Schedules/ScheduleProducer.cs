@@ -17,8 +17,9 @@ namespace Barnabas.Simulation.Schedules;
 internal sealed class ScheduleProducer(ScheduleWorld world, string? transactionalId, Randomness random)
     : ClusterClient(world.Cluster, world.Cluster.Connections, random)
 {
-    // The timeout is longer than a run, so the coordinator never aborts a transaction.
-    private const int TimeoutMs = 600_000;
+    /// <summary>The transaction timeout. It exceeds all clock jumps together, so the coordinator never aborts a transaction.</summary>
+    public const int TimeoutMs = int.MaxValue;
+
     private readonly int[] _sequences = new int[WholeClusterWorld.Partitions];
     private readonly List<TextRecord> _written = [];
     private TextRecord[] _records = [];
@@ -121,8 +122,9 @@ internal sealed class ScheduleProducer(ScheduleWorld world, string? transactiona
     // An earlier attempt may still arrive. Like real clients, the producer fences that attempt with a new epoch.
     private bool OnRejected(ErrorCode error, bool wasStored)
     {
+        // Rarely, a batch has several large records and exceeds a segment.
         var hasLargeRecord = Array.Exists(_records, record => record.Value?.Length > ScheduleWorkload.LargeBytes);
-        if (error != ErrorCode.PolicyViolation && !(error == ErrorCode.InvalidRecord && hasLargeRecord))
+        if (error != ErrorCode.PolicyViolation && !(error is ErrorCode.InvalidRecord or ErrorCode.RecordListTooLarge && hasLargeRecord))
         {
             return false;
         }

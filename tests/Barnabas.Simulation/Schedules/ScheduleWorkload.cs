@@ -48,6 +48,12 @@ internal sealed class ScheduleWorkload(SimClock clock, Randomness random)
     /// <summary>Returns the records of the next batch for a partition.</summary>
     public TextRecord[] CreateBatch(int partition)
     {
+        if (random.Chance(0.01))
+        {
+            // A burst exceeds the memory budget, and the leader caches the position of such a long batch.
+            return [.. Enumerable.Range(0, 40).Select(_ => AddTime(new TextRecord(null, "v")).With(Serial, _serial++))];
+        }
+
         var undecided = _undecided[partition];
         var records = Enumerable.Range(0, 1 + random.Next(5)).Select(_ => CreateRecord(undecided)).ToList();
         while (undecided.Count > 0 && random.Chance(0.75))
