@@ -15,6 +15,9 @@ internal sealed class TrustedTime(SimClock clock)
 
     public long MaxMs => (clock.MonotonicUs / 1000) + Math.Min(ShiftMs, _maxShiftMs);
 
+    /// <summary>Like <see cref="MaxMs"/>, but as if the clock had never jumped back.</summary>
+    public long PeakMs => (clock.MonotonicUs / 1000) + _maxShiftMs;
+
     /// <summary>Whether the process is known to have read its clock.</summary>
     public bool IsInUse { get; set; }
 

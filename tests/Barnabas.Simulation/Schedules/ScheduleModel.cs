@@ -8,8 +8,9 @@ namespace Barnabas.Simulation.Schedules;
 
 /// <summary>What the simulator knows about the leader at the time of an append.</summary>
 /// <param name="MaxNowMs">The latest time that the leader may believe.</param>
+/// <param name="PeakNowMs">The latest time that the leader may have believed so far.</param>
 /// <param name="DefaultDelayMs">The default delay in the leader's configuration.</param>
-internal sealed record LeaderContext(long MaxNowMs, long DefaultDelayMs);
+internal sealed record LeaderContext(long MaxNowMs, long PeakNowMs, long DefaultDelayMs);
 
 /// <summary>
 /// Replays the whole committed log of one schedule partition without any limit, and checks each decision of the leaders against the
@@ -150,7 +151,7 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
     {
         if (ScheduleJournal.TryReadCarry(journal, out var carried))
         {
-            ApplyCarry(carried, record.Without(ScheduleHeaders.Journal), offset, header.MaxTimestamp, context);
+            ApplyCarry(carried, record.Without(ScheduleHeaders.Journal), offset, context);
         }
         else if (ScheduleJournal.TryReadDone(journal, out var outcome))
         {
@@ -246,7 +247,7 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
         OpenRelease = null;
     }
 
-    private void ApplyCarry(in CarriedRecord carried, TextRecord copy, long offset, long nowMs, LeaderContext? context)
+    private void ApplyCarry(in CarriedRecord carried, TextRecord copy, long offset, LeaderContext? context)
     {
         var stage = (carried.Traits & ScheduleTraits.Parked) != 0 ? RecordStage.Parked
             : (carried.Traits & ScheduleTraits.Held) != 0 ? RecordStage.Held : RecordStage.Waiting;
@@ -266,7 +267,8 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
             $"{_name}: copy {offset} is {copy} with {carried}, but the original is {record}, due at {dueMs}, check {record.Attempts}");
         if (isParking)
         {
-            VerifyParking(record, offset, nowMs);
+            // The clock may jump back between the decision to park a record and the append of its copy.
+            VerifyParking(record, offset, context?.PeakNowMs ?? long.MaxValue);
         }
         else
         {

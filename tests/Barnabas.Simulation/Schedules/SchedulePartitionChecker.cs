@@ -44,7 +44,7 @@ internal sealed class SchedulePartitionChecker
 
         // The first replica to show a record is the leader that appended it, unless that leader crashed and has restarted since.
         var context = _seenEnds.TryGetValue(replica, out var seenEnd) && replica.State.Config.Schedule is { } settings
-            ? new LeaderContext(host.TrustedTime.MaxMs, settings.DelayMs)
+            ? new LeaderContext(host.TrustedTime.MaxMs, host.TrustedTime.PeakMs, settings.DelayMs)
             : null;
         for (var offset = Math.Max(seenEnd, _end); offset < view.LogEndOffset; offset++)
         {
