@@ -34,7 +34,9 @@ public sealed class FollowTask(Replica replica, Action<FollowTask> done) : LoopT
     /// <summary>The position that was sent to the leader.</summary>
     public FollowerPosition Requested { get; set; }
 
-    /// <summary>The fetched batches, which must stay valid until the task is done and clears them. A partial last batch is ignored.</summary>
+    /// <summary>
+    /// The fetched batches, which must stay valid until the task is done and clears them. A partial last batch is ignored.
+    /// </summary>
     public BytePiece Records { get; set; }
 
     /// <summary>The leader's high watermark.</summary>

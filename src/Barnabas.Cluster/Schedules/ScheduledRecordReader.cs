@@ -16,7 +16,7 @@ namespace Barnabas.Cluster.Schedules;
 /// </summary>
 internal sealed class ScheduledRecordReader(Replica replica, BatchPositionCache positions, long term) : IDisposable
 {
-    private const int MinReadBytes = 512, MaxReadBytes = 64 * 1024, MaxLengthBytes = 5;
+    private const int MinReadBytes = 256, MaxReadBytes = 64 * 1024, MaxLengthBytes = 5;
 
     private readonly ByteWriter _window = new(), _decompressed = new();
     private FileSlice _slice;

@@ -1,6 +1,5 @@
 using System.Numerics;
 using System.Runtime.CompilerServices;
-using System.Runtime.InteropServices;
 using Barnabas.Base;
 
 namespace Barnabas.Protocol.Schedules;
@@ -12,7 +11,7 @@ namespace Barnabas.Protocol.Schedules;
 public sealed class ScheduleEntryIndex : IDisposable
 {
     /// <summary>The average memory for one entry, with its share of the heap and the hash tables.</summary>
-    public const int BytesPerEntry = 104;
+    public const int BytesPerEntry = 108;
 
     private const int None = -1, MinCapacity = 16, MedianSamples = 255;
 
@@ -22,6 +21,7 @@ public sealed class ScheduleEntryIndex : IDisposable
     private readonly NativeArray<Slot> _slots = new();
     private readonly NativeArray<HeapNode> _heap = new();
     private readonly NativeArray<int> _byOffset = new(), _byName = new();
+    private long _baseOffset;
 
     public int Count { get; private set; }
 
@@ -53,10 +53,11 @@ public sealed class ScheduleEntryIndex : IDisposable
             Rehash();
         }
 
+        _baseOffset = Count == 0 ? entry.OriginalOffset : _baseOffset;
         var slot = Count++;
         _slots[slot].Entry = entry;
         Link(slot);
-        SiftUp(slot, new HeapNode(entry.TimeMs, slot));
+        SiftUp(slot, CreateNode(slot));
     }
 
     public bool TryFind(long originalOffset, out ScheduleEntry entry)
@@ -123,7 +124,7 @@ public sealed class ScheduleEntryIndex : IDisposable
             if (_slots[slot].Entry.Key.IsBefore(key))
             {
                 _slots[kept].Entry = _slots[slot].Entry;
-                Place(kept, new HeapNode(_slots[kept].Entry.TimeMs, kept));
+                Place(kept, CreateNode(kept));
                 kept++;
             }
         }
@@ -179,7 +180,7 @@ public sealed class ScheduleEntryIndex : IDisposable
     {
         ref var moved = ref _slots[to];
         moved = _slots[from];
-        _heap[moved.HeapPosition] = new HeapNode(moved.Entry.TimeMs, to);
+        _heap[moved.HeapPosition] = CreateNode(to);
         FindOffsetLink(moved.Entry.OriginalOffset) = to;
         RedirectNameLinks(moved, to, to);
     }
@@ -306,16 +307,25 @@ public sealed class ScheduleEntryIndex : IDisposable
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private bool IsBefore(HeapNode node, HeapNode other) => node.TimeMs != other.TimeMs
-        ? node.TimeMs < other.TimeMs
+    private bool IsBefore(in HeapNode node, in HeapNode other) =>
+        node.TimeMs != other.TimeMs ? node.TimeMs < other.TimeMs
+        : node.RelativeOffset != other.RelativeOffset ? node.RelativeOffset < other.RelativeOffset
         : _slots[node.Slot].Entry.OriginalOffset < _slots[other.Slot].Entry.OriginalOffset;
 
-    /// <summary>A node has a copy of its entry's time, so that most comparisons need not read the entries.</summary>
-    [StructLayout(LayoutKind.Sequential, Pack = 4)]
-    private readonly struct HeapNode(long timeMs, int slot)
+    private HeapNode CreateNode(int slot)
+    {
+        ref readonly var entry = ref _slots[slot].Entry;
+        return new HeapNode(entry.TimeMs, int.CreateSaturating(entry.OriginalOffset - _baseOffset), slot);
+    }
+
+    /// <summary>
+    /// A node has a copy of its entry's key, so that comparisons need not read the entries. The relative offset saturates, and only two
+    /// saturated offsets can be equal.
+    /// </summary>
+    private readonly struct HeapNode(long timeMs, int relativeOffset, int slot)
     {
         public readonly long TimeMs = timeMs;
-        public readonly int Slot = slot;
+        public readonly int RelativeOffset = relativeOffset, Slot = slot;
     }
 
     /// <summary>An entry and its links. The name chain is doubly linked, because millions of records may have the same name.</summary>

@@ -90,7 +90,7 @@ public static class ScheduleJournal
             carried = new CarriedRecord(
                 originalOffset, appendMs, appendMs + reader.ReadVarLong(), reader.ReadVarLong(), (short)reader.ReadVarInt(),
                 (ScheduleTraits)reader.ReadUInt8());
-            return reader.Remaining == 0;
+            return reader.Remaining == 0 && originalOffset >= 0;
         }
         catch (MalformedException)
         {

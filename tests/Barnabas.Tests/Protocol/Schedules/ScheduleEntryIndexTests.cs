@@ -5,7 +5,7 @@ namespace Barnabas.Tests.Protocol.Schedules;
 /// <summary>Compares the index with a plain list, through growth and shrinking.</summary>
 public sealed class ScheduleEntryIndexTests
 {
-    [Theory, InlineData(1, 1), InlineData(40, 1), InlineData(5000, 1024)]
+    [Theory, InlineData(1, 1), InlineData(40, 1), InlineData(5000, 1024), InlineData(40, 1 << 24)]
     public void Random_operations_match_a_list(int names, int offsetStride)
     {
         var random = new Random(names);
