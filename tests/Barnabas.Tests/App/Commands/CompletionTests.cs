@@ -10,7 +10,8 @@ public sealed class CompletionTests(CommandShell shell)
         tab() {
           COMP_LINE=$1 COMP_POINT=${#1} COMP_WORDS=($1) COMP_CWORD=$((${#COMP_WORDS[@]} - 1))
           if [[ $1 == *' ' ]]; then COMP_WORDS+=(''); COMP_CWORD=$((COMP_CWORD + 1)); fi
-          _barnabas
+          # A lookup gives up after a second so that the shell stays responsive. A user would press Tab again.
+          for _ in {1..20}; do _barnabas; [[ -z ${COMPREPLY[*]} ]] || break; done
           echo "$1: ${COMPREPLY[*]}"
         }
         source <(barnabas completion bash)
