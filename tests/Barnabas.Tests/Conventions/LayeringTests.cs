@@ -35,6 +35,7 @@ public sealed class LayeringTests
         ],
         ["Barnabas.Cluster"] = ["System.IO.Hashing"],
         ["Barnabas.Broker"] = ["Microsoft.IdentityModel.JsonWebTokens"],
+        ["Barnabas.Connect"] = ["Npgsql"],
         ["Barnabas.App"] = ["System.CommandLine"],
     };
 
