@@ -1,0 +1,61 @@
+using System.Text.RegularExpressions;
+using Barnabas.Connect.Capture.Sources;
+
+namespace Barnabas.Connect.Capture.Config;
+
+/// <summary>A literal name, or a regular expression over a whole name. Both ignore case. Immutable.</summary>
+internal sealed class NamePattern
+{
+    private readonly Regex? _expression;
+
+    /// <summary>Parses a pattern. It is a regular expression if it contains any of <c>*?+|(){}[]\$^</c>.</summary>
+    /// <param name="key">The setting that contains the pattern, for the error message.</param>
+    /// <param name="text">The pattern.</param>
+    /// <exception cref="CaptureException">The regular expression is invalid.</exception>
+    public NamePattern(string key, string text)
+    {
+        Text = text;
+        if (text.AsSpan().IndexOfAny(@"*?+|(){}[]\$^") < 0)
+        {
+            return;
+        }
+
+        const RegexOptions Options = RegexOptions.IgnoreCase | RegexOptions.CultureInvariant | RegexOptions.Singleline;
+        try
+        {
+            // The anchors would hide unbalanced parentheses such as those of "a)(b".
+            _ = new Regex(text, Options);
+            _expression = new Regex($@"\A(?:{text})\z", Options);
+        }
+        catch (ArgumentException invalid)
+        {
+            throw new CaptureException($"{key} contains an invalid regular expression: {invalid.Message}", invalid);
+        }
+    }
+
+    public string Text { get; }
+
+    public bool IsLiteral => _expression is null;
+
+    /// <summary>Splits a list at commas and semicolons, except within the braces of a quantifier such as <c>{1,3}</c>.</summary>
+    public static IReadOnlyList<string> SplitList(string? list)
+    {
+        List<string> entries = [];
+        string text = list + ",";
+        bool isInBraces = false;
+        for (int start = 0, i = 0; i < text.Length; i++)
+        {
+            isInBraces = text[i] == '{' || (isInBraces && (char.IsAsciiDigit(text[i]) || text[i] == ',') && i < text.Length - 1);
+            if (!isInBraces && text[i] is ',' or ';')
+            {
+                entries.Add(text[start..i].Trim());
+                start = i + 1;
+            }
+        }
+
+        entries.RemoveAll(entry => entry.Length == 0);
+        return entries;
+    }
+
+    public bool IsMatch(string name) => _expression?.IsMatch(name) ?? Text.Equals(name, StringComparison.OrdinalIgnoreCase);
+}

@@ -1,0 +1,30 @@
+namespace Barnabas.Connect.Capture.Rows;
+
+/// <summary>The description of a column. Immutable.</summary>
+internal sealed record Column(string Name, ColumnType Type)
+{
+    /// <summary>The type as the server shows it, such as <c>int(10) unsigned</c> or <c>varchar(16)</c>. Canal's format writes it.</summary>
+    public string TypeText { get; init; } = "";
+
+    public bool IsUnsigned { get; init; }
+
+    public bool IsNullable { get; init; } = true;
+
+    /// <summary>The bytes of an integer (1, 2, 3, 4 or 8), the bits of a bit type, or the precision of a decimal. Otherwise 0.</summary>
+    public int Length { get; init; }
+
+    /// <summary>The fractional digits of a decimal, or of the seconds of a time type. It is null for a numeric without a scale.</summary>
+    public int? Scale { get; init; } = 0;
+
+    /// <summary>The labels of an ENUM or SET, in the order of their definition.</summary>
+    public IReadOnlyList<string> Labels { get; init; } = [];
+
+    /// <summary>The description of an array's elements.</summary>
+    public Column? Element { get; init; }
+
+    /// <summary>
+    /// True if <c>columns.exclude</c> matches the column. Formats omit it from row images but keep it in the key. A source may
+    /// therefore leave its value absent, unless the column is part of the key.
+    /// </summary>
+    public bool IsExcluded { get; init; }
+}

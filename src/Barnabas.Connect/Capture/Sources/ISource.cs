@@ -1,0 +1,40 @@
+using Barnabas.Connect.Capture.Rows;
+
+namespace Barnabas.Connect.Capture.Sources;
+
+/// <summary>
+/// A database to capture. An instance holds only settings, and each call opens its own connections. Here and in the related
+/// interfaces, a call fails with <see cref="SourceUnavailableException"/> to be retried, or with <see cref="CaptureException"/>
+/// to stop the capture. A call ends promptly when it is cancelled, even if the server hangs.
+/// </summary>
+internal interface ISource
+{
+    /// <summary>Validates the server's settings, the grants and the tables, and changes nothing. It runs before each start.</summary>
+    Task<IReadOnlyList<Finding>> CheckAsync(CancellationToken cancel);
+
+    /// <summary>Returns the current definitions of the tables that the settings select, and changes nothing.</summary>
+    Task<IReadOnlyList<Table>> DescribeTablesAsync(CancellationToken cancel);
+
+    /// <summary>Parses a stored position, or the argument of <c>capture reset --to</c>.</summary>
+    /// <exception cref="CaptureException">The text is not a position of this kind of database.</exception>
+    SourcePosition ParsePosition(string text);
+
+    /// <summary>
+    /// Prepares a first start or a reset: creates or replaces the server's objects (publication and slot), and returns the
+    /// checkpoint to start from. After a crash, the call is repeated and may find its objects already there.
+    /// </summary>
+    /// <param name="position">The position to start from, which the server must still have, or null for the end of the log.</param>
+    /// <param name="cancel">Cancels the call.</param>
+    Task<SourceCheckpoint> InitializeAsync(SourcePosition? position, CancellationToken cancel);
+
+    /// <summary>
+    /// Connects to a host that can continue from the checkpoint. It rejects a server with another identity, a server that lacks
+    /// transactions before the position, and a server that has discarded transactions after it.
+    /// </summary>
+    Task<ISourceSession> ConnectAsync(SourceCheckpoint checkpoint, CancellationToken cancel);
+
+    /// <summary>Removes the objects that the capture created on the server, and returns a description of each.</summary>
+    /// <param name="execute">False to only list the objects.</param>
+    /// <param name="cancel">Cancels the call.</param>
+    Task<IReadOnlyList<string>> DeleteAsync(bool execute, CancellationToken cancel);
+}
