@@ -28,6 +28,12 @@ internal interface IChangeSink
     /// </summary>
     void SetState(string key, byte[]? value);
 
+    /// <summary>
+    /// Reports that the rows of a selected table changed without row events. The pipeline truncates the table's topic and reads the
+    /// table again, or warns under <c>snapshot=never</c>. The request is committed like an entry of <see cref="SetState"/>.
+    /// </summary>
+    void RequestSnapshot(TableName table);
+
     /// <summary>Ends the transaction. It may have had no changes.</summary>
     /// <param name="position">The position after the transaction.</param>
     ValueTask CommitAsync(SourcePosition position);
