@@ -80,6 +80,12 @@ public enum Need
 
     /// <summary>The PostgreSQL server and psql. See <see cref="PostgreSqlServer"/>.</summary>
     PostgreSql,
+
+    /// <summary>The MariaDB server and client. See <see cref="MySqlServer"/>.</summary>
+    MariaDb,
+
+    /// <summary>The MySQL server, and MariaDB's client. See <see cref="MySqlServer"/>.</summary>
+    MySql,
 }
 
 /// <summary>Checks which prerequisites are available.</summary>
@@ -130,7 +136,7 @@ public static class Needs
 
     private static bool IsInstallable(Need need) =>
         need is Need.Kcat or Need.ConfluentPython or Need.KafkaPython or Need.Node or Need.Strace or Need.OldProcessor
-            or Need.Prometheus or Need.ShellCheck or Need.PostgreSql;
+            or Need.Prometheus or Need.ShellCheck or Need.PostgreSql or Need.MariaDb;
 
     private static bool IsMet(Need need) => need switch
     {
@@ -161,6 +167,8 @@ public static class Needs
         Need.SystemCallFilter => IsOnPath("systemd-analyze") && NativeLibrary.TryLoad("libseccomp.so.2", out _),
         Need.ReleaseHistory => HasReleaseHistory.Value,
         Need.PostgreSql => IsMet(Need.Unix) && PostgreSqlServer.FindPrograms() is not null,
+        Need.MariaDb => IsMet(Need.Unix) && MySqlServer.FindProgram(MySqlFlavor.MariaDb) is not null,
+        Need.MySql => IsMet(Need.Unix) && MySqlServer.FindProgram(MySqlFlavor.MySql) is not null,
         _ => throw new ArgumentOutOfRangeException(nameof(need), need, "unknown need"),
     };
 
@@ -185,6 +193,8 @@ public static class Needs
         Need.SystemCallFilter => "needs systemd-analyze and libseccomp: sudo apt-get install systemd libseccomp2",
         Need.ReleaseHistory => $"needs the git history back to the released commit {ReleasedCommit}: git fetch --unshallow",
         Need.PostgreSql => "needs PostgreSQL: sudo ./test --install-clients",
+        Need.MariaDb => "needs MariaDB: sudo ./test --install-clients",
+        Need.MySql => "needs MySQL 8.4 and MariaDB's client: sudo ./test --install-clients with micromamba, or MYSQL_HOME=DIRECTORY ./test",
         _ => "needs third-party clients or tools: sudo ./test --install-clients",
     };
 

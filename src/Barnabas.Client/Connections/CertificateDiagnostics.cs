@@ -10,13 +10,16 @@ internal sealed class CertificateDiagnostics
     private string? _rejection;
 
     /// <summary>Wraps the validation callback of the options without changing its result.</summary>
-    public CertificateDiagnostics(SslClientAuthenticationOptions options)
+    /// <param name="options">The options of the connection.</param>
+    /// <param name="peer">The name of the server in messages.</param>
+    /// <param name="caKey">The setting that names the file of trusted CAs.</param>
+    public CertificateDiagnostics(SslClientAuthenticationOptions options, string peer = "broker", string caKey = "ssl.ca.location")
     {
         var (validate, host) = (options.RemoteCertificateValidationCallback, options.TargetHost);
         options.RemoteCertificateValidationCallback = (sender, certificate, chain, errors) =>
         {
             var isValid = validate?.Invoke(sender, certificate, chain, errors) ?? errors == SslPolicyErrors.None;
-            _rejection = isValid ? null : DescribeRejection(errors, certificate as X509Certificate2, chain, host);
+            _rejection = isValid ? null : DescribeRejection(errors, certificate as X509Certificate2, chain, host, peer, caKey);
             return isValid;
         };
     }
@@ -28,7 +31,8 @@ internal sealed class CertificateDiagnostics
     public AuthenticationException Explain(AuthenticationException error) =>
         _rejection is null ? error : new AuthenticationException(_rejection, error);
 
-    private static string? DescribeRejection(SslPolicyErrors errors, X509Certificate2? certificate, X509Chain? chain, string? host)
+    private static string? DescribeRejection(
+        SslPolicyErrors errors, X509Certificate2? certificate, X509Chain? chain, string? host, string peer, string caKey)
     {
         if (certificate is null)
         {
@@ -37,14 +41,14 @@ internal sealed class CertificateDiagnostics
 
         var status = (chain?.ChainStatus ?? []).Aggregate(X509ChainStatusFlags.NoError, (all, each) => all | each.Status);
         return status.HasFlag(X509ChainStatusFlags.NotTimeValid)
-                ? $"the broker's certificate is expired or not yet valid: "
+                ? $"the {peer}'s certificate is expired or not yet valid: "
                     + $"it is valid from {certificate.NotBefore:yyyy-MM-dd HH:mm} to {certificate.NotAfter:yyyy-MM-dd HH:mm}"
             : (status & (X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.PartialChain)) != 0 && !HasTrustedElement(chain!)
-                ? "the broker's certificate is not signed by a trusted CA; set ssl.ca.location to the file with its CA certificate"
+                ? $"the {peer}'s certificate is not signed by a trusted CA; set {caKey} to the file with its CA certificate"
             : errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch)
-                ? $"the broker's certificate is for {GetHostNames(certificate)}, not for {host}; connect to one of those names, "
+                ? $"the {peer}'s certificate is for {GetHostNames(certificate)}, not for {host}; connect to one of those names, "
                     + $"or reissue the certificate"
-            : $"the broker's certificate was rejected: {status}";
+            : $"the {peer}'s certificate was rejected: {status}";
     }
 
     /// <summary>
