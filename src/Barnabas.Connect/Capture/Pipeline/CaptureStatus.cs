@@ -34,9 +34,14 @@ internal sealed record SnapshotProgress(int TablesDone, int TablesPending, strin
 /// <param name="Bytes">The bytes of keys, values and headers.</param>
 /// <param name="Oversized">The rows that were reduced to their key.</param>
 /// <param name="UnavailableValues">The TOAST values that were replaced by a placeholder.</param>
-internal record struct CaptureTotals(long Changes, long SnapshotRows, long Bytes, long Oversized, long UnavailableValues);
+internal record struct CaptureTotals(long Changes, long SnapshotRows, long Bytes, long Oversized, long UnavailableValues)
+{
+    public readonly CaptureTotals Add(CaptureTotals other) => new(
+        Changes + other.Changes, SnapshotRows + other.SnapshotRows, Bytes + other.Bytes, Oversized + other.Oversized,
+        UnavailableValues + other.UnavailableValues);
+}
 
-/// <summary>The status of a capture. The active instance also stores it in the state topic, at least every 10 seconds. Immutable.</summary>
+/// <summary>The status of a capture. The active instance stores it in the state topic with each commit. Immutable.</summary>
 internal sealed record CaptureStatus
 {
     public CapturePhase Phase { get; init; }

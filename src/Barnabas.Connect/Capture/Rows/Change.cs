@@ -52,4 +52,12 @@ internal sealed class Change
 
     /// <summary>PostgreSQL: the end LSN of the previous commit, if known. Debezium's <c>sequence</c> starts with it.</summary>
     public ulong? LastCommitLsn { get; set; }
+
+    /// <summary>Returns a truncation of the same table with the same source fields.</summary>
+    public Change ToTruncation()
+    {
+        var truncation = (Change)MemberwiseClone();
+        (truncation.Kind, truncation.Before, truncation.After) = (ChangeKind.Truncate, null, null);
+        return truncation;
+    }
 }

@@ -1,0 +1,227 @@
+using System.Globalization;
+using System.Net;
+using Barnabas.Base.Text;
+using Barnabas.Client.Options;
+using Barnabas.Connect.Capture.Sources;
+
+namespace Barnabas.Connect.Capture.Config;
+
+/// <summary>Loads the properties file of a capture. Stateless.</summary>
+internal static class SettingsFile
+{
+    private const int NameLengthMax = 100;
+
+    /// <summary>Every key, except the aliases and <c>kafka.*</c>.</summary>
+    public static IReadOnlyList<string> Keys { get; } =
+    [
+        "name", "source", "source.password", "source.tls", "source.tls.ca", "source.allow.public.key.retrieval", "source.server.id",
+        "source.slot", "source.publication", "tables", "tables.exclude", "columns.exclude", "format", "snapshot", "decimal.handling.mode",
+        "time.zone", "oversize", "http.listen", "canal.mq.topic", "canal.mq.dynamicTopic", "canal.mq.partition", "canal.mq.partitionsNum",
+        "canal.mq.partitionHash", "canal.mq.dynamicTopicPartitionNum", "canal.mq.database.hash",
+    ];
+
+    /// <summary>Loads and validates a file.</summary>
+    /// <param name="path">The file.</param>
+    /// <param name="environment">Returns an environment variable, or null. The default is the environment of the process.</param>
+    /// <exception cref="CaptureException">The file is unreadable or invalid. The message names the line, and never a password.</exception>
+    public static CaptureSettings Load(string path, Func<string, string?>? environment = null)
+    {
+        List<string> warnings = [];
+        var entries = ReadEntries(path, warnings);
+        var values = new SettingValues(path, entries, environment ?? Environment.GetEnvironmentVariable);
+        var name = values.Require("name", "shop");
+        if (name.Length > NameLengthMax || !char.IsAsciiLetterOrDigit(name[0])
+            || !name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '_' or '-'))
+        {
+            throw values.Invalid(
+                "name", $"write at most {NameLengthMax} ASCII letters, digits, '.', '_' and '-', starting with a letter or a digit");
+        }
+
+        return new CaptureSettings
+        {
+            Name = name,
+            Source = ReadSource(values),
+            Tables = ReadFilter(values),
+            Format = values.Choose("format", ("debezium", CaptureFormat.Debezium), ("canal", CaptureFormat.Canal)) ?? CaptureFormat.Debezium,
+            TakesSnapshots = values.Choose("snapshot", ("initial", true), ("never", false)) ?? true,
+            DecimalHandling = values.Choose(
+                "decimal.handling.mode", ("string", DecimalHandling.String), ("precise", DecimalHandling.Precise),
+                ("double", DecimalHandling.Double)) ?? DecimalHandling.String,
+            TimeZone = values.Find("time.zone") is { } zone ? values.Convert("time.zone", () => ParseZone(zone)) : TimeZoneInfo.Utc,
+            OversizeKeyOnly = values.Choose("oversize", ("stop", false), ("key-only", true)) ?? false,
+            Canal = ReadRouting(values),
+            Kafka = KafkaSettings.Read(values, entries.Keys),
+            HttpListen = values.Find("http.listen") is { } listen ? values.Convert("http.listen", () => ParseEndPoint(listen)) : null,
+            Warnings = warnings,
+        };
+    }
+
+    private static Dictionary<string, PropertyEntry> ReadEntries(string path, List<string> warnings)
+    {
+        List<PropertyEntry> lines;
+        try
+        {
+            lines = PropertiesFile.Read(path);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            throw new CaptureException(
+                failure is FileNotFoundException or DirectoryNotFoundException ? $"{path} does not exist" : failure.Message, failure);
+        }
+
+        Dictionary<string, PropertyEntry> entries = [];
+        foreach (var entry in lines)
+        {
+            var key = entry.Key switch
+            {
+                "canal.instance.filter.regex" => "tables",
+                "canal.instance.filter.black.regex" => "tables.exclude",
+                var other => other,
+            };
+            var place = $"{path}, line {entry.Line}";
+            if (Keys.Contains(key) || key.StartsWith(KafkaSettings.Prefix, StringComparison.Ordinal))
+            {
+                if (!entries.TryAdd(key, entry))
+                {
+                    throw new CaptureException($"{place}: {entry.Key} is another name for {entries[key].Key}; remove one of them");
+                }
+            }
+            else if (DescribeUnknown(entry) is { } problem)
+            {
+                throw new CaptureException($"{place}: {problem}");
+            }
+            else
+            {
+                warnings.Add($"{place}: {key} has no effect");
+            }
+        }
+
+        return entries;
+    }
+
+    /// <summary>Returns null for a key of Canal that is safe to ignore. Ignoring any other could publish excluded data.</summary>
+    private static string? DescribeUnknown(PropertyEntry entry)
+    {
+        var key = entry.Key;
+        if (NearestName.Find(key, [.. Keys, "canal.instance.filter.regex", "canal.instance.filter.black.regex"]) is { } nearest)
+        {
+            return $"the setting {key} is unknown; did you mean {nearest}?";
+        }
+
+        if (key.StartsWith("canal.", StringComparison.Ordinal))
+        {
+            return key switch
+            {
+                "canal.mq.flatMessage" when entry.Value.Equals("false", StringComparison.OrdinalIgnoreCase) =>
+                    "Canal's protobuf format is not supported; remove canal.mq.flatMessage, and set format=canal for flat messages",
+                _ when key.StartsWith("canal.instance.filter.", StringComparison.Ordinal) && entry.Value is not ("" or "false") =>
+                    $"{key} is not supported; select the data with tables, tables.exclude and columns.exclude",
+                _ => null,
+            };
+        }
+
+        // A line without a value may be the rest of a password that an editor has wrapped.
+        return entry.Value.Length == 0 ? "the line is not a known setting; write KEY=VALUE"
+            : new Client.ProducerOptions().IsKnownKey(key) ? $"the setting {key} is unknown; did you mean {KafkaSettings.Prefix}{key}?"
+            : $"the setting {key} is unknown; remove it";
+    }
+
+    private static SourceSettings ReadSource(SettingValues values)
+    {
+        var tls = values.Choose(
+            "source.tls", ("verify-full", SourceTls.VerifyFull), ("verify-ca", SourceTls.VerifyCa), ("require", SourceTls.Require),
+            ("off", SourceTls.Off));
+        var caFile = values.Find("source.tls.ca") is { } file ? Path.Combine(values.Directory, file) : null;
+        if (caFile is not null && (tls is SourceTls.Off or SourceTls.Require || !File.Exists(caFile)))
+        {
+            throw values.Invalid("source.tls.ca", File.Exists(caFile)
+                ? "a CA has no effect unless source.tls is verify-full or verify-ca"
+                : $"{caFile} does not exist");
+        }
+
+        // A CA shows that the user expects TLS, even to a loopback address.
+        var url = values.Require("source", "mysql://capture@localhost:3306");
+        var source = values.Convert("source", () => SourceUrl.Parse(url, tls ?? (caFile is null ? null : SourceTls.VerifyFull)));
+        string[] foreign = source.Kind == SourceKind.PostgreSql
+            ? ["source.server.id", "source.allow.public.key.retrieval"]
+            : ["source.slot", "source.publication"];
+        if (Array.Find(foreign, key => values.Find(key) is not null) is { } unused)
+        {
+            throw values.Invalid(unused, "the setting does not apply to this kind of database; remove it");
+        }
+
+        var password = values.Find("source.password");
+        return password is not null && source.Password.Length > 0
+            ? throw values.Invalid("source.password", "the source URL has a password too; remove one of them")
+            : source with
+            {
+                Password = password ?? source.Password,
+                CaFile = caFile,
+                AllowPublicKeyRetrieval = values.FindFlag("source.allow.public.key.retrieval") ?? false,
+                ServerId = (uint?)values.FindNumber("source.server.id", 1, uint.MaxValue),
+                Slot = values.Find("source.slot"),
+                Publication = values.Find("source.publication"),
+            };
+    }
+
+    private static TableFilter ReadFilter(SettingValues values)
+    {
+        var filter = new TableFilter(values.Require("tables", @"shop\\..*"), values.Find("tables.exclude"), values.Find("columns.exclude"));
+        foreach (var (key, form) in new[] { ("tables", "DATABASE.TABLE"), ("tables.exclude", "DATABASE.TABLE"), ("columns.exclude", "DATABASE.TABLE.COLUMN") })
+        {
+            // Such a name matches nothing. An exclusion would silently publish what it is meant to hide.
+            if (NamePattern.SplitList(values.Find(key)).FirstOrDefault(
+                text => new NamePattern(key, text).IsLiteral && text.Count('.') < form.Count('.')) is { } name)
+            {
+                throw values.Invalid(key, $"'{name}' is not a whole name; write {form}, or a regular expression");
+            }
+        }
+
+        return filter.Included.Count > 0 ? filter : throw values.Invalid("tables", "the list is empty");
+    }
+
+    private static CanalRouting? ReadRouting(SettingValues values)
+    {
+        var routing = new CanalRouting
+        {
+            Topic = values.Find("canal.mq.topic"),
+            DynamicTopic = values.Find("canal.mq.dynamicTopic"),
+            Partition = (int?)values.FindNumber("canal.mq.partition", 0, 99_999),
+            PartitionsNum = (int?)values.FindNumber("canal.mq.partitionsNum", 1, 100_000),
+            PartitionHash = values.Find("canal.mq.partitionHash"),
+            DynamicTopicPartitionNum = values.Find("canal.mq.dynamicTopicPartitionNum"),
+            DatabaseHash = values.FindFlag("canal.mq.database.hash") ?? true,
+        };
+        return routing == new CanalRouting() ? null : routing;
+    }
+
+    private static TimeZoneInfo ParseZone(string text)
+    {
+        var offset = text.StartsWith("UTC", StringComparison.OrdinalIgnoreCase) || text.StartsWith("GMT", StringComparison.OrdinalIgnoreCase)
+            ? text[3..]
+            : text;
+        if (offset.Length == 0)
+        {
+            return TimeZoneInfo.Utc;
+        }
+
+        if (offset[0] is '+' or '-' && TimeSpan.TryParseExact(offset[1..], [@"h\:mm", "%h"], CultureInfo.InvariantCulture, out var span)
+            && span <= TimeSpan.FromHours(14))
+        {
+            return TimeZoneInfo.CreateCustomTimeZone(text, offset[0] == '-' ? -span : span, text, text);
+        }
+
+        return TimeZoneInfo.TryFindSystemTimeZoneById(text, out var zone) ? zone : throw new FormatException(
+            $"'{text}' is unknown; write UTC, an offset such as +08:00, or a name such as Asia/Shanghai, which needs the tzdata package");
+    }
+
+    private static IPEndPoint ParseEndPoint(string text)
+    {
+        var address = text.All(char.IsAsciiDigit) ? $"127.0.0.1:{text}"
+            : text.StartsWith(':') ? $"0.0.0.0{text}"
+            : text.Replace("localhost:", "127.0.0.1:", StringComparison.OrdinalIgnoreCase);
+        return IPEndPoint.TryParse(address, out var endPoint) && address.EndsWith($":{endPoint.Port}", StringComparison.Ordinal)
+            ? endPoint
+            : throw new FormatException($"'{text}' is not an IP address and a port, such as 127.0.0.1:9404");
+    }
+}

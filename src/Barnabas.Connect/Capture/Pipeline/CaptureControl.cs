@@ -1,0 +1,202 @@
+using Barnabas.Base;
+using Barnabas.Base.Text;
+using Barnabas.Client;
+using Barnabas.Connect.Capture.Config;
+using Barnabas.Connect.Capture.Pipeline.Kafka;
+using Barnabas.Connect.Capture.Pipeline.State;
+using Barnabas.Connect.Capture.Sources;
+
+namespace Barnabas.Connect.Capture.Pipeline;
+
+/// <summary>What Kafka knows about a capture.</summary>
+/// <param name="Status">The status that the active instance stored last.</param>
+/// <param name="Instances">The members of the capture's group. It is 0 if the capture is not running.</param>
+/// <param name="Tables">The captured tables.</param>
+internal sealed record CaptureReport(CaptureStatus Status, int Instances, IReadOnlyList<string> Tables);
+
+/// <summary>
+/// Inspects and changes a capture through its state topic. Calls fail with <see cref="CaptureException"/>,
+/// <see cref="SourceUnavailableException"/> or <see cref="BarnabasException"/>. Thread-safe.
+/// </summary>
+internal sealed class CaptureControl : IAsyncDisposable
+{
+    private readonly KafkaClients _clients;
+    private readonly Admin _admin;
+    private readonly TopicCatalog _topics;
+
+    public CaptureControl(string name, Action<ClientOptions> configure)
+        : this(new KafkaClients(name, configure))
+    {
+    }
+
+    public CaptureControl(CaptureSettings settings)
+        : this(new KafkaClients(settings))
+    {
+    }
+
+    private CaptureControl(KafkaClients clients)
+    {
+        _clients = clients;
+        _admin = clients.CreateAdmin();
+        _topics = new TopicCatalog(_admin, clients);
+    }
+
+    /// <summary>Returns a topic, or null if it does not exist.</summary>
+    public async Task<TopicLayout?> FindTopicAsync(string topic, CancellationToken cancel) => (await _topics.FindAsync(topic, cancel))?.Layout;
+
+    /// <summary>Returns null if the capture does not exist.</summary>
+    public async Task<CaptureReport?> DescribeAsync(CancellationToken cancel) => await ReadStableAsync(cancel) is { } state
+        ? new CaptureReport(
+            state.ReadStatus() ?? new CaptureStatus(), await CountInstancesAsync(cancel),
+            [.. GetCapturedTables(state).Select(table => table.Name.ToString()).Order(StringComparer.Ordinal)])
+        : null;
+
+    /// <summary>Requests new snapshots of tables, which are named <c>schema.table</c>. A stopped capture reads them when it starts.</summary>
+    public async Task RequestSnapshotAsync(IReadOnlyList<string> tables, CancellationToken cancel)
+    {
+        var state = await ReadStableAsync(cancel)
+            ?? throw new CaptureException($"The capture {_clients.Name} does not exist: there is no topic {_clients.StateTopic}.");
+        var known = GetCapturedTables(state);
+        var requested = tables.SelectMany(name => Find(known, name)).Distinct().ToList();
+        await using var producer = _clients.CreateRequestProducer();
+        foreach (var table in requested)
+        {
+            var request = StateRecords.Write(StoredTable.Repeat(table.Name));
+            await producer.SendAsync(_clients.StateTopic, $"{StateRecords.RequestPrefix}{Guid.NewGuid():N}", request, cancel);
+        }
+    }
+
+    /// <summary>Moves a stopped capture to <c>snapshot</c>, <c>now</c> or a position, and returns the new position.</summary>
+    public async Task<string> ResetAsync(ISource source, string to, CancellationToken cancel)
+    {
+        var repeats = to == "snapshot";
+        var position = repeats || to == "now" ? null : source.ParsePosition(to);
+        await ThrowIfRunningAsync(cancel);
+        await _topics.EnsureStateTopicAsync(cancel);
+        await using var writer = await TransactionWriter.StartAsync(_clients, cancel);
+        await using var reader = new StateReader(_clients);
+        var state = await reader.ReadAllAsync(_admin, cancel);
+        var previous = state.ReadCheckpoint();
+        var tables = new TableLedger(state.ReadTables(), takesSnapshots: true);
+        var start = await source.InitializeAsync(position, cancel);
+
+        foreach (var key in state.ReadSourceState().Keys.Except(start.State.Keys))
+        {
+            writer.SetState(StateRecords.SourcePrefix + key, null);
+        }
+
+        // The rows of an unfinished snapshot belong to the old position, so that snapshot starts again too.
+        foreach (var table in GetCapturedTables(state).Where(table => repeats || table.Rows > 0))
+        {
+            tables.Set(StoredTable.Repeat(table.Name));
+        }
+
+        var stored = new StoredCheckpoint(start.Identity, start.Position.ToString(), previous?.Sequence ?? 0)
+        {
+            SkipsSnapshot = !repeats && (previous?.SkipsSnapshot ?? true),
+        };
+        var status = new CaptureStatus
+        {
+            Phase = CapturePhase.Stopped, UpdatedMs = StatusBoard.NowMs, Position = stored.Position, Sequence = stored.Sequence,
+            Snapshot = tables.GetProgress(),
+        };
+        tables.WriteChanges(writer);
+        StateRecords.WriteStart(writer, stored, start.State);
+        writer.SetState(StateRecords.StatusKey, StateRecords.Write(status));
+        await writer.CommitAsync();
+
+        // The commit returns before its marker is written. A status request that follows must see the new position.
+        await reader.ReadAllAsync(_admin, cancel);
+        return stored.Position;
+    }
+
+    /// <summary>Removes the server's objects, the state topic and the group of a stopped capture, and returns their descriptions.</summary>
+    /// <param name="source">The database.</param>
+    /// <param name="execute">False to only list the objects.</param>
+    /// <param name="cancel">Cancels the call.</param>
+    public async Task<IReadOnlyList<string>> DeleteAsync(ISource source, bool execute, CancellationToken cancel)
+    {
+        await ThrowIfRunningAsync(cancel);
+        var exists = await _topics.FindAsync(_clients.StateTopic, cancel) is not null;
+        if (exists && execute)
+        {
+            // A killed instance may have left a transaction open, which would block the consumers of the data topics.
+            await _admin.Transactions.FenceAsync(_clients.GroupId, cancel);
+        }
+
+        List<string> objects = [.. await source.DeleteAsync(execute, cancel)];
+        if (!exists)
+        {
+            return objects;
+        }
+
+        if (execute)
+        {
+            await _admin.Topics.DeleteAsync(_clients.StateTopic, cancel);
+            try
+            {
+                await _admin.Groups.DeleteAsync(_clients.GroupId, cancel);
+            }
+            catch (BarnabasException missing) when (missing.Error == ErrorCode.GroupIdNotFound)
+            {
+                // The coordinator removes an empty group without offsets automatically.
+            }
+        }
+
+        return [.. objects, $"state topic {_clients.StateTopic}", $"group {_clients.GroupId}"];
+    }
+
+    public ValueTask DisposeAsync() => _admin.DisposeAsync();
+
+    private static List<StoredTable> GetCapturedTables(StoredState state) => state.ReadTables().FindAll(table => table.Stage != TableStage.Gone);
+
+    private List<StoredTable> Find(List<StoredTable> known, string name)
+    {
+        if (known.FindAll(table => table.Name.ToString() == name) is { Count: > 0 } found)
+        {
+            return found;
+        }
+
+        var nearest = NearestName.Find(name, known.Select(table => table.Name.ToString()))
+            ?? known.Find(table => table.Table == name)?.Name.ToString();
+        throw new CaptureException($"The capture {_clients.Name} has no table {name}. "
+            + (nearest is null ? "Write DATABASE.TABLE or SCHEMA.TABLE, for a table that the tables setting selects." : $"Did you mean {nearest}?"));
+    }
+
+    private async Task<StoredState?> ReadStableAsync(CancellationToken cancel)
+    {
+        try
+        {
+            await _admin.Topics.DescribeAsync(_clients.StateTopic, cancel);
+        }
+        catch (BarnabasException missing) when (missing.Error == ErrorCode.UnknownTopicOrPartition)
+        {
+            return null;
+        }
+
+        await using var reader = new StateReader(_clients);
+        return await reader.ReadStableAsync(cancel);
+    }
+
+    private async Task<int> CountInstancesAsync(CancellationToken cancel)
+    {
+        try
+        {
+            return (await _admin.Groups.DescribeAsync(_clients.GroupId, cancel)).Members.Count;
+        }
+        catch (BarnabasException missing) when (missing.Error == ErrorCode.GroupIdNotFound)
+        {
+            return 0;
+        }
+    }
+
+    private async Task ThrowIfRunningAsync(CancellationToken cancel)
+    {
+        if (await CountInstancesAsync(cancel) is > 0 and var instances)
+        {
+            throw new CaptureException(
+                $"The capture {_clients.Name} is running ({instances} {(instances == 1 ? "instance" : "instances")}). Stop every instance "
+                + "first. An instance that was killed counts as running for 10 seconds.");
+        }
+    }
+}

@@ -1,0 +1,116 @@
+using Barnabas.Client;
+using Barnabas.Connect.Capture.Config;
+using Barnabas.Connect.Capture.Pipeline.Kafka;
+using Barnabas.Connect.Capture.Pipeline.State;
+using Barnabas.Connect.Capture.Sources;
+
+namespace Barnabas.Connect.Capture.Pipeline;
+
+/// <summary>One instance of a capture. It stands by until its group elects it, and then publishes each change exactly once. Thread-safe.</summary>
+internal sealed class CapturePipeline(CaptureSettings settings, ISource source, IChangeEncoder encoder, CaptureLog log)
+{
+    private readonly KafkaClients _clients = new(settings, log);
+    private readonly StatusBoard _status = new();
+
+    public PipelineLimits Limits { get; init; } = new();
+
+    public CaptureStatus Status => _status.Current;
+
+    /// <summary>Runs until it is cancelled. It then commits the finished work, leaves the group and returns.</summary>
+    /// <exception cref="CaptureException">The capture needs an operator.</exception>
+    public async Task RunAsync(CancellationToken cancel)
+    {
+        var retry = new RetryDelay(Limits, _status, log);
+        await using var admin = _clients.CreateAdmin();
+        try
+        {
+            while (true)
+            {
+                try
+                {
+                    await RunMembershipAsync(admin, cancel);
+                }
+                catch (BarnabasException failure) when (!cancel.IsCancellationRequested)
+                {
+                    if (KafkaErrors.GetRemedy(failure, _clients) is { } remedy)
+                    {
+                        throw new CaptureException($"Kafka rejected the capture: {failure.Message.TrimEnd('.')}. {remedy}", failure);
+                    }
+
+                    retry.Report(KafkaErrors.IsFenced(failure)
+                        ? "Another instance has fenced this one, or a transaction timed out"
+                        : $"Cannot write to Kafka: {failure.Message}");
+                }
+                catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
+                {
+                    retry.Report($"This instance lost its assignment in the group {_clients.GroupId}");
+                }
+
+                await retry.WaitAsync(cancel);
+            }
+        }
+        catch (Exception stopped) when (cancel.IsCancellationRequested && stopped is OperationCanceledException or BarnabasException)
+        {
+            _status.SetPhase(CapturePhase.Stopped);
+        }
+        catch (Exception failure)
+        {
+            _status.SetError(CapturePhase.Failed, failure.Message);
+            throw;
+        }
+    }
+
+    /// <summary>
+    /// Every failure of Kafka ends the membership. A fenced instance therefore initializes its producer again only after a new
+    /// assignment, and a commit in doubt is resolved by reading the state topic.
+    /// </summary>
+    private async Task RunMembershipAsync(Admin admin, CancellationToken cancel)
+    {
+        var topics = new TopicCatalog(admin, _clients);
+        await topics.EnsureStateTopicAsync(cancel);
+        await using var election = new Election(_clients, OnStandby);
+        await election.WaitAsync(cancel);
+        _status.SetPhase(CapturePhase.Starting);
+
+        // A shutdown stops the source immediately, but leaves Kafka some time for the last commit.
+        using var stopping = CancellationTokenSource.CreateLinkedTokenSource(cancel, election.Lost);
+        using var abandoning = CancellationTokenSource.CreateLinkedTokenSource(election.Lost);
+        await using var grace = cancel.Register(() => abandoning.CancelAfter(Limits.ShutdownMs));
+        await using var writer = await TransactionWriter.StartAsync(_clients, abandoning.Token);
+        await using var state = new StateReader(_clients);
+        var activation = new Activation
+        {
+            Settings = settings, Source = source, Encoder = encoder, Limits = Limits, Log = log, Status = _status, Admin = admin,
+            Topics = topics, Writer = writer, State = state,
+        };
+        try
+        {
+            await activation.RunAsync(stopping.Token);
+        }
+        catch (Exception ending) when (ending is not BarnabasException && !writer.IsBroken && !election.Lost.IsCancellationRequested)
+        {
+            if (ending is OperationCanceledException)
+            {
+                _status.SetPhase(CapturePhase.Stopped);
+            }
+            else
+            {
+                _status.SetError(CapturePhase.Failed, ending.Message);
+            }
+
+            // The reason for the stop matters more than a failure to store it.
+            abandoning.CancelAfter(Limits.ShutdownMs);
+            await activation.StoreStatusAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            throw;
+        }
+    }
+
+    private void OnStandby()
+    {
+        if (Status.Phase != CapturePhase.Standby)
+        {
+            _status.SetPhase(CapturePhase.Standby);
+            log.Information($"Another instance of {settings.Name} is active. This instance stands by.");
+        }
+    }
+}

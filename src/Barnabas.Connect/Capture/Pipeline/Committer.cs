@@ -1,0 +1,81 @@
+using Barnabas.Connect.Capture.Pipeline.State;
+using Barnabas.Connect.Capture.Sources;
+
+namespace Barnabas.Connect.Capture.Pipeline;
+
+/// <summary>Decides when to commit, and commits the records together with the state that describes them. Owned by a session's gate.</summary>
+internal sealed class Committer(
+    Activation activation, ISourceSession source, StoredCheckpoint stored, SourcePosition position, Publisher publisher, TableLedger tables,
+    SplitTracker split)
+{
+    private readonly PipelineLimits _limits = activation.Limits;
+    private SourcePosition _committed = position;
+    private long _committedMs = long.MinValue / 2;
+    private long _openedMs;
+    private bool _isOpen;
+
+    /// <summary>The position after the last complete database transaction.</summary>
+    public SourcePosition Position { get; set; } = position;
+
+    /// <summary>When the database logged the latest change in the open transaction, in Unix microseconds, or 0.</summary>
+    public long ChangeTimestampUs { get; set; }
+
+    /// <summary>True if records or state wait for a commit.</summary>
+    public bool HasWork => _isOpen || tables.HasChanges || publisher.Bytes > 0;
+
+    public bool HasAdvanced => !ReferenceEquals(_committed, Position) && !_committed.Contains(Position);
+
+    /// <summary>The time until a commit between two database transactions is allowed. Safe on any thread.</summary>
+    public long DelayMs => Volatile.Read(ref _committedMs) + _limits.CommitIntervalMs - Environment.TickCount64;
+
+    /// <summary>True if the open transaction is so large or old that it must be committed within a database transaction.</summary>
+    public bool MustSplit =>
+        publisher.Bytes >= _limits.SplitAfterBytes || (_isOpen && Environment.TickCount64 - _openedMs >= _limits.SplitAfterMs);
+
+    /// <summary>True if a commit is due between two database transactions.</summary>
+    public bool IsDue => (Environment.TickCount64 - _committedMs) is var ageMs && (HasWork
+        ? ageMs >= _limits.CommitIntervalMs
+        : ageMs >= _limits.StatusIntervalMs || (ageMs >= _limits.IdleIntervalMs && HasAdvanced));
+
+    /// <summary>Notes that the open transaction has content.</summary>
+    public void MarkOpen()
+    {
+        if (!_isOpen)
+        {
+            (_isOpen, _openedMs) = (true, Environment.TickCount64);
+        }
+    }
+
+    public void SetState(string key, byte[]? value)
+    {
+        MarkOpen();
+        activation.Writer.SetState(key, value);
+    }
+
+    public async Task CommitAsync()
+    {
+        Volatile.Write(ref _committedMs, Environment.TickCount64);
+        var text = Position.ToString();
+        var added = publisher.TakeTotals();
+        var progress = tables.GetProgress();
+        var lagMs = ChangeTimestampUs == 0 ? 0 : Math.Max(0, StatusBoard.NowMs - (ChangeTimestampUs / 1000));
+        CaptureStatus Advance(CaptureStatus status) => status with
+        {
+            Phase = progress.TablesPending > 0 ? CapturePhase.Snapshot : CapturePhase.Streaming, UpdatedMs = StatusBoard.NowMs,
+            Server = source.Server, Position = text, Sequence = publisher.Sequence, LagMs = lagMs, Snapshot = progress,
+            Totals = status.Totals.Add(added), Commits = status.Commits + 1,
+        };
+
+        var writer = activation.Writer;
+        tables.WriteChanges(writer);
+        writer.SetState(
+            StateRecords.CheckpointKey,
+            StateRecords.Write(new StoredCheckpoint(stored.Identity, text, publisher.Sequence) { Split = split.GetCounts() }));
+        writer.SetState(StateRecords.StatusKey, StateRecords.Write(Advance(activation.Status.Current)));
+        await writer.CommitAsync();
+
+        (_committed, _isOpen, ChangeTimestampUs) = (Position, false, 0);
+        source.Confirm(Position);
+        activation.Status.Update(Advance);
+    }
+}

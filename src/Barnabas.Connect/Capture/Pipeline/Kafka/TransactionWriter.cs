@@ -1,0 +1,90 @@
+using System.Text;
+using Barnabas.Client;
+using Barnabas.Client.Producing;
+using Barnabas.Protocol.Records;
+
+namespace Barnabas.Connect.Capture.Pipeline.Kafka;
+
+/// <summary>
+/// Writes records and state in consecutive Kafka transactions. A transaction is always open locally, and reaches the coordinator with
+/// its first record. After a failure of Kafka the writer is only disposed, because its last commit may be in doubt. Owned by one
+/// caller at a time.
+/// </summary>
+internal sealed class TransactionWriter : IAsyncDisposable
+{
+    private readonly ProducerCore _producer;
+    private readonly string _stateTopic;
+    private readonly CancellationToken _abandon;
+    private Transaction _transaction = null!;
+
+    private TransactionWriter(KafkaClients clients, CancellationToken abandon) =>
+        (_producer, _stateTopic, _abandon) = (clients.CreateProducer(), clients.StateTopic, abandon);
+
+    /// <summary>True once a call has failed or was cancelled.</summary>
+    public bool IsBroken { get; private set; }
+
+    /// <summary>The largest record that the producer accepts, and the setting that limits it.</summary>
+    public (long Bytes, string Key) RecordLimit => _producer.Sender.Settings is var settings && settings.MaxRecordBytes < settings.MemoryBytes
+        ? (settings.MaxRecordBytes, "kafka.max.request.size")
+        : (settings.MemoryBytes, "kafka.buffer.memory");
+
+    /// <summary>Fences every earlier writer, and waits until the coordinator has completed that writer's last transaction.</summary>
+    /// <param name="clients">Creates the producer.</param>
+    /// <param name="abandon">Cancels this call and every later one.</param>
+    public static async Task<TransactionWriter> StartAsync(KafkaClients clients, CancellationToken abandon)
+    {
+        var writer = new TransactionWriter(clients, abandon);
+        try
+        {
+            await writer.BeginAsync();
+            return writer;
+        }
+        catch
+        {
+            await writer.DisposeAsync();
+            throw;
+        }
+    }
+
+    /// <summary>Appends a record. It blocks while the producer's buffer is full, which is the stream's backpressure.</summary>
+    public void Send(string topic, int partition, in SerializedRecord record)
+    {
+        IsBroken = true;
+
+        // The commit reports a record that fails.
+#pragma warning disable CA2012
+        _ = _producer.Send(topic, partition, record, null, _abandon);
+#pragma warning restore CA2012
+        IsBroken = false;
+    }
+
+    /// <summary>Writes an entry of the state topic, or a tombstone.</summary>
+    public void SetState(string key, byte[]? value) => Send(_stateTopic, 0, new SerializedRecord
+    {
+        Key = (ReadOnlySpan<byte>)Encoding.UTF8.GetBytes(key),
+        Value = value is null ? OptionalBytes.Null : (ReadOnlySpan<byte>)value,
+        TimestampMs = StatusBoard.NowMs,
+    });
+
+    public async Task CommitAsync()
+    {
+        IsBroken = true;
+        await _transaction.CommitAsync(_abandon);
+        await BeginAsync();
+    }
+
+    public async Task AbortAsync()
+    {
+        IsBroken = true;
+        await _transaction.AbortAsync(_abandon);
+        await BeginAsync();
+    }
+
+    public ValueTask DisposeAsync() => _producer.DisposeAsync();
+
+    private async Task BeginAsync()
+    {
+        _transaction = await _producer.Sender.Transactions!.BeginAsync(null).WaitAsync(_abandon);
+        IsBroken = false;
+    }
+}

@@ -1,0 +1,143 @@
+using Barnabas.Connect.Capture.Pipeline.Kafka;
+using Barnabas.Connect.Capture.Rows;
+using Barnabas.Connect.Capture.Sources;
+
+namespace Barnabas.Connect.Capture.Pipeline;
+
+/// <summary>Routes and encodes changes, numbers their records and sends them in the open transaction. Owned by a session's gate.</summary>
+internal sealed class Publisher(Activation activation, long sequence, CancellationToken cancel)
+{
+    private const int BatchHeaderBytes = 61;
+    private const int KeyCharactersMax = 200;
+
+    private readonly IChangeEncoder _encoder = activation.Encoder;
+    private readonly RecordBuffer _records = new();
+    private readonly Dictionary<TopicRoute, TopicDetails> _topics = [];
+    private readonly Dictionary<TableName, TopicDetails?> _rowTopics = [];
+    private readonly HashSet<TableName> _oversizedTables = [];
+    private readonly (long Bytes, string Key) _producerLimit = activation.Writer.RecordLimit;
+    private Table? _lastTable;
+    private TopicDetails? _lastTopic;
+    private CaptureTotals _totals;
+
+    /// <summary>The <c>barnabas.seq</c> of the last record that was sent.</summary>
+    public long Sequence { get; private set; } = sequence;
+
+    /// <summary>The bytes in the open transaction.</summary>
+    public long Bytes => _totals.Bytes;
+
+    /// <summary>Returns what was sent since the previous call.</summary>
+    public CaptureTotals TakeTotals()
+    {
+        (var totals, _totals) = (_totals, default);
+        return totals;
+    }
+
+    /// <summary>Sends all records of a change, or none if the change is rejected.</summary>
+    /// <exception cref="CaptureException">The topic cannot accept the change.</exception>
+    public ValueTask PublishAsync(Change change)
+    {
+        if (change.Kind is ChangeKind.Truncate or ChangeKind.Ddl)
+        {
+            return RouteAndPublishAsync(change);
+        }
+
+        if (!ReferenceEquals(change.Table, _lastTable))
+        {
+            if (!_rowTopics.TryGetValue(change.Table.Name, out var topic))
+            {
+                return RouteAndPublishAsync(change);
+            }
+
+            (_lastTable, _lastTopic) = (change.Table, topic);
+        }
+
+        Publish(change, _lastTopic);
+        return default;
+    }
+
+    private async ValueTask RouteAndPublishAsync(Change change)
+    {
+        TopicDetails? topic = null;
+        if (_encoder.Route(change) is { } route && !_topics.TryGetValue(route, out topic))
+        {
+            _topics[route] = topic = await activation.Topics.EnsureAsync(route, cancel);
+        }
+
+        if (change.Kind is not (ChangeKind.Truncate or ChangeKind.Ddl))
+        {
+            _rowTopics[change.Table.Name] = topic;
+        }
+
+        Publish(change, topic);
+    }
+
+    private void Publish(Change change, TopicDetails? topic)
+    {
+        if (topic is null)
+        {
+            return;
+        }
+
+        var limit = Math.Min(topic.MaxMessageBytes - BatchHeaderBytes, _producerLimit.Bytes);
+        Encode(change, topic, keyOnly: false);
+        if (_records.LargestBytes > limit)
+        {
+            ReduceToKey(change, topic, limit);
+        }
+
+        if (topic.Layout.IsCompacted && _records.HasNullKey)
+        {
+            throw new CaptureException(
+                $"A record of {change.Table.Name} has no key, but the topic {topic.Layout.Name} is compacted. "
+                + "Set cleanup.policy=delete on the topic.");
+        }
+
+        _records.SendTo(activation.Writer, topic.Layout.Name);
+        Sequence = _records.NextSequence - 1;
+        _totals.Bytes += _records.Bytes;
+        _totals.SnapshotRows += change.Kind == ChangeKind.Read ? 1 : 0;
+        _totals.Changes += change.Kind == ChangeKind.Read ? 0 : 1;
+        if (change is { Kind: ChangeKind.Update, After: { } after })
+        {
+            for (var i = 0; i < change.Table.Columns.Length; i++)
+            {
+                _totals.UnavailableValues += after.GetKind(i) == ValueKind.Unavailable && !change.Table.Columns[i].IsExcluded ? 1 : 0;
+            }
+        }
+    }
+
+    private void Encode(Change change, TopicDetails topic, bool keyOnly)
+    {
+        _records.Reset(Sequence + 1, keyOnly);
+        _encoder.Encode(change, topic.Layout, keyOnly, _records);
+    }
+
+    private void ReduceToKey(Change change, TopicDetails topic, long limit)
+    {
+        var isRow = change.Kind is not (ChangeKind.Truncate or ChangeKind.Ddl);
+        var key = isRow ? _encoder.DescribeKey(change) : null;
+        var subject = !isRow ? "A statement" : key is null ? "A row"
+            : $"The row {(key.Length > KeyCharactersMax ? key[..KeyCharactersMax] + "..." : key)}";
+        var setting = limit == _producerLimit.Bytes ? _producerLimit.Key : $"max.message.bytes of the topic {topic.Layout.Name}";
+        var problem = $"{subject} of {change.Table.Name} needs {_records.LargestBytes + BatchHeaderBytes} bytes, "
+            + $"but {setting} is {(limit == _producerLimit.Bytes ? limit : topic.MaxMessageBytes)}.";
+        if (!isRow || !activation.Settings.OversizeKeyOnly)
+        {
+            throw new CaptureException(
+                $"{problem} Raise that limit{(isRow ? ", list the large column in columns.exclude, or set oversize=key-only" : "")}.");
+        }
+
+        Encode(change, topic, keyOnly: true);
+        if (_records.LargestBytes > limit)
+        {
+            throw new CaptureException($"{problem} Its key alone is too large. Raise that limit.");
+        }
+
+        _totals.Oversized++;
+        if (_oversizedTables.Add(change.Table.Name))
+        {
+            activation.Log.Warning($"{problem} The capture writes only the key of such a row, with the header barnabas.oversize.");
+        }
+    }
+}

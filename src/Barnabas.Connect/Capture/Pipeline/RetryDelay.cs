@@ -1,0 +1,31 @@
+namespace Barnabas.Connect.Capture.Pipeline;
+
+/// <summary>Reports a failure and waits before the next attempt. Owned by one retry loop.</summary>
+internal sealed class RetryDelay(PipelineLimits limits, StatusBoard status, CaptureLog log)
+{
+    private const int RepeatWarningMs = 60_000;
+    private const int RecoveredAfterMs = 10_000;
+
+    private int _delayMs;
+    private long _attemptedMs;
+    private long _warnedMs;
+    private string? _warning;
+
+    public void Report(string failure)
+    {
+        var now = Environment.TickCount64;
+        status.SetError(CapturePhase.Retrying, failure);
+        _delayMs = now - _attemptedMs > RecoveredAfterMs ? limits.MinBackoffMs : Math.Min(2 * _delayMs, limits.MaxBackoffMs);
+        if (failure != _warning || now - _warnedMs >= RepeatWarningMs)
+        {
+            (_warning, _warnedMs) = (failure, now);
+            log.Warning($"{failure.TrimEnd('.')}. The capture retries until it succeeds.");
+        }
+    }
+
+    public async Task WaitAsync(CancellationToken cancel)
+    {
+        await Task.Delay(_delayMs, cancel);
+        _attemptedMs = Environment.TickCount64;
+    }
+}

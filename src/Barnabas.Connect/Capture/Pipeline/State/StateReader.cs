@@ -1,0 +1,85 @@
+using System.Collections.Concurrent;
+using Barnabas.Client;
+using Barnabas.Connect.Capture.Pipeline.Kafka;
+
+namespace Barnabas.Connect.Capture.Pipeline.State;
+
+/// <summary>Follows the committed entries of the state topic. Thread-safe.</summary>
+internal sealed class StateReader : IAsyncDisposable
+{
+    private readonly Consumer<string?, byte[]?> _consumer;
+    private readonly TopicPartition _partition;
+    private readonly ConcurrentDictionary<string, byte[]> _entries = new();
+    private readonly ConcurrentDictionary<string, byte[]> _requests = new();
+    private readonly Task _following;
+
+    public StateReader(KafkaClients clients)
+    {
+        _partition = new TopicPartition(clients.StateTopic, 0);
+        _consumer = clients.CreateStateReader();
+        _consumer.Assign(_partition);
+        _following = FollowAsync();
+    }
+
+    /// <summary>Returns the snapshot requests that no commit has removed yet.</summary>
+    /// <exception cref="BarnabasException">The topic can no longer be read.</exception>
+    public KeyValuePair<string, byte[]>[] GetRequests()
+    {
+        ThrowIfFailed();
+        return _requests.ToArray();
+    }
+
+    /// <summary>
+    /// Reads up to the high watermark, and so waits for the outcome of every transaction that has written to the topic. The last stable
+    /// offset would miss a commit whose marker is still on its way, and the capture would then publish that commit's records again.
+    /// </summary>
+    public async Task<StoredState> ReadAllAsync(Admin admin, CancellationToken cancel) =>
+        await ReadToAsync((await admin.Topics.GetEndOffsetsAsync([_partition], cancel))[_partition], cancel);
+
+    /// <summary>Reads up to the last stable offset, so that the open transaction of a dead instance does not block the caller.</summary>
+    public async Task<StoredState> ReadStableAsync(CancellationToken cancel) =>
+        await ReadToAsync(await _consumer.GetEndOffsetAsync(_partition, cancel), cancel);
+
+    public async ValueTask DisposeAsync()
+    {
+        await _consumer.DisposeAsync();
+        await _following.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private async Task<StoredState> ReadToAsync(long end, CancellationToken cancel)
+    {
+        // The position also passes markers and aborted records, for which the consumer delivers nothing.
+        while (end > (_consumer.GetPosition(_partition) ?? 0))
+        {
+            ThrowIfFailed();
+            await Task.Delay(5, cancel);
+        }
+
+        return new StoredState(_entries.ToArray().ToDictionary());
+    }
+
+    private void ThrowIfFailed()
+    {
+        if (_following.IsFaulted)
+        {
+            _following.GetAwaiter().GetResult();
+        }
+    }
+
+    private async Task FollowAsync()
+    {
+        await foreach (var record in _consumer.ReadAsync())
+        {
+            var key = record.Key ?? "";
+            var entries = key.StartsWith(StateRecords.RequestPrefix, StringComparison.Ordinal) ? _requests : _entries;
+            if (record.Value is null)
+            {
+                entries.TryRemove(key, out _);
+            }
+            else
+            {
+                entries[key] = record.Value;
+            }
+        }
+    }
+}

@@ -1,0 +1,106 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+using Barnabas.Connect.Capture.Pipeline.Kafka;
+using Barnabas.Connect.Capture.Rows;
+using Barnabas.Connect.Capture.Sources;
+
+namespace Barnabas.Connect.Capture.Pipeline.State;
+
+/// <summary>The entry from which a capture resumes.</summary>
+/// <param name="Identity">The identity of the database.</param>
+/// <param name="Position">The position after the last database transaction that is completely published.</param>
+/// <param name="Sequence">The <c>barnabas.seq</c> of the last record.</param>
+internal sealed record StoredCheckpoint(string Identity, string Position, long Sequence)
+{
+    public const int CurrentVersion = 1;
+
+    public int Version { get; init; } = CurrentVersion;
+
+    /// <summary>
+    /// The changes of split transactions that are already published, by transaction ID and table. Counting by table keeps the numbers
+    /// valid if the table filter changes. A second transaction appears only if a failover has changed the order of the log.
+    /// </summary>
+    public Dictionary<string, Dictionary<string, long>>? Split { get; init; }
+
+    /// <summary>True if the tables of the next listing need no snapshot, because the first start was a reset to a position.</summary>
+    public bool SkipsSnapshot { get; init; }
+}
+
+/// <summary>Whether a table needs a snapshot.</summary>
+internal enum TableStage
+{
+    Pending,
+    Done,
+
+    /// <summary>The table was dropped or deselected. Its topic may have stale rows, which matters if the table returns.</summary>
+    Gone,
+}
+
+/// <summary>The entry of one table.</summary>
+internal sealed record StoredTable(string Schema, string Table, TableStage Stage)
+{
+    /// <summary>True if a truncation must precede the next row of the snapshot.</summary>
+    public bool TruncatesFirst { get; init; }
+
+    /// <summary>The key of the last row that the snapshot has published.</summary>
+    public string? AfterKey { get; init; }
+
+    public long Rows { get; init; }
+
+    [JsonIgnore]
+    public TableName Name => new(Schema, Table);
+
+    /// <summary>Returns the entry that replaces the rows in the table's topic.</summary>
+    public static StoredTable Repeat(TableName name) => new(name.Schema, name.Name, TableStage.Pending) { TruncatesFirst = true };
+}
+
+/// <summary>The keys and the JSON values of the state topic. Stateless.</summary>
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, UseStringEnumConverter = true, RespectNullableAnnotations = true,
+    DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull, GenerationMode = JsonSourceGenerationMode.Metadata)]
+[JsonSerializable(typeof(StoredCheckpoint))]
+[JsonSerializable(typeof(StoredTable))]
+[JsonSerializable(typeof(CaptureStatus))]
+internal sealed partial class StateRecords : JsonSerializerContext
+{
+    public const string CheckpointKey = "checkpoint";
+    public const string StatusKey = "status";
+    public const string TablePrefix = "table/";
+    public const string SourcePrefix = "source/";
+
+    /// <summary>A request is a <see cref="StoredTable"/> under a unique key. The commit that accepts it also removes it.</summary>
+    public const string RequestPrefix = "request/";
+
+    public static string GetKey(TableName table) => $"{TablePrefix}{Uri.EscapeDataString(table.Schema)}/{Uri.EscapeDataString(table.Name)}";
+
+    public static byte[] Write(StoredCheckpoint value) => JsonSerializer.SerializeToUtf8Bytes(value, Default.StoredCheckpoint);
+
+    public static byte[] Write(StoredTable value) => JsonSerializer.SerializeToUtf8Bytes(value, Default.StoredTable);
+
+    public static byte[] Write(CaptureStatus value) => JsonSerializer.SerializeToUtf8Bytes(value, Default.CaptureStatus);
+
+    /// <summary>Writes the checkpoint and the source's state of a first start or a reset.</summary>
+    public static void WriteStart(TransactionWriter writer, StoredCheckpoint checkpoint, IReadOnlyDictionary<string, byte[]> sourceState)
+    {
+        writer.SetState(CheckpointKey, Write(checkpoint));
+        foreach (var (key, value) in sourceState)
+        {
+            writer.SetState(SourcePrefix + key, value);
+        }
+    }
+
+    /// <exception cref="CaptureException">The value is not what this version writes.</exception>
+    public static T Read<T>(string key, byte[] value, JsonTypeInfo<T> type)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize(value, type) ?? throw new JsonException("The value is null.");
+        }
+        catch (JsonException invalid)
+        {
+            throw new CaptureException(
+                $"The entry '{key}' of the state topic is invalid: {invalid.Message} Start over with barnabas capture delete.", invalid);
+        }
+    }
+}

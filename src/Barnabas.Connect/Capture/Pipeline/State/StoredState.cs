@@ -1,0 +1,37 @@
+using Barnabas.Connect.Capture.Sources;
+
+namespace Barnabas.Connect.Capture.Pipeline.State;
+
+/// <summary>The committed entries of the state topic at one offset. Immutable.</summary>
+internal sealed class StoredState(IReadOnlyDictionary<string, byte[]> entries)
+{
+    /// <summary>Returns the checkpoint, or null before the first start.</summary>
+    /// <exception cref="CaptureException">A newer version wrote the checkpoint, or the checkpoint was removed.</exception>
+    public StoredCheckpoint? ReadCheckpoint()
+    {
+        if (!entries.TryGetValue(StateRecords.CheckpointKey, out var value))
+        {
+            // A first start here would continue at the end of the log, although the tables count as read.
+            return ReadTables().Count == 0 ? null : throw new CaptureException(
+                "The state topic lists tables but has no position. Start over with barnabas capture delete.");
+        }
+
+        var checkpoint = StateRecords.Read(StateRecords.CheckpointKey, value, StateRecords.Default.StoredCheckpoint);
+        return checkpoint.Version == StoredCheckpoint.CurrentVersion ? checkpoint : throw new CaptureException(
+            $"The state topic has format {checkpoint.Version}, but this program reads format {StoredCheckpoint.CurrentVersion}. "
+            + "Run the version of Barnabas that wrote the state.");
+    }
+
+    public CaptureStatus? ReadStatus() => entries.TryGetValue(StateRecords.StatusKey, out var value)
+        ? StateRecords.Read(StateRecords.StatusKey, value, StateRecords.Default.CaptureStatus)
+        : null;
+
+    public List<StoredTable> ReadTables() =>
+        [.. Select(StateRecords.TablePrefix).Select(entry => StateRecords.Read(entry.Key, entry.Value, StateRecords.Default.StoredTable))];
+
+    public Dictionary<string, byte[]> ReadSourceState() =>
+        Select(StateRecords.SourcePrefix).ToDictionary(entry => entry.Key[StateRecords.SourcePrefix.Length..], entry => entry.Value);
+
+    private IEnumerable<KeyValuePair<string, byte[]>> Select(string prefix) =>
+        entries.Where(entry => entry.Key.StartsWith(prefix, StringComparison.Ordinal));
+}

@@ -1,0 +1,60 @@
+using Barnabas.Connect.Capture.Pipeline.State;
+using Barnabas.Connect.Capture.Rows;
+using Barnabas.Connect.Capture.Sources;
+
+namespace Barnabas.Connect.Capture.Pipeline;
+
+/// <summary>Polls the source for its tables and its retained log, without holding up the stream. Thread-safe.</summary>
+internal sealed class TableDiscovery(Activation activation, ISourceSession source, SemaphoreSlim sourceTurn, Signal listed)
+{
+    private readonly Signal _ddl = new();
+    private Listing? _listing;
+    private int _statements;
+
+    /// <summary>Notes a DDL statement in the stream, which may have added a table.</summary>
+    public void NotifyDdl()
+    {
+        Interlocked.Increment(ref _statements);
+        _ddl.Set();
+    }
+
+    public async Task RunAsync(CancellationToken cancel)
+    {
+        while (true)
+        {
+            // The delay merges the statements of a migration into few listings.
+            await _ddl.WaitAsync(activation.Limits.DiscoveryIntervalMs, cancel);
+            await Task.Delay(activation.Limits.MinBackoffMs, cancel);
+            await ListAsync(cancel);
+            listed.Set();
+        }
+    }
+
+    public async Task ListAsync(CancellationToken cancel)
+    {
+        await sourceTurn.WaitAsync(cancel);
+        var statements = Volatile.Read(ref _statements);
+        var tables = await source.ListTablesAsync(cancel);
+        var retained = await source.GetRetainedBytesAsync(cancel);
+        Volatile.Write(ref _listing, new Listing(tables, statements));
+        sourceTurn.Release();
+        activation.Status.Update(status => status with { RetainedBytes = retained });
+    }
+
+    /// <summary>Applies the latest listing, if there is a new one. The caller holds the session's gate.</summary>
+    public void Apply(TableLedger tables, bool skipsSnapshot = false)
+    {
+        if (Interlocked.Exchange(ref _listing, null) is { } listing)
+        {
+            tables.AddListed(listing.Tables, skipsSnapshot);
+
+            // A listing that began before a statement may lack the table that the statement created.
+            if (listing.Statements == Volatile.Read(ref _statements))
+            {
+                tables.RemoveUnlisted(listing.Tables);
+            }
+        }
+    }
+
+    private sealed record Listing(IReadOnlyList<TableName> Tables, int Statements);
+}
