@@ -1,0 +1,61 @@
+using Barnabas.Connect.Capture.Rows;
+
+namespace Barnabas.Connect.Capture.PostgreSql.Catalog;
+
+/// <summary>The values of <c>pg_class.relreplident</c>, which determine the old row of an update or delete.</summary>
+internal enum ReplicaIdentity
+{
+    Default = 'd',
+    Full = 'f',
+    Index = 'i',
+    Nothing = 'n',
+}
+
+/// <summary>A column of a table's key.</summary>
+/// <param name="Name">The column.</param>
+/// <param name="Type">The type in SQL, quoted by the server.</param>
+/// <param name="OperatorSchema">The schema of the operators that order the type.</param>
+/// <param name="IsGenerated">True for a generated column.</param>
+internal sealed record KeyColumn(string Name, string Type, string OperatorSchema, bool IsGenerated);
+
+/// <summary>A partition that stores rows.</summary>
+/// <param name="Name">The partition.</param>
+/// <param name="Identity">Its replica identity, which it does not inherit.</param>
+/// <param name="IsLogged">False for an unlogged or foreign table, whose changes are not in the WAL.</param>
+internal sealed record Partition(TableName Name, ReplicaIdentity Identity, bool IsLogged);
+
+/// <summary>What the system catalogs say about a table that is not a partition. Immutable.</summary>
+internal sealed record CatalogTable(uint Oid, TableName Name, ReplicaIdentity Identity)
+{
+    public bool IsPartitioned { get; init; }
+
+    public bool IsLogged { get; init; }
+
+    /// <summary>True if the capture's user has the owner's privileges, which it needs to publish the table.</summary>
+    public bool IsOwned { get; init; }
+
+    public bool CanUseSchema { get; init; }
+
+    public bool CanSelect { get; init; }
+
+    /// <summary>True if row-level security applies to the capture's user.</summary>
+    public bool HasRowSecurity { get; init; }
+
+    public bool HasVirtualColumn { get; init; }
+
+    /// <summary>
+    /// The OID of the catalog row that puts the table in the publication, or null. It changes if the table leaves and returns.
+    /// </summary>
+    public string? Membership { get; init; }
+
+    /// <summary>
+    /// The columns of the replica identity's index, or else of the primary key. A deferrable primary key is no key, because two rows
+    /// may share it during a transaction.
+    /// </summary>
+    public IReadOnlyList<KeyColumn> Key { get; init; } = [];
+
+    public IReadOnlyList<Partition> Partitions { get; init; } = [];
+
+    /// <summary>The table in a FROM clause. The tables that inherit from it are captured separately, but its partitions are not.</summary>
+    public string Sql => (IsPartitioned ? "" : "ONLY ") + SqlText.Quote(Name);
+}

@@ -1,0 +1,137 @@
+using System.Globalization;
+using Barnabas.Connect.Capture.Config;
+using Barnabas.Connect.Capture.PostgreSql.Connections;
+using Barnabas.Connect.Capture.PostgreSql.Values;
+using Barnabas.Connect.Capture.Rows;
+
+namespace Barnabas.Connect.Capture.PostgreSql.Catalog;
+
+/// <summary>
+/// Reads table definitions. The queries lock no table, so they do not wait for DDL, and in a snapshot they return the snapshot's
+/// definitions. Stateless.
+/// </summary>
+internal sealed class TableCatalog(QueryConnection connection, TableFilter filter, string publication)
+{
+    private readonly string _publication = $"(SELECT oid FROM pg_publication WHERE pubname = {SqlText.Literal(publication)})";
+
+    /// <summary>Returns the selected tables, in the order of their names.</summary>
+    public Task<List<CatalogTable>> ListAsync(CancellationToken cancel) => ListAsync(filter.Includes, cancel);
+
+    /// <summary>Returns the tables that satisfy a condition, in the order of their names.</summary>
+    public async Task<List<CatalogTable>> ListAsync(Func<TableName, bool> isWanted, CancellationToken cancel)
+    {
+        // The OIDs below 16384 belong to the system catalogs and to information_schema.
+        List<string[]> names = await connection.QueryAsync(
+            """
+            SELECT c.oid, n.nspname, c.relname FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+            WHERE c.relkind IN ('r', 'p') AND NOT c.relispartition AND c.relpersistence <> 't' AND c.oid >= 16384
+            """, cancel);
+        uint[] oids = [.. names.Where(row => isWanted(new TableName(row[1], row[2]))).Select(row => ParseOid(row[0]))];
+        return (await ReadAsync(oids, cancel)).FindAll(table => isWanted(table.Name));
+    }
+
+    /// <summary>Returns the names of a table's key columns, or null if the table has been dropped.</summary>
+    public async Task<string[]?> FindKeyAsync(uint oid, CancellationToken cancel) =>
+        await ReadAsync([oid], cancel) is [var table] ? [.. table.Key.Select(column => column.Name)] : null;
+
+    /// <summary>Returns the columns that pgoutput sends for a table.</summary>
+    public async Task<TableLayout> DescribeAsync(CatalogTable table, TypeCatalog types, CancellationToken cancel)
+    {
+        // Column lists exist from PostgreSQL 15, and generated columns can be published from 18.
+        string list = connection.Version.Major < 15 ? "NULL::int2[]"
+            : $"(SELECT prattrs::int2[] FROM pg_publication_rel WHERE prrelid = {table.Oid} AND prpubid = {_publication})";
+        string sendsGenerated = connection.Version.Major < 18 ? "false"
+            : $"coalesce((SELECT pubgencols = 's' FROM pg_publication WHERE oid = {_publication}), true)";
+        List<string[]> rows = await connection.QueryAsync(
+            $"""
+            SELECT attname, atttypid, atttypmod FROM pg_attribute, (SELECT {list}) list (numbers)
+            WHERE attrelid = {table.Oid} AND attnum > 0 AND NOT attisdropped
+                AND coalesce(attnum = ANY (numbers), attgenerated = '' OR attgenerated = 's' AND {sendsGenerated})
+            ORDER BY attnum
+            """, cancel);
+        List<(string Name, ServerType Type)> columns = [];
+        foreach (string[] row in rows)
+        {
+            int modifier = int.Parse(row[2], CultureInfo.InvariantCulture);
+            columns.Add((row[0], await types.ResolveAsync(ParseOid(row[1]), modifier, null, cancel)));
+        }
+
+        bool hasKey = table.Key.All(part => columns.Exists(column => column.Name == part.Name));
+        return new TableLayout(table.Name, columns, hasKey ? table.Key.Select(part => part.Name) : [], filter);
+    }
+
+    /// <summary>Returns the condition by which the publication filters a table's rows, or the empty string.</summary>
+    public async Task<string> GetRowFilterAsync(CatalogTable table, CancellationToken cancel) => connection.Version.Major < 15 ? ""
+        : await connection.QueryValueAsync(
+            $"SELECT pg_get_expr(prqual, prrelid) FROM pg_publication_rel WHERE prrelid = {table.Oid} AND prpubid = {_publication}",
+            cancel);
+
+    /// <summary>Returns a text that changes if one of the tables or their partitions is rewritten, renamed or altered.</summary>
+    public Task<string> GetFingerprintAsync(IEnumerable<CatalogTable> tables, CancellationToken cancel) => connection.QueryValueAsync(
+        $"""
+        {WithPartitions(SqlText.OidArray(tables.Select(table => table.Oid)))}
+        SELECT sha256(textsend(string_agg(
+            (c.oid, c.relfilenode, c.relnamespace, c.relname, a.attname, a.atttypid, a.atttypmod)::text, '' ORDER BY c.oid, a.attnum)))
+        FROM tree JOIN pg_class c USING (oid) JOIN pg_attribute a ON a.attrelid = c.oid
+        """, cancel);
+
+    private static string WithPartitions(string oids) =>
+        $"""
+        WITH RECURSIVE tree (root, oid) AS (
+            SELECT oid, oid FROM unnest({oids}) oid
+            UNION ALL
+            SELECT root, inhrelid FROM tree JOIN pg_inherits ON inhparent = tree.oid JOIN pg_class c ON c.oid = inhrelid
+            WHERE c.relispartition)
+        """;
+
+    private static uint ParseOid(string text) => uint.Parse(text, CultureInfo.InvariantCulture);
+
+    private async Task<List<CatalogTable>> ReadAsync(uint[] wanted, CancellationToken cancel)
+    {
+        string oids = SqlText.OidArray(wanted);
+        string bySchema = connection.Version.Major < 15 ? "NULL"
+            : $"(SELECT oid FROM pg_publication_namespace WHERE pnnspid = n.oid AND pnpubid = {_publication})";
+        List<string[]> tables = await connection.QueryAsync(
+            $"""
+            SELECT c.oid, n.nspname, c.relname, c.relreplident, c.relkind = 'p', c.relpersistence = 'p', pg_has_role(c.relowner, 'USAGE'),
+                has_schema_privilege(n.oid, 'USAGE'), has_table_privilege(c.oid, 'SELECT'), row_security_active(c.oid),
+                EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attgenerated = 'v' AND NOT attisdropped),
+                coalesce(
+                    (SELECT oid FROM pg_publication WHERE puballtables AND oid = {_publication}), {bySchema},
+                    (SELECT oid FROM pg_publication_rel WHERE prrelid = c.oid AND prpubid = {_publication}))
+            FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = ANY ({oids}) ORDER BY 2, 3
+            """, cancel);
+        ILookup<string, KeyColumn> keys = (await connection.QueryAsync(
+            $"""
+            SELECT c.oid, a.attname, format_type(a.atttypid, a.atttypmod), n.nspname, a.attgenerated <> ''
+            FROM pg_class c
+            JOIN pg_index i ON i.indrelid = c.oid AND i.indisvalid AND i.indimmediate
+                AND CASE c.relreplident WHEN 'i' THEN i.indisreplident ELSE i.indisprimary END
+            CROSS JOIN generate_series(0, i.indnkeyatts - 1) part
+            JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum = i.indkey[part]
+            JOIN pg_opclass o ON o.oid = i.indclass[part] JOIN pg_namespace n ON n.oid = o.opcnamespace
+            WHERE c.oid = ANY ({oids}) ORDER BY part
+            """, cancel)).ToLookup(row => row[0], row => new KeyColumn(row[1], row[2], row[3], row[4] == "t"));
+        ILookup<string, Partition> partitions = (await connection.QueryAsync(
+            $"""
+            {WithPartitions(oids)}
+            SELECT root, n.nspname, c.relname, c.relreplident, c.relkind = 'r' AND c.relpersistence = 'p'
+            FROM tree JOIN pg_class c USING (oid) JOIN pg_namespace n ON n.oid = c.relnamespace
+            WHERE c.relispartition AND c.relkind <> 'p' ORDER BY 2, 3
+            """, cancel))
+            .ToLookup(row => row[0], row => new Partition(new TableName(row[1], row[2]), (ReplicaIdentity)row[3][0], row[4] == "t"));
+        return tables.ConvertAll(row => new CatalogTable(ParseOid(row[0]), new TableName(row[1], row[2]), (ReplicaIdentity)row[3][0])
+        {
+            IsPartitioned = row[4] == "t",
+            IsLogged = row[5] == "t",
+            IsOwned = row[6] == "t",
+            CanUseSchema = row[7] == "t",
+            CanSelect = row[8] == "t",
+            HasRowSecurity = row[9] == "t",
+            HasVirtualColumn = row[10] == "t",
+            Membership = row[11] == "" ? null : row[11],
+            Key = [.. keys[row[0]]],
+            Partitions = [.. partitions[row[0]]],
+        });
+    }
+}

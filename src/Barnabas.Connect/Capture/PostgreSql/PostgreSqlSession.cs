@@ -1,0 +1,120 @@
+using Barnabas.Connect.Capture.Config;
+using Barnabas.Connect.Capture.PostgreSql.Catalog;
+using Barnabas.Connect.Capture.PostgreSql.Connections;
+using Barnabas.Connect.Capture.PostgreSql.Snapshots;
+using Barnabas.Connect.Capture.PostgreSql.Streaming;
+using Barnabas.Connect.Capture.Rows;
+using Barnabas.Connect.Capture.Sources;
+using Npgsql;
+
+namespace Barnabas.Connect.Capture.PostgreSql;
+
+/// <summary>The stream's connection to one primary, and a connection for queries. Owned by the pipeline.</summary>
+internal sealed class PostgreSqlSession : ISourceSession
+{
+    private static readonly TimeSpan SnapshotWaitMax = TimeSpan.FromMinutes(2);
+
+    private readonly QueryConnection _connection;
+    private readonly WalConnection _wal;
+    private readonly CaptureSettings _settings;
+    private readonly ObjectNames _names;
+    private readonly LsnPosition _start;
+    private readonly TableLedger _ledger;
+    private readonly WarningLog _warnings = new();
+    private byte[]? _newTimeline;
+    private TimeSpan _snapshotWait = Endpoint.LockTimeout;
+
+    private PostgreSqlSession(
+        QueryConnection connection, WalConnection wal, CaptureSettings settings, ObjectNames names, SourceCheckpoint checkpoint)
+    {
+        (_connection, _wal, _settings, _names) = (connection, wal, settings, names);
+        _start = (LsnPosition)checkpoint.Position;
+        _ledger = new TableLedger(checkpoint.State);
+    }
+
+    public string Server => _connection.Endpoint.ToString();
+
+    /// <summary>Verifies that the server can continue from a checkpoint. The session then owns the connection.</summary>
+    public static async Task<PostgreSqlSession> OpenAsync(
+        QueryConnection connection, CaptureSettings settings, ObjectNames names, SourceCheckpoint checkpoint, CancellationToken cancel)
+    {
+        var slot = new ReplicationSlot(connection, names);
+        await slot.EvictPredecessorAsync(cancel);
+
+        // Decoding may wait for a lock on a system catalog, and has no reason to give up early.
+        WalConnection wal = await WalConnection.OpenAsync(connection.Endpoint, TimeSpan.Zero, cancel);
+        try
+        {
+            var session = new PostgreSqlSession(connection, wal, settings, names, checkpoint)
+            {
+                _newTimeline = await ServerHistory.VerifyAsync(wal, connection.Endpoint, checkpoint, cancel),
+            };
+            await slot.VerifyAsync(session._start, cancel);
+            wal.Subscribe(names, session._start);
+            return session;
+        }
+        catch
+        {
+            await wal.DisposeAsync();
+            throw;
+        }
+    }
+
+    public async Task StreamAsync(IChangeSink sink, CancellationToken cancel)
+    {
+        _warnings.Attach(sink);
+        if (_newTimeline is not null)
+        {
+            sink.SetState(ServerHistory.TimelineKey, _newTimeline);
+        }
+
+        var relations = new RelationCache(_connection, _settings.Tables, _names.Publication, _ledger);
+        try
+        {
+            await new ChangeStream(_wal, relations, _ledger, sink, _warnings, _start).RunAsync(cancel);
+        }
+        catch (CaptureException failure) when (CallGuard.HasState(failure, PostgresErrorCodes.UndefinedObject))
+        {
+            throw new CaptureException($"Replication slot {_names.Slot} or publication {_names.Publication} was dropped after position "
+                + $"{_start}. {Remedies.Reset}", failure);
+        }
+    }
+
+    public void Confirm(SourcePosition position) => _wal.Confirm((LsnPosition)position);
+
+    public async Task<IReadOnlyList<TableName>> ListTablesAsync(CancellationToken cancel)
+    {
+        List<CatalogTable> tables = await new Publication(_connection, _settings, _names.Publication).UpdateAsync(_warnings.Warn, cancel);
+        _ledger.Report(tables);
+        return tables.ConvertAll(table => table.Name);
+    }
+
+    public async Task<ISnapshotView?> OpenSnapshotAsync(IReadOnlyList<TableName> tables, CancellationToken cancel)
+    {
+        try
+        {
+            SnapshotView? view = await SnapshotView.OpenAsync(_connection, _settings.Tables, _names, tables, _snapshotWait, cancel);
+            _snapshotWait = Endpoint.LockTimeout;
+            return view;
+        }
+        catch (SourceUnavailableException failure) when (CallGuard.HasState(failure, PostgresErrorCodes.LockNotAvailable))
+        {
+            // The stream waits during an attempt, so the first ones are short. Long transactions that overlap need a longer one.
+            _snapshotWait = TimeSpan.FromTicks(Math.Min(2 * _snapshotWait.Ticks, SnapshotWaitMax.Ticks));
+            _warnings.Warn("The snapshot waits for open write transactions to end. See pg_stat_activity and pg_prepared_xacts.");
+        }
+        catch (SourceUnavailableException failure) when (CallGuard.HasState(
+            failure, PostgresErrorCodes.ConfigurationLimitExceeded, PostgresErrorCodes.TooManyConnections))
+        {
+            _warnings.Warn($"The snapshot waits for a free replication slot or connection. {failure.Message}");
+        }
+
+        return null;
+    }
+
+    public async Task<long?> GetRetainedBytesAsync(CancellationToken cancel) =>
+        (await new ReplicationSlot(_connection, _names).ReadAsync(cancel))?.RetainedBytes;
+
+    public async ValueTask DisposeAsync() =>
+        await Task.WhenAll(_wal.DisposeAsync().AsTask(), _connection.DisposeAsync().AsTask());
+}

@@ -1,0 +1,128 @@
+using System.Globalization;
+using Barnabas.Connect.Capture.Config;
+using Barnabas.Connect.Capture.PostgreSql.Catalog;
+using Barnabas.Connect.Capture.PostgreSql.Connections;
+using Barnabas.Connect.Capture.Rows;
+using Barnabas.Connect.Capture.Sources;
+using static Barnabas.Connect.Capture.PostgreSql.SqlText;
+
+namespace Barnabas.Connect.Capture.PostgreSql;
+
+/// <summary>Finds the problems that <c>capture check</c> reports, and changes nothing. Stateless.</summary>
+internal sealed class ServerCheck(QueryConnection connection, CaptureSettings settings, ObjectNames names)
+{
+    private const int MajorVersionMin = 14;
+    private const string NeedsRestart = "and a change needs a restart of the server";
+
+    /// <summary>Returns the problems, in an order in which their SQL can run.</summary>
+    public async Task<List<Finding>> RunAsync(CancellationToken cancel)
+    {
+        if (connection.Version.Major < MajorVersionMin)
+        {
+            return [new(true, $"PostgreSQL {connection.Version} is not supported; upgrade to version {MajorVersionMin} or later")];
+        }
+
+        List<CatalogTable> tables = await new TableCatalog(connection, settings.Tables, names.Publication).ListAsync(cancel);
+        List<Finding> findings =
+        [
+            .. await CheckServerAsync(cancel),
+            .. tables.SelectMany(table => TableRules.CheckDefinition(table, connection.Version)),
+            .. tables.SelectMany(table => TableRules.CheckAccess(table, settings)),
+            .. await new Publication(connection, settings, names.Publication).CheckAsync(tables, cancel),
+            .. tables.SelectMany(TableRules.CheckOldRows),
+            .. await CheckToastAsync(tables, cancel),
+        ];
+        return [.. findings.Distinct()];
+    }
+
+    /// <summary>Older minor versions can silently omit a table that was published during a concurrent transaction.</summary>
+    private static int GetMinorVersionMin(int major) => major switch { 14 => 18, 15 => 13, 16 => 9, 17 => 5, _ => 0 };
+
+    private async Task<List<Finding>> CheckServerAsync(CancellationToken cancel)
+    {
+        string[] row = (await connection.QueryAsync(
+            $"""
+            SELECT current_setting('wal_level'), current_setting('max_slot_wal_keep_size'), current_setting('server_encoding'),
+                rolsuper OR rolreplication OR EXISTS (SELECT FROM pg_roles WHERE rolname = 'rds_replication' AND pg_has_role(oid, 'USAGE')),
+                current_setting('max_replication_slots'),
+                (SELECT count(*) FROM pg_replication_slots WHERE slot_name <> {Literal(names.Slot)} AND NOT temporary),
+                current_setting('max_wal_senders'),
+                (SELECT count(*) FROM pg_stat_replication WHERE application_name <> {Literal(names.Application)})
+            FROM pg_roles WHERE rolname = session_user
+            """, cancel))[0];
+        List<Finding> findings = [];
+        if (row[0] != "logical")
+        {
+            findings.Add(new(true, $"wal_level is {row[0]}, {NeedsRestart}", "ALTER SYSTEM SET wal_level = logical"));
+        }
+
+        if (row[3] != "t")
+        {
+            string user = settings.Source.User;
+            findings.Add(new(true, $"user {user} lacks the REPLICATION attribute", $"ALTER ROLE {Quote(user)} REPLICATION"));
+        }
+
+        findings.AddRange(CheckCapacity("max_replication_slots", row[4], row[5]));
+        findings.AddRange(CheckCapacity("max_wal_senders", row[6], row[7]));
+        var slot = new ReplicationSlot(connection, names);
+        switch (await slot.ReadAsync(cancel))
+        {
+            case { IsCompatible: false }:
+                findings.Add(slot.DescribeForeign());
+                break;
+            case { IsInvalidated: true }:
+                // It is not an error here, because the start that follows a reset replaces the slot.
+                findings.Add(new(false, $"replication slot {names.Slot} is invalidated; reset the capture with --to snapshot"));
+                break;
+        }
+
+        if (row[1] == "-1")
+        {
+            findings.Add(new(false, "max_slot_wal_keep_size is unlimited, so a stopped capture can fill the server's disk; choose a limit, "
+                + "and then reload the configuration", "ALTER SYSTEM SET max_slot_wal_keep_size = '10GB'"));
+        }
+
+        if (row[2] == "SQL_ASCII")
+        {
+            findings.Add(new(false, "the database's encoding is SQL_ASCII, so a value that is not UTF-8 stops the capture"));
+        }
+
+        (int major, int minor) = (connection.Version.Major, connection.Version.Minor);
+        if (minor < GetMinorVersionMin(major))
+        {
+            findings.Add(new(false, $"PostgreSQL {major}.{minor} can omit changes of a table that is added to a running capture; "
+                + $"upgrade to {major}.{GetMinorVersionMin(major)} or later"));
+        }
+
+        return findings;
+    }
+
+    /// <summary>The stream needs one slot and one WAL sender. A snapshot briefly needs another of each.</summary>
+    private IEnumerable<Finding> CheckCapacity(string setting, string limit, string used)
+    {
+        int needed = int.Parse(used, CultureInfo.InvariantCulture) + (settings.TakesSnapshots ? 2 : 1);
+        if (int.Parse(limit, CultureInfo.InvariantCulture) < needed)
+        {
+            yield return new(
+                true, $"{setting} is {limit} but must be at least {needed}, {NeedsRestart}", $"ALTER SYSTEM SET {setting} = {needed + 8}");
+        }
+    }
+
+    /// <summary>Warns about the tables that already store values out of line. Almost every table could do so.</summary>
+    private async Task<IEnumerable<Finding>> CheckToastAsync(List<CatalogTable> tables, CancellationToken cancel)
+    {
+        List<string[]> rows = await connection.QueryAsync(
+            """
+            SELECT n.nspname, c.relname
+            FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace JOIN pg_class t ON t.oid = c.reltoastrelid
+            WHERE c.relreplident <> 'f' AND t.relpages + pg_stat_get_tuples_inserted(t.oid) > 0
+            """, cancel);
+        HashSet<TableName> toasted = [.. rows.Select(row => new TableName(row[0], row[1]))];
+        return
+            from table in tables
+            where table.Identity != ReplicaIdentity.Full && !table.HasVirtualColumn
+            let all = table.Partitions.Select(partition => partition.Name).Prepend(table.Name).ToList()
+            where all.Exists(toasted.Contains)
+            select TableRules.DescribeToast(table.Name, all);
+    }
+}

@@ -1,0 +1,17 @@
+using Barnabas.Connect.Capture.Rows;
+
+namespace Barnabas.Connect.Capture.PostgreSql;
+
+/// <summary>Quotes names and values for PostgreSQL's SQL. Stateless.</summary>
+internal static class SqlText
+{
+    public static string Quote(string identifier) => $"\"{identifier.Replace("\"", "\"\"")}\"";
+
+    public static string Quote(TableName table) => $"{Quote(table.Schema)}.{Quote(table.Name)}";
+
+    /// <summary>Returns a string constant whose meaning does not depend on <c>standard_conforming_strings</c>.</summary>
+    public static string Literal(string text) => $"{(text.Contains('\\') ? "E" : "")}'{text.Replace("\\", "\\\\").Replace("'", "''")}'";
+
+    /// <summary>Returns an array of object identifiers (OIDs).</summary>
+    public static string OidArray(IEnumerable<uint> oids) => $"'{{{string.Join(',', oids)}}}'::oid[]";
+}

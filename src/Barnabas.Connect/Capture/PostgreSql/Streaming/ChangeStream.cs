@@ -1,0 +1,173 @@
+using Barnabas.Connect.Capture.PostgreSql.Catalog;
+using Barnabas.Connect.Capture.PostgreSql.Connections;
+using Barnabas.Connect.Capture.Rows;
+using Barnabas.Connect.Capture.Sources;
+
+namespace Barnabas.Connect.Capture.PostgreSql.Streaming;
+
+/// <summary>Decodes version 1 of the pgoutput protocol, which sends only committed transactions. Owned by the session's stream task.</summary>
+internal sealed class ChangeStream(
+    WalConnection wal, RelationCache relations, TableLedger ledger, IChangeSink sink, WarningLog warnings, LsnPosition start)
+{
+    private const long MicrosecondsFrom1970To2000 = 946_684_800_000_000;
+
+    // Npgsql does not report keepalives, so their LSN is polled.
+    private static readonly TimeSpan IdleInterval = TimeSpan.FromMilliseconds(100);
+
+    private readonly Change _change = new();
+    private readonly Row _before = new();
+    private readonly Row _after = new();
+    private LsnPosition _position = start;
+    private bool _isInTransaction;
+
+    /// <summary>Delivers transactions until a failure or a cancellation.</summary>
+    public async Task RunAsync(CancellationToken cancel)
+    {
+        using var timer = new PeriodicTimer(IdleInterval);
+        Task? tick = null;
+        try
+        {
+            while (true)
+            {
+                cancel.ThrowIfCancellationRequested();
+                Task read = wal.ReadAsync(cancel);
+                while (!read.IsCompleted && !_isInTransaction)
+                {
+                    tick ??= timer.WaitForNextTickAsync(CancellationToken.None).AsTask();
+                    if (await Task.WhenAny(read, tick) == tick)
+                    {
+                        tick = null;
+                        await ReportAsync(wal.ReceivedLsn);
+                    }
+                }
+
+                await read;
+                await HandleAsync(cancel);
+            }
+        }
+        catch (InvalidDataException failure)
+        {
+            throw new CaptureException(
+                $"The replication stream cannot be decoded after position {_position}: {failure.Message}. {Remedies.Reset}", failure);
+        }
+    }
+
+    private ValueTask HandleAsync(CancellationToken cancel)
+    {
+        var reader = new MessageReader(wal.Message);
+        char tag = reader.ReadTag();
+        _change.Lsn = wal.MessageLsn;
+        switch (tag)
+        {
+            case 'B' when !_isInTransaction:
+                ulong commitLsn = reader.ReadUInt64();
+                _change.TimestampUs = (long)reader.ReadUInt64() + MicrosecondsFrom1970To2000;
+                _change.TransactionId = reader.ReadUInt32();
+                return BeginAsync(commitLsn);
+            case 'I' or 'U' or 'D' when _isInTransaction:
+                return relations.Get(reader.ReadUInt32()) is { } relation ? WriteRowAsync(tag, relation, ref reader) : default;
+            case 'T' when _isInTransaction:
+                return TruncateAsync(ReadTruncatedTables(ref reader));
+            case 'C' when _isInTransaction:
+                // The flags and the start of the commit record precede its end.
+                reader.ReadBytes(9);
+                _position = new LsnPosition(reader.ReadUInt64());
+                _change.LastCommitLsn = _position.Value;
+                _isInTransaction = false;
+                return sink.CommitAsync(_position);
+            case 'R':
+                return DescribeAsync(relations.ReadRelationAsync(reader, cancel));
+            case 'Y':
+                relations.ReadType(reader);
+                return default;
+            case 'O':
+                // A transaction that came from a subscription is captured like any other.
+                return default;
+            default:
+                throw new InvalidDataException($"a message of type {(int)tag} is unknown or out of order");
+        }
+    }
+
+    /// <summary>Reports a position between transactions. A keepalive can precede the start while the server reads older WAL.</summary>
+    private ValueTask ReportAsync(ulong lsn)
+    {
+        ledger.Reconcile(sink);
+        _position = lsn > _position.Value ? new LsnPosition(lsn) : _position;
+        return sink.HeartbeatAsync(_position);
+    }
+
+    private async ValueTask BeginAsync(ulong commitLsn)
+    {
+        await ReportAsync(commitLsn);
+        _isInTransaction = true;
+        await sink.BeginAsync(_position.ToString());
+    }
+
+    private async ValueTask DescribeAsync(Task<uint> description)
+    {
+        uint oid = await description;
+        if (relations.Get(oid) is null)
+        {
+            ledger.MarkIncomplete(oid, sink);
+        }
+    }
+
+    private ValueTask WriteRowAsync(char tag, Relation relation, ref MessageReader reader)
+    {
+        _change.Kind = tag switch { 'I' => ChangeKind.Insert, 'U' => ChangeKind.Update, _ => ChangeKind.Delete };
+        _change.Table = relation.Table;
+        _change.Before = _change.After = null;
+        char image = reader.ReadTag();
+        if (image is 'K' or 'O')
+        {
+            relation.ReadOldRow(ref reader, _change.Before = _before, _change.Lsn);
+            image = tag == 'D' ? default : reader.ReadTag();
+        }
+
+        if (image != default)
+        {
+            if (image != 'N' || tag == 'D')
+            {
+                throw new InvalidDataException($"a change of table {relation.Table.Name} has an unexpected row of kind {(int)image}");
+            }
+
+            bool hasWarned = relation.HasUnavailableValues;
+            relation.ReadNewRow(ref reader, _change.After = _after, _change.Before, _change.Lsn);
+            if (relation.HasUnavailableValues && !hasWarned)
+            {
+                warnings.Warn(TableRules.DescribeToast(relation.Table.Name, [relation.Table.Name]).ToString());
+            }
+        }
+
+        return sink.WriteAsync(_change);
+    }
+
+    private List<Table> ReadTruncatedTables(ref MessageReader reader)
+    {
+        uint count = reader.ReadUInt32();
+
+        // The options CASCADE and RESTART IDENTITY add nothing, because the message lists every table.
+        reader.ReadTag();
+        List<Table> tables = [];
+        for (uint i = 0; i < count; i++)
+        {
+            if (relations.Get(reader.ReadUInt32()) is { } relation)
+            {
+                tables.Add(relation.Table);
+            }
+        }
+
+        return tables;
+    }
+
+    private async ValueTask TruncateAsync(List<Table> tables)
+    {
+        _change.Kind = ChangeKind.Truncate;
+        _change.Before = _change.After = null;
+        foreach (Table table in tables)
+        {
+            _change.Table = table;
+            await sink.WriteAsync(_change);
+        }
+    }
+}

@@ -1,0 +1,78 @@
+using Barnabas.Connect.Capture.Config;
+using Barnabas.Connect.Capture.PostgreSql.Catalog;
+using Barnabas.Connect.Capture.PostgreSql.Connections;
+using Barnabas.Connect.Capture.PostgreSql.Values;
+using Barnabas.Connect.Capture.Rows;
+
+namespace Barnabas.Connect.Capture.PostgreSql.Streaming;
+
+/// <summary>
+/// The tables of the stream. A Relation message precedes a table's first change and follows each schema change, and describes the table
+/// as it was at that change. Owned by the stream.
+/// </summary>
+internal sealed class RelationCache(QueryConnection connection, TableFilter filter, string publication, TableLedger ledger)
+{
+    private readonly TableCatalog _catalog = new(connection, filter, publication);
+    private readonly TypeCatalog _types = new(connection);
+    private readonly Dictionary<uint, Relation?> _relations = [];
+    private readonly Dictionary<uint, string> _baseTypes = [];
+
+    /// <summary>Returns a table, or null if it is not selected.</summary>
+    public Relation? Get(uint oid) => _relations.TryGetValue(oid, out Relation? relation)
+        ? relation : throw new InvalidDataException($"a change refers to table {oid}, which the server has not described");
+
+    /// <summary>Reads a Type message, which precedes a Relation message. An empty schema means a domain over a built-in type.</summary>
+    public void ReadType(MessageReader reader)
+    {
+        (uint oid, string schema, string name) = (reader.ReadUInt32(), reader.ReadString(), reader.ReadString());
+        if (schema == "")
+        {
+            _baseTypes[oid] = name;
+        }
+    }
+
+    /// <summary>Reads a Relation message, and returns the table's OID.</summary>
+    public Task<uint> ReadRelationAsync(MessageReader reader, CancellationToken cancel)
+    {
+        uint oid = reader.ReadUInt32();
+        var name = new TableName(reader.ReadString(), reader.ReadString());
+        var identity = (ReplicaIdentity)reader.ReadTag();
+        var fields = new Field[reader.ReadUInt16()];
+        for (int i = 0; i < fields.Length; i++)
+        {
+            fields[i] = new Field((reader.ReadTag() & 1) != 0, reader.ReadString(), reader.ReadUInt32(), (int)reader.ReadUInt32());
+        }
+
+        return AddAsync(oid, name, identity, fields, cancel);
+    }
+
+    private async Task<uint> AddAsync(uint oid, TableName name, ReplicaIdentity identity, Field[] fields, CancellationToken cancel)
+    {
+        _relations[oid] = filter.Includes(name) ? await CreateAsync(oid, name, identity, fields, cancel) : null;
+        _baseTypes.Clear();
+        return oid;
+    }
+
+    private async Task<Relation> CreateAsync(uint oid, TableName name, ReplicaIdentity identity, Field[] fields, CancellationToken cancel)
+    {
+        List<(string Name, ServerType Type)> columns = [];
+        foreach (Field field in fields)
+        {
+            string? baseName = _baseTypes.GetValueOrDefault(field.Type);
+            columns.Add((field.Name, await _types.ResolveAsync(field.Type, field.Modifier, baseName, cancel)));
+        }
+
+        // The message lacks the order of the key's columns, and under FULL it marks every column. The catalog has the key, but may be
+        // ahead of the stream, so a key is accepted only if it agrees with the message.
+        string[] marked = [.. fields.Where(field => field.IsIdentity).Select(field => field.Name)];
+        bool isFull = identity == ReplicaIdentity.Full;
+        bool Agrees(string[] key) => key.All(marked.Contains) && (isFull || key.Length == marked.Length);
+        string[] key = !isFull && marked.Length <= 1 ? marked
+            : await _catalog.FindKeyAsync(oid, cancel) is { } current && Agrees(current) ? current
+            : ledger.GetKeyColumns(name) is var stored && Agrees(stored) ? stored
+            : isFull ? [] : marked;
+        return new Relation(new TableLayout(name, columns, key, filter), [.. fields.Select(field => field.IsIdentity)]);
+    }
+
+    private readonly record struct Field(bool IsIdentity, string Name, uint Type, int Modifier);
+}

@@ -1,0 +1,75 @@
+using System.Text;
+using Barnabas.Connect.Capture.PostgreSql.Catalog;
+using Barnabas.Connect.Capture.Rows;
+using Barnabas.Connect.Capture.Sources;
+
+namespace Barnabas.Connect.Capture.PostgreSql.Streaming;
+
+/// <summary>
+/// Stores with the position which table each name referred to, and its key. The stream has no DDL, so this is how the capture notices a
+/// table that was replaced or was temporarily unpublished. Owned by the stream; any thread may call <see cref="Report"/>.
+/// </summary>
+/// <remarks>An entry consists of the table's OID, its membership in the publication and its key columns, separated by NUL.</remarks>
+internal sealed class TableLedger(IReadOnlyDictionary<string, byte[]> state)
+{
+    private const string Prefix = "table/";
+
+    private readonly Dictionary<string, string[]> _entries = state.Where(entry => entry.Key.StartsWith(Prefix, StringComparison.Ordinal))
+        .ToDictionary(entry => entry.Key, entry => Encoding.UTF8.GetString(entry.Value).Split('\0'));
+
+    private List<CatalogTable>? _reported;
+
+    public static KeyValuePair<string, byte[]> CreateEntry(CatalogTable table) => new(GetKey(table.Name), Encode(GetFields(table)));
+
+    /// <summary>Passes the current tables to the next <see cref="Reconcile"/>.</summary>
+    public void Report(List<CatalogTable> tables) => Volatile.Write(ref _reported, tables);
+
+    /// <summary>Stores the reported tables, and requests a snapshot of each whose changes the stream may have missed.</summary>
+    public void Reconcile(IChangeSink sink)
+    {
+        if (Interlocked.Exchange(ref _reported, null) is not { } tables)
+        {
+            return;
+        }
+
+        foreach (CatalogTable table in tables)
+        {
+            string[] fields = GetFields(table);
+            string[]? stored = _entries.GetValueOrDefault(GetKey(table.Name));
+            if (stored is not null && !stored.AsSpan(0, 2).SequenceEqual(fields.AsSpan(0, 2)))
+            {
+                sink.RequestSnapshot(table.Name);
+            }
+
+            if (stored is null || !stored.SequenceEqual(fields))
+            {
+                Store(GetKey(table.Name), fields, sink);
+            }
+        }
+    }
+
+    /// <summary>Records that a table changed under a name that is not selected. It needs a snapshot if it gets its name back.</summary>
+    public void MarkIncomplete(uint oid, IChangeSink sink)
+    {
+        string text = $"{oid}";
+        foreach ((string key, string[] fields) in _entries.Where(entry => entry.Value[0] == text && entry.Value[1] != "").ToList())
+        {
+            Store(key, [text, "", .. fields[2..]], sink);
+        }
+    }
+
+    /// <summary>Returns the last known key columns of a table.</summary>
+    public string[] GetKeyColumns(TableName table) => _entries.GetValueOrDefault(GetKey(table))?[2..] ?? [];
+
+    private static string GetKey(TableName table) => Prefix + SqlText.Quote(table);
+
+    private static string[] GetFields(CatalogTable table) => [$"{table.Oid}", table.Membership!, .. table.Key.Select(part => part.Name)];
+
+    private static byte[] Encode(string[] fields) => Encoding.UTF8.GetBytes(string.Join('\0', fields));
+
+    private void Store(string key, string[] fields, IChangeSink sink)
+    {
+        _entries[key] = fields;
+        sink.SetState(key, Encode(fields));
+    }
+}
