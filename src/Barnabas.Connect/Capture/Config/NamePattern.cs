@@ -6,6 +6,9 @@ namespace Barnabas.Connect.Capture.Config;
 /// <summary>A literal name, or a regular expression over a whole name. Both ignore case. Immutable.</summary>
 internal sealed class NamePattern
 {
+    private const RegexOptions Options = RegexOptions.IgnoreCase | RegexOptions.CultureInvariant | RegexOptions.Singleline;
+
+    private readonly string _key;
     private readonly Regex? _expression;
 
     /// <summary>Parses a pattern. It is a regular expression if it contains any of <c>*?+|(){}[]\$^</c>.</summary>
@@ -14,18 +17,17 @@ internal sealed class NamePattern
     /// <exception cref="CaptureException">The regular expression is invalid.</exception>
     public NamePattern(string key, string text)
     {
-        Text = text;
-        if (text.AsSpan().IndexOfAny(@"*?+|(){}[]\$^") < 0)
+        (_key, Text) = (key, text);
+        if (!IsExpression(text))
         {
             return;
         }
 
-        const RegexOptions Options = RegexOptions.IgnoreCase | RegexOptions.CultureInvariant | RegexOptions.Singleline;
         try
         {
             // The anchors would hide unbalanced parentheses such as those of "a)(b".
             _ = new Regex(text, Options);
-            _expression = new Regex($@"\A(?:{text})\z", Options);
+            _expression = Compile($@"\A(?:{text})\z");
         }
         catch (ArgumentException invalid)
         {
@@ -36,6 +38,8 @@ internal sealed class NamePattern
     public string Text { get; }
 
     public bool IsLiteral => _expression is null;
+
+    public static bool IsExpression(string text) => text.AsSpan().ContainsAny(@"*?+|(){}[]\$^");
 
     /// <summary>Splits a list at commas and semicolons, except within the braces of a quantifier such as <c>{1,3}</c>.</summary>
     public static IReadOnlyList<string> SplitList(string? list)
@@ -57,5 +61,30 @@ internal sealed class NamePattern
         return entries;
     }
 
-    public bool IsMatch(string name) => _expression?.IsMatch(name) ?? Text.Equals(name, StringComparison.OrdinalIgnoreCase);
+    /// <exception cref="CaptureException">An expression that needs backtracking exceeds its time limit.</exception>
+    public bool IsMatch(string name)
+    {
+        try
+        {
+            return _expression?.IsMatch(name) ?? Text.Equals(name, StringComparison.OrdinalIgnoreCase);
+        }
+        catch (RegexMatchTimeoutException slow)
+        {
+            throw new CaptureException(
+                $"The expression {Text} of {_key} takes too long to match {name}. Remove its lookarounds and backreferences.", slow);
+        }
+    }
+
+    // Matching takes linear time. Only the backtracking engine supports lookarounds and backreferences, so it gets a time limit.
+    private static Regex Compile(string expression)
+    {
+        try
+        {
+            return new Regex(expression, Options | RegexOptions.NonBacktracking);
+        }
+        catch (NotSupportedException)
+        {
+            return new Regex(expression, Options, TimeSpan.FromSeconds(5));
+        }
+    }
 }

@@ -1,0 +1,103 @@
+using System.Buffers;
+using System.Buffers.Text;
+using System.Globalization;
+using System.Text;
+using System.Text.Unicode;
+using Barnabas.Base.Bytes;
+
+namespace Barnabas.Connect.Capture.Formats;
+
+/// <summary>Writes JSON tokens as UTF-8. Stateless.</summary>
+internal static class JsonText
+{
+    private const int MaxNumberBytes = 40;
+
+    private static readonly SearchValues<byte> Escaped =
+        SearchValues.Create([.. Enumerable.Range(0, ' ').Select(control => (byte)control), (byte)'"', (byte)'\\']);
+
+    /// <summary>Returns a JSON string, for a fragment that is computed once.</summary>
+    public static string Quote(string text)
+    {
+        using var json = new ByteWriter();
+        json.WriteJsonString(text);
+        return Encoding.UTF8.GetString(json.Written);
+    }
+
+    /// <summary>Returns the bytes of <c>"name":</c>.</summary>
+    public static byte[] CreatePropertyName(string name) => Encoding.UTF8.GetBytes(Quote(name) + ":");
+
+    public static void WriteAscii(this ByteWriter json, char character) => json.WriteUInt8((byte)character);
+
+    /// <summary>Ends an object in which a comma follows each property.</summary>
+    public static void CloseObject(this ByteWriter json)
+    {
+        json.Truncate(json.Written[^1] == ',' ? json.Length - 1 : json.Length);
+        json.WriteAscii('}');
+    }
+
+    public static void WriteNumber<T>(this ByteWriter json, T value, ReadOnlySpan<char> format = default)
+        where T : IUtf8SpanFormattable
+    {
+        value.TryFormat(json.Take(MaxNumberBytes), out var length, format, CultureInfo.InvariantCulture);
+        json.Truncate(json.Length - MaxNumberBytes + length);
+    }
+
+    public static void WriteNumberOrNull(this ByteWriter json, long? value)
+    {
+        if (value is { } number)
+        {
+            json.WriteNumber(number);
+        }
+        else
+        {
+            json.WriteSpan("null"u8);
+        }
+    }
+
+    public static void WriteJsonBase64(this ByteWriter json, ReadOnlySpan<byte> bytes)
+    {
+        json.WriteAscii('"');
+        Base64.EncodeToUtf8(bytes, json.Take(Base64.GetMaxEncodedToUtf8Length(bytes.Length)), out _, out _);
+        json.WriteAscii('"');
+    }
+
+    public static void WriteJsonString(this ByteWriter json, string? text)
+    {
+        if (text is null)
+        {
+            json.WriteSpan("null"u8);
+            return;
+        }
+
+        Span<byte> bytes = text.Length <= 128 ? stackalloc byte[3 * 128] : new byte[Encoding.UTF8.GetByteCount(text)];
+        json.WriteJsonString(bytes[..Encoding.UTF8.GetBytes(text, bytes)]);
+    }
+
+    /// <summary>Writes a string. Invalid UTF-8, which a database can store but a JSON parser rejects, becomes U+FFFD.</summary>
+    public static void WriteJsonString(this ByteWriter json, ReadOnlySpan<byte> text)
+    {
+        if (!Utf8.IsValid(text))
+        {
+            text = Encoding.UTF8.GetBytes(Encoding.UTF8.GetString(text));
+        }
+
+        json.WriteAscii('"');
+        for (int next; (next = text.IndexOfAny(Escaped)) >= 0; text = text[(next + 1)..])
+        {
+            json.WriteSpan(text[..next]);
+            if ("\"\\\b\t\n\f\r"u8.IndexOf(text[next]) is >= 0 and var known)
+            {
+                json.WriteAscii('\\');
+                json.WriteUInt8("\"\\btnfr"u8[known]);
+            }
+            else
+            {
+                json.WriteSpan("\\u"u8);
+                json.WriteNumber(text[next], "X4");
+            }
+        }
+
+        json.WriteSpan(text);
+        json.WriteAscii('"');
+    }
+}

@@ -1,0 +1,94 @@
+using Barnabas.Connect.Capture.Config;
+using Barnabas.Connect.Capture.Pipeline;
+using Barnabas.Connect.Capture.Rows;
+using Barnabas.Connect.Capture.Sources;
+
+namespace Barnabas.Connect.Capture.Routing;
+
+/// <summary>Selects the topic and the partitioner of a table, by the default rules or by Canal's. Immutable.</summary>
+/// <param name="settings">The settings. The constructor throws a <see cref="CaptureException"/> for invalid routing.</param>
+internal sealed class Router(CaptureSettings settings)
+{
+    private const int MaxTopicLength = 249;
+
+    private readonly CanalRules? _rules = settings.Canal is null ? null : new CanalRules(settings.Canal);
+
+    /// <summary>The partition of DDL, which includes truncations in Canal's format.</summary>
+    public int DdlPartition => settings.Format == CaptureFormat.Canal ? UnhashedPartition : 0;
+
+    private int UnhashedPartition => settings.Canal is { PartitionHash: null, Partition: { } partition } ? partition : 0;
+
+    /// <summary>Returns the topic of a table's rows and truncations.</summary>
+    /// <exception cref="CaptureException">The topic name is invalid.</exception>
+    public TopicRoute GetTopic(TableName table)
+    {
+        if (_rules is null)
+        {
+            return new TopicRoute(ToTopicName($"{settings.Name}.{table}", table), null);
+        }
+
+        var name = _rules.FindTopic(table) ?? settings.Canal!.Topic ?? settings.Name;
+        return CreateRoute(ToTopicName(settings.Canal!.DynamicTopic is null ? name : name.Replace('.', '_'), table));
+    }
+
+    /// <summary>Returns the topic of a DDL statement. Only Canal's consumers expect DDL among the rows.</summary>
+    public TopicRoute GetDdlTopic(TableName table) =>
+        _rules is not null && settings.Format == CaptureFormat.Canal ? GetTopic(table) : CreateRoute(settings.Name);
+
+    /// <exception cref="CaptureException">A hash column is not captured.</exception>
+    public Partitioner CreatePartitioner(Table table)
+    {
+        if (_rules is null)
+        {
+            return table.Key.Length == 0 ? new Partitioner.Fixed(0) : new Partitioner.ByKey(table);
+        }
+
+        if (_rules.FindHash(table.Name) is not { Columns: { } names })
+        {
+            return new Partitioner.Fixed(GetTablePartition(table.Name));
+        }
+
+        var columns = names.Length == 0 ? table.Key : [.. names.Select(name => FindHashColumn(table, name))];
+        var seed = settings.Canal!.DatabaseHash ? JavaHash.Compute(table.Name.Schema) : 0;
+        var count = GetPartitionCount(table.Name);
+        return columns.Length == 0
+            ? new Partitioner.Fixed(JavaHash.ToPartition(seed, count))
+            : new Partitioner.ByColumns(table, columns, seed, count);
+    }
+
+    /// <summary>Returns every partition that can receive rows of a table, whatever its columns and its key are.</summary>
+    public IEnumerable<int> GetPartitions(TableName table, TopicLayout topic) =>
+        _rules is null || _rules.FindHash(table) is { Columns: not null }
+            ? Enumerable.Range(0, topic.Partitions)
+            : [GetTablePartition(table)];
+
+    private static string ToTopicName(string name, TableName table) => name.Length > MaxTopicLength || name is "." or ".."
+        ? throw new CaptureException(
+            $"The topic name '{name}' of {table} is invalid. Choose a name of at most {MaxTopicLength} characters other than '.' and '..'.")
+        : string.Concat(name.Select(letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '-' ? letter : '_'));
+
+    private static int FindHashColumn(Table table, string name)
+    {
+        var slot = Array.FindIndex(table.Columns, column => column.Name == name);
+        if (slot < 0)
+        {
+            throw new CaptureException(
+                $"canal.mq.partitionHash names the column {name}, which {table.Name} does not have. "
+                + $"Write $pk$, or one of these names in the same case: {string.Join(", ", table.Columns.Select(column => column.Name))}.");
+        }
+
+        return table.Columns[slot].IsExcluded && !table.Key.Contains(slot)
+            ? throw new CaptureException(
+                $"canal.mq.partitionHash names the column {name} of {table.Name}, which columns.exclude removes. Change either setting.")
+            : slot;
+    }
+
+    // The count depends only on the name, because rows and DDL can share a topic, and either may create it.
+    private TopicRoute CreateRoute(string topic) => new(topic, Math.Max(_rules?.GetPartitionCount(topic) ?? 1, UnhashedPartition + 1));
+
+    private int GetPartitionCount(TableName table) => GetTopic(table).Partitions!.Value;
+
+    private int GetTablePartition(TableName table) => _rules!.FindHash(table) is null
+        ? UnhashedPartition
+        : JavaHash.ToPartition(JavaHash.Compute(table.Name), GetPartitionCount(table));
+}
