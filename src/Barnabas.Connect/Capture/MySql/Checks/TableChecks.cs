@@ -1,0 +1,79 @@
+using Barnabas.Connect.Capture.Config;
+using Barnabas.Connect.Capture.MySql.Schema;
+using Barnabas.Connect.Capture.MySql.Wire;
+using Barnabas.Connect.Capture.Rows;
+using Barnabas.Connect.Capture.Sources;
+
+namespace Barnabas.Connect.Capture.MySql.Checks;
+
+/// <summary>Validates the captured tables. Stateless.</summary>
+internal static class TableChecks
+{
+    public static string DescribeSystemVersioning(TableName table) =>
+        $"table {table} is system-versioned, so its binlog mixes history rows with current rows; add the table to tables.exclude";
+
+    public static IEnumerable<Finding> Check(MySqlSession session, CaptureSettings settings, GrantChecks grants)
+    {
+        var tables = Catalog.ListTables(session, settings.Tables);
+        if (tables.Count == 0)
+        {
+            return [new Finding(false, "tables matches no table that the user can see; check the patterns and the privilege SELECT")];
+        }
+
+        string[] databases = [.. tables.Select(table => table.Schema).Distinct()];
+        return
+        [
+            .. CheckBinlogFilters(grants, databases),
+            .. session.IsMariaDb || !settings.TakesSnapshots ? [] : grants.CheckLocks(databases),
+            .. tables.SelectMany(table => Catalog.Describe(session, table) switch
+            {
+                { IsReadable: true } definition => Check(session, definition),
+
+                // The table may have been dropped since it was listed.
+                null when !Catalog.ListTables(session, settings.Tables).Contains(table) => [],
+                _ => [grants.CreateFinding(settings.TakesSnapshots, "SELECT", Catalog.Quote(table))],
+            }),
+        ];
+    }
+
+    private static IEnumerable<Finding> CheckBinlogFilters(GrantChecks grants, string[] databases) =>
+        from status in grants.TryReadBinlogStatus() ?? []
+        from database in databases
+        let option = status[2] is [_, ..] included ? (included.Split(',').Contains(database) ? null : "binlog_do_db")
+            : status[3]?.Split(',').Contains(database) == true ? "binlog_ignore_db" : null
+        where option is not null
+        select new Finding(
+            true, $"{option} keeps database {database} out of the binlog; remove it from the server's option file, and restart the server");
+
+    private static IEnumerable<Finding> Check(MySqlSession session, TableDefinition table)
+    {
+        var quoted = Catalog.Quote(table.Name);
+        if (table.IsSystemVersioned)
+        {
+            yield return new Finding(true, DescribeSystemVersioning(table.Name));
+        }
+
+        if (table.Key.Length == 0)
+        {
+            yield return new Finding(
+                false, $"table {table.Name} has no primary key, so its records have no key and an interrupted snapshot starts again",
+                $"ALTER TABLE {quoted} ADD COLUMN `row_id` BIGINT UNSIGNED NOT NULL AUTO_INCREMENT PRIMARY KEY");
+        }
+
+        if (table.Engine.ToUpperInvariant() is not ("INNODB" or "ROCKSDB"))
+        {
+            yield return new Finding(
+                false, $"table {table.Name} uses the non-transactional engine {table.Engine}, so its snapshot can show a row ahead of "
+                + "the stream",
+                $"ALTER TABLE {quoted} ENGINE=InnoDB");
+        }
+
+        // MySQL logs the effects of foreign keys from version 9.6.
+        if (table.Cascades.Count > 0 && (session.IsMariaDb || session.Version < new Version(9, 6)))
+        {
+            yield return new Finding(
+                false, $"table {table.Name} has a foreign key with {string.Join(" and ", table.Cascades)}, whose changes are missing from "
+                + "the binlog; change these rows in the application, or let consumers follow the parent table");
+        }
+    }
+}

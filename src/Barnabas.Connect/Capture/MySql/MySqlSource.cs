@@ -1,0 +1,145 @@
+using System.IO.Hashing;
+using System.Text;
+using Barnabas.Connect.Capture.Config;
+using Barnabas.Connect.Capture.MySql.Binlog;
+using Barnabas.Connect.Capture.MySql.Checks;
+using Barnabas.Connect.Capture.MySql.Schema;
+using Barnabas.Connect.Capture.MySql.Wire;
+using Barnabas.Connect.Capture.Rows;
+using Barnabas.Connect.Capture.Sources;
+
+namespace Barnabas.Connect.Capture.MySql;
+
+/// <summary>Captures MySQL or MariaDB through the binlog. Each call uses the first host that can serve it. Immutable.</summary>
+internal sealed class MySqlSource(CaptureSettings settings) : ISource
+{
+    private readonly bool _isMariaDb = settings.Source.Kind == SourceKind.MariaDb;
+
+    /// <summary>The interval of the server's heartbeats. The source reconnects after three missed heartbeats.</summary>
+    public TimeSpan HeartbeatInterval { get; init; } = TimeSpan.FromSeconds(3);
+
+    /// <summary>
+    /// The server ID with which the capture reads the binlog. The server disconnects an earlier reader with the same ID, so all
+    /// instances of a capture share the ID, and different captures must not. The derived IDs are far above those that people choose.
+    /// </summary>
+    public uint ReplicaId { get; } = settings.Source.ServerId ?? (1u << 30) | (XxHash32.HashToUInt32(
+        Encoding.UTF8.GetBytes($"{settings.Name} {settings.Kafka.GetValueOrDefault("bootstrap.servers")}")) >> 2);
+
+    // GTIDs identify the history itself, so the identity only has to exclude another kind of database.
+    private string Identity => _isMariaDb ? "MariaDB" : "MySQL";
+
+    public async Task<IReadOnlyList<Finding>> CheckAsync(CancellationToken cancellationToken)
+    {
+        var (findings, failures) = (new List<Finding>(), new List<Exception>());
+        var hosts = settings.Source.Hosts;
+        foreach (var host in hosts)
+        {
+            // The capture uses the first host that responds, so a problem of a later host does not prevent the start.
+            var isFallback = failures.Count < hosts.TakeWhile(other => !ReferenceEquals(other, host)).Count();
+            try
+            {
+                var connector = new ServerConnector(settings.Source, host);
+                var found = await connector.RunAsync(() => Use(connector, Check, cancellationToken));
+                findings.AddRange(found.Select(finding => hosts.Count == 1 ? finding
+                    : finding with { IsError = finding.IsError && !isFallback, Problem = $"{host}: {finding.Problem}" }));
+            }
+            catch (Exception failure) when (failure is SourceUnavailableException or CaptureException)
+            {
+                failures.Add(failure);
+                findings.Add(new Finding(false, $"a failover to {host} would fail: {failure.Message}"));
+            }
+        }
+
+        return failures.Count == hosts.Count ? throw Combine(failures) : findings;
+    }
+
+    public Task<IReadOnlyList<Table>> DescribeTablesAsync(CancellationToken cancellationToken) => TryHostsAsync<IReadOnlyList<Table>>(connector =>
+        Use(connector, session => DescribeTables(session).Select(table => table.ToTable(settings.Tables)).ToList(), cancellationToken));
+
+    public SourcePosition ParsePosition(string text)
+    {
+        try
+        {
+            return new GtidPosition(GtidSet.Parse(text, _isMariaDb));
+        }
+        catch (FormatException error)
+        {
+            var example = _isMariaDb ? "0-1-29" : "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-29";
+            throw new CaptureException($"'{text}' is not a position of {Identity}; use a GTID set such as {example}", error);
+        }
+    }
+
+    public Task<SourceCheckpoint> InitializeAsync(SourcePosition? position, CancellationToken cancellationToken) => TryHostsAsync(connector => Use(
+        connector,
+        session =>
+        {
+            var start = (GtidPosition?)position ?? new GtidPosition(ServerHistory.ReadEnd(session));
+            var state = DescribeTables(session).ToDictionary(
+                table => StoredDetails.GetKey(table.Name), table => new StoredDetails(table.Name, table.Columns).Serialize());
+            var checkpoint = new SourceCheckpoint(Identity, start, state);
+            if (position is not null)
+            {
+                // Only a request for the binlog shows whether MariaDB still has the position.
+                Connect(connector, checkpoint, cancellationToken).Dispose();
+            }
+
+            return checkpoint;
+        },
+        cancellationToken));
+
+    public Task<ISourceSession> ConnectAsync(SourceCheckpoint checkpoint, CancellationToken cancellationToken) => checkpoint.Identity == Identity
+        ? TryHostsAsync<ISourceSession>(connector => Connect(connector, checkpoint, cancellationToken))
+        : throw new CaptureException($"the stored position does not belong to {Identity}; correct source, or {ServerHistory.ResetRemedy}");
+
+    public Task<IReadOnlyList<string>> DeleteAsync(bool execute, CancellationToken cancellationToken) => Task.FromResult<IReadOnlyList<string>>([]);
+
+    private static T Use<T>(ServerConnector connector, Func<MySqlSession, T> work, CancellationToken cancellationToken)
+    {
+        using var session = connector.Open(cancellationToken);
+        return work(session);
+    }
+
+    // A host that is down may be able to continue when it returns, so the capture stops only if every host has rejected it.
+    private static Exception Combine(List<Exception> failures)
+    {
+        var message = string.Join("; ", failures.Select(failure => failure.Message));
+        return failures is [var only] ? only
+            : failures.Exists(failure => failure is SourceUnavailableException) ? new SourceUnavailableException(message, failures[0])
+            : new CaptureException(message, failures[0]);
+    }
+
+    private MySqlSourceSession Connect(ServerConnector connector, SourceCheckpoint checkpoint, CancellationToken cancellationToken) =>
+        new(connector, settings.Tables, checkpoint, ReplicaId, HeartbeatInterval, cancellationToken);
+
+    private List<Finding> Check(MySqlSession session)
+    {
+        if (SettingChecks.CheckVersion(session) is { } tooOld)
+        {
+            return [tooOld];
+        }
+
+        var grants = new GrantChecks(session);
+        return [.. SettingChecks.Check(session, ReplicaId), .. grants.CheckReplication(), .. TableChecks.Check(session, settings, grants)];
+    }
+
+    private IEnumerable<TableDefinition> DescribeTables(MySqlSession session) =>
+        Catalog.ListTables(session, settings.Tables).Select(table => Catalog.Describe(session, table)).OfType<TableDefinition>();
+
+    private async Task<T> TryHostsAsync<T>(Func<ServerConnector, T> work)
+    {
+        var failures = new List<Exception>();
+        foreach (var connector in settings.Source.Hosts.Select(host => new ServerConnector(settings.Source, host)))
+        {
+            try
+            {
+                return await connector.RunAsync(() => work(connector));
+            }
+            catch (Exception failure) when (failure is SourceUnavailableException or CaptureException)
+            {
+                failures.Add(failure);
+            }
+        }
+
+        throw Combine(failures);
+    }
+}

@@ -1,0 +1,113 @@
+using Barnabas.Connect.Capture.MySql.Binlog;
+using Barnabas.Connect.Capture.MySql.Statements;
+using Barnabas.Connect.Capture.Rows;
+using Barnabas.Connect.Capture.Sources;
+
+namespace Barnabas.Connect.Capture.MySql.Streaming;
+
+/// <summary>Converts the statements of a committed transaction into changes. Owned by the stream's thread.</summary>
+internal sealed class SchemaChangePublisher(StreamContext context, TableLayouts layouts, IChangeSink sink)
+{
+    /// <summary>Publishes a DDL or TRUNCATE statement. The change already has the fields of its event.</summary>
+    public void Publish(Change change, QueryEvent query)
+    {
+        var statement = context.Parse(query);
+        (change.Before, change.After, change.Sql, change.Thread, change.RowIndex) = (null, null, query.Sql, query.ThreadId, 0);
+        var captured = statement.Tables.Where(context.IsCaptured).ToList();
+        switch (statement.Kind)
+        {
+            case StatementKind.Truncate:
+                Write(change, captured[0], null);
+                break;
+            case StatementKind.DefineDatabase or StatementKind.DropDatabase:
+                var dropped = statement.Kind == StatementKind.DropDatabase ? layouts.GetTables(statement.Tables[0].Schema) : [];
+                dropped.ForEach(table => Remove(change, table));
+                Write(change, statement.Tables[0], DdlKind.Other);
+                break;
+            case StatementKind.DropTable:
+                foreach (var table in captured)
+                {
+                    Remove(change, table);
+                    Write(change, table, DdlKind.DropTable);
+                }
+
+                break;
+            case StatementKind.RenameTable:
+                PublishRename(change, statement.Tables);
+                break;
+            case StatementKind.CreateTable:
+                if (statement.ReplacesRows)
+                {
+                    Remove(change, captured[0]);
+                }
+
+                layouts.MarkChanged(captured[0]);
+                Write(change, captured[0], DdlKind.CreateTable);
+                break;
+            default:
+                foreach (var table in captured)
+                {
+                    layouts.MarkChanged(table);
+                    Write(change, table, statement.Kind switch
+                    {
+                        StatementKind.CreateIndex => DdlKind.CreateIndex,
+                        StatementKind.DropIndex => DdlKind.DropIndex,
+                        _ => DdlKind.AlterTable,
+                    });
+                    if (statement.ReplacesRows)
+                    {
+                        sink.RequestSnapshot(table);
+                    }
+                }
+
+                break;
+        }
+    }
+
+    private void PublishRename(Change change, IReadOnlyList<TableName> pairs)
+    {
+        // One statement can move tables in a chain or a cycle, so only the final owner of each name matters.
+        var origins = new Dictionary<TableName, TableName>();
+        var vacated = new List<TableName>();
+        foreach (var (from, to) in pairs.Chunk(2).Select(pair => (pair[0], pair[1])))
+        {
+            if (!origins.Remove(from, out var origin))
+            {
+                vacated.Add(origin = from);
+            }
+
+            origins[to] = origin;
+            if (context.IsCaptured(from) || context.IsCaptured(to))
+            {
+                Write(change, context.IsCaptured(to) ? to : from, DdlKind.RenameTable);
+            }
+        }
+
+        vacated.FindAll(table => context.IsCaptured(table) && !origins.ContainsKey(table)).ForEach(table => Remove(change, table));
+        foreach (var (table, origin) in origins.Where(entry => context.IsCaptured(entry.Key)))
+        {
+            layouts.MarkChanged(table);
+            if (table != origin)
+            {
+                sink.RequestSnapshot(table);
+            }
+        }
+    }
+
+    // A later table with this name shares the topic, so the topic must show that the old rows are gone.
+    private void Remove(Change change, TableName table)
+    {
+        layouts.Forget(table);
+        var sql = change.Sql;
+        change.Sql = null;
+        Write(change, table, null);
+        change.Sql = sql;
+    }
+
+    private void Write(Change change, TableName table, DdlKind? kind)
+    {
+        (change.Kind, change.Ddl) = (kind is null ? ChangeKind.Truncate : ChangeKind.Ddl, kind.GetValueOrDefault());
+        change.Table = new Table(table, [], []);
+        sink.WriteAsync(change).Wait();
+    }
+}

@@ -1,0 +1,50 @@
+using Barnabas.Connect.Capture.Config;
+using Barnabas.Connect.Capture.MySql.Binlog;
+using Barnabas.Connect.Capture.MySql.Schema;
+using Barnabas.Connect.Capture.MySql.Statements;
+using Barnabas.Connect.Capture.MySql.Wire;
+using Barnabas.Connect.Capture.Rows;
+
+namespace Barnabas.Connect.Capture.MySql.Streaming;
+
+/// <summary>The properties of a server and of a capture that determine what an event means. Immutable.</summary>
+/// <param name="connector">Opens further sessions to the server.</param>
+/// <param name="session">A session from which the constructor reads the server's properties.</param>
+/// <param name="filter">The capture's tables and columns.</param>
+/// <param name="cancellationToken">Ends the stream.</param>
+internal sealed class StreamContext(ServerConnector connector, MySqlSession session, TableFilter filter, CancellationToken cancellationToken)
+{
+    private readonly bool _storesLowerCaseNames = session.QueryValue("SELECT @@lower_case_table_names") == "1";
+
+    public bool IsMariaDb { get; } = session.IsMariaDb;
+
+    public Collations Collations { get; } = Collations.Load(session);
+
+    public TableFilter Filter { get; } = filter;
+
+    public bool IsCaptured(TableName table) => Catalog.IsCaptured(Filter, table);
+
+    /// <summary>Returns the meaning of a statement, with the tables in the spelling that table maps have.</summary>
+    public Statement Parse(QueryEvent query)
+    {
+        var statement = StatementParser.Parse(query.Sql, query.Database, query.SqlMode, IsMariaDb);
+        return !_storesLowerCaseNames ? statement : statement with
+        {
+            Tables = [.. statement.Tables.Select(table => new TableName(table.Schema.ToLowerInvariant(), table.Name.ToLowerInvariant()))],
+        };
+    }
+
+    /// <summary>Runs queries in a new session. The stream needs one so rarely that an open session would time out.</summary>
+    public T Query<T>(Func<MySqlSession, T> queries)
+    {
+        try
+        {
+            using var opened = connector.Open(cancellationToken);
+            return queries(opened);
+        }
+        catch (Exception error) when (ServerConnector.IsServerFailure(error))
+        {
+            throw connector.Convert(error);
+        }
+    }
+}

@@ -1,0 +1,103 @@
+using Barnabas.Connect.Capture.MySql.Binlog;
+using Barnabas.Connect.Capture.MySql.Checks;
+using Barnabas.Connect.Capture.MySql.Schema;
+using Barnabas.Connect.Capture.Rows;
+using Barnabas.Connect.Capture.Sources;
+
+namespace Barnabas.Connect.Capture.MySql.Streaming;
+
+/// <summary>
+/// The current layout of each captured table. The columns come from the table map, and the catalog only adds details to them. Owned by
+/// the stream's thread.
+/// </summary>
+internal sealed class TableLayouts(StreamContext context, IReadOnlyDictionary<string, byte[]> state, IChangeSink sink)
+{
+    private readonly Dictionary<TableName, StoredDetails> _details = StoredDetails.ReadAll(state).ToDictionary(details => details.Table);
+    private readonly Dictionary<TableName, (TableMap Map, RowLayout? Layout)> _layouts = [];
+
+    /// <summary>Returns the layout for a table map event, or null for a sequence. It is the same until the table changes.</summary>
+    public RowLayout? Get(TableMap map, in BinlogEvent source)
+    {
+        var name = new TableName(map.Database, map.Name);
+        if (!_layouts.TryGetValue(name, out var known) || !known.Map.Matches(source))
+        {
+            _layouts[name] = known = (map, Create(name, map.ReadColumns(context.Collations, context.IsMariaDb)));
+        }
+
+        return known.Layout;
+    }
+
+    /// <summary>Notes that DDL has created or changed a table.</summary>
+    public void MarkChanged(TableName table)
+    {
+        _layouts.Remove(table);
+        Store(new StoredDetails(table, _details.GetValueOrDefault(table)?.Columns ?? [], IsOutdated: true));
+    }
+
+    /// <summary>Notes that a table no longer exists.</summary>
+    public void Forget(TableName table)
+    {
+        _layouts.Remove(table);
+        _details.Remove(table);
+        sink.SetState(StoredDetails.GetKey(table), null);
+    }
+
+    /// <summary>Returns the captured tables that a database has at the stream's position.</summary>
+    public List<TableName> GetTables(string database) =>
+        [.. _details.Keys.Where(table => table.Schema == database && context.IsCaptured(table)).OrderBy(table => table.Name, StringComparer.Ordinal)];
+
+    private RowLayout? Create(TableName name, BinlogColumn[] logged)
+    {
+        var details = _details.GetValueOrDefault(name);
+        var candidates = details?.Columns ?? [];
+        var isOutdated = details?.IsOutdated ?? true;
+        if (isOutdated)
+        {
+            var current = context.Query(session => Catalog.Describe(session, name));
+            if (current is { IsSequence: true })
+            {
+                return null;
+            }
+
+            candidates = current is { IsSystemVersioned: true }
+                ? throw new CaptureException(TableChecks.DescribeSystemVersioning(name))
+                : [.. current?.Columns ?? [], .. candidates];
+        }
+
+        var byName = candidates.ToLookup(definition => definition.Name);
+        var (columns, used) = (new List<Column>(), new List<ColumnDefinition>());
+        foreach (var column in logged)
+        {
+            var definition = byName[column.Name].FirstOrDefault(candidate => candidate.TryRefine(column) is not null);
+            if (definition is not null)
+            {
+                used.Add(definition);
+            }
+            else if (context.IsMariaDb && column.Name.StartsWith("DB_ROW_HASH_", StringComparison.Ordinal) && column.Type == FieldType.BigInt)
+            {
+                // MariaDB appends these hidden columns for unique indexes on long values.
+                break;
+            }
+            else if (context.IsMariaDb && ColumnDefinition.HasOldTimeFormat(column))
+            {
+                throw new BinlogException($"column {column.Name} of {name} has MariaDB 5.3's time format, and its precision is unknown");
+            }
+
+            columns.Add(
+                (definition?.TryRefine(column) ?? column.ToColumn()) with { IsExcluded = context.Filter.ExcludesColumn(name, column.Name) });
+        }
+
+        if (isOutdated)
+        {
+            Store(new StoredDetails(name, used));
+        }
+
+        return new RowLayout(logged, new Table(name, [.. columns], BinlogColumn.GetKey(logged)));
+    }
+
+    private void Store(StoredDetails details)
+    {
+        _details[details.Table] = details;
+        sink.SetState(StoredDetails.GetKey(details.Table), details.Serialize());
+    }
+}

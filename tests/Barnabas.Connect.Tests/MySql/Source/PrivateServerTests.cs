@@ -1,0 +1,192 @@
+using Barnabas.Connect.Capture.Config;
+using Barnabas.Connect.Capture.MySql;
+using Barnabas.Connect.Capture.MySql.Streaming;
+using Barnabas.Connect.Capture.Sources;
+using Barnabas.Connect.Tests.MySql.Wire;
+using Barnabas.Shared;
+
+namespace Barnabas.Connect.Tests.MySql.Source;
+
+/// <summary>Servers for tests that affect every capture of a server. Their defaults are unusual on purpose. Owned by one collection.</summary>
+public sealed class PrivateServers : IDisposable
+{
+    private readonly Dictionary<MySqlFlavor, MySqlServer> _servers = [];
+
+    internal MySqlServer this[MySqlFlavor flavor] => _servers.TryGetValue(flavor, out var server) ? server : _servers[flavor] = new(
+        flavor, "--default-time-zone=-03:30", "--transaction-isolation=READ-COMMITTED", "--sql-mode=PAD_CHAR_TO_FULL_LENGTH,ANSI_QUOTES");
+
+    public void Dispose() => _servers.Values.ToList().ForEach(server => server.Dispose());
+}
+
+[CollectionDefinition(nameof(PrivateServers))]
+public sealed class PrivateServersDefinition : ICollectionFixture<PrivateServers>;
+
+[Collection(nameof(PrivateServers))]
+[Trait("Category", "Slow")]
+public sealed class PrivateServerTests(PrivateServers servers)
+{
+    private const string Table = "CREATE TABLE t (id INT PRIMARY KEY, secret LONGTEXT); CREATE TABLE other (id INT);";
+    private const string Reset = "reset FILE --to snapshot";
+
+    public static TheoryData<MySqlFlavor> Flavors => [MySqlFlavor.MariaDb, MySqlFlavor.MySql];
+
+    [Theory]
+    [MemberData(nameof(Flavors))]
+    public Task Server_time_zone_and_sql_mode_do_not_change_a_value(MySqlFlavor flavor) =>
+        SnapshotTests.CompareEveryTypeAsync(servers[flavor]);
+
+    // https://github.com/zendesk/maxwell/pull/1358
+    [Theory]
+    [MemberData(nameof(Flavors))]
+    public async Task Xa_rows_are_delivered_at_the_commit_also_after_a_restart(MySqlFlavor flavor)
+    {
+        var database = new TestDatabase(servers[flavor], Table);
+        SourceCheckpoint checkpoint;
+        await using (var stream = await database.StreamAsync())
+        {
+            Prepare(database, "'z','é',3", "INSERT INTO t VALUES (1, REPEAT('x', 1500000)), (2, '')");
+            Prepare(database, "'undone'", "INSERT INTO t VALUES (3, '')");
+            Prepare(database, "'empty'", "INSERT INTO other VALUES (1)");
+            Assert.Equal(
+                ["Insert t 4,excluded"], stream.Run("XA START 'one'; INSERT INTO t VALUES (4, ''); XA END 'one'; XA COMMIT 'one' ONE PHASE"));
+            checkpoint = stream.Checkpoint;
+        }
+
+        await using var resumed = await database.StreamAsync(checkpoint);
+        Assert.Equal(
+            ["Insert t 5,excluded", "Insert t 1,excluded", "Insert t 2,excluded"],
+            resumed.Run("XA ROLLBACK 'undone'; INSERT INTO t VALUES (5, ''); XA COMMIT 'z','é',3; XA COMMIT 'empty'"));
+        Assert.DoesNotContain(resumed.Checkpoint.State.Keys, key => key.StartsWith("xa:"));
+    }
+
+    [Theory]
+    [MemberData(nameof(Flavors))]
+    public async Task Xa_transaction_that_was_prepared_before_the_start_causes_a_snapshot(MySqlFlavor flavor)
+    {
+        var database = new TestDatabase(servers[flavor], Table);
+        Prepare(database, "'early'", "INSERT INTO t VALUES (1, '')");
+        Assert.Equal(["Snapshot t"], await database.CaptureAsync("XA COMMIT 'early'"));
+    }
+
+    [Fact]
+    public async Task Xa_transaction_beyond_the_limit_stops_the_capture()
+    {
+        var database = new TestDatabase(servers[MySqlFlavor.MariaDb], "CREATE TABLE t (v LONGBLOB)");
+        await using var stream = await database.StreamAsync();
+        Prepare(database, "'big'", $"INSERT INTO t VALUES (REPEAT('x', {PreparedTransactions.MaxBytes}))");
+        database.Run("XA ROLLBACK 'big'");
+        Assert.Matches($@"table {database.Name}\.t.*32 MiB.*{Reset}", await stream.WaitForFailureAsync<CaptureException>());
+    }
+
+    // https://github.com/zendesk/maxwell/issues/345
+    [Theory]
+    [InlineData(MySqlFlavor.MariaDb, "binlog_format=STATEMENT", "binlog_format=ROW")]
+    [InlineData(MySqlFlavor.MySql, "binlog_format=STATEMENT", "binlog_format=ROW")]
+    [InlineData(MySqlFlavor.MariaDb, "binlog_row_image=MINIMAL", "binlog_row_image=FULL")]
+    [InlineData(MySqlFlavor.MySql, "binlog_row_image=NOBLOB", "binlog_row_image=FULL")]
+    public async Task Session_that_does_not_log_whole_rows_stops_the_capture(MySqlFlavor flavor, string setting, string remedy)
+    {
+        var database = new TestDatabase(servers[flavor], Table + "INSERT INTO t VALUES (1, 'a')");
+        var session = $"SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ; SET {setting};";
+        await using var stream = await database.StreamAsync();
+        Assert.Empty(stream.Run(session + "INSERT INTO other SELECT id FROM t; DELETE FROM other"));
+        Assert.Equal(setting.Contains("STATEMENT") ? 1 : 0, stream.Warnings.Count);
+
+        database.Run(session + "UPDATE t SET id=2");
+        Assert.Matches($@"transaction \S+ changes table {database.Name}\.t.*{remedy}.*{Reset}", await stream.WaitForFailureAsync<CaptureException>());
+        Assert.Empty(stream.TakeLines());
+    }
+
+    // https://github.com/alibaba/canal/issues/236, https://github.com/alibaba/canal/issues/1010
+    [Theory]
+    [MemberData(nameof(Flavors))]
+    public async Task Purged_binlog_stops_a_capture_but_not_a_first_start(MySqlFlavor flavor)
+    {
+        var database = new TestDatabase(servers[flavor], Table);
+        var old = await database.Source.InitializeAsync(null, default);
+        database.Run("INSERT INTO t VALUES (1, ''); FLUSH BINARY LOGS");
+        Polling.Until(() => database.Run($"PURGE BINARY LOGS TO '{database.Run("SHOW BINARY LOGS")[^1].Split('|')[0]}'; SHOW BINARY LOGS").Length == 1);
+
+        var failure = await Assert.ThrowsAsync<CaptureException>(() => database.Source.ConnectAsync(old, default));
+        Assert.Matches($"purged the binlog after position '{old.Position}'.*{Reset}", failure.Message);
+        await Assert.ThrowsAsync<CaptureException>(() => database.Source.InitializeAsync(old.Position, default));
+        Assert.Equal(["Insert t 2,excluded"], await database.CaptureAsync("INSERT INTO t VALUES (2, '')"));
+    }
+
+    [Fact]
+    public async Task Frozen_server_is_detected_by_its_missing_heartbeats()
+    {
+        var database = new TestDatabase(servers[MySqlFlavor.MariaDb], Table);
+        var source = new MySqlSource(database.Settings) { HeartbeatInterval = TimeSpan.FromMilliseconds(100) };
+        var start = await source.InitializeAsync(null, default);
+        database.Run("INSERT INTO t VALUES (1, '')");
+        await using var stream = new RecordedStream(database, await source.ConnectAsync(start, default), start);
+        Polling.Until(() => stream.Checkpoint.Position != start.Position || stream.HasEnded);
+        database.Server.Freeze();
+        try
+        {
+            Assert.Contains("did not respond", await stream.WaitForFailureAsync<SourceUnavailableException>());
+        }
+        finally
+        {
+            database.Server.Thaw();
+        }
+    }
+
+    // https://github.com/go-mysql-org/go-mysql/issues/731
+    [Theory]
+    [MemberData(nameof(Flavors))]
+    public async Task Failover_continues_by_gtid_and_rejects_a_server_that_lacks_transactions(MySqlFlavor flavor)
+    {
+        var database = new TestDatabase(servers[flavor]);
+        var primary = database.Server;
+        using var replica = new MySqlServer(flavor);
+        replica.Query($"SET sql_log_bin=0; CREATE DATABASE {database.Name};" + (primary.IsMariaDb
+            ? $"SET GLOBAL gtid_slave_pos='{database.GetEnd()}'; CHANGE MASTER TO MASTER_HOST='127.0.0.1', MASTER_PORT={primary.Port}, "
+                + $"MASTER_USER='{MySqlServer.User}', MASTER_PASSWORD='{MySqlServer.Password}', MASTER_USE_GTID=slave_pos; START REPLICA"
+            : $"SET GLOBAL gtid_purged='{database.GetEnd()}'; CHANGE REPLICATION SOURCE TO SOURCE_HOST='127.0.0.1', SOURCE_SSL=1, "
+                + $"SOURCE_PORT={primary.Port}, SOURCE_USER='{MySqlServer.User}', SOURCE_PASSWORD='{MySqlServer.Password}', "
+                + "SOURCE_AUTO_POSITION=1; START REPLICA"));
+        SourceHost[] hosts = [new("127.0.0.1", primary.Port), new("127.0.0.1", replica.Port)];
+        void UseHosts(params SourceHost[] list) =>
+            database.Settings = database.Settings with { Source = database.Settings.Source with { Hosts = list } };
+
+        UseHosts(hosts);
+        SourceCheckpoint replicated, ahead;
+        await using (var stream = await database.StreamAsync())
+        {
+            stream.Run(Table + "INSERT INTO t VALUES (1, '')");
+            replicated = stream.Checkpoint;
+            database.Run("INSERT INTO t VALUES (2, '')");
+            Polling.Until(() => database.GetEnd(replica).Contains(database.GetEnd()));
+            replica.Query("STOP REPLICA");
+            stream.Run("INSERT INTO t VALUES (3, '')");
+            ahead = stream.Checkpoint;
+        }
+
+        // The promoted replica never received row 3. On MariaDB, it reuses and passes that transaction's number.
+        replica.Query("INSERT INTO t VALUES (4, ''); INSERT INTO t VALUES (5, '')", database.Name);
+        UseHosts(hosts[0] with { Port = Ports.Take() }, hosts[1]);
+        Assert.Contains(await database.Source.CheckAsync(default), finding => finding.Problem.Contains("a failover to"));
+        await using (var stream = await database.StreamAsync(replicated))
+        {
+            Assert.Equal($"{hosts[1]}", stream.Session.Server);
+            Assert.Equal(["Insert t 2,excluded", "Insert t 4,excluded", "Insert t 5,excluded"], stream.CatchUp(replica));
+            Assert.Equal(4, (await SnapshotTests.ReadAsync(stream, database.GetName("t"))).Rows.Count);
+        }
+
+        // The capture waits while the host that has row 3 may return.
+        var waiting = await Assert.ThrowsAsync<SourceUnavailableException>(() => database.Source.ConnectAsync(ahead, default));
+        Assert.Contains($"{hosts[1]} lacks transactions", waiting.Message);
+        UseHosts(hosts[1]);
+        Assert.Contains(Reset, (await Assert.ThrowsAsync<CaptureException>(() => database.Source.ConnectAsync(ahead, default))).Message);
+    }
+
+    // The server detaches a prepared transaction from its session only after the session has ended.
+    private static void Prepare(TestDatabase database, string xid, string sql)
+    {
+        var id = database.Run($"XA START {xid}; {sql}; XA END {xid}; XA PREPARE {xid}; SELECT CONNECTION_ID()")[0];
+        using var session = database.Server.OpenSession();
+        Polling.Until(() => session.QueryValue($"SELECT 1 FROM information_schema.processlist WHERE id={id}") is null);
+    }
+}
