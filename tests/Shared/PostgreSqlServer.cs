@@ -17,19 +17,34 @@ internal sealed class PostgreSqlServer : IDisposable
 
     private readonly string _folder = Path.Join(Path.GetTempPath(), "barnabas-postgresql-" + Path.GetRandomFileName());
 
+    private readonly string[] _settings;
+
     /// <summary>Creates and starts a server.</summary>
     /// <param name="settings">Settings without spaces, such as <c>wal_level=logical</c>.</param>
     public PostgreSqlServer(params string[] settings)
+        : this(settings, primary: null)
     {
+    }
+
+    private PostgreSqlServer(string[] settings, PostgreSqlServer? primary)
+    {
+        _settings = settings;
         AppDomain.CurrentDomain.ProcessExit += OnProcessExit;
         try
         {
-            Run("initdb", "-D", _folder, "-U", User, "-E", "UTF8", "--locale=C", "--no-sync",
-                "--auth-local=trust", "--auth-host=scram-sha-256");
-            string[] all = ["listen_addresses=127.0.0.1", $"port={Port}", $"unix_socket_directories={_folder}", "fsync=off", .. settings];
-            Run("pg_ctl", "start", "-D", _folder, "-w", "-t", $"{Polling.Limit.TotalSeconds}", "-l", Path.Join(_folder, "log"),
-                "-o", string.Join(' ', all.Select(setting => $"-c {setting}")));
-            Query($"ALTER ROLE {User} PASSWORD '{Password}'");
+            if (primary is null)
+            {
+                Run("initdb", "-D", _folder, "-U", User, "-E", "UTF8", "--locale=C", "--no-sync",
+                    "--auth-local=trust", "--auth-host=scram-sha-256");
+                Start();
+                Query($"ALTER ROLE {User} PASSWORD '{Password}'");
+            }
+            else
+            {
+                Run("pg_basebackup", "-D", _folder, "-d", $"host={primary._folder} port={primary.Port} user={User} dbname=postgres",
+                    "--write-recovery-conf", "--checkpoint=fast", "--no-sync");
+                Start();
+            }
         }
         catch
         {
@@ -59,6 +74,23 @@ internal sealed class PostgreSqlServer : IDisposable
         Run("psql", "-h", _folder, "-p", $"{Port}", "-U", User, "-d", database, "-XqAt", "-v", "ON_ERROR_STOP=1", "-c", sql)
             .Split('\n', StringSplitOptions.RemoveEmptyEntries);
 
+    /// <summary>Creates and starts a streaming replica, which the caller owns.</summary>
+    public PostgreSqlServer CreateStandby() => new(_settings, this);
+
+    /// <summary>Stops the server as a crash does, and starts it again.</summary>
+    /// <param name="asStandby">True to start in recovery, so that <c>pg_promote()</c> begins a new timeline.</param>
+    public void Restart(bool asStandby = false)
+    {
+        if (asStandby)
+        {
+            // The server writes the file, so that its account owns it.
+            Query($"COPY (SELECT) TO '{Path.Join(_folder, "standby.signal")}'");
+        }
+
+        Run("pg_ctl", "stop", "-D", _folder, "-m", "immediate", "-w");
+        Start();
+    }
+
     public void Dispose()
     {
         AppDomain.CurrentDomain.ProcessExit -= OnProcessExit;
@@ -74,6 +106,13 @@ internal sealed class PostgreSqlServer : IDisposable
     }
 
     private void OnProcessExit(object? sender, EventArgs arguments) => Dispose();
+
+    private void Start()
+    {
+        string[] all = ["listen_addresses=127.0.0.1", $"port={Port}", $"unix_socket_directories={_folder}", "fsync=off", .. _settings];
+        Run("pg_ctl", "start", "-D", _folder, "-w", "-t", $"{Polling.Limit.TotalSeconds}", "-l", Path.Join(_folder, "log"),
+            "-o", string.Join(' ', all.Select(setting => $"-c {setting}")));
+    }
 
     private string Run(string program, params string[] arguments)
     {

@@ -8,7 +8,7 @@ namespace Barnabas.Connect.Capture.PostgreSql;
 /// <summary>The names of a capture's objects on the server. Immutable.</summary>
 internal sealed class ObjectNames
 {
-    private const int LengthMax = 63;
+    private const int MaxLength = 63;
     private const int HashLength = 8;
 
     /// <exception cref="CaptureException">A name in the settings is invalid.</exception>
@@ -19,10 +19,10 @@ internal sealed class ObjectNames
         Application = Derive("barnabas capture ", Slot);
 
         // The replication protocol takes this name unquoted.
-        if (Slot.Length is 0 or > LengthMax || !Slot.All(IsSlotCharacter) || char.IsAsciiDigit(Slot[0]))
+        if (Slot.Length is 0 or > MaxLength || !Slot.All(IsSlotCharacter) || char.IsAsciiDigit(Slot[0]))
         {
             throw new CaptureException(
-                $"source.slot is '{Slot}'. Use at most {LengthMax} lowercase letters, digits and underscores, and start with a letter.");
+                $"source.slot is '{Slot}'. Use at most {MaxLength} lowercase letters, digits and underscores, and start with a letter.");
         }
     }
 
@@ -36,14 +36,14 @@ internal sealed class ObjectNames
     /// <summary>Appends a hash to a name that must be changed, so that <c>a-b</c> and <c>a.b</c> do not share a slot.</summary>
     private static string Derive(string prefix, string name)
     {
-        if (name.All(IsSlotCharacter) && prefix.Length + name.Length <= LengthMax)
+        if (name.All(IsSlotCharacter) && prefix.Length + name.Length <= MaxLength)
         {
             return prefix + name;
         }
 
         string text = prefix + string.Concat(name.ToLowerInvariant().Select(letter => IsSlotCharacter(letter) ? letter : '_'));
         string hash = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(name)))[..HashLength];
-        return $"{text[..Math.Min(text.Length, LengthMax - HashLength - 1)]}_{hash}";
+        return $"{text[..Math.Min(text.Length, MaxLength - HashLength - 1)]}_{hash}";
     }
 
     private static bool IsSlotCharacter(char letter) => letter is (>= 'a' and <= 'z') or (>= '0' and <= '9') or '_';

@@ -12,7 +12,7 @@ namespace Barnabas.Connect.Capture.PostgreSql;
 /// <summary>The stream's connection to one primary, and a connection for queries. Owned by the pipeline.</summary>
 internal sealed class PostgreSqlSession : ISourceSession
 {
-    private static readonly TimeSpan SnapshotWaitMax = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan MaxSnapshotWait = TimeSpan.FromMinutes(2);
 
     private readonly QueryConnection _connection;
     private readonly WalConnection _wal;
@@ -36,20 +36,21 @@ internal sealed class PostgreSqlSession : ISourceSession
 
     /// <summary>Verifies that the server can continue from a checkpoint. The session then owns the connection.</summary>
     public static async Task<PostgreSqlSession> OpenAsync(
-        QueryConnection connection, CaptureSettings settings, ObjectNames names, SourceCheckpoint checkpoint, CancellationToken cancel)
+        QueryConnection connection, CaptureSettings settings, ObjectNames names, SourceCheckpoint checkpoint,
+        CancellationToken cancellationToken)
     {
         var slot = new ReplicationSlot(connection, names);
-        await slot.EvictPredecessorAsync(cancel);
+        await slot.EvictPredecessorAsync(cancellationToken);
 
         // Decoding may wait for a lock on a system catalog, and has no reason to give up early.
-        WalConnection wal = await WalConnection.OpenAsync(connection.Endpoint, TimeSpan.Zero, cancel);
+        WalConnection wal = await WalConnection.OpenAsync(connection.Endpoint, TimeSpan.Zero, cancellationToken);
         try
         {
             var session = new PostgreSqlSession(connection, wal, settings, names, checkpoint)
             {
-                _newTimeline = await ServerHistory.VerifyAsync(wal, connection.Endpoint, checkpoint, cancel),
+                _newTimeline = await ServerHistory.VerifyAsync(wal, connection.Endpoint, checkpoint, cancellationToken),
             };
-            await slot.VerifyAsync(session._start, cancel);
+            await slot.VerifyAsync(session._start, cancellationToken);
             wal.Subscribe(names, session._start);
             return session;
         }
@@ -60,7 +61,7 @@ internal sealed class PostgreSqlSession : ISourceSession
         }
     }
 
-    public async Task StreamAsync(IChangeSink sink, CancellationToken cancel)
+    public async Task StreamAsync(IChangeSink sink, CancellationToken cancellationToken)
     {
         _warnings.Attach(sink);
         if (_newTimeline is not null)
@@ -71,7 +72,7 @@ internal sealed class PostgreSqlSession : ISourceSession
         var relations = new RelationCache(_connection, _settings.Tables, _names.Publication, _ledger);
         try
         {
-            await new ChangeStream(_wal, relations, _ledger, sink, _warnings, _start).RunAsync(cancel);
+            await new ChangeStream(_wal, relations, _ledger, sink, _warnings, _start).RunAsync(cancellationToken);
         }
         catch (CaptureException failure) when (CallGuard.HasState(failure, PostgresErrorCodes.UndefinedObject))
         {
@@ -82,25 +83,27 @@ internal sealed class PostgreSqlSession : ISourceSession
 
     public void Confirm(SourcePosition position) => _wal.Confirm((LsnPosition)position);
 
-    public async Task<IReadOnlyList<TableName>> ListTablesAsync(CancellationToken cancel)
+    public async Task<IReadOnlyList<TableName>> ListTablesAsync(CancellationToken cancellationToken)
     {
-        List<CatalogTable> tables = await new Publication(_connection, _settings, _names.Publication).UpdateAsync(_warnings.Warn, cancel);
+        List<CatalogTable> tables =
+            await new Publication(_connection, _settings, _names.Publication).UpdateAsync(_warnings.Warn, cancellationToken);
         _ledger.Report(tables);
         return tables.ConvertAll(table => table.Name);
     }
 
-    public async Task<ISnapshotView?> OpenSnapshotAsync(IReadOnlyList<TableName> tables, CancellationToken cancel)
+    public async Task<ISnapshotView?> OpenSnapshotAsync(IReadOnlyList<TableName> tables, CancellationToken cancellationToken)
     {
         try
         {
-            SnapshotView? view = await SnapshotView.OpenAsync(_connection, _settings.Tables, _names, tables, _snapshotWait, cancel);
+            SnapshotView? view =
+                await SnapshotView.OpenAsync(_connection, _settings.Tables, _names, tables, _snapshotWait, cancellationToken);
             _snapshotWait = Endpoint.LockTimeout;
             return view;
         }
         catch (SourceUnavailableException failure) when (CallGuard.HasState(failure, PostgresErrorCodes.LockNotAvailable))
         {
             // The stream waits during an attempt, so the first ones are short. Long transactions that overlap need a longer one.
-            _snapshotWait = TimeSpan.FromTicks(Math.Min(2 * _snapshotWait.Ticks, SnapshotWaitMax.Ticks));
+            _snapshotWait = TimeSpan.FromTicks(Math.Min(2 * _snapshotWait.Ticks, MaxSnapshotWait.Ticks));
             _warnings.Warn("The snapshot waits for open write transactions to end. See pg_stat_activity and pg_prepared_xacts.");
         }
         catch (SourceUnavailableException failure) when (CallGuard.HasState(
@@ -112,8 +115,8 @@ internal sealed class PostgreSqlSession : ISourceSession
         return null;
     }
 
-    public async Task<long?> GetRetainedBytesAsync(CancellationToken cancel) =>
-        (await new ReplicationSlot(_connection, _names).ReadAsync(cancel))?.RetainedBytes;
+    public async Task<long?> GetRetainedBytesAsync(CancellationToken cancellationToken) =>
+        (await new ReplicationSlot(_connection, _names).ReadAsync(cancellationToken))?.RetainedBytes;
 
     public async ValueTask DisposeAsync() =>
         await Task.WhenAll(_wal.DisposeAsync().AsTask(), _connection.DisposeAsync().AsTask());

@@ -20,83 +20,87 @@ internal sealed class PostgreSqlSource(CaptureSettings settings) : ISource
 
     public SourcePosition ParsePosition(string text) => LsnPosition.Parse(text);
 
-    public Task<IReadOnlyList<Finding>> CheckAsync(CancellationToken cancel) => RunOnPrimaryAsync<IReadOnlyList<Finding>>(
-        async connection => await new ServerCheck(connection, settings, _names).RunAsync(cancel), cancel);
+    public Task<IReadOnlyList<Finding>> CheckAsync(CancellationToken cancellationToken) => RunOnPrimaryAsync<IReadOnlyList<Finding>>(
+        async connection => await new ServerCheck(connection, settings, _names).RunAsync(cancellationToken), cancellationToken);
 
-    public Task<IReadOnlyList<Table>> DescribeTablesAsync(CancellationToken cancel) => RunOnPrimaryAsync<IReadOnlyList<Table>>(
+    public Task<IReadOnlyList<Table>> DescribeTablesAsync(CancellationToken cancellationToken) => RunOnPrimaryAsync<IReadOnlyList<Table>>(
         async connection =>
         {
             var catalog = new TableCatalog(connection, settings.Tables, _names.Publication);
             var types = new TypeCatalog(connection);
             List<Table> tables = [];
-            foreach (CatalogTable table in await catalog.ListAsync(cancel))
+            foreach (CatalogTable table in await catalog.ListAsync(cancellationToken))
             {
-                tables.Add((await catalog.DescribeAsync(table, types, cancel)).Table);
+                tables.Add((await catalog.DescribeAsync(table, types, cancellationToken)).Table);
             }
 
             return tables;
         },
-        cancel);
+        cancellationToken);
 
-    public Task<SourceCheckpoint> InitializeAsync(SourcePosition? position, CancellationToken cancel) =>
-        RunOnPrimaryAsync(connection => InitializeAsync(connection, (LsnPosition?)position, cancel), cancel);
+    public Task<SourceCheckpoint> InitializeAsync(SourcePosition? position, CancellationToken cancellationToken) =>
+        RunOnPrimaryAsync(connection => InitializeAsync(connection, (LsnPosition?)position, cancellationToken), cancellationToken);
 
-    public Task<ISourceSession> ConnectAsync(SourceCheckpoint checkpoint, CancellationToken cancel) => TryHostsAsync<ISourceSession>(
+    public Task<ISourceSession> ConnectAsync(SourceCheckpoint checkpoint, CancellationToken cancellationToken) =>
+        TryHostsAsync<ISourceSession>(
         _names.Application,
-        async connection => await PostgreSqlSession.OpenAsync(connection, settings, _names, checkpoint, cancel),
-        cancel);
+        async connection => await PostgreSqlSession.OpenAsync(connection, settings, _names, checkpoint, cancellationToken),
+        cancellationToken);
 
-    public Task<IReadOnlyList<string>> DeleteAsync(bool execute, CancellationToken cancel) => RunOnPrimaryAsync<IReadOnlyList<string>>(
+    public Task<IReadOnlyList<string>> DeleteAsync(bool execute, CancellationToken cancellationToken) =>
+        RunOnPrimaryAsync<IReadOnlyList<string>>(
         async connection =>
         {
             List<string> objects = [];
-            if (await new ReplicationSlot(connection, _names).DropAsync(execute, cancel))
+            if (await new ReplicationSlot(connection, _names).DropAsync(execute, cancellationToken))
             {
                 objects.Add($"replication slot {_names.Slot}");
             }
 
-            if (await new Publication(connection, settings, _names.Publication).DropAsync(execute, cancel))
+            if (await new Publication(connection, settings, _names.Publication).DropAsync(execute, cancellationToken))
             {
                 objects.Add($"publication {_names.Publication}");
             }
 
             return objects;
         },
-        cancel);
+        cancellationToken);
 
-    private async Task<SourceCheckpoint> InitializeAsync(QueryConnection connection, LsnPosition? position, CancellationToken cancel)
+    private async Task<SourceCheckpoint> InitializeAsync(
+        QueryConnection connection, LsnPosition? position, CancellationToken cancellationToken)
     {
         var slot = new ReplicationSlot(connection, _names);
-        if (await slot.ReadAsync(cancel) is { IsCompatible: false })
+        if (await slot.ReadAsync(cancellationToken) is { IsCompatible: false })
         {
             throw new CaptureException($"Cannot start, because {slot.DescribeForeign()}.");
         }
 
         ReplicationSystemIdentification server;
-        await using (WalConnection wal = await WalConnection.OpenAsync(connection.Endpoint, Endpoint.LockTimeout, cancel))
+        await using (WalConnection wal = await WalConnection.OpenAsync(connection.Endpoint, Endpoint.LockTimeout, cancellationToken))
         {
-            server = await wal.IdentifyAsync(cancel);
+            server = await wal.IdentifyAsync(cancellationToken);
         }
 
         if (position is null)
         {
             // This comes first because it fails if another capture reads the slot, whose publication must then stay as it is.
-            await slot.DropAsync(execute: true, cancel);
+            await slot.DropAsync(execute: true, cancellationToken);
         }
         else
         {
             ServerHistory.VerifyEnd(server, position, connection.Endpoint);
-            await slot.VerifyAsync(position, cancel);
+            await slot.VerifyAsync(position, cancellationToken);
         }
 
         // The session repeats the update, and reports its warnings.
         var publication = new Publication(connection, settings, _names.Publication);
-        await publication.CreateAsync(cancel);
-        List<CatalogTable> tables = await publication.UpdateAsync(_ => { }, cancel);
+        await publication.CreateAsync(cancellationToken);
+        List<CatalogTable> tables = await publication.UpdateAsync(_ => { }, cancellationToken);
         if (position is null)
         {
-            await using QueryConnection patient = await QueryConnection.OpenAsync(connection.Endpoint, SlotCreationTimeout, cancel);
-            position = await new ReplicationSlot(patient, _names).CreateAsync(cancel);
+            await using QueryConnection patient =
+                await QueryConnection.OpenAsync(connection.Endpoint, SlotCreationTimeout, cancellationToken);
+            position = await new ReplicationSlot(patient, _names).CreateAsync(cancellationToken);
         }
 
         Dictionary<string, byte[]> state = new(tables.Select(TableLedger.CreateEntry))
@@ -106,7 +110,7 @@ internal sealed class PostgreSqlSource(CaptureSettings settings) : ISource
         return new SourceCheckpoint(ServerHistory.GetIdentity(server), position, state);
     }
 
-    private Task<T> RunOnPrimaryAsync<T>(Func<QueryConnection, Task<T>> action, CancellationToken cancel) => TryHostsAsync(
+    private Task<T> RunOnPrimaryAsync<T>(Func<QueryConnection, Task<T>> action, CancellationToken cancellationToken) => TryHostsAsync(
         CommandApplication,
         async connection =>
         {
@@ -114,10 +118,10 @@ internal sealed class PostgreSqlSource(CaptureSettings settings) : ISource
             await connection.DisposeAsync();
             return result;
         },
-        cancel);
+        cancellationToken);
 
     /// <summary>Runs an action on each primary until it succeeds. The action then owns the connection.</summary>
-    private async Task<T> TryHostsAsync<T>(string application, Func<QueryConnection, Task<T>> action, CancellationToken cancel)
+    private async Task<T> TryHostsAsync<T>(string application, Func<QueryConnection, Task<T>> action, CancellationToken cancellationToken)
     {
         List<Exception> failures = [];
         foreach (SourceHost host in settings.Source.Hosts)
@@ -125,8 +129,9 @@ internal sealed class PostgreSqlSource(CaptureSettings settings) : ISource
             QueryConnection? connection = null;
             try
             {
-                connection = await QueryConnection.OpenAsync(new Endpoint(settings.Source, host, application), Endpoint.LockTimeout, cancel);
-                if (await connection.QueryValueAsync("SELECT pg_is_in_recovery()", cancel) == "t")
+                var endpoint = new Endpoint(settings.Source, host, application);
+                connection = await QueryConnection.OpenAsync(endpoint, Endpoint.LockTimeout, cancellationToken);
+                if (await connection.QueryValueAsync("SELECT pg_is_in_recovery()", cancellationToken) == "t")
                 {
                     throw new SourceUnavailableException($"PostgreSQL at {host} is a standby, and a capture reads from the primary.");
                 }

@@ -32,16 +32,16 @@ internal sealed class Publication(QueryConnection connection, CaptureSettings se
     private string OwnerSql => $"ALTER PUBLICATION {Quote(name)} OWNER TO {Quote(settings.Source.User)}";
 
     /// <summary>Returns the problems of the publication. Their SQL must run in order.</summary>
-    public async Task<List<Finding>> CheckAsync(List<CatalogTable> tables, CancellationToken cancel)
+    public async Task<List<Finding>> CheckAsync(List<CatalogTable> tables, CancellationToken cancellationToken)
     {
-        Definition? definition = await ReadAsync(cancel);
-        List<Finding> findings = [.. tables.Where(table => IsPublishable(table) && !CanCover(table)).Select(DescribeUnpublished)];
+        Definition? definition = await ReadAsync(cancellationToken);
+        List<Finding> findings = [.. tables.Where(table => !CanCover(table)).Select(DescribeUnpublished)];
         if (definition is not null)
         {
             findings.InsertRange(0, CheckDefinition(definition, tables));
         }
         else if (!IsManaged || findings.Count > 0
-            || await connection.QueryValueAsync("SELECT has_database_privilege(current_database(), 'CREATE')", cancel) != "t")
+            || await connection.QueryValueAsync("SELECT has_database_privilege(current_database(), 'CREATE')", cancellationToken) != "t")
         {
             findings.Insert(0, new Finding(true, $"publication {name} does not exist", CreateSql));
         }
@@ -49,31 +49,31 @@ internal sealed class Publication(QueryConnection connection, CaptureSettings se
         return findings;
     }
 
-    /// <summary>Creates the capture's publication if it is missing. It must be older than the slot, which reads it as of each change.</summary>
-    public async Task CreateAsync(CancellationToken cancel)
+    /// <summary>Creates the publication if it is missing. It must be older than the slot, which reads it as of each change.</summary>
+    public async Task CreateAsync(CancellationToken cancellationToken)
     {
-        if (IsManaged && await ReadAsync(cancel) is null)
+        if (IsManaged && await ReadAsync(cancellationToken) is null)
         {
-            await connection.QueryAsync(CreateSql, cancel);
+            await connection.QueryAsync(CreateSql, cancellationToken);
         }
     }
 
     /// <summary>Adds the selected tables, removes the others, and returns the tables that can be captured.</summary>
     /// <param name="warn">Receives the reason for each selected table that is not returned.</param>
-    /// <param name="cancel">Cancels the call.</param>
-    public async Task<List<CatalogTable>> UpdateAsync(Action<string> warn, CancellationToken cancel)
+    /// <param name="cancellationToken">Cancels the call.</param>
+    public async Task<List<CatalogTable>> UpdateAsync(Action<string> warn, CancellationToken cancellationToken)
     {
-        Definition definition = await ReadAsync(cancel) ?? throw new CaptureException(
+        Definition definition = await ReadAsync(cancellationToken) ?? throw new CaptureException(
             $"Publication {name} does not exist, so PostgreSQL did not record the changes for this capture. {Remedies.Reset}");
-        List<CatalogTable> tables = await _catalog.ListAsync(cancel);
+        List<CatalogTable> tables = await _catalog.ListAsync(cancellationToken);
         if (CheckDefinition(definition, tables).FirstOrDefault() is { } problem)
         {
             throw new CaptureException($"Changes may be missing, because {problem}. {Remedies.Reset}");
         }
 
-        if (IsManaged && await ChangeMembersAsync(tables, warn, cancel))
+        if (IsManaged && await ChangeMembersAsync(tables, warn, cancellationToken))
         {
-            tables = await _catalog.ListAsync(cancel);
+            tables = await _catalog.ListAsync(cancellationToken);
         }
 
         List<CatalogTable> captured = [];
@@ -96,12 +96,12 @@ internal sealed class Publication(QueryConnection connection, CaptureSettings se
     }
 
     /// <summary>Drops the publication if it is the capture's own, and returns whether it is.</summary>
-    public async Task<bool> DropAsync(bool execute, CancellationToken cancel)
+    public async Task<bool> DropAsync(bool execute, CancellationToken cancellationToken)
     {
-        bool isOwn = IsManaged && (await ReadAsync(cancel))?.Comment == Comment;
+        bool isOwn = IsManaged && (await ReadAsync(cancellationToken))?.Comment == Comment;
         if (isOwn && execute)
         {
-            await connection.QueryAsync($"DROP PUBLICATION {Quote(name)}", cancel);
+            await connection.QueryAsync($"DROP PUBLICATION {Quote(name)}", cancellationToken);
         }
 
         return isOwn;
@@ -143,14 +143,14 @@ internal sealed class Publication(QueryConnection connection, CaptureSettings se
         }
     }
 
-    private async Task<bool> ChangeMembersAsync(List<CatalogTable> tables, Action<string> warn, CancellationToken cancel)
+    private async Task<bool> ChangeMembersAsync(List<CatalogTable> tables, Action<string> warn, CancellationToken cancellationToken)
     {
         List<string[]> members = await connection.QueryAsync(
             $"""
             SELECT c.oid, n.nspname, c.relname FROM pg_publication_rel r JOIN pg_publication p ON p.oid = r.prpubid
             JOIN pg_class c ON c.oid = r.prrelid JOIN pg_namespace n ON n.oid = c.relnamespace
             WHERE p.pubname = {Literal(name)} AND has_schema_privilege(n.oid, 'USAGE')
-            """, cancel);
+            """, cancellationToken);
 
         // A table that has lost its replica identity leaves the publication, so that the application can update it again.
         List<CatalogTable> wanted = tables.FindAll(IsPublishable);
@@ -169,7 +169,7 @@ internal sealed class Publication(QueryConnection connection, CaptureSettings se
         {
             try
             {
-                await connection.QueryAsync(sql, cancel);
+                await connection.QueryAsync(sql, cancellationToken);
             }
             catch (Exception failure) when (CallGuard.HasState(
                 failure, PostgresErrorCodes.LockNotAvailable, PostgresErrorCodes.UndefinedTable, PostgresErrorCodes.InvalidSchemaName,
@@ -182,12 +182,12 @@ internal sealed class Publication(QueryConnection connection, CaptureSettings se
         return changes.Length > 0;
     }
 
-    private async Task<Definition?> ReadAsync(CancellationToken cancel) => await connection.QueryAsync(
+    private async Task<Definition?> ReadAsync(CancellationToken cancellationToken) => await connection.QueryAsync(
         $"""
         SELECT obj_description(oid, 'pg_publication'), pg_has_role(pubowner, 'USAGE'),
             pubinsert AND pubupdate AND pubdelete AND pubtruncate, pubviaroot
         FROM pg_publication WHERE pubname = {Literal(name)}
-        """, cancel) is [var row] ? new Definition(row[0], row[1] == "t", row[2] == "t", row[3] == "t") : null;
+        """, cancellationToken) is [var row] ? new Definition(row[0], row[1] == "t", row[2] == "t", row[3] == "t") : null;
 
     private sealed record Definition(string Comment, bool IsOwned, bool HasAllOperations, bool IsViaRoot);
 }

@@ -15,13 +15,13 @@ internal sealed class ReplicationSlot(QueryConnection connection, ObjectNames na
     private readonly string _name = Literal(names.Slot);
 
     /// <summary>Returns the slot's state, or null if it does not exist.</summary>
-    public async Task<State?> ReadAsync(CancellationToken cancel) => await connection.QueryAsync(
+    public async Task<State?> ReadAsync(CancellationToken cancellationToken) => await connection.QueryAsync(
         $"""
         SELECT plugin = 'pgoutput' AND database = current_database(), active_pid,
             wal_status = 'lost' OR to_jsonb(s) ->> 'invalidation_reason' IS NOT NULL, confirmed_flush_lsn,
             pg_current_wal_lsn() - restart_lsn
         FROM pg_replication_slots s WHERE slot_name = {_name}
-        """, cancel) is [var row]
+        """, cancellationToken) is [var row]
         ? new State(
             row[0] == "t", row[1] == "" ? null : row[1], row[2] == "t", row[3] == "" ? null : LsnPosition.Parse(row[3]),
             row[4] == "" ? null : Math.Max(long.Parse(row[4], CultureInfo.InvariantCulture), 0))
@@ -32,14 +32,14 @@ internal sealed class ReplicationSlot(QueryConnection connection, ObjectNames na
         new(true, $"replication slot {names.Slot} belongs to another database or plug-in; set source.slot to another name");
 
     /// <summary>Creates the slot, which waits for the open transactions, and returns the position from which it delivers changes.</summary>
-    public async Task<LsnPosition> CreateAsync(CancellationToken cancel)
+    public async Task<LsnPosition> CreateAsync(CancellationToken cancellationToken)
     {
         // A standby with sync_replication_slots=on keeps a copy of a failover slot.
         string failover = connection.Version.Major >= 17 ? ", failover => true" : "";
         try
         {
             return LsnPosition.Parse(await connection.QueryValueAsync(
-                $"SELECT lsn FROM pg_create_logical_replication_slot({_name}, 'pgoutput'{failover})", cancel));
+                $"SELECT lsn FROM pg_create_logical_replication_slot({_name}, 'pgoutput'{failover})", cancellationToken));
         }
         catch (SourceUnavailableException failure) when (CallGuard.HasState(failure, Npgsql.PostgresErrorCodes.LockNotAvailable))
         {
@@ -50,13 +50,13 @@ internal sealed class ReplicationSlot(QueryConnection connection, ObjectNames na
     }
 
     /// <summary>Drops the slot, and returns false if the capture has none. A slot that is in use may be another capture's.</summary>
-    public async Task<bool> DropAsync(bool execute, CancellationToken cancel)
+    public async Task<bool> DropAsync(bool execute, CancellationToken cancellationToken)
     {
-        bool exists = await ReadAsync(cancel) is { IsCompatible: true };
+        bool exists = await ReadAsync(cancellationToken) is { IsCompatible: true };
         if (exists && execute)
         {
-            await WaitForReleaseAsync(evict: false, cancel);
-            await connection.QueryAsync($"SELECT pg_drop_replication_slot({_name})", cancel);
+            await WaitForReleaseAsync(evict: false, cancellationToken);
+            await connection.QueryAsync($"SELECT pg_drop_replication_slot({_name})", cancellationToken);
         }
 
         return exists;
@@ -66,13 +66,13 @@ internal sealed class ReplicationSlot(QueryConnection connection, ObjectNames na
     /// Ends the connections of a previous instance, which Kafka has fenced. If that instance hangs, they would hold the slot until
     /// <c>wal_sender_timeout</c>, and the locks of its snapshot indefinitely. Call it before any other connection is opened.
     /// </summary>
-    public Task EvictPredecessorAsync(CancellationToken cancel) => WaitForReleaseAsync(evict: true, cancel);
+    public Task EvictPredecessorAsync(CancellationToken cancellationToken) => WaitForReleaseAsync(evict: true, cancellationToken);
 
     /// <summary>Verifies that the slot delivers every transaction after a position. PostgreSQL would skip ahead silently.</summary>
     /// <exception cref="CaptureException">The slot is missing, invalidated or ahead of the position.</exception>
-    public async Task VerifyAsync(LsnPosition position, CancellationToken cancel)
+    public async Task VerifyAsync(LsnPosition position, CancellationToken cancellationToken)
     {
-        string? problem = await ReadAsync(cancel) switch
+        string? problem = await ReadAsync(cancellationToken) switch
         {
             null => "does not exist. It was dropped, or a failover did not preserve it",
             { IsCompatible: false } => "belongs to another database or plug-in",
@@ -88,17 +88,17 @@ internal sealed class ReplicationSlot(QueryConnection connection, ObjectNames na
         }
     }
 
-    private async Task WaitForReleaseAsync(bool evict, CancellationToken cancel)
+    private async Task WaitForReleaseAsync(bool evict, CancellationToken cancellationToken)
     {
-        for (long start = Stopwatch.GetTimestamp(); ; await Task.Delay(ReleaseInterval, cancel))
+        for (long start = Stopwatch.GetTimestamp(); ; await Task.Delay(ReleaseInterval, cancellationToken))
         {
             // The signal is repeated, because a process with a full socket blocks again while it reports the first one.
             bool hasPredecessor = evict && (await connection.QueryAsync(
                 $"""
                 SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = {Literal(names.Application)}
                     AND usename = session_user AND datname = current_database() AND pid <> pg_backend_pid()
-                """, cancel)).Count > 0;
-            string? holder = (await ReadAsync(cancel))?.ActiveProcess;
+                """, cancellationToken)).Count > 0;
+            string? holder = (await ReadAsync(cancellationToken))?.ActiveProcess;
             bool isLate = Stopwatch.GetElapsedTime(start) > ReleaseTimeout;
             if (holder is null && (!hasPredecessor || isLate))
             {

@@ -11,34 +11,34 @@ namespace Barnabas.Connect.Capture.PostgreSql;
 /// <summary>Finds the problems that <c>capture check</c> reports, and changes nothing. Stateless.</summary>
 internal sealed class ServerCheck(QueryConnection connection, CaptureSettings settings, ObjectNames names)
 {
-    private const int MajorVersionMin = 14;
+    private const int MinMajorVersion = 14;
     private const string NeedsRestart = "and a change needs a restart of the server";
 
     /// <summary>Returns the problems, in an order in which their SQL can run.</summary>
-    public async Task<List<Finding>> RunAsync(CancellationToken cancel)
+    public async Task<List<Finding>> RunAsync(CancellationToken cancellationToken)
     {
-        if (connection.Version.Major < MajorVersionMin)
+        if (connection.Version.Major < MinMajorVersion)
         {
-            return [new(true, $"PostgreSQL {connection.Version} is not supported; upgrade to version {MajorVersionMin} or later")];
+            return [new(true, $"PostgreSQL {connection.Version} is not supported; upgrade to version {MinMajorVersion} or later")];
         }
 
-        List<CatalogTable> tables = await new TableCatalog(connection, settings.Tables, names.Publication).ListAsync(cancel);
+        List<CatalogTable> tables = await new TableCatalog(connection, settings.Tables, names.Publication).ListAsync(cancellationToken);
         List<Finding> findings =
         [
-            .. await CheckServerAsync(cancel),
+            .. await CheckServerAsync(cancellationToken),
             .. tables.SelectMany(table => TableRules.CheckDefinition(table, connection.Version)),
             .. tables.SelectMany(table => TableRules.CheckAccess(table, settings)),
-            .. await new Publication(connection, settings, names.Publication).CheckAsync(tables, cancel),
+            .. await new Publication(connection, settings, names.Publication).CheckAsync(tables, cancellationToken),
             .. tables.SelectMany(TableRules.CheckOldRows),
-            .. await CheckToastAsync(tables, cancel),
+            .. await CheckToastAsync(tables, cancellationToken),
         ];
         return [.. findings.Distinct()];
     }
 
     /// <summary>Older minor versions can silently omit a table that was published during a concurrent transaction.</summary>
-    private static int GetMinorVersionMin(int major) => major switch { 14 => 18, 15 => 13, 16 => 9, 17 => 5, _ => 0 };
+    private static int GetMinMinorVersion(int major) => major switch { 14 => 18, 15 => 13, 16 => 9, 17 => 5, _ => 0 };
 
-    private async Task<List<Finding>> CheckServerAsync(CancellationToken cancel)
+    private async Task<List<Finding>> CheckServerAsync(CancellationToken cancellationToken)
     {
         string[] row = (await connection.QueryAsync(
             $"""
@@ -49,7 +49,7 @@ internal sealed class ServerCheck(QueryConnection connection, CaptureSettings se
                 current_setting('max_wal_senders'),
                 (SELECT count(*) FROM pg_stat_replication WHERE application_name <> {Literal(names.Application)})
             FROM pg_roles WHERE rolname = session_user
-            """, cancel))[0];
+            """, cancellationToken))[0];
         List<Finding> findings = [];
         if (row[0] != "logical")
         {
@@ -65,7 +65,7 @@ internal sealed class ServerCheck(QueryConnection connection, CaptureSettings se
         findings.AddRange(CheckCapacity("max_replication_slots", row[4], row[5]));
         findings.AddRange(CheckCapacity("max_wal_senders", row[6], row[7]));
         var slot = new ReplicationSlot(connection, names);
-        switch (await slot.ReadAsync(cancel))
+        switch (await slot.ReadAsync(cancellationToken))
         {
             case { IsCompatible: false }:
                 findings.Add(slot.DescribeForeign());
@@ -88,10 +88,10 @@ internal sealed class ServerCheck(QueryConnection connection, CaptureSettings se
         }
 
         (int major, int minor) = (connection.Version.Major, connection.Version.Minor);
-        if (minor < GetMinorVersionMin(major))
+        if (minor < GetMinMinorVersion(major))
         {
             findings.Add(new(false, $"PostgreSQL {major}.{minor} can omit changes of a table that is added to a running capture; "
-                + $"upgrade to {major}.{GetMinorVersionMin(major)} or later"));
+                + $"upgrade to {major}.{GetMinMinorVersion(major)} or later"));
         }
 
         return findings;
@@ -109,14 +109,14 @@ internal sealed class ServerCheck(QueryConnection connection, CaptureSettings se
     }
 
     /// <summary>Warns about the tables that already store values out of line. Almost every table could do so.</summary>
-    private async Task<IEnumerable<Finding>> CheckToastAsync(List<CatalogTable> tables, CancellationToken cancel)
+    private async Task<IEnumerable<Finding>> CheckToastAsync(List<CatalogTable> tables, CancellationToken cancellationToken)
     {
         List<string[]> rows = await connection.QueryAsync(
             """
             SELECT n.nspname, c.relname
             FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace JOIN pg_class t ON t.oid = c.reltoastrelid
             WHERE c.relreplident <> 'f' AND t.relpages + pg_stat_get_tuples_inserted(t.oid) > 0
-            """, cancel);
+            """, cancellationToken);
         HashSet<TableName> toasted = [.. rows.Select(row => new TableName(row[0], row[1]))];
         return
             from table in tables

@@ -6,7 +6,7 @@ using Npgsql.Replication;
 
 namespace Barnabas.Connect.Capture.PostgreSql;
 
-/// <summary>Verifies that a server's WAL continues the WAL that the capture has published. An LSN alone does not show it. Stateless.</summary>
+/// <summary>Verifies that a server's WAL continues the WAL that the capture has published. Stateless.</summary>
 internal static class ServerHistory
 {
     /// <summary>The entry of the checkpoint's state that holds the timeline of its position.</summary>
@@ -20,9 +20,9 @@ internal static class ServerHistory
     /// <summary>Verifies the server, and returns its timeline for <see cref="TimelineKey"/> if that has changed.</summary>
     /// <exception cref="CaptureException">The server has another history.</exception>
     public static async Task<byte[]?> VerifyAsync(
-        WalConnection wal, Endpoint endpoint, SourceCheckpoint checkpoint, CancellationToken cancel)
+        WalConnection wal, Endpoint endpoint, SourceCheckpoint checkpoint, CancellationToken cancellationToken)
     {
-        ReplicationSystemIdentification server = await wal.IdentifyAsync(cancel);
+        ReplicationSystemIdentification server = await wal.IdentifyAsync(cancellationToken);
         var position = (LsnPosition)checkpoint.Position;
         if (GetIdentity(server) != checkpoint.Identity)
         {
@@ -39,7 +39,7 @@ internal static class ServerHistory
         }
 
         LsnPosition? fork = server.Timeline < timeline ? null
-            : await wal.FindSwitchPointAsync(server.Timeline, timeline, cancel);
+            : await wal.FindSwitchPointAsync(server.Timeline, timeline, cancellationToken);
         return fork is not null && fork.Contains(position) ? EncodeTimeline(server) : throw new CaptureException(
             $"The capture has published timeline {timeline} up to position {position}, but PostgreSQL at {endpoint} is on timeline "
             + $"{server.Timeline}, which {(fork is null ? "does not continue it" : $"left it at {fork}")}. A failover or a restore may "

@@ -5,7 +5,7 @@ namespace Barnabas.Connect.Capture.PostgreSql;
 /// <summary>Reports each warning of a session once, including those that precede the start of the stream. Thread-safe.</summary>
 internal sealed class WarningLog
 {
-    private const int RememberedMax = 10_000;
+    private const int MaxRemembered = 10_000;
 
     private readonly HashSet<string> _messages = [];
     private IChangeSink? _sink;
@@ -26,7 +26,7 @@ internal sealed class WarningLog
     {
         lock (_messages)
         {
-            if (_messages.Count == RememberedMax)
+            if (_messages.Count == MaxRemembered)
             {
                 _messages.Clear();
             }

@@ -15,27 +15,27 @@ internal sealed class TableCatalog(QueryConnection connection, TableFilter filte
     private readonly string _publication = $"(SELECT oid FROM pg_publication WHERE pubname = {SqlText.Literal(publication)})";
 
     /// <summary>Returns the selected tables, in the order of their names.</summary>
-    public Task<List<CatalogTable>> ListAsync(CancellationToken cancel) => ListAsync(filter.Includes, cancel);
+    public Task<List<CatalogTable>> ListAsync(CancellationToken cancellationToken) => ListAsync(filter.Includes, cancellationToken);
 
     /// <summary>Returns the tables that satisfy a condition, in the order of their names.</summary>
-    public async Task<List<CatalogTable>> ListAsync(Func<TableName, bool> isWanted, CancellationToken cancel)
+    public async Task<List<CatalogTable>> ListAsync(Func<TableName, bool> isWanted, CancellationToken cancellationToken)
     {
         // The OIDs below 16384 belong to the system catalogs and to information_schema.
         List<string[]> names = await connection.QueryAsync(
             """
             SELECT c.oid, n.nspname, c.relname FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
             WHERE c.relkind IN ('r', 'p') AND NOT c.relispartition AND c.relpersistence <> 't' AND c.oid >= 16384
-            """, cancel);
+            """, cancellationToken);
         uint[] oids = [.. names.Where(row => isWanted(new TableName(row[1], row[2]))).Select(row => ParseOid(row[0]))];
-        return (await ReadAsync(oids, cancel)).FindAll(table => isWanted(table.Name));
+        return (await ReadAsync(oids, cancellationToken)).FindAll(table => isWanted(table.Name));
     }
 
     /// <summary>Returns the names of a table's key columns, or null if the table has been dropped.</summary>
-    public async Task<string[]?> FindKeyAsync(uint oid, CancellationToken cancel) =>
-        await ReadAsync([oid], cancel) is [var table] ? [.. table.Key.Select(column => column.Name)] : null;
+    public async Task<string[]?> FindKeyAsync(uint oid, CancellationToken cancellationToken) =>
+        await ReadAsync([oid], cancellationToken) is [var table] ? [.. table.Key.Select(column => column.Name)] : null;
 
     /// <summary>Returns the columns that pgoutput sends for a table.</summary>
-    public async Task<TableLayout> DescribeAsync(CatalogTable table, TypeCatalog types, CancellationToken cancel)
+    public async Task<TableLayout> DescribeAsync(CatalogTable table, TypeCatalog types, CancellationToken cancellationToken)
     {
         // Column lists exist from PostgreSQL 15, and generated columns can be published from 18.
         string list = connection.Version.Major < 15 ? "NULL::int2[]"
@@ -48,12 +48,12 @@ internal sealed class TableCatalog(QueryConnection connection, TableFilter filte
             WHERE attrelid = {table.Oid} AND attnum > 0 AND NOT attisdropped
                 AND coalesce(attnum = ANY (numbers), attgenerated = '' OR attgenerated = 's' AND {sendsGenerated})
             ORDER BY attnum
-            """, cancel);
+            """, cancellationToken);
         List<(string Name, ServerType Type)> columns = [];
         foreach (string[] row in rows)
         {
             int modifier = int.Parse(row[2], CultureInfo.InvariantCulture);
-            columns.Add((row[0], await types.ResolveAsync(ParseOid(row[1]), modifier, null, cancel)));
+            columns.Add((row[0], await types.ResolveAsync(ParseOid(row[1]), modifier, null, cancellationToken)));
         }
 
         bool hasKey = table.Key.All(part => columns.Exists(column => column.Name == part.Name));
@@ -61,19 +61,21 @@ internal sealed class TableCatalog(QueryConnection connection, TableFilter filte
     }
 
     /// <summary>Returns the condition by which the publication filters a table's rows, or the empty string.</summary>
-    public async Task<string> GetRowFilterAsync(CatalogTable table, CancellationToken cancel) => connection.Version.Major < 15 ? ""
+    public async Task<string> GetRowFilterAsync(CatalogTable table, CancellationToken cancellationToken) =>
+        connection.Version.Major < 15 ? ""
         : await connection.QueryValueAsync(
             $"SELECT pg_get_expr(prqual, prrelid) FROM pg_publication_rel WHERE prrelid = {table.Oid} AND prpubid = {_publication}",
-            cancel);
+            cancellationToken);
 
     /// <summary>Returns a text that changes if one of the tables or their partitions is rewritten, renamed or altered.</summary>
-    public Task<string> GetFingerprintAsync(IEnumerable<CatalogTable> tables, CancellationToken cancel) => connection.QueryValueAsync(
+    public Task<string> GetFingerprintAsync(IEnumerable<CatalogTable> tables, CancellationToken cancellationToken) =>
+        connection.QueryValueAsync(
         $"""
         {WithPartitions(SqlText.OidArray(tables.Select(table => table.Oid)))}
         SELECT sha256(textsend(string_agg(
             (c.oid, c.relfilenode, c.relnamespace, c.relname, a.attname, a.atttypid, a.atttypmod)::text, '' ORDER BY c.oid, a.attnum)))
         FROM tree JOIN pg_class c USING (oid) JOIN pg_attribute a ON a.attrelid = c.oid
-        """, cancel);
+        """, cancellationToken);
 
     private static string WithPartitions(string oids) =>
         $"""
@@ -86,7 +88,7 @@ internal sealed class TableCatalog(QueryConnection connection, TableFilter filte
 
     private static uint ParseOid(string text) => uint.Parse(text, CultureInfo.InvariantCulture);
 
-    private async Task<List<CatalogTable>> ReadAsync(uint[] wanted, CancellationToken cancel)
+    private async Task<List<CatalogTable>> ReadAsync(uint[] wanted, CancellationToken cancellationToken)
     {
         string oids = SqlText.OidArray(wanted);
         string bySchema = connection.Version.Major < 15 ? "NULL"
@@ -100,7 +102,7 @@ internal sealed class TableCatalog(QueryConnection connection, TableFilter filte
                     (SELECT oid FROM pg_publication WHERE puballtables AND oid = {_publication}), {bySchema},
                     (SELECT oid FROM pg_publication_rel WHERE prrelid = c.oid AND prpubid = {_publication}))
             FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = ANY ({oids}) ORDER BY 2, 3
-            """, cancel);
+            """, cancellationToken);
         ILookup<string, KeyColumn> keys = (await connection.QueryAsync(
             $"""
             SELECT c.oid, a.attname, format_type(a.atttypid, a.atttypmod), n.nspname, a.attgenerated <> ''
@@ -111,14 +113,14 @@ internal sealed class TableCatalog(QueryConnection connection, TableFilter filte
             JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum = i.indkey[part]
             JOIN pg_opclass o ON o.oid = i.indclass[part] JOIN pg_namespace n ON n.oid = o.opcnamespace
             WHERE c.oid = ANY ({oids}) ORDER BY part
-            """, cancel)).ToLookup(row => row[0], row => new KeyColumn(row[1], row[2], row[3], row[4] == "t"));
+            """, cancellationToken)).ToLookup(row => row[0], row => new KeyColumn(row[1], row[2], row[3], row[4] == "t"));
         ILookup<string, Partition> partitions = (await connection.QueryAsync(
             $"""
             {WithPartitions(oids)}
             SELECT root, n.nspname, c.relname, c.relreplident, c.relkind = 'r' AND c.relpersistence = 'p'
             FROM tree JOIN pg_class c USING (oid) JOIN pg_namespace n ON n.oid = c.relnamespace
             WHERE c.relispartition AND c.relkind <> 'p' ORDER BY 2, 3
-            """, cancel))
+            """, cancellationToken))
             .ToLookup(row => row[0], row => new Partition(new TableName(row[1], row[2]), (ReplicaIdentity)row[3][0], row[4] == "t"));
         return tables.ConvertAll(row => new CatalogTable(ParseOid(row[0]), new TableName(row[1], row[2]), (ReplicaIdentity)row[3][0])
         {

@@ -8,7 +8,7 @@ namespace Barnabas.Connect.Capture.PostgreSql.Catalog;
 /// <summary>Maps the server's types to the row model, and caches the results. Owned by one stream, snapshot view or check.</summary>
 internal sealed class TypeCatalog(QueryConnection connection)
 {
-    private const int CachedMax = 4096;
+    private const int MaxCached = 4096;
     private const uint Money = 790;
 
     private readonly Dictionary<(uint Oid, int Modifier), ServerType> _types = [];
@@ -17,8 +17,8 @@ internal sealed class TypeCatalog(QueryConnection connection)
     /// <param name="oid">The type's OID.</param>
     /// <param name="modifier">The column's <c>atttypmod</c>, which encodes its length or precision, or -1.</param>
     /// <param name="baseName">The built-in base type of a domain that may have been dropped, or null.</param>
-    /// <param name="cancel">Cancels the call.</param>
-    public async Task<ServerType> ResolveAsync(uint oid, int modifier, string? baseName, CancellationToken cancel)
+    /// <param name="cancellationToken">Cancels the call.</param>
+    public async Task<ServerType> ResolveAsync(uint oid, int modifier, string? baseName, CancellationToken cancellationToken)
     {
         if (_types.TryGetValue((oid, modifier), out ServerType? cached))
         {
@@ -33,11 +33,11 @@ internal sealed class TypeCatalog(QueryConnection connection)
                 SELECT oid FROM pg_type
                 WHERE typnamespace = 'pg_catalog'::regnamespace AND typname = {SqlText.Literal(baseName ?? "")})
             ORDER BY oid <> {oid}
-            """, cancel);
+            """, cancellationToken);
         ServerType type = rows is [var row, ..]
-            ? await CreateAsync(row, modifier, cancel)
+            ? await CreateAsync(row, modifier, cancellationToken)
             : new ServerType(new Column("", ColumnType.Text) { TypeText = "text" });
-        if (_types.Count == CachedMax)
+        if (_types.Count == MaxCached)
         {
             _types.Clear();
         }
@@ -77,18 +77,19 @@ internal sealed class TypeCatalog(QueryConnection connection)
 
     private static uint ParseOid(string text) => uint.Parse(text, CultureInfo.InvariantCulture);
 
-    private async Task<ServerType> CreateAsync(string[] row, int modifier, CancellationToken cancel)
+    private async Task<ServerType> CreateAsync(string[] row, int modifier, CancellationToken cancellationToken)
     {
         (uint oid, string text, uint baseType, byte delimiter) = (ParseOid(row[0]), row[1], ParseOid(row[2]), (byte)row[5][0]);
         if (baseType != 0)
         {
-            return await ResolveAsync(baseType, ParseInt(row[3]), null, cancel);
+            return await ResolveAsync(baseType, ParseInt(row[3]), null, cancellationToken);
         }
 
         if (row[4] != "")
         {
-            ServerType element = await ResolveAsync(ParseOid(row[4]), modifier, null, cancel);
-            return new ServerType(new Column("", ColumnType.Array) { TypeText = text, Element = element.Column }, false, element, delimiter);
+            ServerType element = await ResolveAsync(ParseOid(row[4]), modifier, null, cancellationToken);
+            var array = new Column("", ColumnType.Array) { TypeText = text, Element = element.Column };
+            return new ServerType(array, IsMoney: false, element, delimiter);
         }
 
         Column column = oid == Money ? new("", ColumnType.Decimal) { Length = 19, Scale = ParseInt(row[6]) } : Describe(oid, modifier);

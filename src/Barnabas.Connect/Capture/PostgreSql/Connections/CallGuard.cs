@@ -21,18 +21,18 @@ internal sealed class CallGuard(Endpoint endpoint)
     public static bool HasState(Exception failure, params ReadOnlySpan<string> states) =>
         failure.InnerException is PostgresException error && states.Contains(error.SqlState);
 
-    public async Task<T> RunAsync<T>(Task<T> call, CancellationToken cancel)
+    public async Task<T> RunAsync<T>(Task<T> call, CancellationToken cancellationToken)
     {
-        await RunAsync(call, isConnecting: false, cancel);
+        await RunAsync(call, isConnecting: false, cancellationToken);
         return call.Result;
     }
 
-    public async Task RunAsync(Task call, bool isConnecting, CancellationToken cancel)
+    public async Task RunAsync(Task call, bool isConnecting, CancellationToken cancellationToken)
     {
         Track(call);
         try
         {
-            await call.WaitAsync(cancel);
+            await call.WaitAsync(cancellationToken);
         }
         catch (Exception failure) when (endpoint.Translate(failure, isConnecting) is { } translated)
         {

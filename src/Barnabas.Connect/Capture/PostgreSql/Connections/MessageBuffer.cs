@@ -6,7 +6,7 @@ namespace Barnabas.Connect.Capture.PostgreSql.Connections;
 internal sealed class MessageBuffer
 {
     private const int InitialBytes = 16 * 1024;
-    private const int RetainedBytesMax = 4 << 20;
+    private const int MaxRetainedBytes = 4 << 20;
 
     public byte[] Bytes { get; private set; } = new byte[InitialBytes];
 
@@ -26,7 +26,7 @@ internal sealed class MessageBuffer
     /// <summary>Discards the contents, and releases the memory of a huge row once the rows are small again.</summary>
     public void Trim(int lastUsed)
     {
-        if (Bytes.Length > RetainedBytesMax && lastUsed < Bytes.Length / 8)
+        if (Bytes.Length > MaxRetainedBytes && lastUsed < Bytes.Length / 8)
         {
             Bytes = new byte[InitialBytes];
         }

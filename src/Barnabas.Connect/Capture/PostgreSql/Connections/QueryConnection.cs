@@ -25,18 +25,18 @@ internal sealed class QueryConnection : IAsyncDisposable
     /// <summary>The server's version, such as 15.4.</summary>
     public Version Version { get; private set; } = new();
 
-    public static async Task<QueryConnection> OpenAsync(Endpoint endpoint, TimeSpan lockTimeout, CancellationToken cancel)
+    public static async Task<QueryConnection> OpenAsync(Endpoint endpoint, TimeSpan lockTimeout, CancellationToken cancellationToken)
     {
         var result = new QueryConnection(endpoint, lockTimeout);
         try
         {
-            await result.Guard.RunAsync(result._connection.OpenAsync(result.Guard.Token), isConnecting: true, cancel);
+            await result.Guard.RunAsync(result._connection.OpenAsync(result.Guard.Token), isConnecting: true, cancellationToken);
             result.Version = result._connection.PostgreSqlVersion;
 
             // Only newer servers have these settings, so they cannot be among the startup options.
             await result.QueryAsync(
                 "SELECT set_config(name, '0', false) FROM unnest('{idle_session_timeout,transaction_timeout}'::text[]) name "
-                + "WHERE current_setting(name, true) IS NOT NULL", cancel);
+                + "WHERE current_setting(name, true) IS NOT NULL", cancellationToken);
             return result;
         }
         catch
@@ -47,16 +47,17 @@ internal sealed class QueryConnection : IAsyncDisposable
     }
 
     /// <summary>Runs one statement, and returns the text of its rows. A null is the empty string, and true is <c>t</c>.</summary>
-    public Task<List<string[]>> QueryAsync(string sql, CancellationToken cancel) => Guard.RunAsync(ReadRowsAsync(sql), cancel);
+    public Task<List<string[]>> QueryAsync(string sql, CancellationToken cancellationToken) =>
+        Guard.RunAsync(ReadRowsAsync(sql), cancellationToken);
 
     /// <summary>Returns the first value of a query's result, or the empty string.</summary>
-    public async Task<string> QueryValueAsync(string sql, CancellationToken cancel) =>
-        await QueryAsync(sql, cancel) is [var row, ..] ? row[0] : "";
+    public async Task<string> QueryValueAsync(string sql, CancellationToken cancellationToken) =>
+        await QueryAsync(sql, cancellationToken) is [var row, ..] ? row[0] : "";
 
     /// <summary>Starts a <c>COPY TO STDOUT</c>. The caller disposes the stream only after it has read all of it.</summary>
-    public async Task<Stream> BeginCopyAsync(string sql, CancellationToken cancel)
+    public async Task<Stream> BeginCopyAsync(string sql, CancellationToken cancellationToken)
     {
-        var reader = (NpgsqlCopyTextReader)await Guard.RunAsync(_connection.BeginTextExportAsync(sql, Guard.Token), cancel);
+        var reader = (NpgsqlCopyTextReader)await Guard.RunAsync(_connection.BeginTextExportAsync(sql, Guard.Token), cancellationToken);
 
         // The server may sort a large table before it sends the first row. The stream's connection detects a server that hangs.
         reader.BaseStream.ReadTimeout = Timeout.Infinite;

@@ -1,4 +1,4 @@
-using System.Text;
+using System.Runtime.CompilerServices;
 using Npgsql.Replication;
 using Npgsql.Replication.Internal;
 using Npgsql.Replication.PgOutput;
@@ -39,12 +39,12 @@ internal sealed class WalConnection : IAsyncDisposable
     /// </summary>
     public ulong ReceivedLsn => (ulong)_connection.LastReceivedLsn;
 
-    public static async Task<WalConnection> OpenAsync(Endpoint endpoint, TimeSpan lockTimeout, CancellationToken cancel)
+    public static async Task<WalConnection> OpenAsync(Endpoint endpoint, TimeSpan lockTimeout, CancellationToken cancellationToken)
     {
         var result = new WalConnection(endpoint, lockTimeout);
         try
         {
-            await result._guard.RunAsync(result._connection.Open(result._guard.Token), isConnecting: true, cancel);
+            await result._guard.RunAsync(result._connection.Open(result._guard.Token), isConnecting: true, cancellationToken);
             return result;
         }
         catch
@@ -54,26 +54,26 @@ internal sealed class WalConnection : IAsyncDisposable
         }
     }
 
-    public Task<ReplicationSystemIdentification> IdentifyAsync(CancellationToken cancel) =>
-        _guard.RunAsync(_connection.IdentifySystem(_guard.Token), cancel);
+    public Task<ReplicationSystemIdentification> IdentifyAsync(CancellationToken cancellationToken) =>
+        _guard.RunAsync(_connection.IdentifySystem(_guard.Token), cancellationToken);
 
     /// <summary>Returns the LSN at which a timeline left an earlier one, or null if the earlier one is not its ancestor.</summary>
-    public async Task<LsnPosition?> FindSwitchPointAsync(uint timeline, uint earlier, CancellationToken cancel)
+    public async Task<LsnPosition?> FindSwitchPointAsync(uint timeline, uint earlier, CancellationToken cancellationToken)
     {
-        TimelineHistoryFile history = await _guard.RunAsync(_connection.TimelineHistory(timeline, _guard.Token), cancel);
-        return Encoding.UTF8.GetString(history.Content).Split('\n').Select(line => line.Split('\t'))
+        object[] file = await _guard.RunAsync(ReadSingleRow(_connection, $"TIMELINE_HISTORY {timeline}", _guard.Token), cancellationToken);
+        return ((string)file[1]).Split('\n').Select(line => line.Split('\t'))
             .Where(fields => fields.Length > 1 && fields[0] == $"{earlier}")
             .Select(fields => LsnPosition.Parse(fields[1])).FirstOrDefault();
     }
 
     /// <summary>Creates a temporary slot, and returns its snapshot, which can be imported until this connection closes.</summary>
-    public async Task<(string Name, LsnPosition Position)> ExportSnapshotAsync(CancellationToken cancel)
+    public async Task<(string Name, LsnPosition Position)> ExportSnapshotAsync(CancellationToken cancellationToken)
     {
         PgOutputReplicationSlot slot = await _guard.RunAsync(
             _connection.CreatePgOutputReplicationSlot(
                 $"barnabas_snapshot_{Guid.NewGuid():N}", temporarySlot: true, LogicalSlotSnapshotInitMode.Export, twoPhase: false,
                 _guard.Token),
-            cancel);
+            cancellationToken);
         return (slot.SnapshotName!, new LsnPosition((ulong)slot.ConsistentPoint));
     }
 
@@ -90,16 +90,21 @@ internal sealed class WalConnection : IAsyncDisposable
     }
 
     /// <summary>Receives the next message. The task is already complete if the message was buffered.</summary>
-    public Task ReadAsync(CancellationToken cancel)
+    public Task ReadAsync(CancellationToken cancellationToken)
     {
         Task read = ReadMessageAsync();
-        return read.IsCompletedSuccessfully ? read : _guard.RunAsync(read, isConnecting: false, cancel);
+        return read.IsCompletedSuccessfully ? read : _guard.RunAsync(read, isConnecting: false, cancellationToken);
     }
 
     /// <summary>Allows the server to discard the WAL before a position.</summary>
     public void Confirm(LsnPosition position) => _connection.SetReplicationStatus(new NpgsqlLogSequenceNumber(position.Value));
 
     public ValueTask DisposeAsync() => _guard.CloseAsync(_connection.DisposeAsync);
+
+    /// <summary>Npgsql's public TimelineHistory expects bytea, and fails on the text that PostgreSQL 14 and later return.</summary>
+    [UnsafeAccessor(UnsafeAccessorKind.Method)]
+    private static extern Task<object[]> ReadSingleRow(
+        ReplicationConnection connection, string command, CancellationToken cancellationToken);
 
     private async Task ReadMessageAsync()
     {

@@ -19,11 +19,11 @@ internal sealed class SnapshotReader(Stream rows, CallGuard guard, TableLayout l
 
     public long? EstimatedRows { get; init; }
 
-    public async ValueTask<bool> MoveNextAsync(CancellationToken cancel)
+    public async ValueTask<bool> MoveNextAsync(CancellationToken cancellationToken)
     {
-        cancel.ThrowIfCancellationRequested();
+        cancellationToken.ThrowIfCancellationRequested();
         Task read = ReadLineAsync();
-        await (read.IsCompletedSuccessfully ? read : guard.RunAsync(read, isConnecting: false, cancel));
+        await (read.IsCompletedSuccessfully ? read : guard.RunAsync(read, isConnecting: false, cancellationToken));
         if (_length > 0)
         {
             ParseLine();

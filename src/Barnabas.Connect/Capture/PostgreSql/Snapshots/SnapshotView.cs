@@ -24,26 +24,26 @@ internal sealed class SnapshotView(QueryConnection connection, TableCatalog cata
     /// <param name="names">The capture's objects.</param>
     /// <param name="wanted">The tables to lock against DDL.</param>
     /// <param name="wait">How long to wait for each open write transaction.</param>
-    /// <param name="cancel">Cancels the call.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
     public static async Task<SnapshotView?> OpenAsync(
         QueryConnection current, TableFilter filter, ObjectNames names, IReadOnlyList<TableName> wanted, TimeSpan wait,
-        CancellationToken cancel)
+        CancellationToken cancellationToken)
     {
-        QueryConnection connection = await QueryConnection.OpenAsync(current.Endpoint, Endpoint.LockTimeout, cancel);
+        QueryConnection connection = await QueryConnection.OpenAsync(current.Endpoint, Endpoint.LockTimeout, cancellationToken);
         SnapshotView? view = null;
         try
         {
-            LsnPosition position = await ImportSnapshotAsync(connection, wait, cancel);
+            LsnPosition position = await ImportSnapshotAsync(connection, wait, cancellationToken);
             var catalog = new TableCatalog(connection, filter, names.Publication);
-            List<CatalogTable> tables = await catalog.ListAsync(wanted.Contains, cancel);
+            List<CatalogTable> tables = await catalog.ListAsync(wanted.Contains, cancellationToken);
             foreach (CatalogTable table in tables)
             {
-                await connection.QueryAsync($"LOCK TABLE {table.Sql} IN ACCESS SHARE MODE", cancel);
+                await connection.QueryAsync($"LOCK TABLE {table.Sql} IN ACCESS SHARE MODE", cancellationToken);
             }
 
             // The locks can only follow the snapshot. A table that ALTER TABLE rewrote in between would appear empty.
-            if (await catalog.GetFingerprintAsync(tables, cancel)
-                == await new TableCatalog(current, filter, names.Publication).GetFingerprintAsync(tables, cancel))
+            if (await catalog.GetFingerprintAsync(tables, cancellationToken)
+                == await new TableCatalog(current, filter, names.Publication).GetFingerprintAsync(tables, cancellationToken))
             {
                 view = new SnapshotView(connection, catalog, tables, position);
             }
@@ -64,25 +64,25 @@ internal sealed class SnapshotView(QueryConnection connection, TableCatalog cata
         }
     }
 
-    public async Task<ISnapshotReader?> ReadAsync(TableName table, string? afterKey, CancellationToken cancel)
+    public async Task<ISnapshotReader?> ReadAsync(TableName table, string? afterKey, CancellationToken cancellationToken)
     {
         if (tables.Find(candidate => candidate.Name == table) is not { } found)
         {
             return null;
         }
 
-        TableLayout layout = await catalog.DescribeAsync(found, _types, cancel);
+        TableLayout layout = await catalog.DescribeAsync(found, _types, cancellationToken);
         var order = new KeyOrder(found.Oid, layout.Table.Key.Length == 0 ? [] : found.Key);
         string estimate = await connection.QueryValueAsync(
             $"""
             SELECT sum(reltuples)::bigint FROM pg_class WHERE relkind = 'r' AND reltuples >= 0
                 AND (oid = {found.Oid} OR oid IN (SELECT relid FROM pg_partition_tree({found.Oid})))
-            """, cancel);
-        string rowFilter = await catalog.GetRowFilterAsync(found, cancel);
+            """, cancellationToken);
+        string rowFilter = await catalog.GetRowFilterAsync(found, cancellationToken);
         IEnumerable<string> columns = layout.Table.Columns.Select((column, i) => layout.IsNeeded(i) ? SqlText.Quote(column.Name) : "NULL");
         Stream rows = await connection.BeginCopyAsync(
             $"COPY (SELECT {string.Join(", ", columns)} FROM {found.Sql} WHERE ({(rowFilter == "" ? "true" : rowFilter)}) "
-            + $"AND {order.GetCondition(afterKey)} {order.Clause}) TO STDOUT", cancel);
+            + $"AND {order.GetCondition(afterKey)} {order.Clause}) TO STDOUT", cancellationToken);
         return new SnapshotReader(rows, connection.Guard, layout, order)
         {
             Current = new Change { Kind = ChangeKind.Read, Table = layout.Table, Lsn = position.Value, TimestampUs = _timestampUs },
@@ -92,16 +92,17 @@ internal sealed class SnapshotView(QueryConnection connection, TableCatalog cata
 
     public ValueTask DisposeAsync() => connection.DisposeAsync();
 
-    private static async Task<LsnPosition> ImportSnapshotAsync(QueryConnection connection, TimeSpan wait, CancellationToken cancel)
+    private static async Task<LsnPosition> ImportSnapshotAsync(
+        QueryConnection connection, TimeSpan wait, CancellationToken cancellationToken)
     {
         // The imported snapshot outlives the slot, which therefore retains no WAL while the tables are read.
-        await using WalConnection wal = await WalConnection.OpenAsync(connection.Endpoint, wait, cancel);
-        (string name, LsnPosition position) = await wal.ExportSnapshotAsync(cancel);
-        await connection.QueryAsync("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY", cancel);
-        await connection.QueryAsync($"SET TRANSACTION SNAPSHOT {SqlText.Literal(name)}", cancel);
+        await using WalConnection wal = await WalConnection.OpenAsync(connection.Endpoint, wait, cancellationToken);
+        (string name, LsnPosition position) = await wal.ExportSnapshotAsync(cancellationToken);
+        await connection.QueryAsync("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY", cancellationToken);
+        await connection.QueryAsync($"SET TRANSACTION SNAPSHOT {SqlText.Literal(name)}", cancellationToken);
 
         // A view reads only a part of a large table, so sorting the whole remainder for each view would take quadratic time.
-        await connection.QueryAsync("SET LOCAL enable_sort = off", cancel);
+        await connection.QueryAsync("SET LOCAL enable_sort = off", cancellationToken);
         return position;
     }
 }

@@ -5,7 +5,7 @@ using Barnabas.Connect.Capture.Sources;
 
 namespace Barnabas.Connect.Capture.PostgreSql.Streaming;
 
-/// <summary>Decodes version 1 of the pgoutput protocol, which sends only committed transactions. Owned by the session's stream task.</summary>
+/// <summary>Decodes version 1 of the pgoutput protocol, which sends only committed transactions. Owned by the stream.</summary>
 internal sealed class ChangeStream(
     WalConnection wal, RelationCache relations, TableLedger ledger, IChangeSink sink, WarningLog warnings, LsnPosition start)
 {
@@ -21,7 +21,7 @@ internal sealed class ChangeStream(
     private bool _isInTransaction;
 
     /// <summary>Delivers transactions until a failure or a cancellation.</summary>
-    public async Task RunAsync(CancellationToken cancel)
+    public async Task RunAsync(CancellationToken cancellationToken)
     {
         using var timer = new PeriodicTimer(IdleInterval);
         Task? tick = null;
@@ -29,8 +29,8 @@ internal sealed class ChangeStream(
         {
             while (true)
             {
-                cancel.ThrowIfCancellationRequested();
-                Task read = wal.ReadAsync(cancel);
+                cancellationToken.ThrowIfCancellationRequested();
+                Task read = wal.ReadAsync(cancellationToken);
                 while (!read.IsCompleted && !_isInTransaction)
                 {
                     tick ??= timer.WaitForNextTickAsync(CancellationToken.None).AsTask();
@@ -42,7 +42,7 @@ internal sealed class ChangeStream(
                 }
 
                 await read;
-                await HandleAsync(cancel);
+                await HandleAsync(cancellationToken);
             }
         }
         catch (InvalidDataException failure)
@@ -52,7 +52,7 @@ internal sealed class ChangeStream(
         }
     }
 
-    private ValueTask HandleAsync(CancellationToken cancel)
+    private ValueTask HandleAsync(CancellationToken cancellationToken)
     {
         var reader = new MessageReader(wal.Message);
         char tag = reader.ReadTag();
@@ -76,7 +76,7 @@ internal sealed class ChangeStream(
                 _isInTransaction = false;
                 return sink.CommitAsync(_position);
             case 'R':
-                return DescribeAsync(relations.ReadRelationAsync(reader, cancel));
+                return DescribeAsync(relations.ReadRelationAsync(reader, cancellationToken));
             case 'Y':
                 relations.ReadType(reader);
                 return default;

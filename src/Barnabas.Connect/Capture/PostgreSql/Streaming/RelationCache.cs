@@ -32,7 +32,7 @@ internal sealed class RelationCache(QueryConnection connection, TableFilter filt
     }
 
     /// <summary>Reads a Relation message, and returns the table's OID.</summary>
-    public Task<uint> ReadRelationAsync(MessageReader reader, CancellationToken cancel)
+    public Task<uint> ReadRelationAsync(MessageReader reader, CancellationToken cancellationToken)
     {
         uint oid = reader.ReadUInt32();
         var name = new TableName(reader.ReadString(), reader.ReadString());
@@ -43,23 +43,25 @@ internal sealed class RelationCache(QueryConnection connection, TableFilter filt
             fields[i] = new Field((reader.ReadTag() & 1) != 0, reader.ReadString(), reader.ReadUInt32(), (int)reader.ReadUInt32());
         }
 
-        return AddAsync(oid, name, identity, fields, cancel);
+        return AddAsync(oid, name, identity, fields, cancellationToken);
     }
 
-    private async Task<uint> AddAsync(uint oid, TableName name, ReplicaIdentity identity, Field[] fields, CancellationToken cancel)
+    private async Task<uint> AddAsync(
+        uint oid, TableName name, ReplicaIdentity identity, Field[] fields, CancellationToken cancellationToken)
     {
-        _relations[oid] = filter.Includes(name) ? await CreateAsync(oid, name, identity, fields, cancel) : null;
+        _relations[oid] = filter.Includes(name) ? await CreateAsync(oid, name, identity, fields, cancellationToken) : null;
         _baseTypes.Clear();
         return oid;
     }
 
-    private async Task<Relation> CreateAsync(uint oid, TableName name, ReplicaIdentity identity, Field[] fields, CancellationToken cancel)
+    private async Task<Relation> CreateAsync(
+        uint oid, TableName name, ReplicaIdentity identity, Field[] fields, CancellationToken cancellationToken)
     {
         List<(string Name, ServerType Type)> columns = [];
         foreach (Field field in fields)
         {
             string? baseName = _baseTypes.GetValueOrDefault(field.Type);
-            columns.Add((field.Name, await _types.ResolveAsync(field.Type, field.Modifier, baseName, cancel)));
+            columns.Add((field.Name, await _types.ResolveAsync(field.Type, field.Modifier, baseName, cancellationToken)));
         }
 
         // The message lacks the order of the key's columns, and under FULL it marks every column. The catalog has the key, but may be
@@ -68,7 +70,7 @@ internal sealed class RelationCache(QueryConnection connection, TableFilter filt
         bool isFull = identity == ReplicaIdentity.Full;
         bool Agrees(string[] key) => key.All(marked.Contains) && (isFull || key.Length == marked.Length);
         string[] key = !isFull && marked.Length <= 1 ? marked
-            : await _catalog.FindKeyAsync(oid, cancel) is { } current && Agrees(current) ? current
+            : await _catalog.FindKeyAsync(oid, cancellationToken) is { } current && Agrees(current) ? current
             : ledger.GetKeyColumns(name) is var stored && Agrees(stored) ? stored
             : isFull ? [] : marked;
         return new Relation(new TableLayout(name, columns, key, filter), [.. fields.Select(field => field.IsIdentity)]);

@@ -5,7 +5,7 @@ namespace Barnabas.Connect.Capture.PostgreSql.Values;
 /// <summary>Parses an array, such as <c>[0:1][1:2]={{a,NULL},{"b c","\""}}</c>. The row model has no lower bounds. Stateless.</summary>
 internal static class ArrayParser
 {
-    private const int DimensionsMax = 6;
+    private const int MaxDimensions = 6;
 
     /// <summary>Parses an array, and overwrites the text of its quoted elements.</summary>
     /// <exception cref="FormatException">The text is not an array.</exception>
@@ -14,7 +14,7 @@ internal static class ArrayParser
 
     private static void ParseDimension(Span<byte> text, ServerType element, Row row, int slot, int dimension)
     {
-        if (text is not [(byte)'{', .. var items, (byte)'}'] || dimension > DimensionsMax)
+        if (text is not [(byte)'{', .. var items, (byte)'}'] || dimension > MaxDimensions)
         {
             throw new FormatException();
         }

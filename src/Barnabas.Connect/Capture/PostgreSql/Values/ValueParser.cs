@@ -76,11 +76,11 @@ internal static class ValueParser
             amount = char.IsAsciiDigit((char)digit) ? checked(amount * 10 + (uint)(digit - '0')) : amount;
         }
 
-        const int DigitsMax = 20;
-        Span<byte> digits = stackalloc byte[DigitsMax];
+        const int MaxDigits = 20;
+        Span<byte> digits = stackalloc byte[MaxDigits];
         amount.TryFormat(digits, out _, "D20", CultureInfo.InvariantCulture);
         ReadOnlySpan<byte> whole = digits[..^scale].TrimStart((byte)'0');
-        Span<byte> result = row.Reserve(DigitsMax + 3);
+        Span<byte> result = row.Reserve(MaxDigits + 3);
         int length = 0;
         Append(text.ContainsAny((byte)'-', (byte)'(') ? "-"u8 : [], result, ref length);
         Append(whole.IsEmpty ? "0"u8 : whole, result, ref length);

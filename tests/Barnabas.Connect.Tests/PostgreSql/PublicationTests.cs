@@ -1,0 +1,116 @@
+using Barnabas.Connect.Capture.Config;
+using Barnabas.Connect.Capture.Sources;
+
+namespace Barnabas.Connect.Tests.PostgreSql;
+
+/// <summary>Checks how the publication follows the selected tables.</summary>
+[Collection(TestDatabase.Collection)]
+public sealed class PublicationTests
+{
+    private const string Table = "CREATE TABLE t (id int PRIMARY KEY)";
+
+    [Fact]
+    public async Task New_table_has_no_gap_although_a_transaction_spans_its_addition()
+    {
+        using var database = new TestDatabase("");
+        await using var stream = await database.StartAsync();
+        database.Query($"{Table}; INSERT INTO t VALUES (1)");
+        using var spanning = database.Begin("INSERT INTO t VALUES (2)");
+
+        Assert.Equal(["t"], await stream.ListAsync());
+        var snapshot = stream.SnapshotAsync("t");
+        stream.WaitUntil(() => database.Query("SELECT 1 FROM pg_locks WHERE locktype = 'transactionid' AND NOT granted") is not []);
+        spanning.Run("COMMIT");
+
+        Assert.Equal(["Read t (1)", "Read t (2)"], await snapshot);
+        Assert.Equal(["Insert t (3)"], stream.Run("INSERT INTO t VALUES (3)"));
+    }
+
+    [Fact]
+    public async Task Table_without_a_replica_identity_is_never_left_in_the_publication()
+    {
+        using var database = new TestDatabase($"{Table}; INSERT INTO t VALUES (1)");
+        await using var stream = await database.StartAsync();
+        database.Query("""
+            CREATE TABLE keyless AS SELECT 1 id; ALTER TABLE t DROP CONSTRAINT t_pkey;
+            CREATE TABLE deferred (id int PRIMARY KEY DEFERRABLE); INSERT INTO deferred VALUES (1)
+            """);
+
+        Assert.Empty(await stream.ListAsync());
+        Assert.Empty(stream.Run("UPDATE keyless SET id = 2; UPDATE t SET id = 2; UPDATE deferred SET id = 2"));
+        Assert.Equal(3, stream.Warnings.Count(warning => warning.Contains("has no replica identity")));
+        database.Query(string.Join(';', stream.Warnings.Select(warning => warning.Split("; run: ")[1])));
+        Assert.Equal(["deferred", "keyless", "t"], await stream.ListAsync());
+        Assert.Equal(["Snapshot t", "Update keyless (2) (3)"], stream.Run("UPDATE keyless SET id = 3"));
+    }
+
+    [Theory]
+    [InlineData($"DROP TABLE t; {Table}")]
+    [InlineData("CREATE TABLE copy (LIKE t INCLUDING ALL); ALTER TABLE t RENAME TO old; ALTER TABLE copy RENAME TO t")]
+    [InlineData("ALTER PUBLICATION {0} DROP TABLE t")]
+    [InlineData("ALTER TABLE t RENAME TO old; INSERT INTO old VALUES (1); ALTER TABLE old RENAME TO t")]
+    public async Task Table_whose_changes_were_missed_while_the_capture_was_stopped_is_read_again_once(string sql)
+    {
+        using var database = new TestDatabase(Table);
+        database.Settings = database.Settings with { Tables = new TableFilter("public.t") };
+        var checkpoint = await database.Source.InitializeAsync(null, default);
+        database.Query(string.Format(sql, database.Slot));
+        await using var first = await TestStream.StartAsync(database, checkpoint);
+
+        Assert.Empty(first.Run());
+        await first.ListAsync();
+        Assert.Equal(["Snapshot t"], first.Run());
+        await first.DisposeAsync();
+        await using var second = await TestStream.StartAsync(database, first.Checkpoint);
+        await second.ListAsync();
+        Assert.Equal(["Insert t (2)"], second.Run("INSERT INTO t VALUES (2)"));
+    }
+
+    [Fact]
+    public async Task Dropped_publication_stops_the_capture()
+    {
+        using var database = new TestDatabase(Table);
+        await using var stream = await database.StartAsync();
+        database.Query($"DROP PUBLICATION {database.Slot}");
+
+        var failure = await Assert.ThrowsAsync<CaptureException>(() => stream.Session.ListTablesAsync(default));
+
+        Assert.Contains("reset FILE --to snapshot", failure.Message);
+    }
+
+    [Fact]
+    public async Task Existing_publication_is_not_changed_and_its_filters_apply_to_snapshots()
+    {
+        using var database = new TestDatabase("CREATE TABLE t (id int PRIMARY KEY, a int, b int); CREATE TABLE u (id int PRIMARY KEY)");
+        var hasFilters = database.MajorVersion >= 15;
+        database.Query($"CREATE PUBLICATION theirs FOR TABLE t {(hasFilters ? "(id, b) WHERE (id > 1)" : "")}");
+        database.ChangeSource(source => source with { Publication = "theirs" });
+        await using var stream = await database.StartAsync();
+        string[] rows = hasFilters ? ["t (2, 4)"] : ["t (1, 1, 1)", "t (2, 3, 4)"];
+
+        Assert.Equal(["t"], await stream.ListAsync());
+        Assert.Contains("public.u is not in publication theirs", Assert.Single(stream.Warnings));
+        Assert.Equal(rows.Select(row => $"Insert {row}"), stream.Run("INSERT INTO t VALUES (1, 1, 1), (2, 3, 4)"));
+        Assert.Equal(rows.Select(row => $"Read {row}"), await stream.SnapshotAsync("t"));
+        await stream.DisposeAsync();
+        Assert.Equal([$"replication slot {database.Slot}"], await database.Source.DeleteAsync(true, default));
+        Assert.Equal(["theirs|t"], database.Query("SELECT pubname, tablename FROM pg_publication_tables"));
+    }
+
+    [Fact]
+    public async Task Delete_drops_the_slot_and_only_the_publication_that_the_capture_created()
+    {
+        using var database = new TestDatabase(Table);
+        await database.Source.InitializeAsync(null, default);
+        string[] objects = [$"replication slot {database.Slot}", $"publication {database.Slot}"];
+
+        Assert.Equal(objects, await database.Source.DeleteAsync(execute: false, default));
+        Assert.Equal(objects, await database.Source.DeleteAsync(execute: true, default));
+        Assert.Empty(database.Query(
+            $"SELECT pubname FROM pg_publication UNION SELECT slot_name FROM pg_replication_slots WHERE slot_name = '{database.Slot}'"));
+        database.Query($"CREATE PUBLICATION {database.Slot}");
+        Assert.Empty(await database.Source.DeleteAsync(execute: true, default));
+        await Assert.ThrowsAsync<CaptureException>(() => database.Source.InitializeAsync(null, default));
+        Assert.Equal(["1|0"], database.Query("SELECT count(*), (SELECT count(*) FROM pg_publication_rel) FROM pg_publication"));
+    }
+}
