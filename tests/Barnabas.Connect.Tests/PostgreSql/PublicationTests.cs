@@ -18,7 +18,7 @@ public sealed class PublicationTests
         using var spanning = database.Begin("INSERT INTO t VALUES (2)");
 
         Assert.Equal(["t"], await stream.ListAsync());
-        var snapshot = stream.SnapshotAsync("t");
+        var snapshot = Task.Run(() => stream.SnapshotAsync("t"));
         stream.WaitUntil(() => database.Query("SELECT 1 FROM pg_locks WHERE locktype = 'transactionid' AND NOT granted") is not []);
         spanning.Run("COMMIT");
 
@@ -67,6 +67,19 @@ public sealed class PublicationTests
     }
 
     [Fact]
+    public async Task New_table_is_reported_as_incomplete_if_snapshots_are_off()
+    {
+        using var database = new TestDatabase(Table);
+        database.Settings = database.Settings with { TakesSnapshots = false };
+        await using var stream = await database.StartAsync();
+        database.Query("CREATE TABLE later (id int PRIMARY KEY); INSERT INTO later VALUES (1)");
+
+        await stream.ListAsync();
+
+        Assert.Equal(["Snapshot later"], stream.Run());
+    }
+
+    [Fact]
     public async Task Dropped_publication_stops_the_capture()
     {
         using var database = new TestDatabase(Table);
@@ -93,7 +106,7 @@ public sealed class PublicationTests
         Assert.Equal(rows.Select(row => $"Insert {row}"), stream.Run("INSERT INTO t VALUES (1, 1, 1), (2, 3, 4)"));
         Assert.Equal(rows.Select(row => $"Read {row}"), await stream.SnapshotAsync("t"));
         await stream.DisposeAsync();
-        Assert.Equal([$"replication slot {database.Slot}"], await database.Source.DeleteAsync(true, default));
+        Assert.Equal([$"replication slot {database.Slot}"], await TestStream.RetryAsync(() => database.Source.DeleteAsync(true, default)));
         Assert.Equal(["theirs|t"], database.Query("SELECT pubname, tablename FROM pg_publication_tables"));
     }
 

@@ -116,7 +116,7 @@ public sealed class SnapshotTests
         // The view's lock queues behind an exclusive one. The slot would wait for a transaction ID, which LOCK assigns, so the lock is
         // taken by a transaction that starts after the slot's last wait: each of the first two ends only when the slot waits for it.
         using var first = database.Begin("SELECT txid_current()");
-        var snapshot = stream.SnapshotAsync("t");
+        var snapshot = Task.Run(() => stream.SnapshotAsync("t"));
         WaitForBlocked("transactionid");
         using var second = database.Begin("SELECT txid_current()");
         first.Run("COMMIT");

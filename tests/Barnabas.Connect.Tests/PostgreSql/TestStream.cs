@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using Barnabas.Connect.Capture.PostgreSql;
 using Barnabas.Connect.Capture.Rows;
 using Barnabas.Connect.Capture.Sources;
@@ -38,7 +39,22 @@ internal sealed class TestStream : IChangeSink, IAsyncDisposable
     public Func<Change, ValueTask>? OnChange { get; set; }
 
     public static async Task<TestStream> StartAsync(TestDatabase database, SourceCheckpoint checkpoint) =>
-        new(database, checkpoint, await database.Source.ConnectAsync(checkpoint, default));
+        new(database, checkpoint, await RetryAsync(() => database.Source.ConnectAsync(checkpoint, default)));
+
+    /// <summary>Retries as the pipeline does, because a slow server may not yet have released the slot of a closed connection.</summary>
+    public static async Task<T> RetryAsync<T>(Func<Task<T>> call)
+    {
+        for (var watch = Stopwatch.StartNew(); ; await Task.Delay(20))
+        {
+            try
+            {
+                return await call();
+            }
+            catch (SourceUnavailableException) when (watch.Elapsed < Polling.Limit)
+            {
+            }
+        }
+    }
 
     /// <summary>Runs SQL, waits until the stream has passed it, and returns the events since the last call.</summary>
     public string[] Run(string sql = "")

@@ -19,7 +19,7 @@ internal sealed class PostgreSqlSession : ISourceSession
     private readonly CaptureSettings _settings;
     private readonly ObjectNames _names;
     private readonly LsnPosition _start;
-    private readonly TableLedger _ledger;
+    private readonly KnownTables _known;
     private readonly WarningLog _warnings = new();
     private byte[]? _newTimeline;
     private TimeSpan _snapshotWait = Endpoint.LockTimeout;
@@ -29,7 +29,7 @@ internal sealed class PostgreSqlSession : ISourceSession
     {
         (_connection, _wal, _settings, _names) = (connection, wal, settings, names);
         _start = (LsnPosition)checkpoint.Position;
-        _ledger = new TableLedger(checkpoint.State);
+        _known = new KnownTables(checkpoint.State, settings.TakesSnapshots);
     }
 
     public string Server => _connection.Endpoint.ToString();
@@ -69,10 +69,10 @@ internal sealed class PostgreSqlSession : ISourceSession
             sink.SetState(ServerHistory.TimelineKey, _newTimeline);
         }
 
-        var relations = new RelationCache(_connection, _settings.Tables, _names.Publication, _ledger);
+        var relations = new RelationCache(_connection, _settings.Tables, _names.Publication, _known);
         try
         {
-            await new ChangeStream(_wal, relations, _ledger, sink, _warnings, _start).RunAsync(cancellationToken);
+            await new ChangeStream(_wal, relations, _known, sink, _warnings, _start).RunAsync(cancellationToken);
         }
         catch (CaptureException failure) when (CallGuard.HasState(failure, PostgresErrorCodes.UndefinedObject))
         {
@@ -87,7 +87,7 @@ internal sealed class PostgreSqlSession : ISourceSession
     {
         List<CatalogTable> tables =
             await new Publication(_connection, _settings, _names.Publication).UpdateAsync(_warnings.Warn, cancellationToken);
-        _ledger.Report(tables);
+        _known.Report(tables);
         return tables.ConvertAll(table => table.Name);
     }
 

@@ -47,7 +47,8 @@ internal sealed class ServerCheck(QueryConnection connection, CaptureSettings se
                 current_setting('max_replication_slots'),
                 (SELECT count(*) FROM pg_replication_slots WHERE slot_name <> {Literal(names.Slot)} AND NOT temporary),
                 current_setting('max_wal_senders'),
-                (SELECT count(*) FROM pg_stat_replication WHERE application_name <> {Literal(names.Application)})
+                (SELECT count(*) FROM pg_stat_replication WHERE application_name <> {Literal(names.Application)}),
+                current_setting('synchronous_standby_names')
             FROM pg_roles WHERE rolname = session_user
             """, cancellationToken))[0];
         List<Finding> findings = [];
@@ -85,6 +86,12 @@ internal sealed class ServerCheck(QueryConnection connection, CaptureSettings se
         if (row[2] == "SQL_ASCII")
         {
             findings.Add(new(false, "the database's encoding is SQL_ASCII, so a value that is not UTF-8 stops the capture"));
+        }
+
+        if (row[8].Contains('*'))
+        {
+            findings.Add(new(false, "synchronous_standby_names contains *, so commits may wait for the capture instead of a standby; "
+                + "list the standbys by name"));
         }
 
         (int major, int minor) = (connection.Version.Major, connection.Version.Minor);

@@ -7,7 +7,7 @@ namespace Barnabas.Connect.Capture.PostgreSql.Streaming;
 
 /// <summary>Decodes version 1 of the pgoutput protocol, which sends only committed transactions. Owned by the stream.</summary>
 internal sealed class ChangeStream(
-    WalConnection wal, RelationCache relations, TableLedger ledger, IChangeSink sink, WarningLog warnings, LsnPosition start)
+    WalConnection wal, RelationCache relations, KnownTables known, IChangeSink sink, WarningLog warnings, LsnPosition start)
 {
     private const long MicrosecondsFrom1970To2000 = 946_684_800_000_000;
 
@@ -91,7 +91,7 @@ internal sealed class ChangeStream(
     /// <summary>Reports a position between transactions. A keepalive can precede the start while the server reads older WAL.</summary>
     private ValueTask ReportAsync(ulong lsn)
     {
-        ledger.Reconcile(sink);
+        known.Reconcile(sink);
         _position = lsn > _position.Value ? new LsnPosition(lsn) : _position;
         return sink.HeartbeatAsync(_position);
     }
@@ -108,7 +108,7 @@ internal sealed class ChangeStream(
         uint oid = await description;
         if (relations.Get(oid) is null)
         {
-            ledger.MarkIncomplete(oid, sink);
+            known.MarkIncomplete(oid, sink);
         }
     }
 

@@ -10,7 +10,7 @@ namespace Barnabas.Connect.Capture.PostgreSql.Streaming;
 /// The tables of the stream. A Relation message precedes a table's first change and follows each schema change, and describes the table
 /// as it was at that change. Owned by the stream.
 /// </summary>
-internal sealed class RelationCache(QueryConnection connection, TableFilter filter, string publication, TableLedger ledger)
+internal sealed class RelationCache(QueryConnection connection, TableFilter filter, string publication, KnownTables known)
 {
     private readonly TableCatalog _catalog = new(connection, filter, publication);
     private readonly TypeCatalog _types = new(connection);
@@ -71,7 +71,7 @@ internal sealed class RelationCache(QueryConnection connection, TableFilter filt
         bool Agrees(string[] key) => key.All(marked.Contains) && (isFull || key.Length == marked.Length);
         string[] key = !isFull && marked.Length <= 1 ? marked
             : await _catalog.FindKeyAsync(oid, cancellationToken) is { } current && Agrees(current) ? current
-            : ledger.GetKeyColumns(name) is var stored && Agrees(stored) ? stored
+            : known.GetKeyColumns(name) is var stored && Agrees(stored) ? stored
             : isFull ? [] : marked;
         return new Relation(new TableLayout(name, columns, key, filter), [.. fields.Select(field => field.IsIdentity)]);
     }

@@ -10,7 +10,7 @@ namespace Barnabas.Connect.Capture.PostgreSql.Streaming;
 /// table that was replaced or was temporarily unpublished. Owned by the stream; any thread may call <see cref="Report"/>.
 /// </summary>
 /// <remarks>An entry consists of the table's OID, its membership in the publication and its key columns, separated by NUL.</remarks>
-internal sealed class TableLedger(IReadOnlyDictionary<string, byte[]> state)
+internal sealed class KnownTables(IReadOnlyDictionary<string, byte[]> state, bool takesSnapshots)
 {
     private const string Prefix = "table/";
 
@@ -36,7 +36,9 @@ internal sealed class TableLedger(IReadOnlyDictionary<string, byte[]> state)
         {
             string[] fields = GetFields(table);
             string[]? stored = _entries.GetValueOrDefault(GetKey(table.Name));
-            if (stored is not null && !stored.AsSpan(0, 2).SequenceEqual(fields.AsSpan(0, 2)))
+
+            // The pipeline reads a new table anyway. Under snapshot=never, the request warns about the rows that precede its publication.
+            if (stored is null ? !takesSnapshots : !stored.AsSpan(0, 2).SequenceEqual(fields.AsSpan(0, 2)))
             {
                 sink.RequestSnapshot(table.Name);
             }
