@@ -55,10 +55,14 @@ internal sealed class PostgreSqlServer : IDisposable
 
     public int Port { get; } = Ports.Take();
 
-    /// <summary>Returns the folder of PostgreSQL's programs, or null. Debian keeps them off the PATH, in one folder per version.</summary>
+    /// <summary>
+    /// Returns the folder of PostgreSQL's programs, or null. POSTGRESQL_HOME selects an installation. Debian keeps the programs off the
+    /// PATH, in one folder per version.
+    /// </summary>
     public static string? FindPrograms() =>
         (Directory.Exists(DebianVersions) ? Directory.GetDirectories(DebianVersions) : [])
-        .OrderDescending(StringComparer.Ordinal).Select(version => Path.Join(version, "bin"))
+        .OrderDescending(StringComparer.Ordinal).Prepend(Environment.GetEnvironmentVariable("POSTGRESQL_HOME")).OfType<string>()
+        .Select(version => Path.Join(version, "bin"))
         .Concat((Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator))
         .FirstOrDefault(folder => File.Exists(Path.Join(folder, "initdb")) && File.Exists(Path.Join(folder, "psql")));
 
