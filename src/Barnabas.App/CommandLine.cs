@@ -3,6 +3,7 @@ using System.CommandLine.Help;
 using Barnabas.App.Commands;
 using Barnabas.App.Commands.Administration;
 using Barnabas.App.Commands.Bench;
+using Barnabas.App.Commands.Capture;
 using Barnabas.App.Commands.Cluster;
 using Barnabas.App.Commands.Completion;
 using Barnabas.App.Commands.Doctor;
@@ -66,7 +67,7 @@ internal static class CommandLine
         var root = new RootCommand("Barnabas is an event streaming platform compatible with Apache Kafka.")
         {
             StartOptions.ForStart().Command, TopicCommands.CreateCommand(), ProduceCommand.CreateCommand(), ConsumeCommand.CreateCommand(),
-            GroupCommands.CreateCommand(), ScheduleCommands.CreateCommand(),
+            GroupCommands.CreateCommand(), ScheduleCommands.CreateCommand(), CaptureCommands.CreateCommand(),
             ConfigCommands.CreateCommand(), UserCommands.CreateCommand(), CertCommands.CreateCommand(), AclCommands.CreateCommand(),
             QuotaCommands.CreateCommand(), TransactionCommands.CreateCommand(),
             LogCommands.CreateCommand(), BenchCommand.CreateCommand(), DoctorCommand.CreateCommand(), CompletionCommand.CreateCommand(),

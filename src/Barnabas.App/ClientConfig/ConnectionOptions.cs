@@ -69,7 +69,7 @@ internal sealed class ConnectionOptions
     {
         defaults.MaxHandshakeDisconnects = MaxDisconnects;
         var options = GetSettings(parsed).Configure(defaults);
-        await Reachability.CheckAsync(options.BootstrapServers, cancellationToken).ConfigureAwait(false);
+        await Reachability.CheckAsync(options.BootstrapServers, "--brokers", cancellationToken).ConfigureAwait(false);
         return options;
     }
 

@@ -12,8 +12,11 @@ internal static class Reachability
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(4);
 
     /// <summary>Completes when one of the brokers accepts a connection.</summary>
+    /// <param name="brokers">The addresses, separated by commas.</param>
+    /// <param name="setting">The option or key that selects the brokers, for the error message.</param>
+    /// <param name="cancellationToken">Cancels the check.</param>
     /// <exception cref="IOException">No broker accepts a connection.</exception>
-    public static async Task CheckAsync(string brokers, CancellationToken cancellationToken)
+    public static async Task CheckAsync(string brokers, string setting, CancellationToken cancellationToken)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         timeout.CancelAfter(Timeout);
@@ -34,7 +37,7 @@ internal static class Reachability
 
         cancellationToken.ThrowIfCancellationRequested();
         throw new IOException(
-            $"cannot connect to {string.Join(" or ", problems)}; start a broker with 'barnabas start', or select another with --brokers");
+            $"cannot connect to {string.Join(" or ", problems)}; start a broker with 'barnabas start', or select another with {setting}");
     }
 
     /// <summary>Returns the address and the reason why connecting failed, or null if the port accepts connections.</summary>

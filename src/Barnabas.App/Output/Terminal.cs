@@ -31,6 +31,9 @@ internal static class Terminal
         return text.ToString();
     }
 
+    /// <inheritdoc cref="Escape(ReadOnlySpan{byte})"/>
+    public static string Escape(string text) => Escape(Encoding.UTF8.GetBytes(text));
+
     /// <summary>Like <see cref="Escape(ReadOnlySpan{byte})"/>, but keeps line feeds and tabs.</summary>
     public static void Write(ReadOnlySpan<byte> bytes, IBufferWriter<byte> output)
     {

@@ -89,7 +89,8 @@ internal static class ResourceNames
         return option;
     }
 
-    private static Argument<T> Complete<T>(
+    /// <summary>Completes the names that <paramref name="list"/> reads from the cluster.</summary>
+    public static Argument<T> Complete<T>(
         this Argument<T> argument, Func<Admin, CancellationToken, Task<IEnumerable<string>>> list, Predicate<ParseResult>? applies = null)
     {
         // Without a help name, printing the help would query the cluster.

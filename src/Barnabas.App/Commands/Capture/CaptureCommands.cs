@@ -1,0 +1,90 @@
+using System.CommandLine;
+using Barnabas.App.ClientConfig;
+using Barnabas.App.Commands.Administration;
+using Barnabas.App.Commands.Completion;
+using Barnabas.App.Output;
+using Barnabas.Base.Text;
+using Barnabas.Client;
+using Barnabas.Connect.Capture.Pipeline;
+
+namespace Barnabas.App.Commands.Capture;
+
+/// <summary><c>barnabas capture</c>, and those of its commands that need only Kafka. Stateless.</summary>
+internal static class CaptureCommands
+{
+    private const string StateTopicPrefix = "_capture.";
+
+    public static Command CreateCommand() => new("capture", "Capture the row changes of MySQL, MariaDB or PostgreSQL into topics")
+    {
+        CaptureCheckCommand.CreateCommand(), CaptureRunCommand.CreateCommand(), CreateStatusCommand(), CreateSnapshotCommand(),
+        CaptureStateCommands.CreateResetCommand(), CaptureStateCommands.CreateDeleteCommand(),
+    };
+
+    private static Command CreateStatusCommand()
+    {
+        var name = new Argument<string?>("name")
+        {
+            Description = "The name of the capture. Default: all captures", Arity = ArgumentArity.ZeroOrOne,
+        }.Complete(ListAsync);
+        var format = AdminCommand.CreateFormatOption();
+        const string Description = "Show the state, position, lag, snapshot progress and last error of a capture";
+        return AdminCommand.Create("status", Description, [name, format], async (admin, parsed, cancellationToken) =>
+        {
+            List<(string Name, CaptureReport Report)> captures = [];
+            var names = parsed.GetValue(name) is { } single
+                ? [await FindAsync(admin, single, cancellationToken).ConfigureAwait(false)]
+                : await ListAsync(admin, cancellationToken).ConfigureAwait(false);
+            foreach (var capture in names)
+            {
+                var control = CreateControl(capture, parsed);
+                await using var _ = control.ConfigureAwait(false);
+                if (await control.DescribeAsync(cancellationToken).ConfigureAwait(false) is { } report)
+                {
+                    captures.Add((capture, report));
+                }
+            }
+
+            CaptureStatusPrinter.Print(captures, parsed.GetValue(format));
+        });
+    }
+
+    private static Command CreateSnapshotCommand()
+    {
+        var name = new Argument<string>("name") { Description = "The name of the capture" }.Complete(ListAsync);
+        var tables = new Argument<string[]>("table")
+        {
+            Description = "The tables, as DATABASE.TABLE or SCHEMA.TABLE", Arity = ArgumentArity.OneOrMore,
+        };
+        const string Description = "Read tables again. Consumers receive a truncate event, and then every row";
+        return AdminCommand.Create("snapshot", Description, [name, tables], async (admin, parsed, cancellationToken) =>
+        {
+            var capture = await FindAsync(admin, parsed.GetValue(name)!, cancellationToken).ConfigureAwait(false);
+            var control = CreateControl(capture, parsed);
+            await using var _ = control.ConfigureAwait(false);
+            var report = await control.DescribeAsync(cancellationToken).ConfigureAwait(false);
+            await control.RequestSnapshotAsync(parsed.GetValue(tables)!, cancellationToken).ConfigureAwait(false);
+            Console.Error.WriteLine($"Requested a snapshot of {Terminal.Escape(string.Join(", ", parsed.GetValue(tables)!))}. "
+                + (report is { Instances: > 0 }
+                    ? $"Follow it with 'barnabas capture status {capture}'."
+                    : "The capture is not running; the snapshot begins when it starts."));
+        }, ClientKinds.Producer);
+    }
+
+    private static CaptureControl CreateControl(string name, ParseResult parsed) =>
+        new(name, options => ConnectionOptions.Shared.GetSettings(parsed).Configure(options));
+
+    private static async Task<IEnumerable<string>> ListAsync(Admin admin, CancellationToken cancellationToken) =>
+        (await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false))
+        .Where(topic => topic.Name.StartsWith(StateTopicPrefix, StringComparison.Ordinal))
+        .Select(topic => topic.Name[StateTopicPrefix.Length..]).Order(StringComparer.Ordinal);
+
+    private static async Task<string> FindAsync(Admin admin, string name, CancellationToken cancellationToken)
+    {
+        var names = (await ListAsync(admin, cancellationToken).ConfigureAwait(false)).ToList();
+        return names.Contains(name) ? name : throw new ArgumentException($"there is no capture '{name}'; "
+            + (File.Exists(name) ? "specify the value of the name key instead of the file"
+            : NearestName.Find(name, names) is { } nearest ? $"did you mean '{nearest}'?"
+            : names.Count > 0 ? "'barnabas capture status' lists the captures"
+            : $"the cluster has none, or this principal may not describe the topic {StateTopicPrefix}{name}"));
+    }
+}
