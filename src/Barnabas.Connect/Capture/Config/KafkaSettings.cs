@@ -7,6 +7,9 @@ internal static class KafkaSettings
 {
     public const string Prefix = "kafka.";
 
+    /// <summary>The defaults of the group, with which a standby takes over about 11 seconds after the active instance has died.</summary>
+    public const int SessionTimeoutMs = 10_000, HeartbeatMs = 1000;
+
     // The exactly-once guarantee and the election depend on these settings.
     private static readonly string[] Reserved =
     [
@@ -20,7 +23,7 @@ internal static class KafkaSettings
     {
         Dictionary<string, string> settings = new() { ["bootstrap.servers"] = "localhost:9092" };
         var producer = new ProducerOptions { TransactionalId = "capture", BootstrapServers = settings["bootstrap.servers"] };
-        var consumer = new ConsumerOptions();
+        var consumer = new ConsumerOptions { GroupId = "capture", SessionTimeoutMs = SessionTimeoutMs, HeartbeatIntervalMs = HeartbeatMs };
         foreach (var key in keys.Where(key => key.StartsWith(Prefix, StringComparison.Ordinal)))
         {
             var name = key[Prefix.Length..];
@@ -40,7 +43,7 @@ internal static class KafkaSettings
             });
         }
 
-        values.Convert($"{Prefix}*", () => (producer.ToConnectionSettings(), producer.ToSettings()));
+        values.Convert($"{Prefix}*", () => (producer.ToConnectionSettings(), producer.ToSettings(), consumer.ToSettings()));
         return settings;
     }
 }

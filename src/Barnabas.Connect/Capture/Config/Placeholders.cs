@@ -9,7 +9,7 @@ namespace Barnabas.Connect.Capture.Config;
 /// </summary>
 internal static class Placeholders
 {
-    private const int FileBytesMax = 1 << 20;
+    private const int MaxFileBytes = 1 << 20;
 
     /// <summary>Returns the value with its placeholders replaced. A replacement is not searched for further placeholders.</summary>
     /// <param name="value">The value of a setting.</param>
@@ -29,7 +29,8 @@ internal static class Placeholders
                 ["file", var rest] => SplitPath(rest) is (var path, { } key)
                     ? ReadKey(Path.Combine(directory, path), key)
                     : ReadText(Path.Combine(directory, rest)),
-                ["dir" or "directory", var rest] when SplitPath(rest) is (var path, { } file) => ReadText(Path.Combine(directory, path, file)),
+                ["dir" or "directory", var rest] when SplitPath(rest) is (var path, { } file) =>
+                    ReadText(Path.Combine(directory, path, file)),
                 _ => throw new FormatException(
                     "the placeholder is unknown; write ${env:NAME}, ${file:PATH}, ${file:PATH:KEY} or ${dir:DIRECTORY:FILE}"),
             });
@@ -41,7 +42,9 @@ internal static class Placeholders
 
     // The colon after a drive letter belongs to the path.
     private static (string Path, string? Key) SplitPath(string text) =>
-        text.LastIndexOf(':') is > 0 and var colon && text[(colon + 1)..] is [not ('/' or '\\'), ..] key ? (text[..colon], key) : (text, null);
+        text.LastIndexOf(':') is > 0 and var colon && text[(colon + 1)..] is [not ('/' or '\\'), ..] key
+            ? (text[..colon], key)
+            : (text, null);
 
     private static string ReadKey(string path, string key) =>
         Read(path, () => PropertiesFile.Read(path).Where(entry => entry.Key == key).Select(entry => entry.Value).FirstOrDefault())
@@ -51,7 +54,7 @@ internal static class Placeholders
     private static string ReadText(string path) => Read(path, () =>
     {
         using var reader = new StreamReader(path);
-        var text = new char[FileBytesMax];
+        var text = new char[MaxFileBytes];
         var length = reader.ReadBlock(text);
         return length < text.Length ? new string(text, 0, length).TrimEnd('\r', '\n') : throw new IOException("The file exceeds 1 MiB.");
     })!;

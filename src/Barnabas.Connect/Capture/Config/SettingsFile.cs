@@ -9,7 +9,7 @@ namespace Barnabas.Connect.Capture.Config;
 /// <summary>Loads the properties file of a capture. Stateless.</summary>
 internal static class SettingsFile
 {
-    private const int NameLengthMax = 100;
+    private const int MaxNameLength = 100;
 
     /// <summary>Every key, except the aliases and <c>kafka.*</c>.</summary>
     public static IReadOnlyList<string> Keys { get; } =
@@ -30,11 +30,11 @@ internal static class SettingsFile
         var entries = ReadEntries(path, warnings);
         var values = new SettingValues(path, entries, environment ?? Environment.GetEnvironmentVariable);
         var name = values.Require("name", "shop");
-        if (name.Length > NameLengthMax || !char.IsAsciiLetterOrDigit(name[0])
+        if (name.Length > MaxNameLength || !char.IsAsciiLetterOrDigit(name[0])
             || !name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '_' or '-'))
         {
             throw values.Invalid(
-                "name", $"write at most {NameLengthMax} ASCII letters, digits, '.', '_' and '-', starting with a letter or a digit");
+                "name", $"write at most {MaxNameLength} ASCII letters, digits, '.', '_' and '-', starting with a letter or a digit");
         }
 
         return new CaptureSettings
@@ -42,7 +42,8 @@ internal static class SettingsFile
             Name = name,
             Source = ReadSource(values),
             Tables = ReadFilter(values),
-            Format = values.Choose("format", ("debezium", CaptureFormat.Debezium), ("canal", CaptureFormat.Canal)) ?? CaptureFormat.Debezium,
+            Format = values.Choose("format", ("debezium", CaptureFormat.Debezium), ("canal", CaptureFormat.Canal))
+                ?? CaptureFormat.Debezium,
             TakesSnapshots = values.Choose("snapshot", ("initial", true), ("never", false)) ?? true,
             DecimalHandling = values.Choose(
                 "decimal.handling.mode", ("string", DecimalHandling.String), ("precise", DecimalHandling.Precise),
@@ -167,8 +168,10 @@ internal static class SettingsFile
     private static TableFilter ReadFilter(SettingValues values)
     {
         var filter = new TableFilter(values.Require("tables", @"shop\\..*"), values.Find("tables.exclude"), values.Find("columns.exclude"));
-        foreach (var (key, form) in new[] { ("tables", "DATABASE.TABLE"), ("tables.exclude", "DATABASE.TABLE"), ("columns.exclude", "DATABASE.TABLE.COLUMN") })
+        foreach (var key in (string[])["tables", "tables.exclude", "columns.exclude"])
         {
+            var form = key == "columns.exclude" ? "DATABASE.TABLE.COLUMN" : "DATABASE.TABLE";
+
             // Such a name matches nothing. An exclusion would silently publish what it is meant to hide.
             if (NamePattern.SplitList(values.Find(key)).FirstOrDefault(
                 text => new NamePattern(key, text).IsLiteral && text.Count('.') < form.Count('.')) is { } name)
@@ -197,9 +200,7 @@ internal static class SettingsFile
 
     private static TimeZoneInfo ParseZone(string text)
     {
-        var offset = text.StartsWith("UTC", StringComparison.OrdinalIgnoreCase) || text.StartsWith("GMT", StringComparison.OrdinalIgnoreCase)
-            ? text[3..]
-            : text;
+        var offset = text.Length >= 3 && text[..3].ToUpperInvariant() is "UTC" or "GMT" ? text[3..] : text;
         if (offset.Length == 0)
         {
             return TimeZoneInfo.Utc;

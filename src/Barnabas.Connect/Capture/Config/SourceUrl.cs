@@ -9,7 +9,7 @@ internal static class SourceUrl
     private const string Example = "write mysql://USER@HOST:PORT, mariadb://USER@HOST:PORT or postgresql://USER@HOST:PORT/DATABASE";
 
     /// <summary>Parses a URL. Without <paramref name="tls"/>, TLS is off for a loopback host, and fully verified for any other.</summary>
-    /// <exception cref="FormatException">The URL is invalid. The message repeats no part of it, because it may contain a password.</exception>
+    /// <exception cref="FormatException">The URL is invalid. The message omits it, because it may contain a password.</exception>
     public static SourceSettings Parse(string url, SourceTls? tls)
     {
         var parts = url.Split("://", 2);
@@ -33,7 +33,8 @@ internal static class SourceUrl
             throw new FormatException($"the URL has no user; {Example}");
         }
 
-        if (parts[1].IndexOfAny(['?', '#'], at) >= 0 || credentials[0].Contains('?'))
+        if (parts[1].IndexOfAny(['?', '#'], at) >= 0 || credentials[0].Contains('?')
+            || parts[1].Contains("password=", StringComparison.OrdinalIgnoreCase))
         {
             throw new FormatException("the URL has parameters; use source.password, source.tls and source.tls.ca instead");
         }

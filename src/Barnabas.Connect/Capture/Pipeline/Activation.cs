@@ -36,21 +36,21 @@ internal sealed class Activation
     public required StateReader State { get; init; }
 
     /// <summary>Runs until it is cancelled, Kafka fails or the capture needs an operator, and throws the reason.</summary>
-    public async Task RunAsync(CancellationToken cancel)
+    public async Task RunAsync(CancellationToken cancellationToken)
     {
         var retry = new RetryDelay(Limits, Status, Log);
         while (true)
         {
             try
             {
-                await RunSessionAsync(cancel);
+                await RunSessionAsync(cancellationToken);
                 await Writer.AbortAsync();
             }
             catch (SourceUnavailableException failure) when (!Writer.IsBroken)
             {
                 retry.Report(failure.Message);
                 await StoreStatusAsync();
-                await retry.WaitAsync(cancel);
+                await retry.WaitAsync(cancellationToken);
             }
             catch (SourceUnavailableException failure)
             {
@@ -68,17 +68,17 @@ internal sealed class Activation
     }
 
     /// <summary>Returns only if the session must be repeated to commit the transactions before a failure.</summary>
-    private async Task RunSessionAsync(CancellationToken cancel)
+    private async Task RunSessionAsync(CancellationToken cancellationToken)
     {
-        var state = await State.ReadAllAsync(Admin, cancel);
+        var state = await State.ReadAllAsync(Admin, cancellationToken);
         var stored = state.ReadCheckpoint();
-        var progress = new TableLedger(state.ReadTables(), Settings.TakesSnapshots).GetProgress();
+        var progress = new SnapshotLedger(state.ReadTables(), Settings.TakesSnapshots).GetProgress();
         Status.Update(status => status with { Position = stored?.Position, Sequence = stored?.Sequence ?? 0, Snapshot = progress });
-        await CheckOnceAsync(cancel);
+        await CheckOnceAsync(cancellationToken);
         SourceCheckpoint checkpoint;
         if (stored is null)
         {
-            checkpoint = await Source.InitializeAsync(null, cancel);
+            checkpoint = await Source.InitializeAsync(null, cancellationToken);
             stored = new StoredCheckpoint(checkpoint.Identity, checkpoint.Position.ToString(), 0);
             StateRecords.WriteStart(Writer, stored, checkpoint.State);
             await Writer.CommitAsync();
@@ -88,9 +88,9 @@ internal sealed class Activation
             checkpoint = new SourceCheckpoint(stored.Identity, Source.ParsePosition(stored.Position), state.ReadSourceState());
         }
 
-        await using var source = await Source.ConnectAsync(checkpoint, cancel);
+        await using var source = await Source.ConnectAsync(checkpoint, cancellationToken);
         Log.Information($"Capturing from {source.Server} at position {stored.Position}.");
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var session = new CaptureSession(this, source, state, stored, checkpoint.Position, ending) { CommitAt = _commitAt };
         try
         {
@@ -107,14 +107,14 @@ internal sealed class Activation
         }
     }
 
-    private async Task CheckOnceAsync(CancellationToken cancel)
+    private async Task CheckOnceAsync(CancellationToken cancellationToken)
     {
         if (_isChecked)
         {
             return;
         }
 
-        var findings = await Source.CheckAsync(cancel);
+        var findings = await Source.CheckAsync(cancellationToken);
         foreach (var warning in findings.Where(finding => !finding.IsError))
         {
             Log.Warning(warning.ToString());

@@ -42,19 +42,21 @@ internal sealed class CaptureControl : IAsyncDisposable
     }
 
     /// <summary>Returns a topic, or null if it does not exist.</summary>
-    public async Task<TopicLayout?> FindTopicAsync(string topic, CancellationToken cancel) => (await _topics.FindAsync(topic, cancel))?.Layout;
+    public async Task<TopicLayout?> FindTopicAsync(string topic, CancellationToken cancellationToken) =>
+        (await _topics.FindAsync(topic, cancellationToken))?.Layout;
 
     /// <summary>Returns null if the capture does not exist.</summary>
-    public async Task<CaptureReport?> DescribeAsync(CancellationToken cancel) => await ReadStableAsync(cancel) is { } state
+    public async Task<CaptureReport?> DescribeAsync(CancellationToken cancellationToken) =>
+        await ReadStableAsync(cancellationToken) is { } state
         ? new CaptureReport(
-            state.ReadStatus() ?? new CaptureStatus(), await CountInstancesAsync(cancel),
+            state.ReadStatus() ?? new CaptureStatus(), await CountInstancesAsync(cancellationToken),
             [.. GetCapturedTables(state).Select(table => table.Name.ToString()).Order(StringComparer.Ordinal)])
         : null;
 
-    /// <summary>Requests new snapshots of tables, which are named <c>schema.table</c>. A stopped capture reads them when it starts.</summary>
-    public async Task RequestSnapshotAsync(IReadOnlyList<string> tables, CancellationToken cancel)
+    /// <summary>Requests new snapshots of tables named <c>schema.table</c>. A stopped capture reads them when it starts.</summary>
+    public async Task RequestSnapshotAsync(IReadOnlyList<string> tables, CancellationToken cancellationToken)
     {
-        var state = await ReadStableAsync(cancel)
+        var state = await ReadStableAsync(cancellationToken)
             ?? throw new CaptureException($"The capture {_clients.Name} does not exist: there is no topic {_clients.StateTopic}.");
         var known = GetCapturedTables(state);
         var requested = tables.SelectMany(name => Find(known, name)).Distinct().ToList();
@@ -62,23 +64,23 @@ internal sealed class CaptureControl : IAsyncDisposable
         foreach (var table in requested)
         {
             var request = StateRecords.Write(StoredTable.Repeat(table.Name));
-            await producer.SendAsync(_clients.StateTopic, $"{StateRecords.RequestPrefix}{Guid.NewGuid():N}", request, cancel);
+            await producer.SendAsync(_clients.StateTopic, $"{StateRecords.RequestPrefix}{Guid.NewGuid():N}", request, cancellationToken);
         }
     }
 
     /// <summary>Moves a stopped capture to <c>snapshot</c>, <c>now</c> or a position, and returns the new position.</summary>
-    public async Task<string> ResetAsync(ISource source, string to, CancellationToken cancel)
+    public async Task<string> ResetAsync(ISource source, string to, CancellationToken cancellationToken)
     {
         var repeats = to == "snapshot";
         var position = repeats || to == "now" ? null : source.ParsePosition(to);
-        await ThrowIfRunningAsync(cancel);
-        await _topics.EnsureStateTopicAsync(cancel);
-        await using var writer = await TransactionWriter.StartAsync(_clients, cancel);
+        await ThrowIfRunningAsync(cancellationToken);
+        await _topics.EnsureStateTopicAsync(cancellationToken);
+        await using var writer = await TransactionWriter.StartAsync(_clients, cancellationToken);
         await using var reader = new StateReader(_clients);
-        var state = await reader.ReadAllAsync(_admin, cancel);
+        var state = await reader.ReadAllAsync(_admin, cancellationToken);
         var previous = state.ReadCheckpoint();
-        var tables = new TableLedger(state.ReadTables(), takesSnapshots: true);
-        var start = await source.InitializeAsync(position, cancel);
+        var tables = new SnapshotLedger(state.ReadTables(), takesSnapshots: true);
+        var start = await source.InitializeAsync(position, cancellationToken);
 
         foreach (var key in state.ReadSourceState().Keys.Except(start.State.Keys))
         {
@@ -106,25 +108,25 @@ internal sealed class CaptureControl : IAsyncDisposable
         await writer.CommitAsync();
 
         // The commit returns before its marker is written. A status request that follows must see the new position.
-        await reader.ReadAllAsync(_admin, cancel);
+        await reader.ReadAllAsync(_admin, cancellationToken);
         return stored.Position;
     }
 
     /// <summary>Removes the server's objects, the state topic and the group of a stopped capture, and returns their descriptions.</summary>
     /// <param name="source">The database.</param>
     /// <param name="execute">False to only list the objects.</param>
-    /// <param name="cancel">Cancels the call.</param>
-    public async Task<IReadOnlyList<string>> DeleteAsync(ISource source, bool execute, CancellationToken cancel)
+    /// <param name="cancellationToken">Cancels the call.</param>
+    public async Task<IReadOnlyList<string>> DeleteAsync(ISource source, bool execute, CancellationToken cancellationToken)
     {
-        await ThrowIfRunningAsync(cancel);
-        var exists = await _topics.FindAsync(_clients.StateTopic, cancel) is not null;
+        await ThrowIfRunningAsync(cancellationToken);
+        var exists = await _topics.FindAsync(_clients.StateTopic, cancellationToken) is not null;
         if (exists && execute)
         {
             // A killed instance may have left a transaction open, which would block the consumers of the data topics.
-            await _admin.Transactions.FenceAsync(_clients.GroupId, cancel);
+            await _admin.Transactions.FenceAsync(_clients.GroupId, cancellationToken);
         }
 
-        List<string> objects = [.. await source.DeleteAsync(execute, cancel)];
+        List<string> objects = [.. await source.DeleteAsync(execute, cancellationToken)];
         if (!exists)
         {
             return objects;
@@ -132,10 +134,10 @@ internal sealed class CaptureControl : IAsyncDisposable
 
         if (execute)
         {
-            await _admin.Topics.DeleteAsync(_clients.StateTopic, cancel);
+            await _admin.Topics.DeleteAsync(_clients.StateTopic, cancellationToken);
             try
             {
-                await _admin.Groups.DeleteAsync(_clients.GroupId, cancel);
+                await _admin.Groups.DeleteAsync(_clients.GroupId, cancellationToken);
             }
             catch (BarnabasException missing) when (missing.Error == ErrorCode.GroupIdNotFound)
             {
@@ -148,7 +150,8 @@ internal sealed class CaptureControl : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _admin.DisposeAsync();
 
-    private static List<StoredTable> GetCapturedTables(StoredState state) => state.ReadTables().FindAll(table => table.Stage != TableStage.Gone);
+    private static List<StoredTable> GetCapturedTables(StoredState state) =>
+        state.ReadTables().FindAll(table => table.Stage != TableStage.Gone);
 
     private List<StoredTable> Find(List<StoredTable> known, string name)
     {
@@ -160,14 +163,14 @@ internal sealed class CaptureControl : IAsyncDisposable
         var nearest = NearestName.Find(name, known.Select(table => table.Name.ToString()))
             ?? known.Find(table => table.Table == name)?.Name.ToString();
         throw new CaptureException($"The capture {_clients.Name} has no table {name}. "
-            + (nearest is null ? "Write DATABASE.TABLE or SCHEMA.TABLE, for a table that the tables setting selects." : $"Did you mean {nearest}?"));
+            + (nearest is null ? "Name a captured table as DATABASE.TABLE or SCHEMA.TABLE." : $"Did you mean {nearest}?"));
     }
 
-    private async Task<StoredState?> ReadStableAsync(CancellationToken cancel)
+    private async Task<StoredState?> ReadStableAsync(CancellationToken cancellationToken)
     {
         try
         {
-            await _admin.Topics.DescribeAsync(_clients.StateTopic, cancel);
+            await _admin.Topics.DescribeAsync(_clients.StateTopic, cancellationToken);
         }
         catch (BarnabasException missing) when (missing.Error == ErrorCode.UnknownTopicOrPartition)
         {
@@ -175,14 +178,14 @@ internal sealed class CaptureControl : IAsyncDisposable
         }
 
         await using var reader = new StateReader(_clients);
-        return await reader.ReadStableAsync(cancel);
+        return await reader.ReadStableAsync(cancellationToken);
     }
 
-    private async Task<int> CountInstancesAsync(CancellationToken cancel)
+    private async Task<int> CountInstancesAsync(CancellationToken cancellationToken)
     {
         try
         {
-            return (await _admin.Groups.DescribeAsync(_clients.GroupId, cancel)).Members.Count;
+            return (await _admin.Groups.DescribeAsync(_clients.GroupId, cancellationToken)).Members.Count;
         }
         catch (BarnabasException missing) when (missing.Error == ErrorCode.GroupIdNotFound)
         {
@@ -190,9 +193,9 @@ internal sealed class CaptureControl : IAsyncDisposable
         }
     }
 
-    private async Task ThrowIfRunningAsync(CancellationToken cancel)
+    private async Task ThrowIfRunningAsync(CancellationToken cancellationToken)
     {
-        if (await CountInstancesAsync(cancel) is > 0 and var instances)
+        if (await CountInstancesAsync(cancellationToken) is > 0 and var instances)
         {
             throw new CaptureException(
                 $"The capture {_clients.Name} is running ({instances} {(instances == 1 ? "instance" : "instances")}). Stop every instance "

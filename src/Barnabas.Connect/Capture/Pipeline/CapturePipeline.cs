@@ -6,7 +6,7 @@ using Barnabas.Connect.Capture.Sources;
 
 namespace Barnabas.Connect.Capture.Pipeline;
 
-/// <summary>One instance of a capture. It stands by until its group elects it, and then publishes each change exactly once. Thread-safe.</summary>
+/// <summary>One instance of a capture. It stands by until it is elected, then publishes each change exactly once. Thread-safe.</summary>
 internal sealed class CapturePipeline(CaptureSettings settings, ISource source, IChangeEncoder encoder, CaptureLog log)
 {
     private readonly KafkaClients _clients = new(settings, log);
@@ -18,7 +18,7 @@ internal sealed class CapturePipeline(CaptureSettings settings, ISource source, 
 
     /// <summary>Runs until it is cancelled. It then commits the finished work, leaves the group and returns.</summary>
     /// <exception cref="CaptureException">The capture needs an operator.</exception>
-    public async Task RunAsync(CancellationToken cancel)
+    public async Task RunAsync(CancellationToken cancellationToken)
     {
         var retry = new RetryDelay(Limits, _status, log);
         await using var admin = _clients.CreateAdmin();
@@ -28,9 +28,9 @@ internal sealed class CapturePipeline(CaptureSettings settings, ISource source, 
             {
                 try
                 {
-                    await RunMembershipAsync(admin, cancel);
+                    await RunMembershipAsync(admin, cancellationToken);
                 }
-                catch (BarnabasException failure) when (!cancel.IsCancellationRequested)
+                catch (BarnabasException failure) when (!cancellationToken.IsCancellationRequested)
                 {
                     if (KafkaErrors.GetRemedy(failure, _clients) is { } remedy)
                     {
@@ -41,15 +41,16 @@ internal sealed class CapturePipeline(CaptureSettings settings, ISource source, 
                         ? "Another instance has fenced this one, or a transaction timed out"
                         : $"Cannot write to Kafka: {failure.Message}");
                 }
-                catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
+                catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
                 {
                     retry.Report($"This instance lost its assignment in the group {_clients.GroupId}");
                 }
 
-                await retry.WaitAsync(cancel);
+                await retry.WaitAsync(cancellationToken);
             }
         }
-        catch (Exception stopped) when (cancel.IsCancellationRequested && stopped is OperationCanceledException or BarnabasException)
+        catch (Exception stopped)
+            when (cancellationToken.IsCancellationRequested && stopped is OperationCanceledException or BarnabasException)
         {
             _status.SetPhase(CapturePhase.Stopped);
         }
@@ -64,18 +65,18 @@ internal sealed class CapturePipeline(CaptureSettings settings, ISource source, 
     /// Every failure of Kafka ends the membership. A fenced instance therefore initializes its producer again only after a new
     /// assignment, and a commit in doubt is resolved by reading the state topic.
     /// </summary>
-    private async Task RunMembershipAsync(Admin admin, CancellationToken cancel)
+    private async Task RunMembershipAsync(Admin admin, CancellationToken cancellationToken)
     {
         var topics = new TopicCatalog(admin, _clients);
-        await topics.EnsureStateTopicAsync(cancel);
+        await topics.EnsureStateTopicAsync(cancellationToken);
         await using var election = new Election(_clients, OnStandby);
-        await election.WaitAsync(cancel);
+        await election.WaitAsync(cancellationToken);
         _status.SetPhase(CapturePhase.Starting);
 
         // A shutdown stops the source immediately, but leaves Kafka some time for the last commit.
-        using var stopping = CancellationTokenSource.CreateLinkedTokenSource(cancel, election.Lost);
+        using var stopping = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, election.Lost);
         using var abandoning = CancellationTokenSource.CreateLinkedTokenSource(election.Lost);
-        await using var grace = cancel.Register(() => abandoning.CancelAfter(Limits.ShutdownMs));
+        await using var grace = cancellationToken.Register(() => abandoning.CancelAfter(Limits.ShutdownMs));
         await using var writer = await TransactionWriter.StartAsync(_clients, abandoning.Token);
         await using var state = new StateReader(_clients);
         var activation = new Activation

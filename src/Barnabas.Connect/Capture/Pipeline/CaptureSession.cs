@@ -18,7 +18,7 @@ internal sealed class CaptureSession : IChangeSink
     private readonly CancellationTokenSource _ending;
     private readonly SemaphoreSlim _gate = new(1);
     private readonly Signal _wake = new();
-    private readonly TableLedger _tables;
+    private readonly SnapshotLedger _tables;
     private readonly SplitTracker _split;
     private readonly Publisher _publisher;
     private readonly Committer _committer;
@@ -42,7 +42,7 @@ internal sealed class CaptureSession : IChangeSink
 
         // A failed call keeps this turn too, because the session ends anyway.
         var sourceTurn = new SemaphoreSlim(1);
-        _tables = new TableLedger(state.ReadTables(), activation.Settings.TakesSnapshots);
+        _tables = new SnapshotLedger(state.ReadTables(), activation.Settings.TakesSnapshots);
         _split = new SplitTracker(stored.Split);
         _publisher = new Publisher(activation, stored.Sequence, ending.Token);
         _committer = new Committer(activation, source, stored, position, _publisher, _tables, _split);
@@ -59,8 +59,8 @@ internal sealed class CaptureSession : IChangeSink
     /// <summary>Runs until a failure or the cancellation, and throws it. Complete work is committed if possible.</summary>
     public async Task RunAsync()
     {
-        var cancel = _ending.Token;
-        await _discovery.ListAsync(cancel);
+        var cancellationToken = _ending.Token;
+        await _discovery.ListAsync(cancellationToken);
         _discovery.Apply(_tables, _stored.SkipsSnapshot);
         await _committer.CommitAsync();
 
@@ -74,22 +74,23 @@ internal sealed class CaptureSession : IChangeSink
             catch (Exception error)
             {
                 // After a cancellation, a source may fail in any way.
-                Interlocked.CompareExchange(ref failure, cancel.IsCancellationRequested ? null : error, null);
+                Interlocked.CompareExchange(ref failure, cancellationToken.IsCancellationRequested ? null : error, null);
             }
 
             await _ending.CancelAsync();
         }
 
         await Task.WhenAll(
-            RunPartAsync(() => _source.StreamAsync(this, cancel)), RunPartAsync(() => _discovery.RunAsync(cancel)),
-            RunPartAsync(() => TendAsync(cancel)));
+            RunPartAsync(() => _source.StreamAsync(this, cancellationToken)), RunPartAsync(() => _discovery.RunAsync(cancellationToken)),
+            RunPartAsync(() => TendAsync(cancellationToken)));
         await _snapshots.DisposeAsync();
-        if (!_activation.Writer.IsBroken && !_hasUnfinishedChanges && !_snapshots.IsReading && (_committer.HasWork || _committer.HasAdvanced))
+        var isConsistent = !_activation.Writer.IsBroken && !_hasUnfinishedChanges && !_snapshots.IsReading;
+        if (isConsistent && (_committer.HasWork || _committer.HasAdvanced))
         {
             await _committer.CommitAsync();
         }
 
-        ExceptionDispatchInfo.Throw(failure ?? new OperationCanceledException(cancel));
+        ExceptionDispatchInfo.Throw(failure ?? new OperationCanceledException(cancellationToken));
     }
 
     /// <summary>Returns where the session is, for the message of a failure.</summary>
@@ -200,9 +201,10 @@ internal sealed class CaptureSession : IChangeSink
         _committer.Position = position;
         _hasUnfinishedChanges = false;
         ApplyStaged();
-        if (_committer.IsDue || (CommitAt is not null && position.Contains(CommitAt)))
+        var isRequested = CommitAt is not null && position.Contains(CommitAt);
+        if (isRequested || _committer.IsDue)
         {
-            CommitAt = CommitAt is not null && position.Contains(CommitAt) ? null : CommitAt;
+            CommitAt = isRequested ? null : CommitAt;
             await _committer.CommitAsync();
         }
 
@@ -264,11 +266,11 @@ internal sealed class CaptureSession : IChangeSink
     }
 
     /// <summary>Commits, splits and reads snapshots while the source is silent.</summary>
-    private async Task TendAsync(CancellationToken cancel)
+    private async Task TendAsync(CancellationToken cancellationToken)
     {
         while (true)
         {
-            await _gate.WaitAsync(cancel);
+            await _gate.WaitAsync(cancellationToken);
             AcceptTables();
             if (_split.TransactionId is null)
             {
@@ -290,8 +292,8 @@ internal sealed class CaptureSession : IChangeSink
             }
 
             _gate.Release();
-            await _wake.WaitAsync(_activation.Limits.IdleIntervalMs / 2, cancel);
-            await Task.Delay((int)Math.Max(_committer.DelayMs, 1), cancel);
+            await _wake.WaitAsync(_activation.Limits.IdleIntervalMs / 2, cancellationToken);
+            await Task.Delay((int)Math.Max(_committer.DelayMs, 1), cancellationToken);
         }
     }
 }

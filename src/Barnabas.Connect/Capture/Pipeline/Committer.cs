@@ -3,10 +3,10 @@ using Barnabas.Connect.Capture.Sources;
 
 namespace Barnabas.Connect.Capture.Pipeline;
 
-/// <summary>Decides when to commit, and commits the records together with the state that describes them. Owned by a session's gate.</summary>
+/// <summary>Decides when to commit, and commits the records with the state that describes them. Owned by a session's gate.</summary>
 internal sealed class Committer(
-    Activation activation, ISourceSession source, StoredCheckpoint stored, SourcePosition position, Publisher publisher, TableLedger tables,
-    SplitTracker split)
+    Activation activation, ISourceSession source, StoredCheckpoint stored, SourcePosition position, Publisher publisher,
+    SnapshotLedger tables, SplitTracker split)
 {
     private readonly PipelineLimits _limits = activation.Limits;
     private SourcePosition _committed = position;

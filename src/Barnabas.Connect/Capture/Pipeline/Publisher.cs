@@ -5,10 +5,10 @@ using Barnabas.Connect.Capture.Sources;
 namespace Barnabas.Connect.Capture.Pipeline;
 
 /// <summary>Routes and encodes changes, numbers their records and sends them in the open transaction. Owned by a session's gate.</summary>
-internal sealed class Publisher(Activation activation, long sequence, CancellationToken cancel)
+internal sealed class Publisher(Activation activation, long sequence, CancellationToken cancellationToken)
 {
     private const int BatchHeaderBytes = 61;
-    private const int KeyCharactersMax = 200;
+    private const int MaxKeyCharacters = 200;
 
     private readonly IChangeEncoder _encoder = activation.Encoder;
     private readonly RecordBuffer _records = new();
@@ -61,7 +61,7 @@ internal sealed class Publisher(Activation activation, long sequence, Cancellati
         TopicDetails? topic = null;
         if (_encoder.Route(change) is { } route && !_topics.TryGetValue(route, out topic))
         {
-            _topics[route] = topic = await activation.Topics.EnsureAsync(route, cancel);
+            _topics[route] = topic = await activation.Topics.EnsureAsync(route, cancellationToken);
         }
 
         if (change.Kind is not (ChangeKind.Truncate or ChangeKind.Ddl))
@@ -118,7 +118,7 @@ internal sealed class Publisher(Activation activation, long sequence, Cancellati
         var isRow = change.Kind is not (ChangeKind.Truncate or ChangeKind.Ddl);
         var key = isRow ? _encoder.DescribeKey(change) : null;
         var subject = !isRow ? "A statement" : key is null ? "A row"
-            : $"The row {(key.Length > KeyCharactersMax ? key[..KeyCharactersMax] + "..." : key)}";
+            : $"The row {(key.Length > MaxKeyCharacters ? key[..MaxKeyCharacters] + "..." : key)}";
         var setting = limit == _producerLimit.Bytes ? _producerLimit.Key : $"max.message.bytes of the topic {topic.Layout.Name}";
         var problem = $"{subject} of {change.Table.Name} needs {_records.LargestBytes + BatchHeaderBytes} bytes, "
             + $"but {setting} is {(limit == _producerLimit.Bytes ? limit : topic.MaxMessageBytes)}.";

@@ -11,7 +11,7 @@ namespace Barnabas.Connect.Capture.Pipeline;
 /// </summary>
 internal sealed class RecordBuffer : IRecordWriter
 {
-    private const int RetainedBytesMax = 2 << 20;
+    private const int MaxRetainedBytes = 2 << 20;
 
     private readonly ByteWriter _bytes = new();
     private readonly List<Entry> _entries = [];
@@ -31,7 +31,7 @@ internal sealed class RecordBuffer : IRecordWriter
 
     public void Reset(long nextSequence, bool isOversized)
     {
-        _bytes.Release(RetainedBytesMax);
+        _bytes.Release(MaxRetainedBytes);
         _entries.Clear();
         (NextSequence, _isOversized, LargestBytes, HasNullKey) = (nextSequence, isOversized, 0, false);
         NowUs = (DateTime.UtcNow.Ticks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerMicrosecond;

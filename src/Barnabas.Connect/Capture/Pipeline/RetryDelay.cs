@@ -23,9 +23,9 @@ internal sealed class RetryDelay(PipelineLimits limits, StatusBoard status, Capt
         }
     }
 
-    public async Task WaitAsync(CancellationToken cancel)
+    public async Task WaitAsync(CancellationToken cancellationToken)
     {
-        await Task.Delay(_delayMs, cancel);
+        await Task.Delay(_delayMs, cancellationToken);
         _attemptedMs = Environment.TickCount64;
     }
 }

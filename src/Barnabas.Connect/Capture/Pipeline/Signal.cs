@@ -15,9 +15,9 @@ internal sealed class Signal
     }
 
     /// <summary>Waits for a signal or the timeout.</summary>
-    public async Task WaitAsync(int timeoutMs, CancellationToken cancel)
+    public async Task WaitAsync(int timeoutMs, CancellationToken cancellationToken)
     {
-        if (await _semaphore.WaitAsync(timeoutMs, cancel))
+        if (await _semaphore.WaitAsync(timeoutMs, cancellationToken))
         {
             Interlocked.Exchange(ref _isSet, 0);
         }

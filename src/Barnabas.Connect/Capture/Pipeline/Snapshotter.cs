@@ -9,7 +9,7 @@ namespace Barnabas.Connect.Capture.Pipeline;
 /// the first start, a resumption and an added table. Owned by a session's gate.
 /// </summary>
 internal sealed class Snapshotter(
-    Activation activation, ISourceSession source, SemaphoreSlim sourceTurn, TableLedger tables, Publisher publisher, Committer committer)
+    Activation activation, ISourceSession source, SemaphoreSlim sourceTurn, SnapshotLedger tables, Publisher publisher, Committer committer)
     : IAsyncDisposable
 {
     private const int TablesPerView = 32;
@@ -28,9 +28,9 @@ internal sealed class Snapshotter(
 
     /// <summary>Opens a view, or reads it if the stream has reached it. Call it between two database transactions.</summary>
     /// <returns>True if a view was read, and so another view may follow immediately.</returns>
-    public async ValueTask<bool> AdvanceAsync(CancellationToken cancel)
+    public async ValueTask<bool> AdvanceAsync(CancellationToken cancellationToken)
     {
-        if (_view is null && !await TryOpenAsync(cancel))
+        if (_view is null && !await TryOpenAsync(cancellationToken))
         {
             return false;
         }
@@ -45,7 +45,7 @@ internal sealed class Snapshotter(
         _closesMs = Math.Max(_closesMs, Environment.TickCount64 + (_limits.ViewLifetimeMs / 3));
         foreach (var name in _viewTables.Where(name => tables[name].Stage == TableStage.Pending))
         {
-            if (!await ReadAsync(tables[name], cancel) || Environment.TickCount64 >= _closesMs)
+            if (!await ReadAsync(tables[name], cancellationToken) || Environment.TickCount64 >= _closesMs)
             {
                 break;
             }
@@ -69,7 +69,7 @@ internal sealed class Snapshotter(
         }
     }
 
-    private async Task<bool> TryOpenAsync(CancellationToken cancel)
+    private async Task<bool> TryOpenAsync(CancellationToken cancellationToken)
     {
         // Opening may wait for the database's transactions, and must not hold back finished changes meanwhile.
         if (committer.HasWork)
@@ -77,9 +77,9 @@ internal sealed class Snapshotter(
             await committer.CommitAsync();
         }
 
-        await sourceTurn.WaitAsync(cancel);
+        await sourceTurn.WaitAsync(cancellationToken);
         _viewTables = [.. tables.Pending.Take(TablesPerView)];
-        _view = await source.OpenSnapshotAsync(_viewTables, cancel);
+        _view = await source.OpenSnapshotAsync(_viewTables, cancellationToken);
         _closesMs = Environment.TickCount64 + _limits.ViewLifetimeMs;
         if (_view is null)
         {
@@ -88,7 +88,7 @@ internal sealed class Snapshotter(
             if (!_hasWarned)
             {
                 activation.Log.Warning(
-                    $"The snapshot of {_viewTables[0]} waits for a long transaction or a lock. The capture streams meanwhile, and retries.");
+                    $"The snapshot of {_viewTables[0]} waits for a long transaction or a lock. The capture streams meanwhile.");
             }
         }
 
@@ -97,9 +97,9 @@ internal sealed class Snapshotter(
     }
 
     /// <summary>Returns false if the view's time ended before the table.</summary>
-    private async Task<bool> ReadAsync(StoredTable table, CancellationToken cancel)
+    private async Task<bool> ReadAsync(StoredTable table, CancellationToken cancellationToken)
     {
-        await using var reader = await _view!.ReadAsync(table.Name, table.TruncatesFirst ? null : table.AfterKey, cancel);
+        await using var reader = await _view!.ReadAsync(table.Name, table.TruncatesFirst ? null : table.AfterKey, cancellationToken);
         if (reader is null)
         {
             tables.SetStage(table.Name, TableStage.Gone);
@@ -116,7 +116,7 @@ internal sealed class Snapshotter(
             rows = 0;
         }
 
-        while (await reader.MoveNextAsync(cancel))
+        while (await reader.MoveNextAsync(cancellationToken))
         {
             await publisher.PublishAsync(reader.Current);
             rows++;
@@ -128,7 +128,7 @@ internal sealed class Snapshotter(
             // A table without a key cannot be resumed: it is read in one view, and starts again after an interruption.
             tables.Set(table with { TruncatesFirst = !hasKey, AfterKey = hasKey ? reader.GetKey() : null, Rows = rows });
             await committer.CommitAsync();
-            cancel.ThrowIfCancellationRequested();
+            cancellationToken.ThrowIfCancellationRequested();
             if (hasKey && Environment.TickCount64 >= _closesMs)
             {
                 return IsReading = false;

@@ -18,31 +18,31 @@ internal sealed class TableDiscovery(Activation activation, ISourceSession sourc
         _ddl.Set();
     }
 
-    public async Task RunAsync(CancellationToken cancel)
+    public async Task RunAsync(CancellationToken cancellationToken)
     {
         while (true)
         {
             // The delay merges the statements of a migration into few listings.
-            await _ddl.WaitAsync(activation.Limits.DiscoveryIntervalMs, cancel);
-            await Task.Delay(activation.Limits.MinBackoffMs, cancel);
-            await ListAsync(cancel);
+            await _ddl.WaitAsync(activation.Limits.DiscoveryIntervalMs, cancellationToken);
+            await Task.Delay(activation.Limits.MinBackoffMs, cancellationToken);
+            await ListAsync(cancellationToken);
             listed.Set();
         }
     }
 
-    public async Task ListAsync(CancellationToken cancel)
+    public async Task ListAsync(CancellationToken cancellationToken)
     {
-        await sourceTurn.WaitAsync(cancel);
+        await sourceTurn.WaitAsync(cancellationToken);
         var statements = Volatile.Read(ref _statements);
-        var tables = await source.ListTablesAsync(cancel);
-        var retained = await source.GetRetainedBytesAsync(cancel);
+        var tables = await source.ListTablesAsync(cancellationToken);
+        var retained = await source.GetRetainedBytesAsync(cancellationToken);
         Volatile.Write(ref _listing, new Listing(tables, statements));
         sourceTurn.Release();
         activation.Status.Update(status => status with { RetainedBytes = retained });
     }
 
     /// <summary>Applies the latest listing, if there is a new one. The caller holds the session's gate.</summary>
-    public void Apply(TableLedger tables, bool skipsSnapshot = false)
+    public void Apply(SnapshotLedger tables, bool skipsSnapshot = false)
     {
         if (Interlocked.Exchange(ref _listing, null) is { } listing)
         {

@@ -8,7 +8,7 @@ namespace Barnabas.Connect.Capture.Rows;
 internal sealed class Row
 {
     private const int InitialBytes = 1024;
-    private const int RetainedBytesMax = 4 << 20;
+    private const int MaxRetainedBytes = 4 << 20;
 
     private Slot[] _slots = new Slot[16];
     private byte[] _bytes = new byte[InitialBytes];
@@ -19,7 +19,7 @@ internal sealed class Row
     public void Reset(int columns)
     {
         // One huge value must not hold its memory forever, but a run of huge rows keeps the buffer.
-        if (_bytes.Length > RetainedBytesMax && _byteCount < _bytes.Length / 8)
+        if (_bytes.Length > MaxRetainedBytes && _byteCount < _bytes.Length / 8)
         {
             _bytes = new byte[InitialBytes];
         }

@@ -15,7 +15,7 @@ internal interface ISnapshotReader : IAsyncDisposable
     long? EstimatedRows { get; }
 
     /// <summary>Advances to the next row, and returns false at the end of the table.</summary>
-    ValueTask<bool> MoveNextAsync(CancellationToken cancel);
+    ValueTask<bool> MoveNextAsync(CancellationToken cancellationToken);
 
     /// <summary>Returns the current row's key in a form that the source defines. It is not called for a table without a key.</summary>
     string GetKey();

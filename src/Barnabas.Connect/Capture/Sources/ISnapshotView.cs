@@ -17,7 +17,7 @@ internal interface ISnapshotView : IAsyncDisposable
     /// A result of <see cref="ISnapshotReader.GetKey"/>, possibly from an earlier process, or null to start at the first row. If
     /// the primary key has changed since then, the reader starts at the first row.
     /// </param>
-    /// <param name="cancel">Cancels the call.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The reader, or null if the table does not exist in the view.</returns>
-    Task<ISnapshotReader?> ReadAsync(TableName table, string? afterKey, CancellationToken cancel);
+    Task<ISnapshotReader?> ReadAsync(TableName table, string? afterKey, CancellationToken cancellationToken);
 }

@@ -10,10 +10,10 @@ namespace Barnabas.Connect.Capture.Sources;
 internal interface ISource
 {
     /// <summary>Validates the server's settings, the grants and the tables, and changes nothing. It runs before each start.</summary>
-    Task<IReadOnlyList<Finding>> CheckAsync(CancellationToken cancel);
+    Task<IReadOnlyList<Finding>> CheckAsync(CancellationToken cancellationToken);
 
     /// <summary>Returns the current definitions of the tables that the settings select, and changes nothing.</summary>
-    Task<IReadOnlyList<Table>> DescribeTablesAsync(CancellationToken cancel);
+    Task<IReadOnlyList<Table>> DescribeTablesAsync(CancellationToken cancellationToken);
 
     /// <summary>Parses a stored position, or the argument of <c>capture reset --to</c>.</summary>
     /// <exception cref="CaptureException">The text is not a position of this kind of database.</exception>
@@ -24,17 +24,17 @@ internal interface ISource
     /// checkpoint to start from. After a crash, the call is repeated and may find its objects already there.
     /// </summary>
     /// <param name="position">The position to start from, which the server must still have, or null for the end of the log.</param>
-    /// <param name="cancel">Cancels the call.</param>
-    Task<SourceCheckpoint> InitializeAsync(SourcePosition? position, CancellationToken cancel);
+    /// <param name="cancellationToken">Cancels the call.</param>
+    Task<SourceCheckpoint> InitializeAsync(SourcePosition? position, CancellationToken cancellationToken);
 
     /// <summary>
     /// Connects to a host that can continue from the checkpoint. It rejects a server with another identity, a server that lacks
     /// transactions before the position, and a server that has discarded transactions after it.
     /// </summary>
-    Task<ISourceSession> ConnectAsync(SourceCheckpoint checkpoint, CancellationToken cancel);
+    Task<ISourceSession> ConnectAsync(SourceCheckpoint checkpoint, CancellationToken cancellationToken);
 
     /// <summary>Removes the objects that the capture created on the server, and returns a description of each.</summary>
     /// <param name="execute">False to only list the objects.</param>
-    /// <param name="cancel">Cancels the call.</param>
-    Task<IReadOnlyList<string>> DeleteAsync(bool execute, CancellationToken cancel);
+    /// <param name="cancellationToken">Cancels the call.</param>
+    Task<IReadOnlyList<string>> DeleteAsync(bool execute, CancellationToken cancellationToken);
 }

@@ -13,7 +13,7 @@ internal interface ISourceSession : IAsyncDisposable
     string Server { get; }
 
     /// <summary>Delivers every transaction after the checkpoint in commit order. It ends only with an exception.</summary>
-    Task StreamAsync(IChangeSink sink, CancellationToken cancel);
+    Task StreamAsync(IChangeSink sink, CancellationToken cancellationToken);
 
     /// <summary>Reports that Kafka has committed a position, so the server may discard its log up to there. It must not block.</summary>
     void Confirm(SourcePosition position);
@@ -22,17 +22,17 @@ internal interface ISourceSession : IAsyncDisposable
     /// Returns the tables that the settings select now. The pipeline calls it every few seconds to find added tables, and takes a
     /// snapshot of each. When the call returns, the stream must cover the tables: PostgreSQL adds them to its publication here.
     /// </summary>
-    Task<IReadOnlyList<TableName>> ListTablesAsync(CancellationToken cancel);
+    Task<IReadOnlyList<TableName>> ListTablesAsync(CancellationToken cancellationToken);
 
     /// <summary>
     /// Opens a consistent view of the tables. The stream waits between two transactions during the call, so the view's position
     /// contains the stream's. At most one view is open at a time.
     /// </summary>
     /// <param name="tables">One to 32 tables. Some may have been dropped.</param>
-    /// <param name="cancel">Cancels the call.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The view, or null if the tables are busy. The pipeline then continues to stream, and retries later.</returns>
-    Task<ISnapshotView?> OpenSnapshotAsync(IReadOnlyList<TableName> tables, CancellationToken cancel);
+    Task<ISnapshotView?> OpenSnapshotAsync(IReadOnlyList<TableName> tables, CancellationToken cancellationToken);
 
     /// <summary>Returns the bytes of log that the server retains for this capture, or null if the server has no such figure.</summary>
-    Task<long?> GetRetainedBytesAsync(CancellationToken cancel);
+    Task<long?> GetRetainedBytesAsync(CancellationToken cancellationToken);
 }

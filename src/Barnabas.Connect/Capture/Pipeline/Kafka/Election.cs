@@ -30,7 +30,7 @@ internal sealed class Election : IRebalanceListener, IAsyncDisposable
     public CancellationToken Lost => _lost.Token;
 
     /// <summary>Waits until this member owns the partition.</summary>
-    public Task WaitAsync(CancellationToken cancel) => _won.Task.WaitAsync(cancel);
+    public Task WaitAsync(CancellationToken cancellationToken) => _won.Task.WaitAsync(cancellationToken);
 
     public ValueTask AssignedAsync(IReadOnlyCollection<TopicPartition> partitions)
     {

@@ -44,11 +44,11 @@ internal sealed class KafkaClients(string name, Action<ClientOptions> configure)
         return new Producer<string?, byte[]?>(options);
     }
 
-    public Consumer<string?, byte[]?> CreateStateReader() => new(ConfigureConsumer(new ConsumerOptions()));
+    public Consumer<string?, byte[]?> CreateStateReader() => new(ConfigureConsumer());
 
     public Consumer<string?, byte[]?> CreateMember(IRebalanceListener listener)
     {
-        var options = ConfigureConsumer(new ConsumerOptions { SessionTimeoutMs = 10_000, HeartbeatIntervalMs = 1000 });
+        var options = ConfigureConsumer();
         options.GroupId = GroupId;
         options.RebalanceListener = listener;
 
@@ -58,10 +58,13 @@ internal sealed class KafkaClients(string name, Action<ClientOptions> configure)
         return new Consumer<string?, byte[]?>(options);
     }
 
-    private ConsumerOptions ConfigureConsumer(ConsumerOptions options)
+    private ConsumerOptions ConfigureConsumer()
     {
-        (options.BufferBytes, options.MaxFetchBytes, options.DisposeTimeoutMs) = (4 << 20, 1 << 20, 2000);
-        Configure(options);
+        var options = Configure(new ConsumerOptions
+        {
+            SessionTimeoutMs = KafkaSettings.SessionTimeoutMs, HeartbeatIntervalMs = KafkaSettings.HeartbeatMs, BufferBytes = 4 << 20,
+            MaxFetchBytes = 1 << 20, DisposeTimeoutMs = 2000,
+        });
         options.GroupId = null;
         options.EnableAutoCommit = false;
         options.IsolationLevel = ConsumerIsolationLevel.ReadCommitted;

@@ -20,12 +20,12 @@ internal sealed class TopicCatalog(Admin admin, KafkaClients clients)
     };
 
     /// <summary>Returns a topic, or null if it does not exist.</summary>
-    public async Task<TopicDetails?> FindAsync(string topic, CancellationToken cancel)
+    public async Task<TopicDetails?> FindAsync(string topic, CancellationToken cancellationToken)
     {
         try
         {
-            var info = await admin.Topics.DescribeAsync(topic, cancel);
-            var configs = await admin.Configs.DescribeAsync(ConfigResource.Topic(topic), cancel);
+            var info = await admin.Topics.DescribeAsync(topic, cancellationToken);
+            var configs = await admin.Configs.DescribeAsync(ConfigResource.Topic(topic), cancellationToken);
             var policy = configs.FirstOrDefault(entry => entry.Name == "cleanup.policy")?.Value ?? "delete";
             var maxBytes = configs.FirstOrDefault(entry => entry.Name == "max.message.bytes")?.Value ?? "1048588";
             return new TopicDetails(
@@ -40,14 +40,14 @@ internal sealed class TopicCatalog(Admin admin, KafkaClients clients)
 
     /// <summary>Returns the topic of a route, which is created if necessary.</summary>
     /// <exception cref="CaptureException">The topic does not fit the route.</exception>
-    public async Task<TopicDetails> EnsureAsync(TopicRoute route, CancellationToken cancel)
+    public async Task<TopicDetails> EnsureAsync(TopicRoute route, CancellationToken cancellationToken)
     {
         if (route.Name == clients.StateTopic)
         {
             throw new CaptureException($"The routing selects {route.Name}, which is the capture's state topic. Choose another topic.");
         }
 
-        var topic = await FindOrCreateAsync(new NewTopic(route.Name, route.Partitions), cancel);
+        var topic = await FindOrCreateAsync(new NewTopic(route.Name, route.Partitions), cancellationToken);
         return topic.Layout.Partitions < route.Partitions
             ? throw new CaptureException(
                 $"The topic {route.Name} has {topic.Layout.Partitions} partitions, but the routing needs {route.Partitions}. "
@@ -57,9 +57,9 @@ internal sealed class TopicCatalog(Admin admin, KafkaClients clients)
 
     /// <summary>Creates the state topic if necessary.</summary>
     /// <exception cref="CaptureException">The existing topic could lose the state, or would allow two active instances.</exception>
-    public async Task EnsureStateTopicAsync(CancellationToken cancel)
+    public async Task EnsureStateTopicAsync(CancellationToken cancellationToken)
     {
-        var topic = await FindOrCreateAsync(new NewTopic(clients.StateTopic, 1) { Configs = StateConfigs }, cancel);
+        var topic = await FindOrCreateAsync(new NewTopic(clients.StateTopic, 1) { Configs = StateConfigs }, cancellationToken);
         if (topic.Layout.Partitions != 1 || topic.CleanupPolicy != "compact")
         {
             throw new CaptureException(
@@ -68,23 +68,23 @@ internal sealed class TopicCatalog(Admin admin, KafkaClients clients)
         }
     }
 
-    private async Task<TopicDetails> FindOrCreateAsync(NewTopic wanted, CancellationToken cancel)
+    private async Task<TopicDetails> FindOrCreateAsync(NewTopic wanted, CancellationToken cancellationToken)
     {
         while (true)
         {
-            if (await FindAsync(wanted.Name, cancel) is { } topic)
+            if (await FindAsync(wanted.Name, cancellationToken) is { } topic)
             {
                 return topic;
             }
 
             try
             {
-                await admin.Topics.CreateAsync(wanted, cancel);
+                await admin.Topics.CreateAsync(wanted, cancellationToken);
             }
             catch (BarnabasException exists) when (exists.Error == ErrorCode.TopicAlreadyExists)
             {
                 // The broker that responded has not yet learned of the topic.
-                await Task.Delay(50, cancel);
+                await Task.Delay(50, cancellationToken);
             }
         }
     }

@@ -24,9 +24,10 @@ internal sealed class TransactionWriter : IAsyncDisposable
     public bool IsBroken { get; private set; }
 
     /// <summary>The largest record that the producer accepts, and the setting that limits it.</summary>
-    public (long Bytes, string Key) RecordLimit => _producer.Sender.Settings is var settings && settings.MaxRecordBytes < settings.MemoryBytes
-        ? (settings.MaxRecordBytes, "kafka.max.request.size")
-        : (settings.MemoryBytes, "kafka.buffer.memory");
+    public (long Bytes, string Key) RecordLimit =>
+        _producer.Sender.Settings is var settings && settings.MaxRecordBytes < settings.MemoryBytes
+            ? (settings.MaxRecordBytes, "kafka.max.request.size")
+            : (settings.MemoryBytes, "kafka.buffer.memory");
 
     /// <summary>Fences every earlier writer, and waits until the coordinator has completed that writer's last transaction.</summary>
     /// <param name="clients">Creates the producer.</param>

@@ -33,12 +33,12 @@ internal sealed class StateReader : IAsyncDisposable
     /// Reads up to the high watermark, and so waits for the outcome of every transaction that has written to the topic. The last stable
     /// offset would miss a commit whose marker is still on its way, and the capture would then publish that commit's records again.
     /// </summary>
-    public async Task<StoredState> ReadAllAsync(Admin admin, CancellationToken cancel) =>
-        await ReadToAsync((await admin.Topics.GetEndOffsetsAsync([_partition], cancel))[_partition], cancel);
+    public async Task<StoredState> ReadAllAsync(Admin admin, CancellationToken cancellationToken) =>
+        await ReadToAsync((await admin.Topics.GetEndOffsetsAsync([_partition], cancellationToken))[_partition], cancellationToken);
 
     /// <summary>Reads up to the last stable offset, so that the open transaction of a dead instance does not block the caller.</summary>
-    public async Task<StoredState> ReadStableAsync(CancellationToken cancel) =>
-        await ReadToAsync(await _consumer.GetEndOffsetAsync(_partition, cancel), cancel);
+    public async Task<StoredState> ReadStableAsync(CancellationToken cancellationToken) =>
+        await ReadToAsync(await _consumer.GetEndOffsetAsync(_partition, cancellationToken), cancellationToken);
 
     public async ValueTask DisposeAsync()
     {
@@ -46,13 +46,13 @@ internal sealed class StateReader : IAsyncDisposable
         await _following.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private async Task<StoredState> ReadToAsync(long end, CancellationToken cancel)
+    private async Task<StoredState> ReadToAsync(long end, CancellationToken cancellationToken)
     {
         // The position also passes markers and aborted records, for which the consumer delivers nothing.
         while (end > (_consumer.GetPosition(_partition) ?? 0))
         {
             ThrowIfFailed();
-            await Task.Delay(5, cancel);
+            await Task.Delay(5, cancellationToken);
         }
 
         return new StoredState(_entries.ToArray().ToDictionary());

@@ -4,7 +4,7 @@ using Barnabas.Connect.Capture.Rows;
 namespace Barnabas.Connect.Capture.Pipeline.State;
 
 /// <summary>Tracks which tables need a snapshot, and which entries the next commit must store. Owned by a session's gate.</summary>
-internal sealed class TableLedger
+internal sealed class SnapshotLedger
 {
     private readonly Dictionary<TableName, StoredTable> _tables = [];
     private readonly SortedSet<TableName> _pending = new(Comparer<TableName>.Create(
@@ -16,7 +16,7 @@ internal sealed class TableLedger
     private readonly bool _takesSnapshots;
     private int _done;
 
-    public TableLedger(IEnumerable<StoredTable> stored, bool takesSnapshots)
+    public SnapshotLedger(IEnumerable<StoredTable> stored, bool takesSnapshots)
     {
         _takesSnapshots = takesSnapshots;
         foreach (var table in stored)
@@ -40,7 +40,8 @@ internal sealed class TableLedger
     public SnapshotProgress GetProgress() => _pending.Count == 0
         ? new SnapshotProgress(_done, 0)
         : new SnapshotProgress(
-            _done, _pending.Count, _pending.Min.ToString(), _tables[_pending.Min].Rows, Estimate.Table == _pending.Min ? Estimate.Rows : null);
+            _done, _pending.Count, _pending.Min.ToString(), _tables[_pending.Min].Rows,
+            Estimate.Table == _pending.Min ? Estimate.Rows : null);
 
     public void Set(StoredTable table)
     {
@@ -72,7 +73,8 @@ internal sealed class TableLedger
 
     public void RemoveUnlisted(IReadOnlyList<TableName> listed)
     {
-        foreach (var name in _tables.Values.Where(table => table.Stage != TableStage.Gone).Select(table => table.Name).Except(listed).ToList())
+        var known = _tables.Values.Where(table => table.Stage != TableStage.Gone).Select(table => table.Name);
+        foreach (var name in known.Except(listed).ToList())
         {
             SetStage(name, TableStage.Gone);
         }
