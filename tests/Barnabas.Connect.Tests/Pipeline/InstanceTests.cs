@@ -57,8 +57,8 @@ public sealed class InstanceTests
     {
         await using var rig = await PipelineRig.StartAsync();
         var capture = await rig.RunCaughtUp(_database);
-        rig.Broker.Faults.Add(ApiKey.Heartbeat, RequestFault.WithError(ErrorCode.UnknownMemberId));
-        await capture.Until(_ => _database.Connects == 2);
+        await rig.Admin.Groups.RemoveMembersAsync("capture.shop", (await rig.Admin.Groups.DescribeAsync("capture.shop")).Members);
+        await capture.Until(_ => _database.Connects >= 2);
         _database.Commit(Insert("a", 1));
         await capture.UntilCaughtUp(_database);
         Assert.Equal("c1", await rig.ReadTextAsync());

@@ -10,7 +10,7 @@ public sealed class RowTests
         for (var date = DateTime.MinValue.AddHours(5); date.Year < 9999; date = date.AddDays(97))
         {
             var microseconds = (date - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
-            var time = new CivilTime(date.Year, date.Month, date.Day, 5 * 3_600_000_000);
+            var time = new CivilTime(date.Year, date.Month, date.Day, 5 * 3_600_000_000L);
             Assert.Equal((time, microseconds), (CivilTime.FromUnixMicroseconds(microseconds), (long)time.UnixMicroseconds));
         }
     }

@@ -46,6 +46,9 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
         Stable,
     }
 
+    /// <summary>Whether a rebalance has completed and assigned no partition. A listener is not called for an empty assignment.</summary>
+    public bool IsSpare => _stage == Stage.Stable && Owned.Count == 0;
+
     public override void Subscribe(IReadOnlyCollection<string> topics, string? pattern)
     {
         Check.That(pattern is null);

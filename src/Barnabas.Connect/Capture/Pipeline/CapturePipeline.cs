@@ -69,8 +69,8 @@ internal sealed class CapturePipeline(CaptureSettings settings, ISource source, 
     {
         var topics = new TopicCatalog(admin, _clients);
         await topics.EnsureStateTopicAsync(cancellationToken);
-        await using var election = new Election(_clients, OnStandby);
-        await election.WaitAsync(cancellationToken);
+        await using var election = new Election(_clients);
+        await election.WaitAsync(OnStandby, cancellationToken);
         _status.SetPhase(CapturePhase.Starting);
 
         // A shutdown stops the source immediately, but leaves Kafka some time for the last commit.

@@ -1,5 +1,6 @@
 using Barnabas.Client;
 using Barnabas.Client.Consuming;
+using Barnabas.Client.Consuming.Membership;
 
 namespace Barnabas.Connect.Capture.Pipeline.Kafka;
 
@@ -12,15 +13,11 @@ internal sealed class Election : IRebalanceListener, IAsyncDisposable
     private readonly Consumer<string?, byte[]?> _member;
     private readonly TaskCompletionSource _won = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _lost = new();
-    private readonly Action _onStandby;
     private readonly Task _reading;
 
     /// <summary>Joins the group.</summary>
-    /// <param name="clients">Creates the member.</param>
-    /// <param name="onStandby">Called when the group has assigned the partition to another member.</param>
-    public Election(KafkaClients clients, Action onStandby)
+    public Election(KafkaClients clients)
     {
-        _onStandby = onStandby;
         _member = clients.CreateMember(this);
         _member.Subscribe(clients.StateTopic);
         _reading = ReadAsync();
@@ -30,20 +27,28 @@ internal sealed class Election : IRebalanceListener, IAsyncDisposable
     public CancellationToken Lost => _lost.Token;
 
     /// <summary>Waits until this member owns the partition.</summary>
-    public Task WaitAsync(CancellationToken cancellationToken) => _won.Task.WaitAsync(cancellationToken);
+    /// <param name="onStandby">Called once, if the group assigns the partition to another member first.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    public async Task WaitAsync(Action onStandby, CancellationToken cancellationToken)
+    {
+        while (!_won.Task.IsCompleted && !cancellationToken.IsCancellationRequested)
+        {
+            if (await _member.Client.CallAsync(() => _member.Core.Group?.Member is ClassicMembership { IsSpare: true }))
+            {
+                onStandby();
+                break;
+            }
+
+            await Task.WhenAny(_won.Task, Task.Delay(100, cancellationToken));
+        }
+
+        await _won.Task.WaitAsync(cancellationToken);
+    }
 
     public ValueTask AssignedAsync(IReadOnlyCollection<TopicPartition> partitions)
     {
-        if (partitions.Count > 0)
-        {
-            _won.TrySetResult();
-            _member.Pause(partitions.First());
-        }
-        else if (!_won.Task.IsCompleted)
-        {
-            _onStandby();
-        }
-
+        _won.TrySetResult();
+        _member.Pause(partitions.First());
         return default;
     }
 
