@@ -53,7 +53,8 @@ internal sealed class MySqlSource(CaptureSettings settings) : ISource
         return failures.Count == hosts.Count ? throw Combine(failures) : findings;
     }
 
-    public Task<IReadOnlyList<Table>> DescribeTablesAsync(CancellationToken cancellationToken) => TryHostsAsync<IReadOnlyList<Table>>(connector =>
+    public Task<IReadOnlyList<Table>> DescribeTablesAsync(CancellationToken cancellationToken) =>
+        TryHostsAsync<IReadOnlyList<Table>>(connector =>
         Use(connector, session => DescribeTables(session).Select(table => table.ToTable(settings.Tables)).ToList(), cancellationToken));
 
     public SourcePosition ParsePosition(string text)
@@ -69,7 +70,8 @@ internal sealed class MySqlSource(CaptureSettings settings) : ISource
         }
     }
 
-    public Task<SourceCheckpoint> InitializeAsync(SourcePosition? position, CancellationToken cancellationToken) => TryHostsAsync(connector => Use(
+    public Task<SourceCheckpoint> InitializeAsync(SourcePosition? position, CancellationToken cancellationToken) =>
+        TryHostsAsync(connector => Use(
         connector,
         session =>
         {
@@ -87,11 +89,13 @@ internal sealed class MySqlSource(CaptureSettings settings) : ISource
         },
         cancellationToken));
 
-    public Task<ISourceSession> ConnectAsync(SourceCheckpoint checkpoint, CancellationToken cancellationToken) => checkpoint.Identity == Identity
+    public Task<ISourceSession> ConnectAsync(SourceCheckpoint checkpoint, CancellationToken cancellationToken) =>
+        checkpoint.Identity == Identity
         ? TryHostsAsync<ISourceSession>(connector => Connect(connector, checkpoint, cancellationToken))
         : throw new CaptureException($"the stored position does not belong to {Identity}; correct source, or {ServerHistory.ResetRemedy}");
 
-    public Task<IReadOnlyList<string>> DeleteAsync(bool execute, CancellationToken cancellationToken) => Task.FromResult<IReadOnlyList<string>>([]);
+    public Task<IReadOnlyList<string>> DeleteAsync(bool execute, CancellationToken cancellationToken) =>
+        Task.FromResult<IReadOnlyList<string>>([]);
 
     private static T Use<T>(ServerConnector connector, Func<MySqlSession, T> work, CancellationToken cancellationToken)
     {

@@ -51,7 +51,8 @@ internal sealed class MySqlSourceSession : ISourceSession, IDisposable
     private GtidPosition Position => _reader?.Position ?? (GtidPosition)_checkpoint.Position;
 
     public Task StreamAsync(IChangeSink sink, CancellationToken cancellationToken) =>
-        Task.Factory.StartNew(() => Stream(sink, cancellationToken), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        Task.Factory.StartNew(
+            () => Stream(sink, cancellationToken), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
     // The servers discard their binlog by age, regardless of their readers.
     public void Confirm(SourcePosition position)
@@ -63,7 +64,8 @@ internal sealed class MySqlSourceSession : ISourceSession, IDisposable
     public Task<IReadOnlyList<TableName>> ListTablesAsync(CancellationToken cancellationToken) =>
         RunAsync<IReadOnlyList<TableName>>(() => Catalog.ListTables(_control, _context.Filter), cancellationToken);
 
-    public Task<ISnapshotView?> OpenSnapshotAsync(IReadOnlyList<TableName> tables, CancellationToken cancellationToken) => RunAsync<ISnapshotView?>(
+    public Task<ISnapshotView?> OpenSnapshotAsync(IReadOnlyList<TableName> tables, CancellationToken cancellationToken) =>
+        RunAsync<ISnapshotView?>(
         () => ServerHistory.HasPurged(_control, Position.ToSet())
             // The view would contain transactions that the stream never delivers. The next session reports the gap.
             ? throw new IOException($"{Server} has purged transactions after position '{Position}'")

@@ -30,7 +30,8 @@ public sealed class CheckTests(PrivateServers servers)
         database.Run(string.Concat(wrong.Select(setting => $"SET GLOBAL {setting};")) + "SET binlog_format=ROW; INSERT INTO t VALUES (2)");
         var findings = await FixAsync(database);
         Assert.Equal(
-            wrong.Select(setting => setting.Split('=')[0]).Distinct().Order(), findings.Select(found => found.Problem.Split(' ')[0]).Order());
+            wrong.Select(setting => setting.Split('=')[0]).Distinct().Order(),
+            findings.Select(found => found.Problem.Split(' ')[0]).Order());
         Assert.StartsWith("binlog_expire_logs_seconds", Assert.Single(findings, finding => !finding.IsError).Problem);
 
         // A capture that runs meanwhile stops at the first such transaction.
@@ -56,7 +57,9 @@ public sealed class CheckTests(PrivateServers servers)
         database.Run($"GRANT INSERT ON t TO {account}");
         var findings = await FixAsync(database);
         Assert.Equal(
-            ["REPLICATION SLAVE", "REPLICATION CLIENT", .. flavor == MySqlFlavor.MySql ? ["FLUSH_TABLES", "LOCK TABLES"] : (string[])[], "SELECT"],
+            ["REPLICATION SLAVE", "REPLICATION CLIENT", .. flavor == MySqlFlavor.MySql
+                ? ["FLUSH_TABLES", "LOCK TABLES"]
+                : (string[])[], "SELECT"],
             findings.Select(finding => finding.Sql!["GRANT ".Length..].Split(" ON ")[0]));
         await using var stream = await database.StreamAsync();
         Assert.Equal(["Insert t 2"], stream.Run("INSERT INTO t VALUES (2)"));

@@ -7,13 +7,16 @@ using Barnabas.Shared;
 
 namespace Barnabas.Connect.Tests.MySql.Source;
 
-/// <summary>Servers for tests that affect every capture of a server. Their defaults are unusual on purpose. Owned by one collection.</summary>
+/// <summary>
+/// Servers for tests that affect every capture of a server. Their defaults are unusual on purpose. Owned by one collection.
+/// </summary>
 public sealed class PrivateServers : IDisposable
 {
     private readonly Dictionary<MySqlFlavor, MySqlServer> _servers = [];
 
     internal MySqlServer this[MySqlFlavor flavor] => _servers.TryGetValue(flavor, out var server) ? server : _servers[flavor] = new(
-        flavor, "--default-time-zone=-03:30", "--transaction-isolation=READ-COMMITTED", "--sql-mode=PAD_CHAR_TO_FULL_LENGTH,ANSI_QUOTES");
+        flavor, "--default-time-zone=-03:30", "--transaction-isolation=READ-COMMITTED", "--sql-mode=PAD_CHAR_TO_FULL_LENGTH,ANSI_QUOTES",
+        $"--lower-case-table-names={(flavor == MySqlFlavor.MariaDb ? 1 : 0)}", "--loose-mysql56-temporal-format=OFF");
 
     public void Dispose() => _servers.Values.ToList().ForEach(server => server.Dispose());
 }
@@ -48,7 +51,8 @@ public sealed class PrivateServerTests(PrivateServers servers)
             Prepare(database, "'undone'", "INSERT INTO t VALUES (3, '')");
             Prepare(database, "'empty'", "INSERT INTO other VALUES (1)");
             Assert.Equal(
-                ["Insert t 4,excluded"], stream.Run("XA START 'one'; INSERT INTO t VALUES (4, ''); XA END 'one'; XA COMMIT 'one' ONE PHASE"));
+                ["Insert t 4,excluded"],
+                stream.Run("XA START 'one'; INSERT INTO t VALUES (4, ''); XA END 'one'; XA COMMIT 'one' ONE PHASE"));
             checkpoint = stream.Checkpoint;
         }
 
@@ -67,6 +71,11 @@ public sealed class PrivateServerTests(PrivateServers servers)
         Prepare(database, "'early'", "INSERT INTO t VALUES (1, '')");
         Assert.Equal(["Snapshot t"], await database.CaptureAsync("XA COMMIT 'early'"));
     }
+
+    [Theory]
+    [MemberData(nameof(Flavors))]
+    public Task View_is_exact_while_xa_transactions_commit(MySqlFlavor flavor) => SnapshotTests.CompareViewsAsync(
+        servers[flavor], "XA START 'w?'", "UPDATE t SET n=n+1 WHERE id=?", "XA END 'w?'", "XA PREPARE 'w?'", "XA COMMIT 'w?'");
 
     [Fact]
     public async Task Xa_transaction_beyond_the_limit_stops_the_capture()
@@ -93,7 +102,8 @@ public sealed class PrivateServerTests(PrivateServers servers)
         Assert.Equal(setting.Contains("STATEMENT") ? 1 : 0, stream.Warnings.Count);
 
         database.Run(session + "UPDATE t SET id=2");
-        Assert.Matches($@"transaction \S+ changes table {database.Name}\.t.*{remedy}.*{Reset}", await stream.WaitForFailureAsync<CaptureException>());
+        Assert.Matches(
+            $@"transaction \S+ changes table {database.Name}\.t.*{remedy}.*{Reset}", await stream.WaitForFailureAsync<CaptureException>());
         Assert.Empty(stream.TakeLines());
     }
 
@@ -105,12 +115,37 @@ public sealed class PrivateServerTests(PrivateServers servers)
         var database = new TestDatabase(servers[flavor], Table);
         var old = await database.Source.InitializeAsync(null, default);
         database.Run("INSERT INTO t VALUES (1, ''); FLUSH BINARY LOGS");
-        Polling.Until(() => database.Run($"PURGE BINARY LOGS TO '{database.Run("SHOW BINARY LOGS")[^1].Split('|')[0]}'; SHOW BINARY LOGS").Length == 1);
+        Polling.Until(() =>
+            database.Run($"PURGE BINARY LOGS TO '{database.Run("SHOW BINARY LOGS")[^1].Split('|')[0]}'; SHOW BINARY LOGS").Length == 1);
 
         var failure = await Assert.ThrowsAsync<CaptureException>(() => database.Source.ConnectAsync(old, default));
         Assert.Matches($"purged the binlog after position '{old.Position}'.*{Reset}", failure.Message);
         await Assert.ThrowsAsync<CaptureException>(() => database.Source.InitializeAsync(old.Position, default));
         Assert.Equal(["Insert t 2,excluded"], await database.CaptureAsync("INSERT INTO t VALUES (2, '')"));
+    }
+
+    [Fact]
+    public async Task Ddl_names_a_table_in_the_case_that_the_server_stores() =>
+        Assert.Equal(["Truncate t"], await new TestDatabase(servers[MySqlFlavor.MariaDb], Table).CaptureAsync("TRUNCATE T"));
+
+    [Fact]
+    public async Task Failed_two_phase_alter_is_not_delivered()
+    {
+        var database = new TestDatabase(servers[MySqlFlavor.MariaDb], Table + "INSERT INTO t VALUES (1, ''), (2, '')");
+        await using var stream = await database.StreamAsync();
+        const string Alter = "SET binlog_alter_two_phase=ON; ALTER TABLE t ADD ";
+        Assert.Throws<InvalidOperationException>(() => database.Run(Alter + "UNIQUE (secret(1))"));
+        Assert.Equal(["AlterTable t"], stream.Run(Alter + "v INT"));
+    }
+
+    [Fact]
+    public async Task Old_time_format_without_a_definition_stops_the_capture()
+    {
+        var database = new TestDatabase(servers[MySqlFlavor.MariaDb]);
+        var start = await database.Source.InitializeAsync(null, default);
+        database.Run("CREATE TABLE t (v TIME(2)); INSERT INTO t VALUES (1); DROP TABLE t");
+        await using var stream = await database.StreamAsync(start);
+        Assert.Contains("precision is unknown", await stream.WaitForFailureAsync<CaptureException>());
     }
 
     [Fact]

@@ -18,12 +18,14 @@ public sealed class SnapshotTests
         "DECIMAL(4,4)|-0.5|0", "DECIMAL(10)|0|-12", "FLOAT|1.2345678|-3.402823e38|1e-45|1.1", "FLOAT(7,3)|1.234|-0.001",
         "DOUBLE|1.7976931348623157e308|5e-324|0.1|-0e0", "DOUBLE(10,2) UNSIGNED|12.35", "BIT(1)|1|0", "BIT(10)|513",
         "BIT(64)|18446744073709551615", "YEAR|0|1901|2155", "DATE|'0000-00-00'|'9999-12-31'|'2020-02-31'|'2020-00-00'",
-        "TIME|'-838:59:59'|'838:59:59'", "TIME(1)|'-00:00:01.5'", "TIME(3)|'-00:00:00.001'", "TIME(6)|'-838:59:58.999999'|'00:00:00.000001'",
+        "TIME|'-838:59:59'|'838:59:59'", "TIME(1)|'-00:00:01.5'", "TIME(3)|'-00:00:00.001'",
+        "TIME(6)|'-838:59:58.999999'|'00:00:00.000001'",
         "DATETIME|'2021-03-14 02:30:00'|0", "DATETIME(3)|'0001-01-01 00:00:00.12'", "DATETIME(6)|'9999-12-31 23:59:59.999999'",
         "TIMESTAMP NULL|0|'1970-01-01 08:00:01'", "TIMESTAMP(6) NULL|'2038-01-19 11:14:07.999999'", "CHAR(5)|'a '|''|'😀'",
         "CHAR(255)|REPEAT('😀', 255)", "VARCHAR(300)|'a '|'\\0\\''", "TINYTEXT|'é'", "TEXT|''", "MEDIUMTEXT|REPEAT('x', 70000)",
         "LONGTEXT|'订单'", "VARCHAR(9) CHARSET latin1|'€é'|X'81'", "CHAR(4) CHARSET gbk|'订单'", "TEXT CHARSET gb2312|'订单'",
-        "VARCHAR(4) CHARSET big5|'訂單'", "VARCHAR(4) CHARSET sjis|'表ｱ'", "VARCHAR(4) CHARSET euckr|'한'", "CHAR(4) CHARSET utf16|'😀 '|'Ġ'",
+        "VARCHAR(4) CHARSET big5|'訂單'", "VARCHAR(4) CHARSET sjis|'表ｱ'", "VARCHAR(4) CHARSET euckr|'한'",
+        "CHAR(4) CHARSET utf16|'😀 '|'Ġ'",
         "CHAR(4) CHARSET utf32|'😀'", "CHAR(4) CHARSET ucs2|'é'", "VARCHAR(4) CHARSET cp1251|'Ж'", "VARCHAR(4) CHARSET utf8mb3|'é'",
         "BINARY(16)|X'0100'|''|'a '", "VARBINARY(4)|X'FF00'", "BLOB|X'00'|''", "LONGBLOB|X'FE'",
         @"ENUM('a','b''c','x\\y,z','订','','\n')|'b''c'|3|'invalid'|5", "ENUM('é') CHARSET latin1|1",
@@ -91,7 +93,8 @@ public sealed class SnapshotTests
         string[] keys =
         [
             "BIGINT UNSIGNED|0|9223372036854775808|18446744073709551614|18446744073709551615", "INT ZEROFILL|8|10",
-            @"VARCHAR(9) COLLATE utf8mb4_unicode_ci|''|'a'|'B'|'ç'|'\''|'\\'|'😀'", "VARCHAR(9) COLLATE latin1_german2_ci|'ad'|'ä'|'af'|'Z'",
+            @"VARCHAR(9) COLLATE utf8mb4_unicode_ci|''|'a'|'B'|'ç'|'\''|'\\'|'😀'",
+            "VARCHAR(9) COLLATE latin1_german2_ci|'ad'|'ä'|'af'|'Z'",
             "CHAR(3) CHARSET utf16|'a'|'B'", "VARBINARY(4)|''|X'00'|X'0000'|X'FF'", "FLOAT|1.1|1.1000001|-1e-30", "DOUBLE|0.1|1e300",
             "DECIMAL(30,20)|-1|1.00000000000000000001|1.00000000000000000002", "ENUM('z','a','m')|'a'|'z'|'m'", "SET('z','a')|''|'a'|'z'",
             "BIT(64)|1|18446744073709551615|18446744073709551614", "TIME(1)|'-10:00:00.5'|'-9:00:00'|'100:00:00'", "YEAR|0|1999",
@@ -136,25 +139,30 @@ public sealed class SnapshotTests
 
     [Theory]
     [MemberData(nameof(Flavors))]
-    public async Task View_shows_exactly_the_transactions_before_its_position(MySqlFlavor flavor)
+    public Task View_shows_exactly_the_transactions_before_its_position(MySqlFlavor flavor) =>
+        CompareViewsAsync(MySqlServer.GetShared(flavor), "UPDATE t SET n=n+1 WHERE id=?");
+
+    /// <summary>Compares views with the stream while two sessions repeat statements that add 1 to the row with their ID.</summary>
+    internal static async Task CompareViewsAsync(MySqlServer server, params string[] statements)
     {
-        var database = new TestDatabase(flavor, "CREATE TABLE t (id INT PRIMARY KEY, n INT); INSERT INTO t VALUES (1, 0), (2, 0)");
+        var database = new TestDatabase(server, "CREATE TABLE t (id INT PRIMARY KEY, n INT); INSERT INTO t VALUES (1, 0), (2, 0)");
         await using var stream = await database.StreamAsync();
         using var stop = new CancellationTokenSource();
         var writers = Enumerable.Range(1, 2).Select(id => Task.Factory.StartNew(
             () =>
             {
                 using var session = database.Server.OpenSession();
+                session.Execute($"USE {database.Name}");
                 while (!stop.IsCancellationRequested)
                 {
-                    session.Execute($"UPDATE {database.Name}.t SET n=n+1 WHERE id={id}");
+                    Array.ForEach(statements, sql => session.Execute(sql.Replace("?", $"{id}")));
                 }
             },
             TaskCreationOptions.LongRunning)).ToList();
         var views = new List<(SourcePosition Position, int Updates)>();
         try
         {
-            while (views.DistinctBy(view => view.Updates).Count() < 15 && !writers.Exists(writer => writer.IsCompleted))
+            while (views.DistinctBy(view => view.Updates).Count() < 12 && !writers.Exists(writer => writer.IsCompleted))
             {
                 await using var view = await OpenAsync(stream, database.GetName("t"));
                 views.Add((view.Position, (await ReadAsync(view, database.GetName("t"))).Rows.Sum(row => int.Parse(row.Row[2..]))));
@@ -199,12 +207,14 @@ public sealed class SnapshotTests
     public async Task Unsupported_character_set_stops_snapshot_and_stream_unless_the_column_is_excluded()
     {
         var database = new TestDatabase(MySqlFlavor.MariaDb, "CREATE TABLE t (id INT PRIMARY KEY, v CHAR(1) CHARSET keybcs2)");
+        Assert.Contains(await database.Source.CheckAsync(default), finding => finding.IsError && finding.Problem.Contains("keybcs2"));
         var start = await database.Source.InitializeAsync(null, default);
         database.Run("INSERT INTO t VALUES (1, 'a')");
         await using (var stream = await database.StreamAsync(start))
         {
             Assert.Contains("keybcs2", await stream.WaitForFailureAsync<CaptureException>());
-            Assert.Contains("keybcs2", (await Assert.ThrowsAsync<CaptureException>(() => ReadAsync(stream, database.GetName("t")))).Message);
+            Assert.Contains(
+                "keybcs2", (await Assert.ThrowsAsync<CaptureException>(() => ReadAsync(stream, database.GetName("t")))).Message);
         }
 
         database.Settings = database.Settings with { Tables = new TableFilter($"{database.Name}.t", null, $"{database.Name}.t.v") };

@@ -86,7 +86,8 @@ public sealed class StreamTests
         // Only the stored details still know the display width.
         Assert.Equal(
             ["tinyint(1)", "tinyint(1)", "varchar(3)"],
-            stream.Changes.SelectMany(change => change.Table.Columns).Where(column => column.Name == "v").Select(column => column.TypeText));
+            stream.Changes.SelectMany(change => change.Table.Columns).Where(column => column.Name == "v")
+                .Select(column => column.TypeText));
     }
 
     [Fact]
@@ -126,7 +127,8 @@ public sealed class StreamTests
         var database = new TestDatabase(flavor, Table + "INSERT INTO t VALUES (1, 'a')");
         Assert.Equal(
             [
-                "CreateTable c", "Insert c 1,a", "CreateIndex t", "DropIndex t", "Truncate t", "CreateTable p", "AlterTable p", "Snapshot p",
+                "CreateTable c", "Insert c 1,a", "CreateIndex t", "DropIndex t", "Truncate t", "CreateTable p", "AlterTable p",
+                "Snapshot p",
                 "Truncate c", "DropTable c", "Truncate p", "Truncate t", "Other",
             ],
             await database.CaptureAsync($"""
@@ -136,6 +138,16 @@ public sealed class StreamTests
                 CREATE TABLE p (id INT) PARTITION BY HASH (id) PARTITIONS 2; ALTER TABLE p TRUNCATE PARTITION p0;
                 DROP TABLE other, c; DROP DATABASE {database.Name}
                 """));
+    }
+
+    [Fact]
+    public async Task Dropped_database_truncates_a_table_that_the_settings_added_later()
+    {
+        var database = new TestDatabase(MySqlFlavor.MariaDb, Table + "CREATE TABLE other (id INT)");
+        var start = await database.Source.InitializeAsync(null, default);
+        database.Settings = database.Settings with { Tables = new TableFilter($"{database.Name}.other") };
+        await using var stream = await database.StreamAsync(start);
+        Assert.Equal(["Truncate other", "Other"], stream.Run($"DROP DATABASE {database.Name}"));
     }
 
     // https://github.com/alibaba/canal/issues/610

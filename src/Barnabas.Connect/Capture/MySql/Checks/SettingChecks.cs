@@ -73,7 +73,8 @@ internal static class SettingChecks
         }
 
         var updates = values.ContainsKey("log_replica_updates") ? "log_replica_updates" : "log_slave_updates";
-        if (values.GetValueOrDefault(updates) == "OFF" && (values["read_only"] != "OFF" || values.GetValueOrDefault("gtid_slave_pos") is [_, ..]))
+        if (values.GetValueOrDefault(updates) == "OFF"
+            && (values["read_only"] != "OFF" || values.GetValueOrDefault("gtid_slave_pos") is [_, ..]))
         {
             yield return new Finding(
                 false, $"{updates} is OFF, so the binlog omits the changes that this server replicates; add {updates}=ON to the "

@@ -1,4 +1,5 @@
 using Barnabas.Connect.Capture.Config;
+using Barnabas.Connect.Capture.MySql.Binlog;
 using Barnabas.Connect.Capture.MySql.Schema;
 using Barnabas.Connect.Capture.MySql.Wire;
 using Barnabas.Connect.Capture.Rows;
@@ -11,6 +12,18 @@ internal static class TableChecks
 {
     public static string DescribeSystemVersioning(TableName table) =>
         $"table {table} is system-versioned, so its binlog mixes history rows with current rows; add the table to tables.exclude";
+
+    /// <summary>Returns the reasons why the rows of a table cannot be captured.</summary>
+    public static IEnumerable<string> FindObstacles(TableDefinition table, TableFilter filter) =>
+    [
+        .. table.IsSystemVersioned ? [DescribeSystemVersioning(table.Name)] : (string[])[],
+        .. from entry in table.Columns.Index()
+           let column = entry.Item
+           where column.CharacterSet is { } name && !CharacterSet.Get(name).IsSupported
+           where !filter.ExcludesColumn(table.Name, column.Name) || table.Key.Any(part => part.Ordinal == entry.Index)
+           select $"column {column.Name} of {table.Name} has the unsupported character set {column.CharacterSet}; convert the column to "
+               + "utf8mb4, or add it to columns.exclude",
+    ];
 
     public static IEnumerable<Finding> Check(MySqlSession session, CaptureSettings settings, GrantChecks grants)
     {
@@ -27,7 +40,7 @@ internal static class TableChecks
             .. session.IsMariaDb || !settings.TakesSnapshots ? [] : grants.CheckLocks(databases),
             .. tables.SelectMany(table => Catalog.Describe(session, table) switch
             {
-                { IsReadable: true } definition => Check(session, definition),
+                { IsReadable: true } definition => Check(session, definition, settings.Tables),
 
                 // The table may have been dropped since it was listed.
                 null when !Catalog.ListTables(session, settings.Tables).Contains(table) => [],
@@ -45,12 +58,12 @@ internal static class TableChecks
         select new Finding(
             true, $"{option} keeps database {database} out of the binlog; remove it from the server's option file, and restart the server");
 
-    private static IEnumerable<Finding> Check(MySqlSession session, TableDefinition table)
+    private static IEnumerable<Finding> Check(MySqlSession session, TableDefinition table, TableFilter filter)
     {
         var quoted = Catalog.Quote(table.Name);
-        if (table.IsSystemVersioned)
+        foreach (var obstacle in FindObstacles(table, filter))
         {
-            yield return new Finding(true, DescribeSystemVersioning(table.Name));
+            yield return new Finding(true, obstacle);
         }
 
         if (table.Key.Length == 0)

@@ -25,7 +25,8 @@ internal sealed record ColumnDefinition(string Name, string TypeText, string? Co
     {
         if (BaseType is "enum" or "set")
         {
-            return WithLabels(new Column(Name, BaseType == "enum" ? ColumnType.Enum : ColumnType.Set) { IsNullable = IsNullable }, ParseLabels());
+            return WithLabels(
+                new Column(Name, BaseType == "enum" ? ColumnType.Enum : ColumnType.Set) { IsNullable = IsNullable }, ParseLabels());
         }
 
         var text = TypeText.Split(" /*")[0];

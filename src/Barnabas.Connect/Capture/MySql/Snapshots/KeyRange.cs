@@ -32,7 +32,8 @@ internal sealed class KeyRange(TableDefinition table)
         }
 
         var order = $" ORDER BY {string.Join(", ", table.Key.Select(part => GetName(part) + (part.IsDescending ? " DESC" : "")))}";
-        if (afterKey?.Split(':') is not [var fingerprint, .. var values] || fingerprint != _fingerprint || values.Length != table.Key.Length)
+        if (afterKey?.Split(':') is not [var fingerprint, .. var values] || fingerprint != _fingerprint
+            || values.Length != table.Key.Length)
         {
             return order;
         }

@@ -27,9 +27,9 @@ internal sealed class SnapshotReader : ISnapshotReader
     public SnapshotReader(
         ServerConnector connector, MySqlSession session, TableDefinition definition, TableFilter filter, string? afterKey, Change change)
     {
-        if (definition.IsSystemVersioned)
+        if (TableChecks.FindObstacles(definition, filter).FirstOrDefault() is { } obstacle)
         {
-            throw new CaptureException(TableChecks.DescribeSystemVersioning(definition.Name));
+            throw new CaptureException(obstacle);
         }
 
         var table = definition.ToTable(filter);
@@ -37,15 +37,8 @@ internal sealed class SnapshotReader : ISnapshotReader
         (change.Table, change.After) = (table, _row);
         _isRead = [.. table.Columns.Select((column, i) => !column.IsExcluded || table.Key.Contains(i))];
         _characterSets = [.. definition.Columns.Select(column => column.CharacterSet is { } name ? CharacterSet.Get(name) : null)];
-        var ordinals = Enumerable.Range(0, _isRead.Length).Where(i => _isRead[i]).ToList();
-        foreach (var i in ordinals.Where(i => _characterSets[i] is { IsSupported: false }))
-        {
-            throw new CaptureException(
-                $"column {table.Columns[i].Name} of {table.Name} has the unsupported {_characterSets[i]!.Description}; convert the column "
-                + "to utf8mb4, or add it to columns.exclude");
-        }
-
-        _unclearLabels = [.. ordinals.Where(i => table.Columns[i].Labels.Any(label => label.Contains('?')))];
+        _unclearLabels =
+            [.. Enumerable.Range(0, _isRead.Length).Where(i => _isRead[i] && table.Columns[i].Labels.Any(label => label.Contains('?')))];
         var expressions = table.Columns
             .Select((column, i) => _isRead[i] ? TextValueDecoder.GetExpression(SqlText.QuoteName(column.Name), column.Type) : "NULL")
             .Concat(_unclearLabels.Select(i => SqlText.QuoteName(table.Columns[i].Name)));
@@ -124,7 +117,8 @@ internal sealed class SnapshotReader : ISnapshotReader
 
         for (var i = 0; i < _unclearLabels.Length; i++)
         {
-            if (_row.GetKind(_unclearLabels[i]) == ValueKind.Integer && _result[columns.Length + i].ContainsAnyExceptInRange((byte)1, (byte)127))
+            if (_row.GetKind(_unclearLabels[i]) == ValueKind.Integer
+                && _result[columns.Length + i].ContainsAnyExceptInRange((byte)1, (byte)127))
             {
                 CorrectLabels(_unclearLabels[i], _result[columns.Length + i]);
             }

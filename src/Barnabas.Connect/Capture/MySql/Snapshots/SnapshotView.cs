@@ -25,7 +25,8 @@ internal sealed class SnapshotView : ISnapshotView
     private readonly long _filePosition;
 
     private SnapshotView(
-        ServerConnector connector, MySqlSession session, TableFilter filter, IReadOnlyList<TableName> tables, CancellationToken cancellationToken)
+        ServerConnector connector, MySqlSession session, TableFilter filter, IReadOnlyList<TableName> tables,
+        CancellationToken cancellationToken)
     {
         (_connector, _session, _filter) = (connector, session, filter);
         session.Execute(ShortLockWait);

@@ -4,7 +4,9 @@ namespace Barnabas.Connect.Capture.MySql.Statements;
 
 internal enum StatementKind
 {
-    /// <summary>A statement that changes neither rows nor tables. Account statements, which contain credentials, are of this kind.</summary>
+    /// <summary>
+    /// A statement that changes neither rows nor tables. Account statements, which contain credentials, are of this kind.
+    /// </summary>
     Ignored,
 
     /// <summary>BEGIN or XA START.</summary>

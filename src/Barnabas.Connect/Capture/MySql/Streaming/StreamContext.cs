@@ -12,7 +12,8 @@ namespace Barnabas.Connect.Capture.MySql.Streaming;
 /// <param name="session">A session from which the constructor reads the server's properties.</param>
 /// <param name="filter">The capture's tables and columns.</param>
 /// <param name="cancellationToken">Ends the stream.</param>
-internal sealed class StreamContext(ServerConnector connector, MySqlSession session, TableFilter filter, CancellationToken cancellationToken)
+internal sealed class StreamContext(
+    ServerConnector connector, MySqlSession session, TableFilter filter, CancellationToken cancellationToken)
 {
     private readonly bool _storesLowerCaseNames = session.QueryValue("SELECT @@lower_case_table_names") == "1";
 
@@ -21,6 +22,9 @@ internal sealed class StreamContext(ServerConnector connector, MySqlSession sess
     public Collations Collations { get; } = Collations.Load(session);
 
     public TableFilter Filter { get; } = filter;
+
+    /// <summary>The captured tables that existed when the session began.</summary>
+    public IReadOnlyList<TableName> InitialTables { get; } = Catalog.ListTables(session, filter);
 
     public bool IsCaptured(TableName table) => Catalog.IsCaptured(Filter, table);
 

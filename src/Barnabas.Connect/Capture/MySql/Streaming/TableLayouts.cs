@@ -27,6 +27,15 @@ internal sealed class TableLayouts(StreamContext context, IReadOnlyDictionary<st
         return known.Layout;
     }
 
+    /// <summary>Stores the tables that a change of the settings has added, so that DROP DATABASE finds them.</summary>
+    public void AddInitialTables()
+    {
+        foreach (var table in context.InitialTables.Where(table => !_details.ContainsKey(table)))
+        {
+            MarkChanged(table);
+        }
+    }
+
     /// <summary>Notes that DDL has created or changed a table.</summary>
     public void MarkChanged(TableName table)
     {
@@ -44,7 +53,8 @@ internal sealed class TableLayouts(StreamContext context, IReadOnlyDictionary<st
 
     /// <summary>Returns the captured tables that a database has at the stream's position.</summary>
     public List<TableName> GetTables(string database) =>
-        [.. _details.Keys.Where(table => table.Schema == database && context.IsCaptured(table)).OrderBy(table => table.Name, StringComparer.Ordinal)];
+        [.. _details.Keys.Where(table => table.Schema == database && context.IsCaptured(table))
+            .OrderBy(table => table.Name, StringComparer.Ordinal)];
 
     private RowLayout? Create(TableName name, BinlogColumn[] logged)
     {
@@ -73,7 +83,8 @@ internal sealed class TableLayouts(StreamContext context, IReadOnlyDictionary<st
             {
                 used.Add(definition);
             }
-            else if (context.IsMariaDb && column.Name.StartsWith("DB_ROW_HASH_", StringComparison.Ordinal) && column.Type == FieldType.BigInt)
+            else if (context.IsMariaDb && column.Name.StartsWith("DB_ROW_HASH_", StringComparison.Ordinal)
+                && column.Type == FieldType.BigInt)
             {
                 // MariaDB appends these hidden columns for unique indexes on long values.
                 break;
@@ -84,7 +95,10 @@ internal sealed class TableLayouts(StreamContext context, IReadOnlyDictionary<st
             }
 
             columns.Add(
-                (definition?.TryRefine(column) ?? column.ToColumn()) with { IsExcluded = context.Filter.ExcludesColumn(name, column.Name) });
+                (definition?.TryRefine(column) ?? column.ToColumn()) with
+                {
+                    IsExcluded = context.Filter.ExcludesColumn(name, column.Name),
+                });
         }
 
         if (isOutdated)

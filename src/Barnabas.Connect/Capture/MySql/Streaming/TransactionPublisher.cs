@@ -4,7 +4,9 @@ using Barnabas.Connect.Capture.Sources;
 
 namespace Barnabas.Connect.Capture.MySql.Streaming;
 
-/// <summary>Decodes the spooled events of a committed transaction, and passes its changes to the sink. Owned by the stream's thread.</summary>
+/// <summary>
+/// Decodes the spooled events of a committed transaction, and passes its changes to the sink. Owned by the stream's thread.
+/// </summary>
 internal sealed class TransactionPublisher(
     StreamContext context, MappedTables tables, TableLayouts layouts, IChangeSink sink, CancellationToken cancellationToken)
 {

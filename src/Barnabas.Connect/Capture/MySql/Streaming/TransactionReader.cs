@@ -32,6 +32,7 @@ internal sealed class TransactionReader : IDisposable
     {
         (Position, _context, _sink) = ((GtidPosition)checkpoint.Position, context, sink);
         (_tables, _layouts) = (new MappedTables(context), new TableLayouts(context, checkpoint.State, sink));
+        _layouts.AddInitialTables();
         _executed = Position.ToSet();
         _publisher = new TransactionPublisher(context, _tables, _layouts, sink, cancellationToken);
         _prepared = new PreparedTransactions(checkpoint.State, sink);
