@@ -79,7 +79,9 @@ internal sealed class MySqlServer : IDisposable
 
     private string SocketFile => Path.Join(_folder, "socket");
 
-    /// <summary>Returns the server that all tests of this process share. Do not dispose it, and do not change its global settings.</summary>
+    /// <summary>
+    /// Returns the server that all tests of this process share. Do not dispose it, and do not change its global settings.
+    /// </summary>
     public static MySqlServer GetShared(MySqlFlavor flavor) => Shared[(int)flavor].Value;
 
     /// <summary>Returns the path of the server program, or null. MariaDB's client is required for both servers.</summary>

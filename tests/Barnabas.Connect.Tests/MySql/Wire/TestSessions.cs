@@ -9,15 +9,16 @@ internal static class TestSessions
 {
     public static MySqlSession OpenSession(
         this MySqlServer server, string user = MySqlServer.User, string password = MySqlServer.Password, SourceTls tls = SourceTls.Off,
-        string? caFile = null, CancellationToken cancel = default) => Open(server.Port, user, password, tls, caFile, cancel);
+        string? caFile = null, CancellationToken cancellationToken = default) =>
+            Open(server.Port, user, password, tls, caFile, cancellationToken);
 
     public static MySqlSession Open(
         int port, string user = MySqlServer.User, string password = MySqlServer.Password, SourceTls tls = SourceTls.Off,
-        string? caFile = null, CancellationToken cancel = default) => MySqlSession.Open(
+        string? caFile = null, CancellationToken cancellationToken = default) => MySqlSession.Open(
         new MySqlSessionOptions
         {
             Host = "127.0.0.1", Port = port, User = user, Password = password, Tls = tls, CaFile = caFile,
             ConnectTimeout = Polling.Limit, ReadTimeout = Polling.Limit,
         },
-        cancel);
+        cancellationToken);
 }

@@ -6,7 +6,9 @@ using Barnabas.Connect.Capture.Rows;
 
 namespace Barnabas.Connect.Capture.MySql.Binlog;
 
-/// <summary>Converts text in one of the server's character sets to UTF-8. Invalid bytes become U+FFFD. Immutable.</summary>
+/// <summary>
+/// Converts text in one of the server's character sets to UTF-8. Invalid bytes become a replacement character. Immutable.
+/// </summary>
 internal sealed class CharacterSet
 {
     private const int Utf8CodePage = 65001, EucJpCodePage = 20932;
@@ -22,13 +24,12 @@ internal sealed class CharacterSet
     private CharacterSet(string name, string description)
     {
         (Name, Description, (_codePage, MaxBytes)) = (name, description, GetCodePage(name));
-        (_from, _to) = GetCorrections(name);
+        (_from, _to) = CodePageCorrections.GetReplacements(name);
         _corrected = SearchValues.Create(_from);
         _extendsAscii = _codePage is not (1200 or 1201 or 12001);
-        var fallback = new DecoderReplacementFallback("\uFFFD");
-        _encoding = _codePage == 0 ? null
-            : CodePagesEncodingProvider.Instance.GetEncoding(_codePage, EncoderFallback.ExceptionFallback, fallback)
-                ?? Encoding.GetEncoding(_codePage, EncoderFallback.ExceptionFallback, fallback);
+
+        // Only the default fallback decodes the second code of a character that has two, as hundreds in cp932 do.
+        _encoding = _codePage == 0 ? null : CodePagesEncodingProvider.Instance.GetEncoding(_codePage) ?? Encoding.GetEncoding(_codePage);
     }
 
     public static CharacterSet Utf8Mb4 { get; } = Get("utf8mb4");
@@ -112,12 +113,6 @@ internal sealed class CharacterSet
         _ => (0, 1),
     };
 
-    /// <summary>Returns the characters for which .NET's code page differs from the server's table, and the server's characters.</summary>
-    private static (string From, string To) GetCorrections(string name) => name switch
-    {
-        _ => ("", ""),
-    };
-
     private int Decode(ReadOnlySpan<byte> text, Span<char> output)
     {
         var length = _codePage == EucJpCodePage ? DecodeEucJp(text, output) : _encoding!.GetChars(text, output);
@@ -136,7 +131,15 @@ internal sealed class CharacterSet
         while (text.IndexOf((byte)0x8F) is >= 0 and var index && index + 2 < text.Length)
         {
             length += _encoding!.GetChars(text[..index], output[length..]);
-            length += _encoding.GetChars([text[index + 1], (byte)(text[index + 2] & 0x7F)], output[length..]);
+            if (CodePageCorrections.GetEucJpExtension(text[index + 1], text[index + 2]) is { } extension)
+            {
+                output[length++] = extension;
+            }
+            else
+            {
+                length += _encoding.GetChars([text[index + 1], (byte)(text[index + 2] & 0x7F)], output[length..]);
+            }
+
             text = text[(index + 3)..];
         }
 

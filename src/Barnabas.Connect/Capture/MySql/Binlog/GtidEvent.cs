@@ -109,7 +109,7 @@ internal readonly record struct GtidEvent
             // A signed field has its sign in the lowest bit, and a string starts with its length.
             var value = ReadVariable(ref fields);
             number = field == NumberField ? value >> 1 : number;
-            tag = field == TagField ? Encoding.ASCII.GetString(fields.ReadBytes((long)value)) : tag;
+            tag = field == TagField ? Encoding.ASCII.GetString(fields.ReadBytes((long)value)).ToLowerInvariant() : tag;
             time = field is ImmediateTimeField or OriginalTimeField ? value : time;
         }
 

@@ -225,7 +225,8 @@ internal static class JsonText
         var (seconds, fraction) = Math.DivRem(Math.Abs(microseconds), 1_000_000);
         output.WriteSpan(microseconds < 0 ? "-"u8 : []);
         Utf8.TryWrite(
-            output.GetSpan(MaxScalarBytes), $"{seconds / 3600:00}:{seconds / 60 % 60:00}:{seconds % 60:00}.{fraction:000000}", out var length);
+            output.GetSpan(MaxScalarBytes), $"{seconds / 3600:00}:{seconds / 60 % 60:00}:{seconds % 60:00}.{fraction:000000}",
+            out var length);
         output.Advance(length);
     }
 

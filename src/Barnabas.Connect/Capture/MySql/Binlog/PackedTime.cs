@@ -55,7 +55,8 @@ internal static class PackedTime
     {
         if (scale > 0)
         {
-            return ValidateTime(((long)fields.ReadBigEndian(scale <= 2 ? 4 : scale <= 5 ? 5 : 6) * Unit[scale]) - (TimeLimitSeconds * Second));
+            return ValidateTime(
+                ((long)fields.ReadBigEndian(scale <= 2 ? 4 : scale <= 5 ? 5 : 6) * Unit[scale]) - (TimeLimitSeconds * Second));
         }
 
         var digits = (int)fields.ReadUnsigned(3) << 8 >> 8;
@@ -103,7 +104,8 @@ internal static class PackedTime
         : throw new InvalidDataException("a TIME exceeds 838 hours");
 
     private static CivilTime Create(long year, long month, long day, long microseconds) =>
-        year is >= 0 and <= 9999 && month is >= 0 and <= 12 && day is >= 0 and <= 31 && microseconds is >= 0 and < CivilTime.MicrosecondsPerDay
+        year is >= 0 and <= 9999 && month is >= 0 and <= 12 && day is >= 0 and <= 31
+            && microseconds is >= 0 and < CivilTime.MicrosecondsPerDay
             ? new CivilTime((int)year, (int)month, (int)day, microseconds)
             : throw new InvalidDataException($"a date has year {year}, month {month}, day {day} and {microseconds} microseconds");
 }

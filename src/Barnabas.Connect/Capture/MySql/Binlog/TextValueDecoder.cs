@@ -93,7 +93,8 @@ internal static class TextValueDecoder
             throw new FormatException("a time from the server is truncated");
         }
 
-        var value = (ParseDigits(text[..colon]) * 3600) + (ParseDigits(text.Slice(colon + 1, 2)) * 60) + ParseDigits(text.Slice(colon + 4, 2));
+        var value = (ParseDigits(text[..colon]) * 3600) + (ParseDigits(text.Slice(colon + 1, 2)) * 60)
+            + ParseDigits(text.Slice(colon + 4, 2));
         for (var i = colon + 7; i < colon + 13; i++)
         {
             value = (value * 10) + (i < text.Length ? text[i] - '0' : 0);

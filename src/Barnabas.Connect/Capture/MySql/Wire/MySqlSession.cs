@@ -25,17 +25,17 @@ internal sealed class MySqlSession : IDisposable
 
     private readonly Socket _socket = new(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
     private readonly MySqlSessionOptions _options;
-    private readonly CancellationToken _cancel;
+    private readonly CancellationToken _cancellationToken;
     private readonly CancellationTokenRegistration _registration;
     private readonly PacketChannel _channel;
     private readonly Greeting _greeting;
     private ResultReader? _result;
     private TimeSpan _timeout;
 
-    private MySqlSession(MySqlSessionOptions options, CancellationToken cancel)
+    private MySqlSession(MySqlSessionOptions options, CancellationToken cancellationToken)
     {
-        (_options, _cancel, _timeout) = (options, cancel, options.ConnectTimeout);
-        _registration = cancel.Register(Close);
+        (_options, _cancellationToken, _timeout) = (options, cancellationToken, options.ConnectTimeout);
+        _registration = cancellationToken.Register(Close);
         try
         {
             CryptoLibrary.Check("authentication to MySQL needs");
@@ -49,6 +49,7 @@ internal sealed class MySqlSession : IDisposable
         catch (Exception error)
         {
             Dispose();
+            cancellationToken.ThrowIfCancellationRequested();
             if (IsConnectionFailure(error))
             {
                 throw Fail(error);
@@ -96,7 +97,7 @@ internal sealed class MySqlSession : IDisposable
 
     /// <summary>Connects and authenticates. Cancellation closes the session, also after this method has returned.</summary>
     /// <exception cref="MySqlSetupException">The TLS settings or the account's plug-in do not fit the server.</exception>
-    public static MySqlSession Open(MySqlSessionOptions options, CancellationToken cancel) => new(options, cancel);
+    public static MySqlSession Open(MySqlSessionOptions options, CancellationToken cancellationToken) => new(options, cancellationToken);
 
     /// <summary>Runs one statement, and discards its rows.</summary>
     public void Execute(string sql)
@@ -151,7 +152,7 @@ internal sealed class MySqlSession : IDisposable
     /// <summary>Returns the next packet of a response, which is valid until the next call. Throws if it is an error packet.</summary>
     public ReadOnlyMemory<byte> ReadPacket()
     {
-        _cancel.ThrowIfCancellationRequested();
+        _cancellationToken.ThrowIfCancellationRequested();
         try
         {
             var packet = _channel.Read();
@@ -168,7 +169,7 @@ internal sealed class MySqlSession : IDisposable
     {
         Dispose();
         var cause = error.InnerException as SocketException ?? error;
-        return _cancel.IsCancellationRequested ? new OperationCanceledException(_cancel) : new IOException(
+        return _cancellationToken.IsCancellationRequested ? new OperationCanceledException(_cancellationToken) : new IOException(
             cause switch
             {
                 OperationCanceledException or SocketException { SocketErrorCode: SocketError.TimedOut or SocketError.WouldBlock } =>
@@ -214,7 +215,7 @@ internal sealed class MySqlSession : IDisposable
 
     private void Connect()
     {
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(_cancel);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(_cancellationToken);
         deadline.CancelAfter(_options.ConnectTimeout);
         _socket.ConnectAsync(_options.Host, _options.Port, deadline.Token).AsTask().GetAwaiter().GetResult();
         _socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
@@ -231,7 +232,8 @@ internal sealed class MySqlSession : IDisposable
         catch (InvalidDataException error)
         {
             throw new MySqlSetupException(
-                $"{_options.Address} is not a supported MySQL or MariaDB server: {error.Message}; check the host and port in source", error);
+                $"{_options.Address} is not a supported MySQL or MariaDB server: {error.Message}; check the host and port in source",
+                error);
         }
     }
 
