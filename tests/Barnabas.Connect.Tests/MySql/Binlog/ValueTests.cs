@@ -14,7 +14,9 @@ public sealed class ValueTests
     public void Every_type_has_the_value_that_the_server_returns(MySqlFlavor flavor)
     {
         using var database = new LoggedDatabase(flavor) { Adjust = TypeSamples.Adjust };
-        database.Execute(TypeSamples.CreateTable(TypeSamples.GetAll(database.Server.IsMariaDb)));
+        var samples = TypeSamples.GetAll(database.Server.IsMariaDb);
+        var hasVectors = flavor == MySqlFlavor.MySql && database.Session.Version.Major >= 9;
+        database.Execute(TypeSamples.CreateTable(hasVectors ? samples.Prepend(("VECTOR(2)", ["TO_VECTOR('[1.5, -2]')"])) : samples));
         AssertBinlogEqualsTable(database);
     }
 

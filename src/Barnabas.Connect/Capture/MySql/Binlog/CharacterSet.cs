@@ -128,21 +128,20 @@ internal sealed class CharacterSet
     private int DecodeEucJp(ReadOnlySpan<byte> text, Span<char> output)
     {
         var length = 0;
-        while (text.IndexOf((byte)0x8F) is >= 0 and var index && index + 2 < text.Length)
+        while (!text.IsEmpty)
         {
-            length += _encoding!.GetChars(text[..index], output[length..]);
-            if (CodePageCorrections.GetEucJpExtension(text[index + 1], text[index + 2]) is { } extension)
+            var code = text[..Math.Min(text[0] < 0x80 ? 1 : text[0] == 0x8F ? 3 : 2, text.Length)];
+            text = text[code.Length..];
+            if (CodePageCorrections.GetEucJpExtension(code) is { } extension)
             {
                 output[length++] = extension;
             }
             else
             {
-                length += _encoding.GetChars([text[index + 1], (byte)(text[index + 2] & 0x7F)], output[length..]);
+                length += _encoding!.GetChars(code.Length == 3 ? [code[1], (byte)(code[2] & 0x7F)] : code, output[length..]);
             }
-
-            text = text[(index + 3)..];
         }
 
-        return length + _encoding!.GetChars(text, output[length..]);
+        return length;
     }
 }

@@ -7,11 +7,12 @@ internal static class CodePageCorrections
 
     /// <summary>The characters from code C6A1 of Big5, which code page 950 maps to private use from U+F6B1.</summary>
     private const string Big5Extension =
-        "ヾゝゞ々ぁあぃいぅうぇえぉおかがきぎくぐけげこごさざしじすずせぜそぞただちぢっつづてでとどなにぬねの"
-        + "はばぱひびぴふぶぷへべぺほぼぽまみむめもゃやゅゆょよらりるれろゎわゐゑをんァアィイゥウェエォオカガキ"
-        + "ギクグケゲコゴサザシジスズセゼソゾタダチヂッツヅテデトドナニヌネノハバパヒビピフブプヘベペホボポマミ"
-        + "ムメモャヤュユョヨラリルレロヮワヰヱヲンヴヵヶДЕЁЖЗИЙКЛМУФХЦЧШЩЪЫЬЭЮЯабвг"
-        + "деёжзийклмнопрстуфхцчшщъыьэюя①②③④⑤⑥⑦⑧⑨⑩⑴⑵⑶⑷⑸⑹⑺⑻⑼⑽";
+        "ヾゝゞ々ぁあぃいぅうぇえぉおかがきぎくぐけげこごさざしじすずせぜそぞただちぢっつづて"
+        + "でとどなにぬねのはばぱひびぴふぶぷへべぺほぼぽまみむめもゃやゅゆょよらりるれろゎわゐ"
+        + "ゑをんァアィイゥウェエォオカガキギクグケゲコゴサザシジスズセゼソゾタダチヂッツヅテデ"
+        + "トドナニヌネノハバパヒビピフブプヘベペホボポマミムメモャヤュユョヨラリルレロヮワヰヱ"
+        + "ヲンヴヵヶДЕЁЖЗИЙКЛМУФХЦЧШЩЪЫЬЭЮЯабвгдеёжзийклм"
+        + "нопрстуфхцчшщъыьэюя①②③④⑤⑥⑦⑧⑨⑩⑴⑵⑶⑷⑸⑹⑺⑻⑼⑽";
 
     /// <summary>IBM's characters from code 8FF3F3 of eucjpms. They are escaped because Unicode normalization would change some.</summary>
     private const string IbmExtension =
@@ -42,12 +43,14 @@ internal static class CodePageCorrections
         _ => ("", ""),
     };
 
-    /// <summary>Returns the character of a three-byte EUC-JP code that code page 20932 lacks, or null.</summary>
-    public static char? GetEucJpExtension(byte second, byte third) => (second, third) switch
+    /// <summary>Returns the character of an EUC-JP code that code page 20932 lacks, or null.</summary>
+    public static char? GetEucJpExtension(ReadOnlySpan<byte> code) => code switch
     {
-        (0xA2, 0xB7) => '\uFF5E',
-        (0xA2, 0xF1) => '\u2116',
-        (0xF3, >= 0xF3 and <= 0xFE) or (0xF4, >= 0xA1 and <= 0xFE) => IbmExtension[((second - 0xF3) * RowLength) + third - 0xF3],
+        [0x8F, 0xA2, 0xB7] => '\uFF5E',
+        [0x8F, 0xA2, 0xF1] => '\u2116',
+        [0x8F, 0xF3, >= 0xF3 and <= 0xFE] or [0x8F, 0xF4, >= 0xA1 and <= 0xFE] =>
+            IbmExtension[((code[1] - 0xF3) * RowLength) + code[2] - 0xF3],
+        [0xAD, >= 0xF0 and <= 0xFC] => "≒≡∫∮∑√⊥∠∟⊿∵∩∪"[code[1] - 0xF0],
         _ => null,
     };
 }
