@@ -101,6 +101,21 @@ public sealed class SlotTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
+    public async Task First_start_does_not_replace_the_slot_of_a_running_capture_with_the_same_name()
+    {
+        using var database = new TestDatabase(Table);
+        await using var stream = await database.StartAsync();
+        stream.Run("INSERT INTO t VALUES (1)");
+        database.Settings = database.Settings with { Tables = new TableFilter("public.other") };
+
+        var failure = await Assert.ThrowsAsync<SourceUnavailableException>(() => database.Source.InitializeAsync(null, default));
+
+        Assert.Contains("another capture with the same name", failure.Message);
+        Assert.Equal(["Insert t (2, null)"], stream.Run("INSERT INTO t VALUES (2)"));
+    }
+
+    [Fact]
     public async Task Slot_of_another_database_is_neither_used_nor_dropped()
     {
         using var owner = new TestDatabase(Table);

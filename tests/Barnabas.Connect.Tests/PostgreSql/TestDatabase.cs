@@ -29,7 +29,8 @@ internal sealed class TestDatabase : IDisposable
     {
         Server = server ?? SharedServer;
         _connectionString = $"Host=127.0.0.1;Port={Server.Port};Username={PostgreSqlServer.User};Password={PostgreSqlServer.Password};"
-            + $"Timeout={Polling.Limit.TotalSeconds};Command Timeout=0;Pooling=false;GSS Encryption Mode=Disable;SSL Mode=Disable";
+            + $"Timeout={Polling.Limit.TotalSeconds};Command Timeout=0;Pooling=false;GSS Encryption Mode=Disable;SSL Mode=Disable;"
+            + $"Server Compatibility Mode=NoTypeLoading;Database={Name}";
         Server.Query($"CREATE DATABASE {Name} {options}");
         Settings = new CaptureSettings
         {
@@ -64,10 +65,27 @@ internal sealed class TestDatabase : IDisposable
     public int MajorVersion => int.Parse(Query("SHOW server_version_num")[0]) / 10_000;
 
     /// <summary>Runs statements as the superuser, and returns the rows with a <c>|</c> between columns.</summary>
-    public string[] Query(string sql) => Server.Query(sql, $"dbname={Name} client_encoding=UTF8");
+    public string[] Query(string sql)
+    {
+        using var connection = new NpgsqlConnection(_connectionString);
+        connection.Open();
+        using var command = new NpgsqlCommand(sql == "" ? "SELECT WHERE false" : sql, connection) { AllResultTypesAreUnknown = true };
+        using var reader = command.ExecuteReader();
+        List<string> rows = [];
+        do
+        {
+            while (reader.Read())
+            {
+                rows.Add(
+                    string.Join('|', Enumerable.Range(0, reader.FieldCount).Select(i => reader.IsDBNull(i) ? "" : reader.GetString(i))));
+            }
+        }
+        while (reader.NextResult());
+        return [.. rows];
+    }
 
     /// <summary>Runs statements in a transaction that stays open.</summary>
-    public OpenTransaction Begin(string sql) => new($"{_connectionString};Database={Name}", sql);
+    public OpenTransaction Begin(string sql) => new(_connectionString, sql);
 
     public void ChangeSource(Func<SourceSettings, SourceSettings> change) => Settings = Settings with { Source = change(Settings.Source) };
 
@@ -84,7 +102,7 @@ internal sealed class TestDatabase : IDisposable
 
     /// <summary>Drops the slots, which would hold back the other tests' WAL.</summary>
     public void Dispose() =>
-        Server.Query($"SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE database = '{Name}' AND NOT active "
+        Query($"SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE database = '{Name}' AND NOT active "
             + "AND NOT temporary AND NOT pg_is_in_recovery()");
 
     /// <summary>A transaction that is rolled back unless it is committed. Owned by its test.</summary>

@@ -9,7 +9,7 @@ namespace Barnabas.Connect.Capture.PostgreSql;
 /// <summary>The replication slot that retains the WAL of a capture. Stateless.</summary>
 internal sealed class ReplicationSlot(QueryConnection connection, ObjectNames names)
 {
-    private static readonly TimeSpan ReleaseTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ReleaseTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan ReleaseInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly string _name = Literal(names.Slot);

@@ -13,7 +13,7 @@ internal sealed class Endpoint(SourceSettings source, SourceHost host, string ap
     public static readonly TimeSpan LockTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>How long a silent server is waited for.</summary>
-    public static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(30);
 
     // These settings fix the text of values, whatever the defaults of the server, the database and the role are.
     // With row_security=off, a query that a policy would filter fails instead.
@@ -64,6 +64,10 @@ internal sealed class Endpoint(SourceSettings source, SourceHost host, string ap
                 + "Check source.tls.ca and the host names in the server's certificate.", failure),
         NpgsqlException { InnerException: null } when isConnecting => new CaptureException(
             $"Cannot connect to PostgreSQL at {host}: {failure.Message.TrimEnd('.')}. Check source.tls and source.password.", failure),
+
+        // Npgsql describes the regular end of a replication stream as its own bug.
+        NpgsqlException when failure.Message.Contains("CommandComplete", StringComparison.Ordinal) =>
+            new SourceUnavailableException($"PostgreSQL at {host} ended the stream, as it does when it shuts down.", failure),
         NpgsqlException or IOException or TimeoutException or System.Net.Sockets.SocketException => new SourceUnavailableException(
             $"The connection to PostgreSQL at {host} failed: {failure.GetBaseException().Message.TrimEnd('.')}.", failure),
         _ => null,

@@ -7,6 +7,9 @@ namespace Barnabas.Connect.Capture.PostgreSql.Connections;
 /// <summary>A connection for SQL. Thread-safe: queries run one after another. A COPY needs the connection for itself.</summary>
 internal sealed class QueryConnection : IAsyncDisposable
 {
+    // It exceeds the timeout of a query, because the server may scan many dead or filtered rows between two rows that it sends.
+    private const int CopyTimeoutMs = 120_000;
+
     private readonly NpgsqlConnection _connection;
     private readonly SemaphoreSlim _turn = new(1);
     private Stream? _copy;
@@ -59,8 +62,7 @@ internal sealed class QueryConnection : IAsyncDisposable
     {
         var reader = (NpgsqlCopyTextReader)await Guard.RunAsync(_connection.BeginTextExportAsync(sql, Guard.Token), cancellationToken);
 
-        // The server may sort a large table before it sends the first row. The stream's connection detects a server that hangs.
-        reader.BaseStream.ReadTimeout = Timeout.Infinite;
+        reader.BaseStream.ReadTimeout = CopyTimeoutMs;
         return _copy = reader.BaseStream;
     }
 
