@@ -58,6 +58,9 @@ public sealed class SlotTests
             await using var successor = await TestStream.StartAsync(database, checkpoint);
 
             Assert.Equal(30, successor.Run($"SET lock_timeout = {Polling.Limit.TotalMilliseconds}; ALTER TABLE t ADD w int").Length);
+
+            // The stalled instance then meets the closed socket with a status update rather than with a read.
+            await Task.Delay(1100);
         }
         finally
         {

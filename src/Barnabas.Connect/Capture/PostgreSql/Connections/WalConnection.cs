@@ -108,20 +108,28 @@ internal sealed class WalConnection : IAsyncDisposable
 
     private async Task ReadMessageAsync()
     {
-        if (!await _messages!.MoveNextAsync())
+        try
         {
-            throw new EndOfStreamException("The server ended the replication stream");
-        }
+            if (!await _messages!.MoveNextAsync())
+            {
+                throw new EndOfStreamException("The server ended the replication stream");
+            }
 
-        XLogDataMessage message = _messages.Current;
-        MessageLsn = (ulong)message.WalStart;
-        _buffer.Trim(_length);
-        int length = (int)message.Data.Length;
-        for (_length = 0; _length < length;)
+            XLogDataMessage message = _messages.Current;
+            MessageLsn = (ulong)message.WalStart;
+            _buffer.Trim(_length);
+            int length = (int)message.Data.Length;
+            for (_length = 0; _length < length;)
+            {
+                Memory<byte> free = _buffer.GetFree(_length);
+                int count = await message.Data.ReadAsync(free[..Math.Min(free.Length, length - _length)]);
+                _length += count > 0 ? count : throw new EndOfStreamException("The server sent an incomplete message");
+            }
+        }
+        catch (Exception failure) when (failure is NullReferenceException or InvalidOperationException)
         {
-            Memory<byte> free = _buffer.GetFree(_length);
-            int count = await message.Data.ReadAsync(free[..Math.Min(free.Length, length - _length)]);
-            _length += count > 0 ? count : throw new EndOfStreamException("The server sent an incomplete message");
+            // A status update that fails between two reads closes the connection, which Npgsql's next read does not expect.
+            throw new IOException("The server closed the replication stream");
         }
     }
 }
