@@ -141,10 +141,11 @@ public sealed class CommitTests
     public async Task Position_is_not_confirmed_while_Kafka_rejects_the_commit()
     {
         await using var rig = await PipelineRig.StartAsync();
+        rig.Limits = rig.Limits with { StallMs = 50 };
         var capture = await rig.RunCaughtUp(_database);
         rig.Broker.Faults.Add(ApiKey.EndTxn, RequestFault.WithError(ErrorCode.CoordinatorLoadInProgress), 1_000_000);
         _database.Commit(Insert("a", 1));
-        await capture.Until(_ => rig.Broker.Faults.Pending < 999_998);
+        await capture.Until(status => rig.Broker.Faults.Pending < 999_998 && status.Phase == CapturePhase.Retrying);
         Assert.Equal(0, _database.Confirmed);
         rig.Broker.Faults.Clear();
         await capture.UntilCaughtUp(_database);

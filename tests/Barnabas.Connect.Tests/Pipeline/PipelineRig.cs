@@ -108,7 +108,7 @@ internal sealed class PipelineRig : IAsyncDisposable
     public PipelineLimits Limits { get; set; } = new()
     {
         CommitIntervalMs = 10, IdleIntervalMs = 20, DiscoveryIntervalMs = 20, MinBackoffMs = 5, MaxBackoffMs = 20, SplitAfterMs = 600_000,
-        ViewLifetimeMs = 600_000, StatusIntervalMs = 600_000, ShutdownMs = 30_000,
+        ViewLifetimeMs = 600_000, StatusIntervalMs = 600_000, ShutdownMs = 30_000, StallMs = 600_000,
     };
 
     public static async Task<PipelineRig> StartAsync()
@@ -121,6 +121,22 @@ internal sealed class PipelineRig : IAsyncDisposable
             },
         });
         return new PipelineRig(broker.BootstrapServers, broker);
+    }
+
+    /// <summary>Applies the records of a table in order. A table whose name starts with "log" has no key.</summary>
+    public static List<KeyValuePair<int, string>> Replay(List<Published> records, string table)
+    {
+        List<KeyValuePair<int, string>> rows = [];
+        foreach (var record in records.Where(record => record.Topic.EndsWith($".{table}", StringComparison.Ordinal) && record.Op != "-"))
+        {
+            rows.RemoveAll(row => record.Op == "t" || (row.Key == record.Id && !table.StartsWith("log", StringComparison.Ordinal)));
+            if (record.Text is { } text)
+            {
+                rows.Add(new(record.Id, text));
+            }
+        }
+
+        return rows;
     }
 
     public Instance Run(ISource source)
@@ -142,6 +158,20 @@ internal sealed class PipelineRig : IAsyncDisposable
 
     /// <summary>Returns every committed record in the order of barnabas.seq, which must have no gap and no repeat.</summary>
     public async Task<List<Published>> ReadAsync()
+    {
+        var records = await ReadUncheckedAsync();
+        foreach (var partition in records.GroupBy(record => (record.Topic, record.Partition)))
+        {
+            Assert.Equal(partition.Select(record => record.Sequence).Order(), partition.Select(record => record.Sequence));
+        }
+
+        List<Published> ordered = [.. records.OrderBy(record => record.Sequence)];
+        Assert.Equal(Enumerable.Range(1, ordered.Count), ordered.Select(record => (int)record.Sequence));
+        return ordered;
+    }
+
+    /// <summary>Returns the committed records of all data topics, in the order of their arrival.</summary>
+    public async Task<List<Published>> ReadUncheckedAsync()
     {
         TopicPartition[] partitions =
         [
@@ -167,35 +197,15 @@ internal sealed class PipelineRig : IAsyncDisposable
             () => reading.IsFaulted ? reading : Task.Delay(3));
         await consumer.DisposeAsync();
         await reading.ContinueWith(_ => { }, TaskScheduler.Default);
-
-        foreach (var partition in records.GroupBy(record => (record.Topic, record.Partition)))
-        {
-            Assert.Equal(partition.Select(record => record.Sequence).Order(), partition.Select(record => record.Sequence));
-        }
-
-        List<Published> ordered = [.. records.OrderBy(record => record.Sequence)];
-        Assert.Equal(Enumerable.Range(1, ordered.Count), ordered.Select(record => (int)record.Sequence));
-        return ordered;
+        return [.. records];
     }
 
     /// <summary>Returns the operations and IDs of all records, such as "r1 c2 d2 - t".</summary>
     public async Task<string> ReadTextAsync() => string.Join(' ', await ReadAsync());
 
     /// <summary>Asserts that applying the records of a table in order yields the table.</summary>
-    public async Task AssertReplayEquals(ScriptedDatabase database, string table)
-    {
-        List<KeyValuePair<int, string>> rows = [];
-        foreach (var record in (await ReadAsync()).Where(record => record.Topic == $"shop.db.{table}"))
-        {
-            rows.RemoveAll(row => record.Op == "t" || (row.Key == record.Id && !table.StartsWith("log", StringComparison.Ordinal)));
-            if (record.Text is { } text)
-            {
-                rows.Add(new(record.Id, text));
-            }
-        }
-
-        Assert.Equal(database[table], rows.OrderBy(row => row.Key));
-    }
+    public async Task AssertReplayEquals(ScriptedDatabase database, string table) =>
+        Assert.Equal(database[table], Replay(await ReadAsync(), table).OrderBy(row => row.Key));
 
     public async ValueTask DisposeAsync()
     {

@@ -84,7 +84,7 @@ public sealed class SnapshotTests
     public async Task View_that_the_stream_does_not_reach_is_closed()
     {
         await using var rig = await PipelineRig.StartAsync();
-        rig.Limits = rig.Limits with { ViewLifetimeMs = 50 };
+        rig.Limits = rig.Limits with { ViewWaitMs = 50 };
         var capture = await rig.RunCaughtUp(_database);
         _database.BeforeStep = (_, cancellationToken) => Task.Delay(Timeout.Infinite, cancellationToken);
         _database.BeforeView = () =>

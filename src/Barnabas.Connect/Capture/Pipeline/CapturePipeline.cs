@@ -11,10 +11,14 @@ internal sealed class CapturePipeline(CaptureSettings settings, ISource source, 
 {
     private readonly KafkaClients _clients = new(settings, log);
     private readonly StatusBoard _status = new();
+    private volatile TransactionWriter? _writer;
 
     public PipelineLimits Limits { get; init; } = new();
 
-    public CaptureStatus Status => _status.Current;
+    public CaptureStatus Status => _status.Current is var status && status.Phase is CapturePhase.Streaming or CapturePhase.Snapshot
+        && _writer?.WaitingMs > Limits.StallMs
+            ? status with { Phase = CapturePhase.Retrying, LastError = "Kafka does not respond", LastErrorMs = StatusBoard.NowMs }
+            : status;
 
     /// <summary>Runs until it is cancelled. It then commits the finished work, leaves the group and returns.</summary>
     /// <exception cref="CaptureException">The capture needs an operator.</exception>
@@ -77,7 +81,7 @@ internal sealed class CapturePipeline(CaptureSettings settings, ISource source, 
         using var stopping = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, election.Lost);
         using var abandoning = CancellationTokenSource.CreateLinkedTokenSource(election.Lost);
         await using var grace = cancellationToken.Register(() => abandoning.CancelAfter(Limits.ShutdownMs));
-        await using var writer = await TransactionWriter.StartAsync(_clients, abandoning.Token);
+        await using var writer = _writer = await TransactionWriter.StartAsync(_clients, abandoning.Token);
         await using var state = new StateReader(_clients);
         var activation = new Activation
         {

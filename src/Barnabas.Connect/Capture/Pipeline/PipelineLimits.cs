@@ -21,6 +21,9 @@ internal sealed record PipelineLimits
     /// <summary>How long a snapshot view stays open. Only a table without a key extends it indefinitely.</summary>
     public int ViewLifetimeMs { get; init; } = 30_000;
 
+    /// <summary>How long a view waits for a lagging stream to reach its position.</summary>
+    public int ViewWaitMs { get; init; } = 30_000;
+
     /// <summary>How often the source lists its tables.</summary>
     public int DiscoveryIntervalMs { get; init; } = 5000;
 
@@ -28,6 +31,9 @@ internal sealed record PipelineLimits
     public int MinBackoffMs { get; init; } = 200;
 
     public int MaxBackoffMs { get; init; } = 3000;
+
+    /// <summary>How long a call may wait for Kafka before the status reports the outage. The client retries for longer.</summary>
+    public int StallMs { get; init; } = 5000;
 
     /// <summary>How long a shutdown waits for its last commit.</summary>
     public int ShutdownMs { get; init; } = 5000;

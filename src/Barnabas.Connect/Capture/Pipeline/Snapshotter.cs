@@ -17,6 +17,7 @@ internal sealed class Snapshotter(
     private readonly PipelineLimits _limits = activation.Limits;
     private ISnapshotView? _view;
     private TableName[] _viewTables = [];
+    private long _openedMs;
     private long _closesMs;
     private long _retriesMs;
     private bool _hasWarned;
@@ -42,7 +43,7 @@ internal sealed class Snapshotter(
         }
 
         // A view that the stream reached late still gets enough time to make progress.
-        _closesMs = Math.Max(_closesMs, Environment.TickCount64 + (_limits.ViewLifetimeMs / 3));
+        _closesMs = Math.Max(_openedMs + _limits.ViewLifetimeMs, Environment.TickCount64 + (_limits.ViewLifetimeMs / 3));
         foreach (var name in _viewTables.Where(name => tables[name].Stage == TableStage.Pending))
         {
             if (!await ReadAsync(tables[name], cancellationToken) || Environment.TickCount64 >= _closesMs)
@@ -57,7 +58,7 @@ internal sealed class Snapshotter(
     }
 
     /// <summary>Closes a view that a lagging stream has not reached in time, because the view blocks DDL.</summary>
-    public ValueTask CloseIfExpiredAsync() => Environment.TickCount64 >= _closesMs ? DisposeAsync() : default;
+    public ValueTask CloseIfExpiredAsync() => Environment.TickCount64 - _openedMs >= _limits.ViewWaitMs ? DisposeAsync() : default;
 
     public async ValueTask DisposeAsync()
     {
@@ -80,7 +81,7 @@ internal sealed class Snapshotter(
         await sourceTurn.WaitAsync(cancellationToken);
         _viewTables = [.. tables.Pending.Take(TablesPerView)];
         _view = await source.OpenSnapshotAsync(_viewTables, cancellationToken);
-        _closesMs = Environment.TickCount64 + _limits.ViewLifetimeMs;
+        _openedMs = Environment.TickCount64;
         if (_view is null)
         {
             sourceTurn.Release();

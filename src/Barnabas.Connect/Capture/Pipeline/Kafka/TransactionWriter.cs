@@ -12,16 +12,22 @@ namespace Barnabas.Connect.Capture.Pipeline.Kafka;
 /// </summary>
 internal sealed class TransactionWriter : IAsyncDisposable
 {
+    private const long NoCall = long.MaxValue;
+
     private readonly ProducerCore _producer;
     private readonly string _stateTopic;
     private readonly CancellationToken _abandon;
     private Transaction _transaction = null!;
+    private long _callStartedMs = NoCall;
 
     private TransactionWriter(KafkaClients clients, CancellationToken abandon) =>
         (_producer, _stateTopic, _abandon) = (clients.CreateProducer(), clients.StateTopic, abandon);
 
     /// <summary>True once a call has failed or was cancelled.</summary>
-    public bool IsBroken { get; private set; }
+    public bool IsBroken => _callStartedMs != NoCall;
+
+    /// <summary>How long the current call has waited for Kafka, or 0. Safe on any thread.</summary>
+    public long WaitingMs => Math.Max(0, Environment.TickCount64 - Volatile.Read(ref _callStartedMs));
 
     /// <summary>The largest record that the producer accepts, and the setting that limits it.</summary>
     public (long Bytes, string Key) RecordLimit =>
@@ -50,13 +56,13 @@ internal sealed class TransactionWriter : IAsyncDisposable
     /// <summary>Appends a record. It blocks while the producer's buffer is full, which is the stream's backpressure.</summary>
     public void Send(string topic, int partition, in SerializedRecord record)
     {
-        IsBroken = true;
+        _callStartedMs = Environment.TickCount64;
 
         // The commit reports a record that fails.
 #pragma warning disable CA2012
         _ = _producer.Send(topic, partition, record, null, _abandon);
 #pragma warning restore CA2012
-        IsBroken = false;
+        _callStartedMs = NoCall;
     }
 
     /// <summary>Writes an entry of the state topic, or a tombstone.</summary>
@@ -69,14 +75,14 @@ internal sealed class TransactionWriter : IAsyncDisposable
 
     public async Task CommitAsync()
     {
-        IsBroken = true;
+        _callStartedMs = Environment.TickCount64;
         await _transaction.CommitAsync(_abandon);
         await BeginAsync();
     }
 
     public async Task AbortAsync()
     {
-        IsBroken = true;
+        _callStartedMs = Environment.TickCount64;
         await _transaction.AbortAsync(_abandon);
         await BeginAsync();
     }
@@ -86,6 +92,6 @@ internal sealed class TransactionWriter : IAsyncDisposable
     private async Task BeginAsync()
     {
         _transaction = await _producer.Sender.Transactions!.BeginAsync(null).WaitAsync(_abandon);
-        IsBroken = false;
+        _callStartedMs = NoCall;
     }
 }
