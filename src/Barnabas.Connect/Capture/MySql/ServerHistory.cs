@@ -44,7 +44,11 @@ internal static class ServerHistory
     private static bool HasLogged(MySqlSession session, GtidSet position)
     {
         var logged = Split(session.QueryValue("SELECT @@global.gtid_binlog_state")!).ToList();
-        return Split($"{position}").All(last => logged.Exists(other => other.Origin == last.Origin && other.Number >= last.Number));
+
+        // A replica that was restored from a backup has logged nothing in an idle domain, but can continue where the backup ended.
+        var applied = Split(session.QueryValue("SELECT IF(@@global.log_slave_updates, @@global.gtid_slave_pos, '')")!).ToList();
+        return Split($"{position}").All(
+            last => applied.Contains(last) || logged.Exists(other => other.Origin == last.Origin && other.Number >= last.Number));
 
         static IEnumerable<(string Origin, ulong Number)> Split(string gtids) =>
             from gtid in gtids.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)

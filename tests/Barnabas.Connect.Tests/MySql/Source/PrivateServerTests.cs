@@ -101,9 +101,9 @@ public sealed class PrivateServerTests(PrivateServers servers)
         Assert.Empty(stream.Run(session + "INSERT INTO other SELECT id FROM t; DELETE FROM other"));
         Assert.Equal(setting.Contains("STATEMENT") ? 1 : 0, stream.Warnings.Count);
 
-        database.Run(session + "UPDATE t SET id=2");
+        var failure = Assert.Throws<CaptureException>(() => stream.Run(session + "UPDATE t SET id=2"));
         Assert.Matches(
-            $@"transaction \S+ changes table {database.Name}\.t.*{remedy}.*{Reset}", await stream.WaitForFailureAsync<CaptureException>());
+            $@"transaction \S+ changes table {database.Name}\.t.*{remedy}.*{Reset}", failure.Message);
         Assert.Empty(stream.TakeLines());
     }
 
@@ -186,6 +186,11 @@ public sealed class PrivateServerTests(PrivateServers servers)
         void UseHosts(params SourceHost[] list) =>
             database.Settings = database.Settings with { Source = database.Settings.Source with { Hosts = list } };
 
+        // The new replica has logged nothing yet, but has every transaction.
+        var first = await database.Source.InitializeAsync(null, default);
+        UseHosts(hosts[1]);
+        await using var early = await database.StreamAsync(first);
+
         UseHosts(hosts);
         SourceCheckpoint replicated, ahead;
         await using (var stream = await database.StreamAsync())
@@ -195,6 +200,7 @@ public sealed class PrivateServerTests(PrivateServers servers)
             database.Run("INSERT INTO t VALUES (2, '')");
             Polling.Until(() => database.GetEnd(replica).Contains(database.GetEnd()));
             replica.Query("STOP REPLICA");
+            Assert.Equal(["CreateTable t", "Insert t 1,excluded", "Insert t 2,excluded"], early.CatchUp(replica));
             stream.Run("INSERT INTO t VALUES (3, '')");
             ahead = stream.Checkpoint;
         }

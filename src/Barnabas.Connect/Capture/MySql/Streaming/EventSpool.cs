@@ -138,8 +138,8 @@ internal sealed class EventSpool(int bufferBytes = 4 << 20) : IDisposable
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
             throw new CaptureException(
-                $"cannot store a transaction of more than {Length >> 20} MiB in {Path.GetTempPath()}: {error.Message}; set TMPDIR to a "
-                + "writable folder with free space", error);
+                $"cannot store a transaction of more than {Length >> 20} MiB in {Path.GetTempPath()}: {error.Message.TrimEnd('.')}; "
+                + "set TMPDIR to a writable folder with free space", error);
         }
 
         (_bufferStart, _bufferLength) = (Length, 0);
