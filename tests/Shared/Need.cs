@@ -86,6 +86,9 @@ public enum Need
 
     /// <summary>The MySQL server, and MariaDB's client. See <see cref="MySqlServer"/>.</summary>
     MySql,
+
+    /// <summary>The jars of Debezium 3.3, and Apache Kafka 4.3. See <see cref="DebeziumWorker"/>.</summary>
+    Debezium,
 }
 
 /// <summary>Checks which prerequisites are available.</summary>
@@ -169,6 +172,7 @@ public static class Needs
         Need.PostgreSql => IsMet(Need.Unix) && PostgreSqlServer.FindPrograms() is not null,
         Need.MariaDb => IsMet(Need.Unix) && MySqlServer.FindProgram(MySqlFlavor.MariaDb) is not null,
         Need.MySql => IsMet(Need.Unix) && MySqlServer.FindProgram(MySqlFlavor.MySql) is not null,
+        Need.Debezium => IsMet(Need.Unix) && IsMet(Need.Kafka) && DebeziumWorker.FindJars() is not null,
         _ => throw new ArgumentOutOfRangeException(nameof(need), need, "unknown need"),
     };
 
@@ -195,6 +199,7 @@ public static class Needs
         Need.PostgreSql => "needs PostgreSQL: sudo ./test --install-clients",
         Need.MariaDb => "needs MariaDB: sudo ./test --install-clients",
         Need.MySql => "needs MySQL 8.4 and MariaDB's client: sudo ./test --install-clients with micromamba, or MYSQL_HOME=DIRECTORY ./test",
+        Need.Debezium => "needs Kafka 4.3 and the jars of Debezium 3.3 for MariaDB and PostgreSQL: DEBEZIUM_HOME=DIRECTORY ./test",
         _ => "needs third-party clients or tools: sudo ./test --install-clients",
     };
 
