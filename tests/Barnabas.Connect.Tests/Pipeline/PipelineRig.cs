@@ -171,7 +171,10 @@ internal sealed class PipelineRig : IAsyncDisposable
     }
 
     /// <summary>Returns the committed records of all data topics, in the order of their arrival.</summary>
-    public async Task<List<Published>> ReadUncheckedAsync()
+    public Task<List<Published>> ReadUncheckedAsync() => ReadAsync(Parse);
+
+    /// <summary>Returns the same records, each converted while its headers are valid.</summary>
+    public async Task<List<T>> ReadAsync<T>(Func<ConsumeRecord<string?, string?>, T> convert)
     {
         TopicPartition[] partitions =
         [
@@ -181,7 +184,7 @@ internal sealed class PipelineRig : IAsyncDisposable
                select new TopicPartition(topic.Name, partition.Partition),
         ];
         var ends = await Admin.Topics.GetEndOffsetsAsync(partitions);
-        ConcurrentQueue<Published> records = [];
+        ConcurrentQueue<T> records = [];
         var consumer = new Consumer<string?, string?>(
             new ConsumerOptions { BootstrapServers = Bootstrap, OffsetReset = OffsetReset.Earliest });
         consumer.Assign(partitions);
@@ -189,7 +192,7 @@ internal sealed class PipelineRig : IAsyncDisposable
         {
             await foreach (var record in consumer.ReadAsync())
             {
-                records.Enqueue(Parse(record));
+                records.Enqueue(convert(record));
             }
         });
         await Polling.Until(

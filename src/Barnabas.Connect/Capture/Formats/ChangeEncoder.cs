@@ -102,6 +102,9 @@ internal sealed class ChangeEncoder(CaptureSettings settings) : IChangeEncoder
         if (fields.Key.Length > 0)
         {
             DebeziumFormat.WriteObject(buffer, _values, fields.Key, row);
+
+            // Partitioning and compaction depend on the bytes of a key, so they must equal those that Debezium wrote to the same topic.
+            buffer.EscapeSurrogates();
         }
 
         return buffer.Written;

@@ -73,6 +73,22 @@ internal static class JsonText
         json.WriteJsonString(bytes[..Encoding.UTF8.GetBytes(text, bytes)]);
     }
 
+    /// <summary>Replaces each character beyond U+FFFF in a finished document with the escapes of its surrogate pair.</summary>
+    public static void EscapeSurrogates(this ByteWriter json)
+    {
+        const int RawBytes = 4, EscapedBytes = 12;
+        Span<char> pair = stackalloc char[2];
+        for (var at = 0; json.Written[at..].IndexOfAnyInRange((byte)0xF0, (byte)0xF4) is >= 0 and var next; at += EscapedBytes)
+        {
+            at += next;
+            json.Take(EscapedBytes - RawBytes);
+            var rest = json.At(at, json.Length - at);
+            Encoding.UTF8.GetChars(rest[..RawBytes], pair);
+            rest[RawBytes..^(EscapedBytes - RawBytes)].CopyTo(rest[EscapedBytes..]);
+            Utf8.TryWrite(rest, CultureInfo.InvariantCulture, $"\\u{(int)pair[0]:X4}\\u{(int)pair[1]:X4}", out _);
+        }
+    }
+
     /// <summary>Writes a string. Invalid UTF-8, which a database can store but a JSON parser rejects, becomes U+FFFD.</summary>
     public static void WriteJsonString(this ByteWriter json, ReadOnlySpan<byte> text)
     {

@@ -234,13 +234,14 @@ internal sealed class DebeziumValues(DecimalHandling decimals, bool isPostgreSql
             bytes[bit / 8] |= (byte)((digits[^(bit + 1)] & 1) << (bit % 8));
         }
 
-        json.WriteJsonBase64(bytes);
+        json.WriteJsonBase64(bytes.TrimEnd((byte)0));
     }
 
     private void WritePreciseDecimal(ByteWriter json, Column column, ReadOnlySpan<byte> text)
     {
         var point = text.IndexOf((byte)'.');
         var fraction = point < 0 ? default : text[(point + 1)..];
+        fraction = column.Scale is null ? fraction.TrimEnd((byte)'0') : fraction;
         _scratch.Reset();
         _scratch.WriteSpan(point < 0 ? text : text[..point]);
         _scratch.WriteSpan(fraction);
