@@ -25,19 +25,10 @@ public sealed class OrderTests
         var database = server.CreateDatabase();
         server.Query("CREATE TABLE a (id INT PRIMARY KEY, step INT); CREATE TABLE b LIKE a", database);
         await using var rig = await PipelineRig.StartAsync();
-        rig.Settings = rig.Settings with
+        var instance = await StartAsync(rig, server, database, Enum.Parse<CaptureFormat>(format, ignoreCase: true), new CanalRouting
         {
-            Format = Enum.Parse<CaptureFormat>(format, ignoreCase: true), Tables = new TableFilter($@"{database}\..*"),
-            TakesSnapshots = false,
-            Source = SourceUrl.Parse(server.Url, null) with { Password = MySqlServer.Password, ServerId = (uint)Ports.Take() },
-            Canal = new CanalRouting
-            {
-                Topic = "rows", DynamicTopic = hasTopicPerTable ? @".*\..*" : null, PartitionsNum = hash is null ? 1 : 4,
-                PartitionHash = hash,
-            },
-        };
-        var instance = rig.Run(new MySqlSource(rig.Settings));
-        await instance.UntilStreaming();
+            Topic = "rows", DynamicTopic = hasTopicPerTable ? @".*\..*" : null, PartitionsNum = hash is null ? 1 : 4, PartitionHash = hash,
+        });
 
         var (statements, expected) = CreateHistory();
         server.Query(string.Join(";\n", statements), database);
@@ -57,6 +48,37 @@ public sealed class OrderTests
         }
 
         string GetScope(Effect effect) => scope == "all" ? "" : scope == "table" ? effect.Table : $"{effect.Table} {effect.Id}";
+    }
+
+    [PeerFact(Need.MariaDb)]
+    public async Task Canal_consumer_receives_each_statement_once_among_the_rows()
+    {
+        var server = MySqlServer.GetShared(MySqlFlavor.MariaDb);
+        var database = server.CreateDatabase();
+        await using var rig = await PipelineRig.StartAsync();
+        var instance = await StartAsync(rig, server, database, CaptureFormat.Canal, new CanalRouting { Topic = "rows" });
+        server.Query(
+            "CREATE TABLE a (id INT); INSERT INTO a VALUES (1); ALTER TABLE a ADD b INT; CREATE INDEX i ON a (b); DROP INDEX i ON a; "
+            + "TRUNCATE a; RENAME TABLE a TO b; DROP TABLE b",
+            database);
+        await instance.Until(status => status.Totals.Changes >= 8);
+
+        Assert.Equal(
+            ["CREATE", "INSERT", "ALTER", "CINDEX", "DINDEX", "TRUNCATE", "RENAME", "ERASE"],
+            await rig.ReadAsync(record => $"{JsonNode.Parse(record.Value!)!["type"]}"));
+    }
+
+    private static async Task<Instance> StartAsync(
+        PipelineRig rig, MySqlServer server, string database, CaptureFormat format, CanalRouting routing)
+    {
+        rig.Settings = rig.Settings with
+        {
+            Format = format, Canal = routing, Tables = new TableFilter($@"{database}\..*"), TakesSnapshots = false,
+            Source = SourceUrl.Parse(server.Url, null) with { Password = MySqlServer.Password, ServerId = (uint)Ports.Take() },
+        };
+        var instance = rig.Run(new MySqlSource(rig.Settings));
+        await instance.UntilStreaming();
+        return instance;
     }
 
     private static (List<string> Statements, List<Effect> Effects) CreateHistory()

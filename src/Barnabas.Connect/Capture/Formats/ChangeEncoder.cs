@@ -24,8 +24,14 @@ internal sealed class ChangeEncoder(CaptureSettings settings) : IChangeEncoder
     private readonly ByteWriter _oldKey = new();
     private readonly ConditionalWeakTable<Table, TablePlan> _plans = [];
 
-    public TopicRoute? Route(Change change) =>
-        change.Kind == ChangeKind.Ddl ? _router.GetDdlTopic(change.Table.Name) : _router.GetTopic(change.Table.Name);
+    public TopicRoute? Route(Change change) => change switch
+    {
+        { Kind: ChangeKind.Ddl } => _router.GetDdlTopic(change.Table.Name),
+
+        // These consumers execute the DDL among the rows, and would fail to truncate a table that they have just renamed.
+        { IsImpliedByDdl: true } when settings is { Format: CaptureFormat.Canal, Canal: not null } => null,
+        _ => _router.GetTopic(change.Table.Name),
+    };
 
     public void Encode(Change change, TopicLayout topic, bool keyOnly, IRecordWriter output)
     {

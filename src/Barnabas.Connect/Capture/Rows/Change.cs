@@ -20,6 +20,9 @@ internal sealed class Change
     /// <summary>The kind of the statement, if <see cref="Kind"/> is <see cref="ChangeKind.Ddl"/>.</summary>
     public DdlKind Ddl { get; set; }
 
+    /// <summary>True for a truncation that only restates the effect of a DROP or RENAME statement, which is a separate change.</summary>
+    public bool IsImpliedByDdl { get; set; }
+
     /// <summary>The text of a DDL or TRUNCATE statement, if the log has it.</summary>
     public string? Sql { get; set; }
 

@@ -99,9 +99,9 @@ internal sealed class SchemaChangePublisher(StreamContext context, TableLayouts 
     {
         layouts.Forget(table);
         var sql = change.Sql;
-        change.Sql = null;
+        (change.Sql, change.IsImpliedByDdl) = (null, true);
         Write(change, table, null);
-        change.Sql = sql;
+        (change.Sql, change.IsImpliedByDdl) = (sql, false);
     }
 
     private void Write(Change change, TableName table, DdlKind? kind)
