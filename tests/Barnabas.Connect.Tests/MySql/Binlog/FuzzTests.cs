@@ -1,8 +1,8 @@
 using System.Buffers.Binary;
-using System.Text;
 using System.Text.Unicode;
 using Barnabas.Connect.Capture.MySql.Binlog;
 using Barnabas.Connect.Capture.Rows;
+using Barnabas.Connect.Tests.MySql.Source;
 using Barnabas.Connect.Tests.MySql.Wire;
 using Barnabas.Shared;
 
@@ -12,8 +12,9 @@ namespace Barnabas.Connect.Tests.MySql.Binlog;
 /// Mutates the events of real transactions, as if their checksums still matched. For a long run, set BARNABAS_FUZZ_ROUNDS to some
 /// millions, and BARNABAS_FUZZ_SEED to any number.
 /// </summary>
+[Collection(nameof(PrivateServers))]
 [Trait("Category", "Slow")]
-public sealed class FuzzTests
+public sealed class FuzzTests(PrivateServers servers)
 {
     private const int MaxAllocatedBytes = 16 << 20;
 
@@ -25,9 +26,9 @@ public sealed class FuzzTests
     [InlineData(MySqlFlavor.MySql)]
     public void Mutated_events_cause_only_the_declared_exception(MySqlFlavor flavor)
     {
-        // The private MariaDB server has the old time formats, and can switch to compressed events.
+        // The corpus changes MariaDB's global settings, to include old time formats and compressed events.
         using var mariaDb = flavor == MySqlFlavor.MariaDb ? new MySqlServer(flavor, "--log-bin-compress-min-len=10") : null;
-        using var database = new LoggedDatabase(mariaDb ?? MySqlServer.GetShared(flavor)) { Adjust = TypeSamples.Adjust };
+        using var database = new LoggedDatabase(mariaDb ?? servers[flavor]) { Adjust = TypeSamples.Adjust };
         var corpus = CreateCorpus(database);
         corpus.ForEach(packets => Decode(packets, database));
         var (rounds, random, rejected) = (GetSetting("ROUNDS", 10_000), new Random(GetSetting("SEED", 1)), 0);
@@ -111,10 +112,7 @@ public sealed class FuzzTests
             }
         }
 
-        var name = Encoding.UTF8.GetBytes(database.Name);
-        bool IsRelevant(byte[] packet) => packet.AsSpan().IndexOf(name) >= 0
-            || ((EventType)packet[4] is EventType.TransactionPayload or EventType.FormatDescription && packet.Length < 1000);
-        return [.. groups.Where(packets => packets.Exists(IsRelevant)).Select(packets => packets.ToArray())];
+        return [.. groups.Select(packets => packets.ToArray())];
     }
 
     private static byte[] Mutate(byte[] original, Random random)

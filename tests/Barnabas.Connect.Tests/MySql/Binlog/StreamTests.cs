@@ -2,13 +2,15 @@ using System.Text;
 using Barnabas.Connect.Capture.MySql.Binlog;
 using Barnabas.Connect.Capture.MySql.Wire;
 using Barnabas.Connect.Capture.Rows;
+using Barnabas.Connect.Tests.MySql.Source;
 using Barnabas.Connect.Tests.MySql.Wire;
 using Barnabas.Shared;
 
 namespace Barnabas.Connect.Tests.MySql.Binlog;
 
+[Collection(nameof(PrivateServers))]
 [Trait("Category", "Slow")]
-public sealed class StreamTests
+public sealed class StreamTests(PrivateServers servers)
 {
     public static TheoryData<MySqlFlavor> Flavors => [MySqlFlavor.MariaDb, MySqlFlavor.MySql];
 
@@ -40,7 +42,7 @@ public sealed class StreamTests
     [Fact]
     public void Tagged_GTIDs_are_decoded_and_can_be_resumed_from()
     {
-        using var database = new LoggedDatabase(MySqlFlavor.MySql);
+        using var database = new LoggedDatabase(servers[MySqlFlavor.MySql]);
         const string Source = "ff00807f-0102-fe04-8506-c80aa94295f0", Tag = "a_tag_of_the_maximum_length_0032";
         string[] gtids = [$"{Source}:t:1", $"{Source}:{Tag}:300", $"{Source}:t:{long.MaxValue - 1}", $"{Source}:7"];
         database.Execute("CREATE TABLE t (n INT)");
@@ -64,7 +66,7 @@ public sealed class StreamTests
     [MemberData(nameof(Flavors))]
     public void XA_prepare_has_the_ID_that_the_commit_statement_names(MySqlFlavor flavor)
     {
-        using var database = new LoggedDatabase(flavor);
+        using var database = new LoggedDatabase(servers[flavor]);
         const string Id = "X'ab00ff',X'62',7";
         database.Execute("CREATE TABLE t (n INT)", $"XA START {Id}", "INSERT INTO t VALUES (1)", $"XA END {Id}", $"XA PREPARE {Id}");
         database.Execute($"XA COMMIT {Id}");
@@ -108,7 +110,7 @@ public sealed class StreamTests
         database.Execute(
             "CREATE TABLE t (n INT PRIMARY KEY, s LONGTEXT)", "SET binlog_transaction_compression=ON",
             "INSERT INTO t WITH RECURSIVE s(n) AS (SELECT 1 UNION ALL SELECT n+1 FROM s WHERE n<900) "
-            + "SELECT n, REPEAT(MD5(n), IF(n=450, 9000, 9)) FROM s",
+            + "SELECT n, REPEAT(UUID(), IF(n=450, 9000, 9)) FROM s",
             "INSERT INTO t VALUES (901, 'second')");
         var rows = database.ReadRows();
         Assert.Equal(database.Select(rows[0].Layout), rows.Select(row => row.After));
