@@ -44,7 +44,8 @@ public sealed partial class CapturePageTests : IDisposable
     [GeneratedRegex(@"(:\d{4,5}\b|\b0-\d+-\d+|\d+\.\d s| )+")]
     private static partial Regex Varying();
 
-    private void WaitForStatus(string pattern) => Polling.Until(() => Regex.IsMatch(_runner.TryRun("barnabas capture status").Text, pattern));
+    private void WaitForStatus(string pattern) =>
+        Polling.Until(() => Regex.IsMatch(_runner.TryRun("barnabas capture status").Text, pattern));
 
     private void Follow(string block)
     {

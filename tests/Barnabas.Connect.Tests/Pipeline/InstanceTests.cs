@@ -98,6 +98,30 @@ public sealed class InstanceTests
         Assert.Equal("c6", await rig.ReadTextAsync());
     }
 
+    [Theory]
+    [InlineData("reset")]
+    [InlineData("delete")]
+    public async Task Instance_that_starts_during_a_change_of_the_state_stands_by(string command)
+    {
+        await using var rig = await PipelineRig.StartAsync();
+        await (await rig.RunCaughtUp(_database)).StopAsync();
+        _database.BeforeObjectsChange = async () =>
+        {
+            var late = rig.Run(_database);
+            await late.Until(status => status.Phase is CapturePhase.Standby or CapturePhase.Streaming);
+            Assert.Equal(CapturePhase.Standby, late.Status.Phase);
+        };
+        if (command == "reset")
+        {
+            await rig.Control.ResetAsync(_database, "now", default);
+        }
+        else
+        {
+            var failure = await Assert.ThrowsAsync<CaptureException>(() => rig.Control.DeleteAsync(_database, execute: true, default));
+            Assert.Contains("an instance has started meanwhile", failure.Message);
+        }
+    }
+
     [Fact]
     public async Task Delete_removes_the_state_and_keeps_the_data_topics()
     {

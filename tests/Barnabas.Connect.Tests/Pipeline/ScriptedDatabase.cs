@@ -32,6 +32,9 @@ internal sealed class ScriptedDatabase : ISource
     /// <summary>Runs before a view is opened. If it returns false, the tables are busy.</summary>
     public Func<bool>? BeforeView { get; set; }
 
+    /// <summary>Runs before the server's objects are created or deleted.</summary>
+    public Func<Task>? BeforeObjectsChange { get; set; }
+
     public Exception? ConnectFailure { get; set; }
 
     public List<Finding> Findings { get; } = [];
@@ -90,8 +93,11 @@ internal sealed class ScriptedDatabase : ISource
 
     public SourcePosition ParsePosition(string text) => new Count(int.Parse(text, CultureInfo.InvariantCulture));
 
-    public Task<SourceCheckpoint> InitializeAsync(SourcePosition? position, CancellationToken cancellationToken) =>
-        Task.FromResult(new SourceCheckpoint("scripted", position ?? new Count(End), new Dictionary<string, byte[]>()));
+    public async Task<SourceCheckpoint> InitializeAsync(SourcePosition? position, CancellationToken cancellationToken)
+    {
+        await (BeforeObjectsChange?.Invoke() ?? Task.CompletedTask);
+        return new SourceCheckpoint("scripted", position ?? new Count(End), new Dictionary<string, byte[]>());
+    }
 
     public Task<ISourceSession> ConnectAsync(SourceCheckpoint checkpoint, CancellationToken cancellationToken)
     {
@@ -102,10 +108,11 @@ internal sealed class ScriptedDatabase : ISource
             : Task.FromResult<ISourceSession>(new Session(this, ((Count)checkpoint.Position).Value));
     }
 
-    public Task<IReadOnlyList<string>> DeleteAsync(bool execute, CancellationToken cancellationToken)
+    public async Task<IReadOnlyList<string>> DeleteAsync(bool execute, CancellationToken cancellationToken)
     {
+        await (BeforeObjectsChange?.Invoke() ?? Task.CompletedTask);
         IsDeleted |= execute;
-        return Task.FromResult<IReadOnlyList<string>>(["slot"]);
+        return ["slot"];
     }
 
     private static Table Describe(string name) => new(

@@ -29,7 +29,7 @@ internal sealed class CaptureDisplay(string name) : IDisposable
     public void ShowProgress(CaptureStatus status)
     {
         var (snapshot, nowMs) = (status.Snapshot, Environment.TickCount64);
-        var table = status.Phase == CapturePhase.Snapshot ? snapshot.Table : null;
+        var table = status.Phase == CapturePhase.Snapshot && snapshot.Rows > 0 ? snapshot.Table : null;
         if (table != _first.Table || snapshot.Rows < _first.Rows)
         {
             (_first, _nextMs) = ((table, snapshot.Rows, nowMs), nowMs + (_isLive ? RedrawIntervalMs : LogIntervalMs));

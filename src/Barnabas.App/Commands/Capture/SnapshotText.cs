@@ -11,7 +11,7 @@ internal static class SnapshotText
     /// <param name="rowsPerSecond">The current rate, or 0 to omit it and the remaining time.</param>
     public static string Describe(SnapshotProgress snapshot, long rowsPerSecond = 0)
     {
-        if (snapshot.TablesPending == 0 || snapshot.Table is null)
+        if (snapshot.TablesPending == 0 || snapshot.Rows == 0)
         {
             return snapshot.TablesPending switch { 0 => "done", 1 => "1 table pending", var count => $"{count} tables pending" };
         }

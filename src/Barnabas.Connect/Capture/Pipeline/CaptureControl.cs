@@ -75,6 +75,8 @@ internal sealed class CaptureControl : IAsyncDisposable
         var position = repeats || to == "now" ? null : source.ParsePosition(to);
         await ThrowIfRunningAsync(cancellationToken);
         await _topics.EnsureStateTopicAsync(cancellationToken);
+        await using var election = new Election(_clients);
+        await ExcludeInstancesAsync(election, cancellationToken);
         await using var writer = await TransactionWriter.StartAsync(_clients, cancellationToken);
         await using var reader = new StateReader(_clients);
         var state = await reader.ReadAllAsync(_admin, cancellationToken);
@@ -120,32 +122,38 @@ internal sealed class CaptureControl : IAsyncDisposable
     {
         await ThrowIfRunningAsync(cancellationToken);
         var exists = await _topics.FindAsync(_clients.StateTopic, cancellationToken) is not null;
-        if (exists && execute)
+        string[] state = exists ? [$"state topic {_clients.StateTopic}", $"group {_clients.GroupId}"] : [];
+        if (!exists || !execute)
         {
+            return [.. await source.DeleteAsync(execute, cancellationToken), .. state];
+        }
+
+        IReadOnlyList<string> objects;
+        await using (var election = new Election(_clients))
+        {
+            await ExcludeInstancesAsync(election, cancellationToken);
+
             // A killed instance may have left a transaction open, which would block the consumers of the data topics.
             await _admin.Transactions.FenceAsync(_clients.GroupId, cancellationToken);
-        }
-
-        List<string> objects = [.. await source.DeleteAsync(execute, cancellationToken)];
-        if (!exists)
-        {
-            return objects;
-        }
-
-        if (execute)
-        {
+            objects = await source.DeleteAsync(execute, cancellationToken);
             await _admin.Topics.DeleteAsync(_clients.StateTopic, cancellationToken);
-            try
-            {
-                await _admin.Groups.DeleteAsync(_clients.GroupId, cancellationToken);
-            }
-            catch (BarnabasException missing) when (missing.Error == ErrorCode.GroupIdNotFound)
-            {
-                // The coordinator removes an empty group without offsets automatically.
-            }
         }
 
-        return [.. objects, $"state topic {_clients.StateTopic}", $"group {_clients.GroupId}"];
+        try
+        {
+            await _admin.Groups.DeleteAsync(_clients.GroupId, cancellationToken);
+        }
+        catch (BarnabasException missing) when (missing.Error == ErrorCode.GroupIdNotFound)
+        {
+            // The coordinator removes an empty group without offsets automatically.
+        }
+        catch (BarnabasException joined) when (joined.Error == ErrorCode.NonEmptyGroup)
+        {
+            throw new CaptureException(
+                $"The state of {_clients.Name} is deleted, but an instance has started meanwhile. Stop that instance.", joined);
+        }
+
+        return [.. objects, .. state];
     }
 
     public ValueTask DisposeAsync() => _admin.DisposeAsync();
@@ -192,6 +200,12 @@ internal sealed class CaptureControl : IAsyncDisposable
             return 0;
         }
     }
+
+    /// <summary>Takes the place of the active instance, so that an instance that starts during a change stands by.</summary>
+    private Task ExcludeInstancesAsync(Election election, CancellationToken cancellationToken) => election.WaitAsync(
+        () => throw new CaptureException(
+            $"The capture {_clients.Name} is running: an instance has just started. Stop every instance first."),
+        cancellationToken);
 
     private async Task ThrowIfRunningAsync(CancellationToken cancellationToken)
     {
