@@ -54,7 +54,8 @@ internal static class CommandLine
 
         var configuration = new InvocationConfiguration
         {
-            EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = CommandRunner.ShutdownTimeout, Output = output,
+            EnableDefaultExceptionHandler = false, Output = output,
+            ProcessTerminationTimeout = args is ["capture", "run", ..] ? CaptureRunCommand.ShutdownTimeout : CommandRunner.ShutdownTimeout,
         };
         return parsed.InvokeAsync(configuration, cancellationToken);
     }

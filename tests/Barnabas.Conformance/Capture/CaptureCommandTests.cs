@@ -74,7 +74,7 @@ public sealed class CaptureCommandTests
         Polling.Until(() => process.HasExited || process.Output.Contains("The capture retries", StringComparison.Ordinal));
         var instance = new CaptureInstance(process, http);
         Assert.StartsWith("503 ", instance.Get("/health"));
-        instance.Stop();
+        Assert.Equal(0, instance.Stop());
         Assert.DoesNotContain("sesame", check.Text + check.Errors + process.Output + process.Errors);
     }
 

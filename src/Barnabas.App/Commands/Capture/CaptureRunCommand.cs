@@ -10,6 +10,9 @@ namespace Barnabas.App.Commands.Capture;
 /// <summary><c>barnabas capture run</c>: runs one instance of a capture in the foreground. Stateless.</summary>
 internal static class CaptureRunCommand
 {
+    /// <summary>The time after a signal at which the process exits. The pipeline normally abandons its last commit much earlier.</summary>
+    public static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(25);
+
     private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(50);
 
     public static Command CreateCommand() => CaptureFile.CreateCommand(
