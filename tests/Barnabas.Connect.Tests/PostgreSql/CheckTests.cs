@@ -95,6 +95,7 @@ public sealed class CheckTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Call_to_a_silent_server_ends_when_it_is_cancelled()
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);

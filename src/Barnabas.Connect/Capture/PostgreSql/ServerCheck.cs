@@ -72,7 +72,7 @@ internal sealed class ServerCheck(QueryConnection connection, CaptureSettings se
                 findings.Add(slot.DescribeForeign());
                 break;
             case { IsInvalidated: true }:
-                // It is not an error here, because the start that follows a reset replaces the slot.
+                // A first start replaces the slot. A resumption stops when it connects, with an error that names its position.
                 findings.Add(new(false, $"replication slot {names.Slot} is invalidated; reset the capture with --to snapshot"));
                 break;
         }
