@@ -35,8 +35,7 @@ public sealed class CommitTests
         _database.Commit(Insert("a", 1));
         await first.UntilCaughtUp(_database);
         await first.StopAsync();
-        var report = (await rig.Control.DescribeAsync(default))!;
-        Assert.Equal(("1", 0), (report.Status.Position, report.Instances));
+        await rig.UntilReport(report => report is { Instances: 0, Status: { Position: "1", Phase: CapturePhase.Stopped } });
 
         _database.Commit(Insert("a", 2));
         await rig.RunCaughtUp(_database);

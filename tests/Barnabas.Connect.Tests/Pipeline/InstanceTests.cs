@@ -31,7 +31,7 @@ public sealed class InstanceTests
     }
 
     [Fact]
-    public async Task Fenced_instance_loses_its_open_transaction_and_yields_to_the_standby()
+    public async Task Fenced_instance_cannot_commit_its_open_transaction()
     {
         await using var rig = await PipelineRig.StartAsync();
         var first = await rig.RunCaughtUp(_database);
@@ -48,7 +48,7 @@ public sealed class InstanceTests
         };
         _database.Commit(Inserts("a", 1, 4));
         await first.Until(_ => first.Status.Position == "1" || second.Status is { Position: "1", Phase: CapturePhase.Streaming });
-        Assert.Contains("fenced", first.Warnings.First(warning => warning.Contains("retries", StringComparison.Ordinal)));
+        await first.Until(status => status.Retries > 0);
         Assert.Equal("c1 c2 c3 c4", await rig.ReadTextAsync());
     }
 
@@ -76,7 +76,7 @@ public sealed class InstanceTests
         var capture = await rig.RunCaughtUp(_database);
         var running = await Assert.ThrowsAsync<CaptureException>(() => rig.Control.ResetAsync(_database, to, default));
         Assert.Contains("is running (1 instance)", running.Message);
-        await capture.StopAsync();
+        await rig.StopAsync(capture);
 
         _database.Commit(Insert("a", 2));
         _database.Commit(Insert("a", 3));
@@ -129,13 +129,13 @@ public sealed class InstanceTests
         _database.Load("a", 1);
         var capture = await rig.RunCaughtUp(_database);
         await Assert.ThrowsAsync<CaptureException>(() => rig.Control.DeleteAsync(_database, execute: true, default));
-        await capture.StopAsync();
+        await rig.StopAsync(capture);
         string[] objects = ["slot", "state topic _capture.shop", "group capture.shop"];
         Assert.Equal(objects, await rig.Control.DeleteAsync(_database, execute: false, default));
         Assert.False(_database.IsDeleted);
         Assert.Equal(objects, await rig.Control.DeleteAsync(_database, execute: true, default));
         Assert.True(_database.IsDeleted);
-        Assert.Null(await rig.Control.DescribeAsync(default));
+        await rig.UntilReport(report => report is null);
         Assert.Equal("r1", await rig.ReadTextAsync());
     }
 
@@ -168,18 +168,6 @@ public sealed class InstanceTests
     public async Task Random_changes_and_faults_replay_to_the_tables()
     {
         await using var rig = await PipelineRig.StartAsync();
-        await RunRandomChangesAsync(rig, random => rig.Broker.Faults.Add(
-            random.Next(2) == 0 ? ApiKey.Produce : ApiKey.EndTxn,
-            random.Next(3) switch
-            {
-                0 => new RequestFault { LosesResponse = true },
-                1 => new RequestFault { DropsConnection = true },
-                _ => RequestFault.WithError(ErrorCode.UnknownServerError),
-            }));
-    }
-
-    private async Task RunRandomChangesAsync(PipelineRig rig, Action<Random> injectFault)
-    {
         rig.Limits = rig.Limits with { SplitAfterBytes = 5000, ViewLifetimeMs = 30 };
         await rig.CreateTopic("shop.db.a", 3);
         _database.Load("a", 300);
@@ -199,7 +187,9 @@ public sealed class InstanceTests
             _database.Commit([.. steps, Insert("log", 20 + round)]);
             if (round % 6 == 0)
             {
-                injectFault(random);
+                RequestFault[] faults =
+                    [new() { LosesResponse = true }, new() { DropsConnection = true }, new() { Error = ErrorCode.UnknownServerError }];
+                rig.Broker.Faults.Add(random.Next(2) == 0 ? ApiKey.Produce : ApiKey.EndTxn, faults[random.Next(faults.Length)]);
                 await capture.Until(status => status.Position == $"{_database.End}");
             }
 

@@ -109,6 +109,7 @@ internal sealed class PipelineRig : IAsyncDisposable
     {
         CommitIntervalMs = 10, IdleIntervalMs = 20, DiscoveryIntervalMs = 20, MinBackoffMs = 5, MaxBackoffMs = 20, SplitAfterMs = 600_000,
         ViewLifetimeMs = 600_000, StatusIntervalMs = 600_000, ShutdownMs = 30_000, StallMs = 600_000,
+        ViewWaitMs = 600_000,
     };
 
     public static async Task<PipelineRig> StartAsync()
@@ -151,6 +152,19 @@ internal sealed class PipelineRig : IAsyncDisposable
         var instance = Run(database);
         await instance.UntilCaughtUp(database);
         return instance;
+    }
+
+    /// <summary>Stops the only instance, and waits until the coordinator has removed it from the group.</summary>
+    public async Task StopAsync(Instance instance)
+    {
+        await instance.StopAsync();
+        await UntilReport(report => report?.Instances == 0);
+    }
+
+    public async Task UntilReport(Func<CaptureReport?, bool> condition)
+    {
+        var isMet = false;
+        await Polling.Until(() => isMet, async () => isMet = condition(await Control.DescribeAsync(default)));
     }
 
     public Task CreateTopic(string name, int partitions, string key = "retention.ms", string value = "-1") =>

@@ -127,7 +127,7 @@ internal sealed class CaptureSession : IChangeSink
 
     public void SetState(string key, byte[]? value)
     {
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(value?.Length ?? 0, IChangeSink.StateValueBytesMax);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(value?.Length ?? 0, IChangeSink.MaxStateValueBytes);
         _stagedState[key] = value;
     }
 

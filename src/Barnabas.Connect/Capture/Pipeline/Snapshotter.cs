@@ -52,8 +52,12 @@ internal sealed class Snapshotter(
             }
         }
 
-        await committer.CommitAsync();
         await DisposeAsync();
+        if (committer.HasWork)
+        {
+            await committer.CommitAsync();
+        }
+
         return true;
     }
 

@@ -10,7 +10,7 @@ namespace Barnabas.Connect.Capture.Sources;
 internal interface IChangeSink
 {
     /// <summary>The maximum size of one value of <see cref="SetState"/>.</summary>
-    const int StateValueBytesMax = 512 * 1024;
+    const int MaxStateValueBytes = 512 * 1024;
 
     /// <summary>Starts a transaction that the database has committed. A transaction that is rolled back never reaches the sink.</summary>
     /// <param name="transactionId">

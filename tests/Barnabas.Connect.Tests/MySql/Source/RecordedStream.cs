@@ -86,7 +86,7 @@ internal sealed class RecordedStream : IChangeSink, IAsyncDisposable
 
     public void SetState(string key, byte[]? value)
     {
-        Assert.InRange(value?.Length ?? 0, 0, IChangeSink.StateValueBytesMax);
+        Assert.InRange(value?.Length ?? 0, 0, IChangeSink.MaxStateValueBytes);
         _state.Remove(key);
         if (value is not null)
         {

@@ -35,7 +35,7 @@ internal sealed class PreparedTransactions
         }
 
         _bytes += events.Length;
-        foreach (var (index, bytes) in events.Export(IChangeSink.StateValueBytesMax - 1).Index())
+        foreach (var (index, bytes) in events.Export(IChangeSink.MaxStateValueBytes - 1).Index())
         {
             // The first byte is the version of the format.
             _sink.SetState(GetKey(xid, index), _parts[GetKey(xid, index)] = [1, .. bytes]);
