@@ -37,7 +37,7 @@ public sealed class BudgetTests(BrokersFixture brokers)
     [Fact]
     public async Task Reading_allocates_nothing_per_record()
     {
-        const int Records = 200_000;
+        const int Records = 200_000, Window = 10_000;
         var topic = brokers.NewTopic(BrokerKind.Barnabas);
         for (var i = 0; i < Records; i += 5000)
         {
@@ -48,21 +48,23 @@ public sealed class BudgetTests(BrokersFixture brokers)
             brokers.Connect(BrokerKind.Barnabas), new ConsumerSettings { Reset = OffsetReset.Earliest }, keys: new FirstByte(),
             values: Client.Serialization.Serdes.Int64);
         consumer.Assign(new TopicPartition(topic, 0));
-        var (read, before) = (0, 0L);
+        var (read, before, least) = (0, GC.GetTotalAllocatedBytes(precise: true), long.MaxValue);
         await foreach (var record in consumer.ReadAsync())
         {
-            if (++read == Records / 2)
+            if (++read % Window == 0)
             {
-                before = GC.GetTotalAllocatedBytes();
+                var total = GC.GetTotalAllocatedBytes(precise: true);
+                (least, before) = (Math.Min(least, total - before), total);
             }
-            else if (read == Records)
+
+            if (read == Records)
             {
                 break;
             }
         }
 
-        // The bound allows for allocations by concurrent tests. One object per record would be megabytes.
-        Assert.InRange(GC.GetTotalAllocatedBytes() - before, 0, Records / 2 * 8);
+        // The count includes concurrent tests, so only the quietest window matters. An object per record would fail in every window.
+        Assert.InRange(least, 0, Window * 8);
     }
 
     private sealed class FirstByte : Client.Serialization.IDeserializer<byte>
