@@ -37,7 +37,7 @@ public sealed class SlotTests
 
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task Stalled_instance_answers_the_server_confirms_nothing_and_is_evicted_by_its_successor()
+    public async Task Stalled_instance_responds_to_the_server_confirms_nothing_and_is_evicted_by_its_successor()
     {
         using var database = new TestDatabase(Table);
         var checkpoint = await database.Source.InitializeAsync(null, default);

@@ -73,13 +73,13 @@ public sealed class RequestKeyTests
         await TestServer.Until(() => broker.Broker.Faults.Pending == 0);
 
         // The delayed request counts shortly after it starts. From then on, other connections are not read.
-        List<TestClient> clients = [other, broker.Client], answered = clients;
+        List<TestClient> clients = [other, broker.Client], responding = clients;
         Polling.Until(() =>
         {
-            answered.ForEach(client => client.SendMessage(new ApiVersionsRequest(), 0));
-            answered = clients.FindAll(client => client.Socket.Poll(TimeSpan.FromMilliseconds(100), SelectMode.SelectRead));
-            answered.ForEach(client => Assert.NotNull(client.Receive()));
-            return answered.Count == 0;
+            responding.ForEach(client => client.SendMessage(new ApiVersionsRequest(), 0));
+            responding = clients.FindAll(client => client.Socket.Poll(TimeSpan.FromMilliseconds(100), SelectMode.SelectRead));
+            responding.ForEach(client => Assert.NotNull(client.Receive()));
+            return responding.Count == 0;
         });
         await broker.AdvanceUntil(() => slow.Socket.Available > 0, TimeSpan.FromSeconds(1));
         Assert.NotNull(slow.Receive());

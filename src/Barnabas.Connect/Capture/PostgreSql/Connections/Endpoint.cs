@@ -53,7 +53,7 @@ internal sealed class Endpoint(SourceSettings source, SourceHost host, string ap
         ["Server Compatibility Mode"] = "NoTypeLoading",
     }.ConnectionString;
 
-    /// <summary>Returns the exception that tells the pipeline to retry or to stop, or null if the failure is not the server's.</summary>
+    /// <summary>Returns the exception that makes the pipeline retry or stop, or null if the failure is not the server's.</summary>
     public Exception? Translate(Exception failure, bool isConnecting) => failure switch
     {
         PostgresException error when IsTransient(error.SqlState) => new SourceUnavailableException(Describe(error), error),
