@@ -32,6 +32,12 @@ public interface IDisk
 {
     IDiskFile Open(string path, FileOpen mode);
 
+    /// <summary>
+    /// Opens a file for writing that may be one of very many. The disk may close its descriptor between calls, so any call can also fail as
+    /// <see cref="Open"/> does. The result always refers to the same file, even after this disk has renamed, replaced or deleted it.
+    /// </summary>
+    IDiskFile OpenCached(string path, FileOpen mode) => Open(path, mode);
+
     /// <summary>Returns whether the file exists.</summary>
     /// <exception cref="IOException">The disk failed, so the result is unknown.</exception>
     bool FileExists(string path);
@@ -75,6 +81,29 @@ public interface IDisk
     /// </summary>
     void SyncDirectory(string path);
 
+    /// <summary>
+    /// Syncs files and directories, in no particular order. Many directories and files from <see cref="OpenCached"/> may share one sync.
+    /// Only a <see cref="ResourceExhaustedException"/> permits a retry; after any other failure, the directory must go offline.
+    /// </summary>
+    void SyncAll(IReadOnlyCollection<IDiskFile> files, IReadOnlyCollection<string> directories)
+    {
+        foreach (var file in files)
+        {
+            file.Sync();
+        }
+
+        foreach (var directory in directories)
+        {
+            SyncDirectory(directory);
+        }
+    }
+
+    /// <summary>Returns a number that is equal only for paths on the same file system, or 0 if it is unknown.</summary>
+    ulong GetFileSystemId(string path) => 0;
+
+    /// <summary>Opens the file system of a directory. Returns null unless it can be synced as a whole with all errors reported.</summary>
+    IFileSystem? OpenFileSystem(string directory) => null;
+
     /// <summary>Returns the free and total bytes of the file system that contains <paramref name="path"/>.</summary>
     (long FreeBytes, long TotalBytes) GetSpace(string path);
 
@@ -83,6 +112,27 @@ public interface IDisk
     /// already holds the lock. The lock is compatible with Apache Kafka's.
     /// </summary>
     IDisposable? TryLock(string path);
+}
+
+/// <summary>A file system that can be synced as a whole.</summary>
+public interface IFileSystem : IDisposable
+{
+    /// <summary>
+    /// Makes all files and directories durable. Throws <see cref="IOException"/> once for any write-back error since it was opened, even
+    /// one of a closed file. Calls must not overlap.
+    /// </summary>
+    void Sync();
+}
+
+/// <summary>A file that holds a descriptor only while it is pinned. Thread-safe.</summary>
+public interface IPinnableFile
+{
+    /// <summary>Returns the open file, for direct system calls that only read it. It stays open until <see cref="Unpin"/>.</summary>
+    /// <exception cref="IOException">The file cannot be opened. It is then not pinned.</exception>
+    IDiskFile Pin();
+
+    /// <summary>Ends one <see cref="Pin"/>.</summary>
+    void Unpin();
 }
 
 /// <summary>Immutable bytes that can be read by position: a file, or data that was read from one.</summary>

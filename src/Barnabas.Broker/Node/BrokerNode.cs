@@ -5,6 +5,7 @@ using Barnabas.Broker.Config;
 using Barnabas.Broker.Faults;
 using Barnabas.Broker.Http;
 using Barnabas.Broker.Logging;
+using Barnabas.Broker.LogManagement.FileCaching;
 using Barnabas.Broker.Metrics;
 using Barnabas.Broker.Metrics.Prometheus;
 using Barnabas.Broker.Network;
@@ -55,6 +56,7 @@ public sealed class BrokerNode : IAsyncDisposable
 
     private readonly BrokerNodeOptions _options;
     private readonly IoLoopGroup _group;
+    private readonly CachingDisk _disk;
     private readonly TaskCompletionSource<Exception> _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private NodeCore? _core;
     private MonitoringEndpoints? _http;
@@ -64,6 +66,11 @@ public sealed class BrokerNode : IAsyncDisposable
     private BrokerNode(BrokerNodeOptions options)
     {
         _options = options;
+        _disk = new CachingDisk(
+            options.Disk, (int)(options.Config.LongOrNull("barnabas.log.max.open.files") ?? DescriptorReserve.DefaultMaxOpenFiles))
+        {
+            LeavesFewDescriptors = static file => file is IKernelFile open && DescriptorReserve.IsHigh(open.Descriptor),
+        };
         _group = IoLoopGroup.Acquire(GetTransportKind(options.Config), options.Clock, onSlowTurn: (name, us) =>
             options.Log.Debug("loops", $"a turn of {name} took {us / 1000} ms"));
         _group.Background.Post(new ActionTask(DescriptorReserve.EnsureCreated));
@@ -132,6 +139,7 @@ public sealed class BrokerNode : IAsyncDisposable
             await RunAsync(core.Stop).ConfigureAwait(false);
         }
 
+        _disk.Dispose();
         _group.Dispose();
     }
 
@@ -168,7 +176,7 @@ public sealed class BrokerNode : IAsyncDisposable
             Config = _options.Config,
             Log = _options.Log,
             Clock = _options.Clock,
-            Disk = _options.Disk,
+            Disk = _disk,
             Transport = _options.WrapTransport(_group.Kind == TransportKind.Epoll ? new EpollTransport() : new SocketTransport()),
             Threads = _group,
             Randomness = new Randomness((ulong)Random.Shared.NextInt64()),
@@ -218,6 +226,7 @@ public sealed class BrokerNode : IAsyncDisposable
         _options.Config.NodeId, ClusterId, _options.Clock, core.Network.Totals, _group, core.Metadata.Driver, http.Changes)
     {
         Audit = core.Audit,
+        Files = _disk,
         Quotas = core.Network.Quotas,
         Authorities = core.Authorities,
         Broker = core.Broker is { } broker

@@ -1,5 +1,4 @@
 using Barnabas.Base;
-using Barnabas.Broker.Platform.Disk;
 using Barnabas.Cluster.Controller;
 
 namespace Barnabas.Broker.Platform;
@@ -7,13 +6,15 @@ namespace Barnabas.Broker.Platform;
 /// <summary>Checks the process-wide resources that new partitions need, apart from disk space. Stateless.</summary>
 internal static class ProcessCapacity
 {
-    /// <summary>Returns an error if the process lacks the file descriptors or memory for this many new partitions.</summary>
-    public static ApiError CheckNewPartitions(int partitions) =>
-        !DescriptorReserve.CanOpen(partitions)
-            ? new ApiError(ErrorCode.PolicyViolation, $"Each of the {partitions} new partition(s) needs an open file, but too few "
-                + $"file descriptors are available: {DescriptorReserve.Advice}.")
-        : MemoryMonitor.IsLow
+    private const long PartitionBytes = 4 << 10;
+
+    /// <summary>Returns an error if the process lacks the memory for this many new partitions.</summary>
+    public static ApiError CheckNewPartitions(int partitions)
+    {
+        var last = GC.GetGCMemoryInfo(GCKind.Any);
+        return MemoryMonitor.IsLow || last.TotalCommittedBytes + (partitions * PartitionBytes) > last.TotalAvailableMemoryBytes
             ? new ApiError(
                 ErrorCode.PolicyViolation, "The broker's memory is nearly exhausted: increase its memory limit, or delete topics.")
-        : ApiError.None;
+            : ApiError.None;
+    }
 }

@@ -24,7 +24,7 @@ internal sealed class CleanedWriter
         _output = output;
         output.Reset();
         var (first, last) = (sources[0], sources[^1]);
-        var data = disk.Open(first.GetPath(SegmentNames.Data) + SegmentNames.Cleaned, FileOpen.CreateOrTruncate);
+        var data = disk.OpenCached(first.GetPath(SegmentNames.Data) + SegmentNames.Cleaned, FileOpen.CreateOrTruncate);
         _segment = new Segment(disk, first.Directory, first.BaseOffset, new SegmentLease(data), new SegmentIndexes())
         {
             ModifiedMs = last.ModifiedMs,

@@ -32,7 +32,7 @@ internal static class HoleRemoval
         FaultPoint.Here("holes.before-rename");
         disk.Rename(temporary, path);
         disk.SyncDirectory(segment.Directory);
-        return disk.Open(path, FileOpen.ReadWrite);
+        return disk.OpenCached(path, FileOpen.ReadWrite);
     }
 
     private static long Copy(IDiskFile source, long from, long end, IDiskFile target, long to)

@@ -164,7 +164,7 @@ internal sealed class LogLoader(LogOpenRequest request)
         var baseOffset = baseOffsets[index];
         var isLast = index == baseOffsets.Count - 1;
         var path = SegmentNames.GetPath(_directory, baseOffset, SegmentNames.Data);
-        var data = _disk.Open(path, FileOpen.ReadWrite);
+        var data = _disk.OpenCached(path, FileOpen.ReadWrite);
         var lease = new SegmentLease(data);
         _leases.Add(lease);
         var fileBytes = data.Length;

@@ -90,7 +90,7 @@ internal static class Truncation
     internal static Segment CreateSegment(IDisk disk, string directory, long baseOffset, long nowMs)
     {
         var path = SegmentNames.GetPath(directory, baseOffset, SegmentNames.Data);
-        var data = disk.Open(path, FileOpen.OpenOrCreate);
+        var data = disk.OpenCached(path, FileOpen.OpenOrCreate);
         if (data.Length is > 0 and var bytes)
         {
             data.Dispose();

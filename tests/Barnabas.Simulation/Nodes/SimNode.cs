@@ -2,6 +2,7 @@ using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Coordinators;
+using Barnabas.Broker.LogManagement.FileCaching;
 using Barnabas.Broker.Membership.Bootstrap;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Node;
@@ -39,7 +40,7 @@ internal sealed class SimNode
             Config = environment.Config,
             Log = _log.Log,
             Clock = environment.Clock,
-            Disk = environment.Disk,
+            Disk = CreateDisk(environment),
             Transport = environment.Wire,
             Threads = _threads,
             Randomness = environment.Randomness,
@@ -172,6 +173,14 @@ internal sealed class SimNode
 
     /// <summary>Returns the node's replica of a partition, or null.</summary>
     public Replica? Find(Base.Uuid topic, int partition) => _watched?.Table.Find(topic, partition);
+
+    // Half of the runs have a file cache so small that files are constantly closed and reopened. Independently, half share their syncs.
+    private static CachingDisk CreateDisk(SimEnvironment environment)
+    {
+        var random = environment.Randomness;
+        environment.Disk.CanSyncFileSystem = random.Chance(0.5);
+        return new CachingDisk(environment.Disk, capacity: random.Chance(0.5) ? 1 + random.Next(8) : 10_000, minSharedSync: 6);
+    }
 
     private void Load()
     {

@@ -343,7 +343,9 @@ internal sealed class SimWorld
 
         foreach (var replica in Node?.Replicas ?? [])
         {
+            Disk.IsInspected = true;
             CoordinatorReplayChecker.Compare(replica, Loops.CreateHost(0), Clock);
+            Disk.IsInspected = false;
         }
     }
 

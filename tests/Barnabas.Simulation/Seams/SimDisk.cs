@@ -46,6 +46,9 @@ internal sealed class SimDisk(SimClock clock, Randomness random) : IDisk
     /// <summary>A planted bug: replaces the length to which a file is truncated.</summary>
     public Func<string, long, long> TruncatesTo { get; set; } = (_, length) => length;
 
+    /// <summary>Whether the file system can be synced as a whole. Otherwise, the node syncs each file.</summary>
+    public bool CanSyncFileSystem { get; set; }
+
     private List<Action> DelayedWrites { get; } = [];
 
     /// <summary>Makes everything durable.</summary>
@@ -203,6 +206,12 @@ internal sealed class SimDisk(SimClock clock, Randomness random) : IDisk
     }
 
     /// <inheritdoc/>
+    public ulong GetFileSystemId(string path) => 1;
+
+    /// <inheritdoc/>
+    public IFileSystem? OpenFileSystem(string directory) => CanSyncFileSystem ? new FileSystem(this, directory, _epoch) : null;
+
+    /// <inheritdoc/>
     public (long FreeBytes, long TotalBytes) GetSpace(string path) => (1L << 40, 1L << 41);
 
     /// <inheritdoc/>
@@ -287,6 +296,37 @@ internal sealed class SimDisk(SimClock clock, Randomness random) : IDisk
     {
         var at = path.TrimEnd('/').LastIndexOf('/');
         return (GetFolder(path[..Math.Max(0, at)]), path[(at + 1)..]);
+    }
+
+    private void SyncTree(SimEntry entry, string path)
+    {
+        if (entry is SimFolder folder)
+        {
+            foreach (var (name, child) in folder.Entries)
+            {
+                SyncTree(child, $"{path}/{name}");
+            }
+        }
+
+        if (!SkipsSync(path))
+        {
+            entry.Sync();
+        }
+    }
+
+    /// <summary>The whole disk. Valid until the process that opened it exits.</summary>
+    private sealed class FileSystem(SimDisk disk, string path, long epoch) : IFileSystem
+    {
+        public void Sync()
+        {
+            disk.CheckEpoch(epoch);
+            disk.Begin("fsync", path);
+            disk.SyncTree(disk._root, "");
+        }
+
+        public void Dispose()
+        {
+        }
     }
 
     /// <summary>A lock that lasts until it is disposed or its process exits.</summary>

@@ -8,6 +8,8 @@ internal abstract class SimEntry
     /// <summary>Makes the entry and everything below it durable.</summary>
     public abstract void SyncAll();
 
+    /// <summary>Makes a file's contents or a directory's entries durable.</summary>
+    public abstract void Sync();
 }
 
 /// <summary>A file's visible contents, its durable contents, and the ordered unsynced changes between them.</summary>
@@ -41,7 +43,8 @@ internal sealed class SimInode : SimEntry
         Apply(ref _bytes, ref _length, _unsynced[^1], 0);
     }
 
-    public void Sync()
+    /// <inheritdoc/>
+    public override void Sync()
     {
         if (_unsynced.Count > 0)
         {
@@ -142,7 +145,8 @@ internal sealed class SimFolder : SimEntry
     /// <summary>Renames an entry, replacing any entry with the new name.</summary>
     public void Rename(string from, string to) => Record((to, _entries[from], from));
 
-    public void Sync()
+    /// <inheritdoc/>
+    public override void Sync()
     {
         if (_unsynced.Count > 0)
         {

@@ -35,7 +35,7 @@ public sealed class ResourceLimitTests : IDisposable
     }
 
     [PeerFact(Need.Linux)]
-    public async Task Low_file_limit_rejects_connections_and_large_topics_but_not_writes()
+    public async Task Low_file_limit_rejects_connections_but_not_topics_or_writes()
     {
         var process = Start($"ulimit -n {MaxOpenFiles}");
         var address = await WaitUntilReady(process);
@@ -59,9 +59,10 @@ public sealed class ResourceLimitTests : IDisposable
         }
 
         Assert.Equal((ErrorCode.None, null), Create(first, "small", 1));
-        var (error, message) = Create(first, "large", MaxOpenFiles);
-        Assert.Equal(ErrorCode.PolicyViolation, error);
-        Assert.Contains("ulimit -n", message);
+        Assert.Equal((ErrorCode.None, null), Create(first, "large", MaxOpenFiles));
+        Polling.Until(
+            () => first.Produce("large", MaxOpenFiles - 1, PartitionServer.Batch("x")).ErrorCode == ErrorCode.None,
+            "the last partition accepts a record");
         Assert.Equal(ErrorCode.None, first.Produce("small", 0, PartitionServer.Batch("x")).ErrorCode);
         held.ForEach(client => client.Dispose());
         Polling.Until(
@@ -74,6 +75,53 @@ public sealed class ResourceLimitTests : IDisposable
         var (code, output, errors) = await Terminate(process);
         Assert.Equal((0, ""), (code, errors));
         Assert.Equal(2, output.Split("rejecting new connections:").Length);
+    }
+
+    [PeerFact(Need.Linux)]
+    [Trait("Category", "Slow")]
+    public async Task Three_times_more_partitions_than_descriptors_survive_a_crash_and_a_clean_restart()
+    {
+        const int Limit = 400, Partitions = 3 * Limit; // The managed runtime alone holds about 130 descriptors.
+        var indexes = Enumerable.Range(0, Partitions).ToList();
+        for (var run = 0; run < 3; run++)
+        {
+            var process = Start($"ulimit -n {Limit}");
+            using var client = new TestClient(await WaitUntilReady(process));
+            Assert.Equal(run == 0 ? ErrorCode.None : ErrorCode.TopicAlreadyExists, Create(client, "t", Partitions).Error);
+            indexes.ForEach(i => Assert.Equal(ErrorCode.None, Polling.Retry(
+                () => client.Produce("t", i, PartitionServer.Batch($"{i} {run}")).ErrorCode,
+                error => error == ErrorCode.NotLeaderOrFollower)));
+            var fetched = client.Call<FetchResponse>(PartitionServer.Fetch(0, [.. indexes.Select(i => (i, 0L))]), 12);
+            Assert.Equal(
+                indexes.SelectMany(i => Enumerable.Range(0, run + 1).Select(earlier => $"{i} {earlier}")),
+                fetched.Responses[0].Partitions.SelectMany(partition => PartitionServer.Values(partition.Records!)));
+            if (run == 0)
+            {
+                process.Kill();
+                await process.WaitForExitAsync().WaitAsync(Timeout);
+            }
+            else
+            {
+                var (code, _, errors) = await Terminate(process);
+                Assert.Equal((0, ""), (code, errors));
+                Assert.True(File.Exists(Path.Combine(_folder, "d", ".kafka_cleanshutdown")));
+            }
+        }
+    }
+
+    [PeerFact(Need.Linux)]
+    [ConfigKey("barnabas.log.max.open.files")]
+    public async Task Configured_limit_bounds_the_open_segment_files()
+    {
+        var process = Start("export KAFKA_BARNABAS_LOG_MAX_OPEN_FILES=5");
+        using var client = new TestClient(await WaitUntilReady(process));
+        Assert.Equal((ErrorCode.None, null), Create(client, "t", 40));
+        Assert.All(Enumerable.Range(0, 40), i => Assert.Equal(ErrorCode.None, Polling.Retry(
+            () => client.Produce("t", i, PartitionServer.Batch("x")).ErrorCode, error => error == ErrorCode.NotLeaderOrFollower)));
+        Polling.Until(
+            () => Directory.GetFiles($"/proc/{process.Id}/fd")
+                .Count(link => new FileInfo(link).LinkTarget?.Contains("/d/t-", StringComparison.Ordinal) == true) is > 0 and <= 6,
+            "at most six segment files are open");
     }
 
     [PeerFact(Need.Linux)]

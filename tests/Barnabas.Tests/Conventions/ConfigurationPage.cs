@@ -133,7 +133,7 @@ internal static class ConfigurationPage
         ("Replication and leader election", @"^(barnabas\.)?replica\.|^min\.insync|leader\.(election|rebalance|imbalance)|\.throttled\."),
         ("Record validation and compression", @"message\.(max|bytes|timestamp)|^compression\.|^barnabas\.produce\."),
         ("Retention and compaction", @"^log\.(retention|clean)"),
-        ("Storage and durability", @"^(log\.|cordoned\.|barnabas\.(disk|flush)\.)"),
+        ("Storage and durability", @"^(log\.|cordoned\.|barnabas\.(disk|flush|log)\.)"),
         ("Consumer groups and offsets", @"^(group|offsets?)\."),
         ("Transactions and producers", @"^(transaction|producer\.id|add\.partitions)"),
         ("Delayed messages", @"^barnabas\.schedule\."),

@@ -36,6 +36,10 @@ internal sealed class KillableDisk(IDisk disk, NodeLifetime lifetime) : IDisk
 
     public void SyncDirectory(string path) => Mutate(() => disk.SyncDirectory(path));
 
+    public ulong GetFileSystemId(string path) => disk.GetFileSystemId(path);
+
+    public IFileSystem? OpenFileSystem(string directory) => disk.OpenFileSystem(directory);
+
     public (long FreeBytes, long TotalBytes) GetSpace(string path) => disk.GetSpace(path);
 
     public IDisposable? TryLock(string path) => disk.TryLock(path);

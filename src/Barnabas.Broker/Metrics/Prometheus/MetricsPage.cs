@@ -1,5 +1,6 @@
 using System.Globalization;
 using Barnabas.Broker.Coordinators;
+using Barnabas.Broker.LogManagement.FileCaching;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Platform;
 using Barnabas.Broker.Quotas;
@@ -17,6 +18,9 @@ internal sealed record MetricsDependencies(
     int NodeId, string ClusterId, SystemClock Clock, NetworkTotals Network, IoLoopGroup Loops, QuorumDriver Quorum,
     PartitionChanges Changes)
 {
+    /// <summary>The cache of open segment files.</summary>
+    public required CachingDisk Files { get; init; }
+
     /// <summary>The client quotas.</summary>
     public required ClientQuotas Quotas { get; init; }
 
@@ -93,7 +97,10 @@ internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposabl
     public void Dispose() => _scrapeLock.Dispose();
 
     private Action<PrometheusText>[] Families(MetadataImage image) =>
-        [ProcessFamilies.Write, WriteSecurity, text => WriteController(text, image), WriteQuorum, text => WriteCluster(text, image)];
+    [
+        ProcessFamilies.Write, WriteFileCache, WriteSecurity, text => WriteController(text, image), WriteQuorum,
+        text => WriteCluster(text, image),
+    ];
 
     private IEnumerable<Action<PrometheusText>> BrokerFamilies(
         BrokerMetricsDependencies broker, MetadataImage image, List<PartitionSample> partitions, GroupSamples groups)
@@ -110,6 +117,13 @@ internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposabl
             text => ScheduleFamilies.Write(text, led),
             .. GroupFamilies.GetWriters(groups),
         ];
+    }
+
+    private void WriteFileCache(PrometheusText text)
+    {
+        Gauge(text, "barnabas_log_open_files", dependencies.Files.OpenCount, "Number of open segment files");
+        Gauge(text, "barnabas_log_max_open_files", dependencies.Files.Capacity, "Number of segment files that stay open");
+        Counter(text, "barnabas_log_file_reopens_total", dependencies.Files.ReopenCount, "Number of reopened segment files");
     }
 
     private void WriteSecurity(PrometheusText text)

@@ -18,6 +18,9 @@ internal static partial class DescriptorReserve
     /// <summary>The maximum number of open files and sockets: RLIMIT_NOFILE, which the runtime raises to the hard limit.</summary>
     public static int Limit { get; } = (int)Math.Min(ResourceLimits.OpenFiles, int.MaxValue);
 
+    /// <summary>The descriptors for segment files. The other half of the limit is left to connections and other files.</summary>
+    public static int DefaultMaxOpenFiles => Math.Max(1, Limit / 2);
+
     /// <summary>The advice for an operator whose process has run out of descriptors.</summary>
     public static string Advice => $"this process is limited to {Limit} open files and connections; raise the limit "
         + "(ulimit -n, LimitNOFILE= in systemd, --ulimit nofile= in Docker)";
@@ -76,29 +79,10 @@ internal static partial class DescriptorReserve
     /// </summary>
     public static bool CanKeepConnection(int descriptor) => descriptor < Limit - (Limit / LimitDivisor) && TryRefill();
 
-    /// <summary>Returns whether this many more files could be opened now without using the reserve.</summary>
-    public static bool CanOpen(int files)
-    {
-        if (Limit == int.MaxValue)
-        {
-            return true;
-        }
-
-        EnsureCreated();
-        if (files >= Limit || !TryRefill())
-        {
-            return false;
-        }
-
-        var probes = new List<int>(files);
-        while (probes.Count < files && Duplicate(0) is var probe and >= 0)
-        {
-            probes.Add(probe);
-        }
-
-        probes.ForEach(probe => Close(probe));
-        return probes.Count == files;
-    }
+    /// <summary>
+    /// Returns whether a descriptor is in the top eighth of the limit. Cached files must then make way for connections and the runtime.
+    /// </summary>
+    public static bool IsHigh(int descriptor) => descriptor >= Limit - (2 * (Limit / LimitDivisor));
 
     /// <summary>
     /// Grows the descriptor table in advance. Linux doubles the table when it is full, starting at 64 entries, and each time the calling
@@ -127,9 +111,6 @@ internal static partial class DescriptorReserve
 
     [LibraryImport("libc", EntryPoint = "open", StringMarshalling = StringMarshalling.Utf8)]
     private static partial int Open(string path, int flags);
-
-    [LibraryImport("libc", EntryPoint = "dup")]
-    private static partial int Duplicate(int descriptor);
 
     [LibraryImport("libc", EntryPoint = "fcntl")]
     private static partial int Control(int descriptor, int command, int argument);

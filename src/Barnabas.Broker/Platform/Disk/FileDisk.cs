@@ -151,6 +151,12 @@ public sealed class FileDisk : IDisk
     }
 
     /// <inheritdoc/>
+    public ulong GetFileSystemId(string path) => _native ? FileLocation.GetDevice(path) : 0;
+
+    /// <inheritdoc/>
+    public IFileSystem? OpenFileSystem(string directory) => _native ? LinuxFileSystem.TryOpen(directory) : null;
+
+    /// <inheritdoc/>
     public (long FreeBytes, long TotalBytes) GetSpace(string path)
     {
         if (_native)

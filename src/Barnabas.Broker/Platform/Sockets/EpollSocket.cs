@@ -90,6 +90,19 @@ internal sealed unsafe class EpollSocket(int descriptor, IPEndPoint remote, Loop
 
     public int SendFile(IByteSource file, long position, int length)
     {
+        if (file is IPinnableFile cached)
+        {
+            var open = cached.Pin();
+            try
+            {
+                return SendFile(open, position, length);
+            }
+            finally
+            {
+                cached.Unpin();
+            }
+        }
+
         if (file is not IKernelFile kernelFile)
         {
             return FileSender.ReadAndSend(this, file, position, length);

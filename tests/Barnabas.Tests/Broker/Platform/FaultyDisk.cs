@@ -23,6 +23,9 @@ internal sealed class FaultyDisk(IDisk inner) : IDisk
     /// <summary>Overrides the reported free space.</summary>
     public Func<string, long>? Free { get; set; }
 
+    /// <summary>Whether the disk offers a sync of the whole file system, which is only recorded as a sync-all call.</summary>
+    public bool CanSyncFileSystem { get; init; }
+
     public ConcurrentQueue<(string Call, string Path)> Calls { get; } = new();
 
     public IDiskFile Open(string path, FileOpen mode)
@@ -84,10 +87,23 @@ internal sealed class FaultyDisk(IDisk inner) : IDisk
 
     public IDisposable? TryLock(string path) => inner.TryLock(path);
 
+    public ulong GetFileSystemId(string path) => 1;
+
+    public IFileSystem? OpenFileSystem(string directory) => CanSyncFileSystem ? new FaultyFileSystem(this, directory) : null;
+
     private void Intercept(string call, string path)
     {
         Calls.Enqueue((call, path));
         Before?.Invoke(call, path);
+    }
+
+    private sealed class FaultyFileSystem(FaultyDisk disk, string path) : IFileSystem
+    {
+        public void Sync() => disk.Intercept("sync-all", path);
+
+        public void Dispose()
+        {
+        }
     }
 
     private sealed unsafe class FaultyFile(FaultyDisk disk, IDiskFile file) : IDiskFile, IKernelFile
