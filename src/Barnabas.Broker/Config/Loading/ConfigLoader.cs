@@ -1,4 +1,5 @@
 using System.Globalization;
+using Barnabas.Base.Text;
 using Barnabas.Broker.Config.Security;
 
 namespace Barnabas.Broker.Config.Loading;

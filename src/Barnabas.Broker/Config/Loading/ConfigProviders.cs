@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Barnabas.Base.Text;
 using Barnabas.Broker.Config.Regexes;
 
 namespace Barnabas.Broker.Config.Loading;

@@ -12,7 +12,7 @@ internal sealed class SettingValues(string path, IReadOnlyDictionary<string, Pro
 
     /// <summary>Returns a value with its placeholders resolved, or null if the key is missing or empty.</summary>
     public string? Find(string key) => entries.TryGetValue(key, out var entry)
-        && Convert(key, () => Placeholders.Resolve(entry.Value, Directory, environment)) is { Length: > 0 } value ? value : null;
+        && Convert(key, () => SecretResolver.Resolve(entry.Value, Directory, environment)) is { Length: > 0 } value ? value : null;
 
     public string Require(string key, string example) =>
         Find(key) ?? throw new CaptureException($"{path}: {key} is missing or empty; add a line such as {key}={example}");

@@ -1,4 +1,4 @@
-using System.Text;
+using Barnabas.Base.Text;
 using Barnabas.Client.Options;
 
 namespace Barnabas.Connect.Capture.Config;
@@ -7,7 +7,7 @@ namespace Barnabas.Connect.Capture.Config;
 /// Resolves <c>${env:NAME}</c>, <c>${file:PATH:KEY}</c> and <c>${dir:DIRECTORY:FILE}</c> as Kafka's providers do, and
 /// <c>${file:PATH}</c> to the content of a file. Stateless.
 /// </summary>
-internal static class Placeholders
+internal static class SecretResolver
 {
     private const int MaxFileBytes = 1 << 20;
 
@@ -18,33 +18,34 @@ internal static class Placeholders
     /// <exception cref="FormatException">A placeholder cannot be resolved. The message never contains a resolved value.</exception>
     public static string Resolve(string value, string directory, Func<string, string?> environment)
     {
-        var result = new StringBuilder();
-        var next = 0;
-        while (value.IndexOf("${", next, StringComparison.Ordinal) is >= 0 and var start && value.IndexOf('}', start) is > 0 and var end)
+        // Kafka leaves a placeholder without a provider in the value, where it would become a wrong password.
+        if (Placeholders.FindUnresolved(Placeholders.Replace(value, _ => " ")) is [.., '}'])
         {
-            result.Append(value, next, start - next);
-            result.Append(value[(start + 2)..end].Split(':', 2) switch
-            {
-                ["env", var name] => environment(name) ?? throw new FormatException($"the environment variable {name} is not set"),
-                ["file", var rest] => SplitPath(rest) is (var path, { } key)
-                    ? ReadKey(Path.Combine(directory, path), key)
-                    : ReadText(Path.Combine(directory, rest)),
-                ["dir" or "directory", var rest] when SplitPath(rest) is (var path, { } file) =>
-                    ReadText(Path.Combine(directory, path, file)),
-                _ => throw new FormatException(
-                    "the placeholder is unknown; write ${env:NAME}, ${file:PATH}, ${file:PATH:KEY} or ${dir:DIRECTORY:FILE}"),
-            });
-            next = end + 1;
+            throw CreateUnknownError();
         }
 
-        return result.Append(value, next, value.Length - next).ToString();
+        return Placeholders.Replace(value, placeholder => (placeholder.Provider, SplitPath(placeholder)) switch
+        {
+            ("env", _) when placeholder.Path == "" =>
+                environment(placeholder.Key) ?? throw new FormatException($"the environment variable {placeholder.Key} is not set"),
+            ("file", (var path, null)) => ReadText(Path.Combine(directory, path)),
+            ("file", (var path, { } key)) => ReadKey(Path.Combine(directory, path), key),
+            ("dir" or "directory", (var path, { } file)) => ReadText(Path.Combine(directory, path, file)),
+            _ => throw CreateUnknownError(),
+        });
     }
 
+    private static FormatException CreateUnknownError() =>
+        new("the placeholder is unknown; write ${env:NAME}, ${file:PATH}, ${file:PATH:KEY} or ${dir:DIRECTORY:FILE}");
+
     // The colon after a drive letter belongs to the path.
-    private static (string Path, string? Key) SplitPath(string text) =>
-        text.LastIndexOf(':') is > 0 and var colon && text[(colon + 1)..] is [not ('/' or '\\'), ..] key
+    private static (string Path, string? Key) SplitPath(Placeholder placeholder)
+    {
+        var text = placeholder.Path == "" ? placeholder.Key : $"{placeholder.Path}:{placeholder.Key}";
+        return text.LastIndexOf(':') is > 0 and var colon && text[(colon + 1)..] is [not ('/' or '\\'), ..] key
             ? (text[..colon], key)
             : (text, null);
+    }
 
     private static string ReadKey(string path, string key) =>
         Read(path, () => PropertiesFile.Read(path).Where(entry => entry.Key == key).Select(entry => entry.Value).FirstOrDefault())

@@ -1,14 +1,14 @@
 using System.Text;
 
-namespace Barnabas.Broker.Config.Loading;
+namespace Barnabas.Base.Text;
 
 /// <summary>
 /// A <c>${provider:path:key}</c> placeholder, in which the path is optional. <paramref name="Text"/> is the complete placeholder.
 /// </summary>
-internal readonly record struct Placeholder(string Text, string Provider, string Path, string Key);
+public readonly record struct Placeholder(string Text, string Provider, string Path, string Key);
 
 /// <summary>Finds and replaces placeholders, using Kafka's syntax. Stateless.</summary>
-internal static class Placeholders
+public static class Placeholders
 {
     /// <summary>Returns whether a value contains a placeholder.</summary>
     public static bool HasAny(string value) => value.Contains("${", StringComparison.Ordinal) && Next(value, 0).Length > 0;
