@@ -65,7 +65,8 @@ internal sealed class FailedRecordForwarder(ProducerOptions options, string grou
 
         // Handlers can deduplicate by the ID, so it is kept, but only in the form that a schedule topic accepts: once and not empty.
         var id = headers.FindLast(header => header is { Key: ScheduleHeaders.Id, Value.Length: > 0 });
-        headers.RemoveAll(header => header.Key is Prefix + "error" or Prefix + "attempts" or Retries || IsInstruction(header.Key)
+        headers.RemoveAll(header => header.Key is Prefix + "error" or Prefix + "attempts" or Retries
+            || !ScheduleHeaderNames.IsForwardable(header.Key)
             || (header.Key == ScheduleHeaders.Id && (id.Value is null || header.Value != id.Value)));
         headers.Add(CreateHeader(
             Prefix + "error", $"{error.GetType().FullName}: {error.Message[..Math.Min(error.Message.Length, MaxMessageChars)]}"));
@@ -77,10 +78,6 @@ internal sealed class FailedRecordForwarder(ProducerOptions options, string grou
 
         return new ProduceRecord<byte[]?, byte[]?>(topic, record.Key, record.Value) { Headers = headers };
     }
-
-    /// <summary>Whether a schedule topic would act on a header, or a target topic reject it, as for a misspelled time header.</summary>
-    private static bool IsInstruction(string name) => name is ScheduleHeaders.Action or ScheduleHeaders.Journal
-        || name.StartsWith("barnabas.delay", StringComparison.Ordinal) || name.StartsWith("barnabas.deliver", StringComparison.Ordinal);
 
     private static KeyValuePair<string, byte[]?> CreateHeader(string name, IFormattable number) =>
         CreateHeader(name, number.ToString(null, CultureInfo.InvariantCulture));

@@ -42,4 +42,8 @@ internal static class ScheduleHeaderNames
     /// <summary>Returns whether the header asks for a delay or an action, which only a schedule topic can provide.</summary>
     public static bool IsInstruction(ScheduleHeader header) =>
         !IsKept(header) && header is not (ScheduleHeader.Journal or ScheduleHeader.Added);
+
+    /// <summary>Returns false for a header on which a schedule topic would act, or which a topic would reject.</summary>
+    public static bool IsForwardable(string name) =>
+        Identify(Encoding.UTF8.GetBytes(name)) is not ScheduleHeader.Journal and var header && !IsInstruction(header);
 }
