@@ -12,6 +12,12 @@ namespace Barnabas.Broker;
 /// </summary>
 public sealed record EmbeddedBrokerOptions
 {
+    // The configuration binder sets properties in the order of declaration. The aliases come first, so that the current names win.
+
+    /// <summary>The former name of <see cref="EnableControllerListener"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool OpensController { get => EnableControllerListener; init => EnableControllerListener = value; }
+
     /// <summary>
     /// The data directory (<c>log.dirs</c>), which is kept after disposal. Null, the default, uses a temporary directory that is deleted on
     /// disposal.
@@ -41,10 +47,6 @@ public sealed record EmbeddedBrokerOptions
 
     /// <summary>The stream that receives the broker's log as text. Null, the default, discards the log.</summary>
     public Stream? LogOutput { get; init; }
-
-    /// <summary>The former name of <see cref="EnableControllerListener"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool OpensController { get => EnableControllerListener; init => EnableControllerListener = value; }
 }
 
 /// <summary>A real broker inside this process, which serves the Kafka protocol to any client on a loopback port.</summary>

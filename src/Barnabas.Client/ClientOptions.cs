@@ -15,6 +15,24 @@ public abstract class ClientOptions
     private readonly List<string> _unknownKeys = [];
     private readonly OrderedDictionary<string, string?> _warnings = new(StringComparer.Ordinal);
 
+    // The configuration binder sets properties in the order of declaration. The aliases come first, so that the current names win.
+
+    /// <summary>The former name of <see cref="MaxConnectionIdleMs"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int ConnectionIdleMsMax { get => MaxConnectionIdleMs; set => MaxConnectionIdleMs = value; }
+
+    /// <summary>The former name of <see cref="MaxBackoffMs"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int BackoffMsMax { get => MaxBackoffMs; set => MaxBackoffMs = value; }
+
+    /// <summary>The former name of <see cref="MaxMetadataAgeMs"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int MetadataAgeMsMax { get => MaxMetadataAgeMs; set => MaxMetadataAgeMs = value; }
+
+    /// <summary>The former name of <see cref="OnWarning"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Action<string>? Notice { get => OnWarning; set => OnWarning = value; }
+
     /// <summary>
     /// A comma-separated list of <c>host:port</c> addresses for discovering the cluster (<c>bootstrap.servers</c>). Required. The default
     /// port is 9092.
@@ -239,22 +257,6 @@ public abstract class ClientOptions
             OnInformation = message => Invoke(OnInformation, message), AllowsRebootstrap = AllowsRebootstrap,
         };
     }
-
-    /// <summary>The former name of <see cref="MaxConnectionIdleMs"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public int ConnectionIdleMsMax { get => MaxConnectionIdleMs; set => MaxConnectionIdleMs = value; }
-
-    /// <summary>The former name of <see cref="MaxBackoffMs"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public int BackoffMsMax { get => MaxBackoffMs; set => MaxBackoffMs = value; }
-
-    /// <summary>The former name of <see cref="MaxMetadataAgeMs"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public int MetadataAgeMsMax { get => MaxMetadataAgeMs; set => MaxMetadataAgeMs = value; }
-
-    /// <summary>The former name of <see cref="OnWarning"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public Action<string>? Notice { get => OnWarning; set => OnWarning = value; }
 
     /// <summary>The former name of <see cref="IsKnownKey"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]

@@ -31,6 +31,36 @@ public sealed class ClientSecurity
 {
     private const int NonceBytes = 24;
 
+    // The configuration binder sets properties in the order of declaration. The aliases come first, so that the current names win.
+
+    /// <summary>The former name of <see cref="UseTls"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool UsesTls { get => UseTls; set => UseTls = value; }
+
+    /// <summary>The former name of <see cref="CaFile"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public string? AuthorityFile { get => CaFile; set => CaFile = value; }
+
+    /// <summary>The former name of <see cref="TruststorePassword"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public string? AuthorityPassword { get => TruststorePassword; set => TruststorePassword = value; }
+
+    /// <summary>The former name of <see cref="VerifyHostName"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool ChecksHostName { get => VerifyHostName; set => VerifyHostName = value; }
+
+    /// <summary>The former name of <see cref="VerifyCertificate"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool ChecksCertificate { get => VerifyCertificate; set => VerifyCertificate = value; }
+
+    /// <summary>The former name of <see cref="IsDelegationToken"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool IsToken { get => IsDelegationToken; set => IsDelegationToken = value; }
+
+    /// <summary>The former name of <see cref="TokenProvider"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Func<string>? Token { get => TokenProvider; set => TokenProvider = value; }
+
     /// <summary>Whether connections use TLS (<c>security.protocol=SSL</c> or <c>SASL_SSL</c>). The default is false.</summary>
     public bool UseTls { get; set; }
 
@@ -147,32 +177,4 @@ public sealed class ClientSecurity
     }
 
     private static string CreateNonce() => Convert.ToBase64String(RandomNumberGenerator.GetBytes(NonceBytes));
-
-    /// <summary>The former name of <see cref="UseTls"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool UsesTls { get => UseTls; set => UseTls = value; }
-
-    /// <summary>The former name of <see cref="CaFile"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public string? AuthorityFile { get => CaFile; set => CaFile = value; }
-
-    /// <summary>The former name of <see cref="TruststorePassword"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public string? AuthorityPassword { get => TruststorePassword; set => TruststorePassword = value; }
-
-    /// <summary>The former name of <see cref="VerifyHostName"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool ChecksHostName { get => VerifyHostName; set => VerifyHostName = value; }
-
-    /// <summary>The former name of <see cref="VerifyCertificate"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool ChecksCertificate { get => VerifyCertificate; set => VerifyCertificate = value; }
-
-    /// <summary>The former name of <see cref="IsDelegationToken"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool IsToken { get => IsDelegationToken; set => IsDelegationToken = value; }
-
-    /// <summary>The former name of <see cref="TokenProvider"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public Func<string>? Token { get => TokenProvider; set => TokenProvider = value; }
 }

@@ -74,6 +74,52 @@ public sealed class ConsumerOptions : ClientOptions
 
     private OffsetReset? _offsetReset;
 
+    // The configuration binder sets properties in the order of declaration. The aliases come first, so that the current names win.
+
+    /// <summary>The former name of <see cref="MaxPollIntervalMs"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int PollIntervalMsMax { get => MaxPollIntervalMs; set => MaxPollIntervalMs = value; }
+
+    /// <summary>The former name of <see cref="EnableAutoCommit"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool CommitsByItself { get => EnableAutoCommit; set => EnableAutoCommit = value; }
+
+    /// <summary>The former name of <see cref="AutoCommitIntervalMs"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int CommitIntervalMs { get => AutoCommitIntervalMs; set => AutoCommitIntervalMs = value; }
+
+    /// <summary>The former name of <see cref="CheckCrcs"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool ChecksCrcs { get => CheckCrcs; set => CheckCrcs = value; }
+
+    /// <summary>The former name of <see cref="MaxFetchWaitMs"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int FetchWaitMsMax { get => MaxFetchWaitMs; set => MaxFetchWaitMs = value; }
+
+    /// <summary>The former name of <see cref="MinFetchBytes"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int FetchBytesMin { get => MinFetchBytes; set => MinFetchBytes = value; }
+
+    /// <summary>The former name of <see cref="MaxFetchBytes"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int FetchBytesMax { get => MaxFetchBytes; set => MaxFetchBytes = value; }
+
+    /// <summary>The former name of <see cref="MaxPartitionFetchBytes"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int PartitionBytesMax { get => MaxPartitionFetchBytes; set => MaxPartitionFetchBytes = value; }
+
+    /// <summary>The former name of <see cref="DisposeTimeoutMs"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int DisposeMsMax { get => DisposeTimeoutMs; set => DisposeTimeoutMs = value; }
+
+    /// <summary>The former, Boolean form of <see cref="IsolationLevel"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool ReadsCommitted
+    {
+        get => IsolationLevel != ConsumerIsolationLevel.ReadUncommitted;
+        set => IsolationLevel = value ? ConsumerIsolationLevel.ReadCommitted : ConsumerIsolationLevel.ReadUncommitted;
+    }
+
     /// <summary>The consumer group (<c>group.id</c>), which is required to subscribe or to commit offsets. The default is null.</summary>
     public string? GroupId { get; set; }
 
@@ -350,48 +396,4 @@ public sealed class ConsumerOptions : ClientOptions
         GroupAssignor.Sticky => new StickyAssignor(),
         _ => new CooperativeStickyAssignor(),
     };
-
-    /// <summary>The former name of <see cref="MaxPollIntervalMs"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public int PollIntervalMsMax { get => MaxPollIntervalMs; set => MaxPollIntervalMs = value; }
-
-    /// <summary>The former name of <see cref="EnableAutoCommit"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool CommitsByItself { get => EnableAutoCommit; set => EnableAutoCommit = value; }
-
-    /// <summary>The former name of <see cref="AutoCommitIntervalMs"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public int CommitIntervalMs { get => AutoCommitIntervalMs; set => AutoCommitIntervalMs = value; }
-
-    /// <summary>The former name of <see cref="CheckCrcs"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool ChecksCrcs { get => CheckCrcs; set => CheckCrcs = value; }
-
-    /// <summary>The former name of <see cref="MaxFetchWaitMs"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public int FetchWaitMsMax { get => MaxFetchWaitMs; set => MaxFetchWaitMs = value; }
-
-    /// <summary>The former name of <see cref="MinFetchBytes"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public int FetchBytesMin { get => MinFetchBytes; set => MinFetchBytes = value; }
-
-    /// <summary>The former name of <see cref="MaxFetchBytes"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public int FetchBytesMax { get => MaxFetchBytes; set => MaxFetchBytes = value; }
-
-    /// <summary>The former name of <see cref="MaxPartitionFetchBytes"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public int PartitionBytesMax { get => MaxPartitionFetchBytes; set => MaxPartitionFetchBytes = value; }
-
-    /// <summary>The former name of <see cref="DisposeTimeoutMs"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public int DisposeMsMax { get => DisposeTimeoutMs; set => DisposeTimeoutMs = value; }
-
-    /// <summary>The former, Boolean form of <see cref="IsolationLevel"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool ReadsCommitted
-    {
-        get => IsolationLevel != ConsumerIsolationLevel.ReadUncommitted;
-        set => IsolationLevel = value ? ConsumerIsolationLevel.ReadCommitted : ConsumerIsolationLevel.ReadUncommitted;
-    }
 }

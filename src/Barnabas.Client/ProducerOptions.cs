@@ -26,6 +26,20 @@ public sealed class ProducerOptions : ClientOptions
 
     private bool? _enableIdempotence;
 
+    // The configuration binder sets properties in the order of declaration. The aliases come first, so that the current names win.
+
+    /// <summary>The former name of <see cref="MaxBlockMs"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int BlockMsMax { get => MaxBlockMs; set => MaxBlockMs = value; }
+
+    /// <summary>The former name of <see cref="DisposeTimeoutMs"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int DisposeMsMax { get => DisposeTimeoutMs; set => DisposeTimeoutMs = value; }
+
+    /// <summary>The former name of <see cref="MaxInFlight"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int InFlightMax { get => MaxInFlight; set => MaxInFlight = value; }
+
     /// <summary>
     /// The required acknowledgements (<c>acks</c>). The default is <see cref="Acks.All"/>; any other value disables idempotence.
     /// </summary>
@@ -36,6 +50,12 @@ public sealed class ProducerOptions : ClientOptions
     /// is unlimited. 0 sends each record at most once, and disables idempotence.
     /// </summary>
     public int MaxRetries { get; set; } = int.MaxValue;
+
+    // The binder also writes this alias's value back, and that value depends on the properties above.
+
+    /// <summary>The former name of <see cref="EnableIdempotence"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool IsIdempotent { get => EnableIdempotence; set => EnableIdempotence = value; }
 
     /// <summary>
     /// Whether retries preserve order and write no duplicates (<c>enable.idempotence</c>). The default is true with <see cref="Acks.All"/>
@@ -247,20 +267,4 @@ public sealed class ProducerOptions : ClientOptions
 
     // ConfigurationBinder reads and writes back every property in declaration order, which turns the computed default of EnableIdempotence
     // into an explicit value. That property and its alias must therefore be declared after Acks and MaxRetries.
-
-    /// <summary>The former name of <see cref="EnableIdempotence"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool IsIdempotent { get => EnableIdempotence; set => EnableIdempotence = value; }
-
-    /// <summary>The former name of <see cref="MaxBlockMs"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public int BlockMsMax { get => MaxBlockMs; set => MaxBlockMs = value; }
-
-    /// <summary>The former name of <see cref="DisposeTimeoutMs"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public int DisposeMsMax { get => DisposeTimeoutMs; set => DisposeTimeoutMs = value; }
-
-    /// <summary>The former name of <see cref="MaxInFlight"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public int InFlightMax { get => MaxInFlight; set => MaxInFlight = value; }
 }

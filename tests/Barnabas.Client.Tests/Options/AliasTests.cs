@@ -108,16 +108,31 @@ public sealed class AliasTests
         Assert.Equal(2, settings.CreateProducerOptions(NullLogger.Instance).MaxInFlight);
     }
 
-    [Fact]
-    public void Current_name_overrides_its_alias_when_handling_options_are_bound()
+    [Theory]
+    [InlineData(typeof(ClientOptions))]
+    [InlineData(typeof(ClientSecurity))]
+    [InlineData(typeof(ConsumerOptions))]
+    [InlineData(typeof(ProducerOptions))]
+    [InlineData(typeof(HandlingOptions))]
+    [InlineData(typeof(EmbeddedBrokerOptions))]
+    public void Current_name_overrides_its_alias_when_options_are_bound(Type type)
     {
-        foreach (var (alias, current) in GetPairs(typeof(HandlingOptions)))
+        foreach (var (alias, current) in GetPairs(type).Where(pair => !pair.Alias.PropertyType.IsSubclassOf(typeof(Delegate))))
         {
-            var options = new HandlingOptions(new());
-            new ConfigurationBuilder().AddInMemoryCollection([new(current.Name, "2"), new(alias.Name, "3")]).Build().Bind(options);
-            Assert.Equal((current.Name, (object)2), (current.Name, current.GetValue(options)));
+            var options = type == typeof(HandlingOptions)
+                ? new HandlingOptions(new())
+                : Activator.CreateInstance(type.IsAbstract ? typeof(AdminOptions) : type)!;
+            var (wanted, former) = current.PropertyType == typeof(bool) ? ("True", "False") : ("2", "3");
+            new ConfigurationBuilder().AddInMemoryCollection([new(current.Name, wanted), new(alias.Name, former)]).Build().Bind(options);
+            Assert.Equal((current.Name, wanted), (current.Name, $"{current.GetValue(options)}"));
         }
     }
+
+    [Fact]
+    public void Isolation_level_overrides_its_alias_when_options_are_bound() => Assert.Equal(
+        ConsumerIsolationLevel.ReadCommitted,
+        new ConfigurationBuilder().AddInMemoryCollection([new("IsolationLevel", "ReadCommitted"), new("ReadsCommitted", "false")]).Build()
+            .Get<ConsumerOptions>()!.IsolationLevel);
 
     [Theory]
     [InlineData("Acks", "Leader")]
