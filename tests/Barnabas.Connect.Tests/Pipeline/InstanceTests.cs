@@ -2,9 +2,12 @@ using Barnabas.Base;
 using Barnabas.Broker.Faults;
 using Barnabas.Client;
 using Barnabas.Connect.Capture.Pipeline;
+using Barnabas.Connect.Capture.Pipeline.Kafka;
+using Barnabas.Connect.Capture.Pipeline.State;
 using Barnabas.Connect.Capture.Rows;
 using Barnabas.Connect.Capture.Sources;
 using Barnabas.Messages;
+using Barnabas.Shared;
 using static Barnabas.Connect.Tests.Pipeline.ScriptedDatabase;
 
 namespace Barnabas.Connect.Tests.Pipeline;
@@ -31,6 +34,7 @@ public sealed class InstanceTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Fenced_instance_cannot_commit_its_open_transaction()
     {
         await using var rig = await PipelineRig.StartAsync();
@@ -50,6 +54,64 @@ public sealed class InstanceTests
         await first.Until(_ => first.Status.Position == "1" || second.Status is { Position: "1", Phase: CapturePhase.Streaming });
         await first.Until(status => status.Retries > 0);
         Assert.Equal("c1 c2 c3 c4", await rig.ReadTextAsync());
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Fenced_writer_does_not_abort_the_transaction_of_its_successor(bool aborts)
+    {
+        await using var rig = await PipelineRig.StartAsync();
+        var clients = new KafkaClients(rig.Settings);
+        await new TopicCatalog(rig.Admin, clients).EnsureStateTopicAsync(default);
+        async Task<TransactionWriter> BeginAsync()
+        {
+            TopicPartition state = new(clients.StateTopic, 0);
+            var writer = await TransactionWriter.StartAsync(clients, default);
+            writer.SetState("key", [1]);
+            var isOpen = false;
+            await Polling.Until(() => isOpen, async () =>
+                isOpen = (await rig.Admin.Transactions.DescribeAsync(clients.GroupId)).Partitions.Contains(state));
+            return writer;
+        }
+
+        await using var paused = await BeginAsync();
+        await using var successor = await BeginAsync();
+
+        // The fault stays pending unless the paused writer requests a new epoch.
+        rig.Broker.Faults.Add(ApiKey.InitProducerId, new RequestFault { Delay = TimeSpan.FromMilliseconds(1) });
+        if (aborts)
+        {
+            Assert.True(KafkaErrors.IsFenced(await Assert.ThrowsAsync<BarnabasException>(paused.AbortAsync)));
+        }
+
+        await paused.DisposeAsync();
+        await successor.CommitAsync();
+        Assert.Equal(1, rig.Broker.Faults.Pending);
+    }
+
+    [Fact]
+    public async Task Start_waits_for_the_outcome_of_a_transaction_on_the_state_topic()
+    {
+        await using var rig = await PipelineRig.StartAsync();
+        await rig.StopAsync(await rig.RunCaughtUp(_database));
+        _database.Commit(Insert("a", 1));
+        _database.Commit(Insert("a", 2));
+
+        // To a reader, this transaction looks like a predecessor's commit whose marker is not written yet.
+        await using var producer = new Producer<string?, byte[]?>(
+            new ProducerOptions { BootstrapServers = rig.Bootstrap, TransactionalId = "predecessor" });
+        await using var transaction = await producer.BeginTransactionAsync();
+        await producer.SendAsync(
+            "_capture.shop", StateRecords.CheckpointKey,
+            StateRecords.Write(new StoredCheckpoint(_database.LastCheckpoint!.Identity, "1", 0)));
+        var capture = rig.Run(_database);
+
+        // The pause is an input of the test: it lets an instance that does not wait read the older checkpoint.
+        await Task.Delay(700);
+        await transaction.CommitAsync();
+        await capture.UntilCaughtUp(_database);
+        Assert.Equal("c2", await rig.ReadTextAsync());
     }
 
     [Fact]

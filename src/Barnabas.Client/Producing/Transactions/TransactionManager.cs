@@ -48,6 +48,9 @@ internal sealed class TransactionManager
     /// <summary>Whether a request of this transaction may have reached the coordinator, so that EndTxn is required.</summary>
     public bool HasBegun { get; set; }
 
+    /// <summary>The error of the last transaction's abort if this producer's epoch was stale, or null. Read it after the abort.</summary>
+    public CallFailure? Fencing { get; private set; }
+
     /// <summary>Throws unless records and offsets may be sent. Safe on any thread.</summary>
     /// <exception cref="InvalidOperationException">No transaction is open.</exception>
     /// <exception cref="BarnabasException">The transaction has failed.</exception>
@@ -265,7 +268,7 @@ internal sealed class TransactionManager
     private void Open(TransactionInput? input)
     {
         IsImplicit = _sender.Core.Coordinators.GetApiVersions(Coordinator) is { } versions ? versions.TransactionVersion >= 2 : IsImplicit;
-        (_failure, HasBegun, _mayBeCommitted) = (null, false, false);
+        (_failure, Fencing, HasBegun, _mayBeCommitted) = (null, null, false, false);
         _added.Clear();
         _current = new Transaction(this, input);
         _state = ProducerTransactionState.Open;
@@ -328,8 +331,15 @@ internal sealed class TransactionManager
                 + $"Dispose of the producer and its consumer, and resume from the committed offsets: {Explain(failure).Message}";
             FailOrContinue(failure with { Message = text }, ProducerTransactionState.InDoubt, End);
         }
-        else if (!isCommit && failure.Error is ErrorCode.InvalidTxnState or ErrorCode.ProducerFenced or ErrorCode.InvalidProducerEpoch
-            or ErrorCode.InvalidProducerIdMapping)
+        else if (!isCommit && failure.Error is ErrorCode.ProducerFenced or ErrorCode.InvalidProducerEpoch)
+        {
+            // A coordinator aborts the open transaction for an InitProducerId with any epoch, and that transaction may be a successor's.
+            // The request therefore waits for the next transaction, which a producer that is being disposed never begins.
+            Fencing = Explain(failure);
+            _sender.Identity.Reset();
+            End();
+        }
+        else if (!isCommit && failure.Error is ErrorCode.InvalidTxnState or ErrorCode.InvalidProducerIdMapping)
         {
             // The coordinator no longer has the transaction under this epoch. The next transaction reveals whether this producer is fenced.
             RequestNewEpoch();

@@ -84,6 +84,13 @@ internal sealed class TransactionWriter : IAsyncDisposable
     {
         _callStartedMs = Environment.TickCount64;
         await _transaction.AbortAsync(_abandon);
+
+        // The next transaction would request a new epoch, which aborts the open transaction of the instance that has taken over.
+        if (_producer.Sender.Transactions!.Fencing is { } fencing)
+        {
+            throw new BarnabasException(fencing);
+        }
+
         await BeginAsync();
     }
 
