@@ -2,6 +2,7 @@ using System.CommandLine;
 using Barnabas.App.Commands.Administration;
 using Barnabas.App.Output;
 using Barnabas.App.Parsing;
+using Barnabas.Base.Text;
 using Barnabas.Connect.Capture.Operations;
 using Barnabas.Connect.Capture.Routing;
 using Barnabas.Connect.Capture.Sources;
@@ -56,7 +57,7 @@ internal static class CaptureCheckCommand
 
         foreach (var route in check.Routes)
         {
-            var count = CountPartitions(check, route) is { } known ? $"{known} {(known == 1 ? "partition" : "partitions")}, " : "";
+            var count = CountPartitions(check, route) is { } known ? $"{Plural.Format(known, "partition")}, " : "";
             var creation = IsNew(check, route) == true ? "new topic, " : "";
             Console.Out.WriteLine(Terminal.Escape($"{route.Table} -> {route.Topic.Name}, {creation}{count}{route.Partitioning}"));
         }

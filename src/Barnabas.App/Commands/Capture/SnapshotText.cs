@@ -1,4 +1,5 @@
 using System.Globalization;
+using Barnabas.Base.Text;
 using Barnabas.Connect.Capture.Pipeline;
 
 namespace Barnabas.App.Commands.Capture;
@@ -13,15 +14,15 @@ internal static class SnapshotText
     {
         if (snapshot.TablesPending == 0 || snapshot.Rows == 0)
         {
-            return snapshot.TablesPending switch { 0 => "done", 1 => "1 table pending", var count => $"{count} tables pending" };
+            return snapshot.TablesPending == 0 ? "done" : $"{Plural.Format(snapshot.TablesPending, "table")} pending";
         }
 
         // The server's estimate is rough. It is useless once the snapshot has passed it.
         var estimate = snapshot.EstimatedRows > snapshot.Rows ? snapshot.EstimatedRows : null;
         var rows = estimate is null
-            ? $"{Format(snapshot.Rows)} rows"
+            ? Plural.Format(snapshot.Rows, "row")
             : $"{Format(snapshot.Rows)} of about {Format(estimate.Value)} rows ({snapshot.Rows * 100 / estimate}%)";
-        var rate = rowsPerSecond > 0 ? $", {Format(rowsPerSecond)} rows/s" : "";
+        var rate = rowsPerSecond > 0 ? $", {Plural.Format(rowsPerSecond, "row")}/s" : "";
         var left = rowsPerSecond > 0 && estimate is not null
             ? $", {FormatSeconds((estimate.Value - snapshot.Rows) / rowsPerSecond)} left"
             : "";

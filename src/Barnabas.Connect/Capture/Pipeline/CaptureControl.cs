@@ -212,7 +212,7 @@ internal sealed class CaptureControl : IAsyncDisposable
         if (await CountInstancesAsync(cancellationToken) is > 0 and var instances)
         {
             throw new CaptureException(
-                $"The capture {_clients.Name} is running ({instances} {(instances == 1 ? "instance" : "instances")}). Stop every instance "
+                $"The capture {_clients.Name} is running ({Plural.Format(instances, "instance")}). Stop every instance "
                 + "first. An instance that was killed counts as running for 10 seconds.");
         }
     }

@@ -1,3 +1,4 @@
+using Barnabas.Base.Text;
 using Barnabas.Connect.Capture.Pipeline.State;
 using Barnabas.Connect.Capture.Rows;
 using Barnabas.Connect.Capture.Sources;
@@ -142,7 +143,7 @@ internal sealed class Snapshotter(
 
         tables.SetStage(table.Name, TableStage.Done);
         IsReading = false;
-        activation.Log.Information($"The snapshot of {table.Name} is complete, with {rows} rows.");
+        activation.Log.Information($"The snapshot of {table.Name} is complete, with {Plural.Format(rows, "row")}.");
         if (committer.IsDue)
         {
             await committer.CommitAsync();

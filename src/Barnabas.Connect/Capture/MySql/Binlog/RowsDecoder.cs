@@ -51,7 +51,7 @@ internal sealed class RowsDecoder
             var count = layout.Columns.Length;
             if (fields.ReadPacked() is var declared && declared != (ulong)count)
             {
-                throw new InvalidDataException($"it has {declared} columns, but the table map of {layout.Table.Name} has {count}");
+                throw new InvalidDataException($"its column count is {declared}, but that of {layout.Table.Name} is {count}");
             }
 
             _firstColumns = Take(source.Bytes, ref fields, (count + 7) / 8);

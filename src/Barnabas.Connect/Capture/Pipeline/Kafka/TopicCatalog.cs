@@ -1,5 +1,6 @@
 using System.Globalization;
 using Barnabas.Base;
+using Barnabas.Base.Text;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Connect.Capture.Sources;
@@ -50,8 +51,8 @@ internal sealed class TopicCatalog(Admin admin, KafkaClients clients)
         var topic = await FindOrCreateAsync(new NewTopic(route.Name, route.Partitions), cancellationToken);
         return topic.Layout.Partitions < route.Partitions
             ? throw new CaptureException(
-                $"The topic {route.Name} has {topic.Layout.Partitions} partitions, but the routing needs {route.Partitions}. "
-                + "Add partitions to the topic, or lower the count in the canal.mq.* settings.")
+                $"The topic {route.Name} has {Plural.Format(topic.Layout.Partitions, "partition")}, but the routing needs "
+                + $"{route.Partitions}. Add partitions to the topic, or lower the count in the canal.mq.* settings.")
             : topic;
     }
 
@@ -63,8 +64,9 @@ internal sealed class TopicCatalog(Admin admin, KafkaClients clients)
         if (topic.Layout.Partitions != 1 || topic.CleanupPolicy != "compact")
         {
             throw new CaptureException(
-                $"The state topic {clients.StateTopic} has {topic.Layout.Partitions} partitions and cleanup.policy={topic.CleanupPolicy}, "
-                + "but needs 1 partition and cleanup.policy=compact. Correct the policy, or start over with barnabas capture delete.");
+                $"The state topic {clients.StateTopic} has {Plural.Format(topic.Layout.Partitions, "partition")} and "
+                + $"cleanup.policy={topic.CleanupPolicy}, but needs 1 partition and cleanup.policy=compact. "
+                + "Correct the policy, or start over with barnabas capture delete.");
         }
     }
 

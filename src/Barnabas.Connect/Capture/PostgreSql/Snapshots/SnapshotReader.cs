@@ -1,4 +1,5 @@
 using System.Text;
+using Barnabas.Base.Text;
 using Barnabas.Connect.Capture.PostgreSql.Connections;
 using Barnabas.Connect.Capture.PostgreSql.Values;
 using Barnabas.Connect.Capture.Rows;
@@ -63,8 +64,8 @@ internal sealed class SnapshotReader(Stream rows, CallGuard guard, TableLayout l
         if (line.Contains((byte)'\n') || line.Count((byte)'\t') != Math.Max(_fields.Length - 1, 0))
         {
             throw new CaptureException(
-                $"A row of table {layout.Table.Name} at position {new LsnPosition(Current.Lsn)} does not have {_fields.Length} columns. "
-                + "Add the table to tables.exclude, and report the problem.");
+                $"A row of table {layout.Table.Name} at position {new LsnPosition(Current.Lsn)} does not have "
+                + $"{Plural.Format(_fields.Length, "column")}. Add the table to tables.exclude, and report the problem.");
         }
 
         _row.Reset(_fields.Length);

@@ -1,3 +1,4 @@
+using Barnabas.Base.Text;
 using Barnabas.Connect.Capture.PostgreSql.Values;
 using Barnabas.Connect.Capture.Rows;
 
@@ -23,7 +24,7 @@ internal sealed class Relation(TableLayout layout, bool[] isIdentity)
     {
         if (reader.ReadUInt16() != isIdentity.Length)
         {
-            throw new InvalidDataException($"a row of table {Table.Name} does not have {isIdentity.Length} columns");
+            throw new InvalidDataException($"a row of table {Table.Name} does not have {Plural.Format(isIdentity.Length, "column")}");
         }
 
         row.Reset(isIdentity.Length);
