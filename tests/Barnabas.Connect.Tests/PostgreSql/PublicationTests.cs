@@ -49,6 +49,7 @@ public sealed class PublicationTests
     [InlineData("CREATE TABLE copy (LIKE t INCLUDING ALL); ALTER TABLE t RENAME TO old; ALTER TABLE copy RENAME TO t")]
     [InlineData("ALTER PUBLICATION {0} DROP TABLE t")]
     [InlineData("ALTER TABLE t RENAME TO old; INSERT INTO old VALUES (1); ALTER TABLE old RENAME TO t")]
+    [Trait("Category", "Slow")]
     public async Task Table_whose_changes_were_missed_while_the_capture_was_stopped_is_read_again_once(string sql)
     {
         using var database = new TestDatabase(Table);
@@ -64,6 +65,48 @@ public sealed class PublicationTests
         await using var second = await TestStream.StartAsync(database, first.Checkpoint);
         await second.ListAsync();
         Assert.Equal(["Insert t (2)"], second.Run("INSERT INTO t VALUES (2)"));
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task Change_of_partitions_that_PostgreSQL_does_not_publish_causes_a_snapshot_or_a_warning()
+    {
+        using var database = new TestDatabase("""
+            CREATE TABLE t (id int PRIMARY KEY, v text) PARTITION BY RANGE (id); CREATE SCHEMA s;
+            CREATE TABLE s.a PARTITION OF t FOR VALUES FROM (0) TO (10); INSERT INTO t VALUES (1)
+            """);
+        var checkpoint = await database.Source.InitializeAsync(null, default);
+        database.Query("DROP TABLE s.a");
+        await using var stream = await TestStream.StartAsync(database, checkpoint);
+        async Task AssertEffect(string sql, string? warning, params string[] events)
+        {
+            var streamed = stream.Run(sql);
+            await stream.ListAsync();
+            Assert.Equal(events, streamed.Concat(stream.Run()));
+            Assert.Equal(warning is null ? 0 : 1, stream.Warnings.Count);
+            Assert.Contains(warning ?? "", string.Concat(stream.Warnings));
+            stream.Warnings.Clear();
+        }
+
+        await AssertEffect("", "A partition of public.t was dropped or detached", "Snapshot t");
+        await AssertEffect(
+            "CREATE TABLE s.b PARTITION OF t FOR VALUES FROM (10) TO (20); INSERT INTO t VALUES (11);"
+            + "CREATE TABLE s.c (LIKE t); ALTER TABLE t ATTACH PARTITION s.c FOR VALUES FROM (20) TO (30)",
+            null, "Insert t (11, null)");
+        await AssertEffect(
+            "CREATE TABLE s.d (LIKE t); INSERT INTO s.d VALUES (31); ALTER TABLE t ATTACH PARTITION s.d FOR VALUES FROM (30) TO (40)",
+            "Partition s.d was attached to public.t", "Snapshot t");
+        await AssertEffect(
+            "CREATE TABLE s.e (LIKE t) PARTITION BY RANGE (id); CREATE TABLE s.f PARTITION OF s.e DEFAULT; INSERT INTO s.e VALUES (41);"
+            + "ALTER TABLE t ATTACH PARTITION s.e FOR VALUES FROM (40) TO (50)",
+            "Partition s.f was attached to public.t", "Snapshot t");
+        await AssertEffect("TRUNCATE s.b", $"run: barnabas capture snapshot {database.Name} public.t");
+        await AssertEffect("ALTER TABLE t DETACH PARTITION s.d", "dropped or detached", "Snapshot t");
+
+        await stream.DisposeAsync();
+        await using var resumed = await TestStream.StartAsync(database, stream.Checkpoint);
+        await resumed.ListAsync();
+        Assert.Empty(resumed.Run().Concat(resumed.Warnings));
     }
 
     [Fact]

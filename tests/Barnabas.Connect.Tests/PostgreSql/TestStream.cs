@@ -142,7 +142,14 @@ internal sealed class TestStream : IChangeSink, IAsyncDisposable
         return default;
     }
 
-    void IChangeSink.SetState(string key, byte[]? value) => _state[key] = value!;
+    void IChangeSink.SetState(string key, byte[]? value)
+    {
+        _state.TryRemove(key, out _);
+        if (value is not null)
+        {
+            _state[key] = value;
+        }
+    }
 
     void IChangeSink.RequestSnapshot(TableName table) => _events.Enqueue($"Snapshot {table.Name}");
 

@@ -20,6 +20,7 @@ internal sealed class PostgreSqlSession : ISourceSession
     private readonly ObjectNames _names;
     private readonly LsnPosition _start;
     private readonly KnownTables _known;
+    private readonly KnownPartitions _partitions;
     private readonly WarningLog _warnings = new();
     private byte[]? _newTimeline;
     private TimeSpan _snapshotWait = Endpoint.LockTimeout;
@@ -30,6 +31,7 @@ internal sealed class PostgreSqlSession : ISourceSession
         (_connection, _wal, _settings, _names) = (connection, wal, settings, names);
         _start = (LsnPosition)checkpoint.Position;
         _known = new KnownTables(checkpoint.State, settings.TakesSnapshots);
+        _partitions = new KnownPartitions(connection, checkpoint.State, settings.Name);
     }
 
     public string Server => _connection.Endpoint.ToString();
@@ -72,7 +74,7 @@ internal sealed class PostgreSqlSession : ISourceSession
         var relations = new RelationCache(_connection, _settings.Tables, _names.Publication, _known);
         try
         {
-            await new ChangeStream(_wal, relations, _known, sink, _warnings, _start).RunAsync(cancellationToken);
+            await new ChangeStream(_wal, relations, _known, _partitions, sink, _warnings, _start).RunAsync(cancellationToken);
         }
         catch (CaptureException failure) when (CallGuard.HasState(failure, PostgresErrorCodes.UndefinedObject))
         {
@@ -87,6 +89,7 @@ internal sealed class PostgreSqlSession : ISourceSession
     {
         List<CatalogTable> tables =
             await new Publication(_connection, _settings, _names.Publication).UpdateAsync(_warnings.Warn, cancellationToken);
+        await _partitions.CompareAsync(tables, cancellationToken);
         _known.Report(tables);
         return tables.ConvertAll(table => table.Name);
     }

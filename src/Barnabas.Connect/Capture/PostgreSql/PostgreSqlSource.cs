@@ -103,7 +103,7 @@ internal sealed class PostgreSqlSource(CaptureSettings settings) : ISource
             position = await new ReplicationSlot(patient, _names).CreateAsync(cancellationToken);
         }
 
-        Dictionary<string, byte[]> state = new(tables.Select(KnownTables.CreateEntry))
+        Dictionary<string, byte[]> state = new(tables.Select(KnownTables.CreateEntry).Concat(KnownPartitions.CreateEntries(tables)))
         {
             [ServerHistory.TimelineKey] = ServerHistory.EncodeTimeline(server),
         };

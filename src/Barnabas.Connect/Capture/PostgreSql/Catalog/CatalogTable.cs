@@ -22,7 +22,16 @@ internal sealed record KeyColumn(string Name, string Type, string OperatorSchema
 /// <param name="Name">The partition.</param>
 /// <param name="Identity">Its replica identity, which it does not inherit.</param>
 /// <param name="IsLogged">False for an unlogged or foreign table, whose changes are not in the WAL.</param>
-internal sealed record Partition(TableName Name, ReplicaIdentity Identity, bool IsLogged);
+internal sealed record Partition(TableName Name, ReplicaIdentity Identity, bool IsLogged)
+{
+    public uint Oid { get; init; }
+
+    /// <summary>The number of the partition's data file, which TRUNCATE and every rewrite replace.</summary>
+    public string FileNode { get; init; } = "";
+
+    /// <summary>False only if the partition and each level above it were created as partitions, so that it never had other rows.</summary>
+    public bool MayBeAttached { get; init; }
+}
 
 /// <summary>What the system catalogs say about a table that is not a partition. Immutable.</summary>
 internal sealed record CatalogTable(uint Oid, TableName Name, ReplicaIdentity Identity)

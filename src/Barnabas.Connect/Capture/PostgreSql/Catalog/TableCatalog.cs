@@ -114,14 +114,25 @@ internal sealed class TableCatalog(QueryConnection connection, TableFilter filte
             JOIN pg_opclass o ON o.oid = i.indclass[part] JOIN pg_namespace n ON n.oid = o.opcnamespace
             WHERE c.oid = ANY ({oids}) ORDER BY part
             """, cancellationToken)).ToLookup(row => row[0], row => new KeyColumn(row[1], row[2], row[3], row[4] == "t"));
+
+        // ATTACH PARTITION updates the catalog row of each user column. A column that is as old as the system columns rules it out.
         ILookup<string, Partition> partitions = (await connection.QueryAsync(
             $"""
             {WithPartitions(oids)}
-            SELECT root, n.nspname, c.relname, c.relreplident, c.relkind = 'r' AND c.relpersistence = 'p'
+            SELECT root, n.nspname, c.relname, c.relreplident, c.relkind = 'r' AND c.relpersistence = 'p', c.oid, c.relfilenode,
+                EXISTS (SELECT FROM pg_partition_ancestors(c.oid) level (oid) WHERE level.oid <> root AND NOT EXISTS (
+                    SELECT FROM pg_attribute a JOIN pg_attribute s USING (attrelid)
+                    WHERE attrelid = level.oid AND a.attnum > 0 AND NOT a.attisdropped AND s.attnum = -1
+                        AND a.xmin = s.xmin AND a.cmin = s.cmin))
             FROM tree JOIN pg_class c USING (oid) JOIN pg_namespace n ON n.oid = c.relnamespace
             WHERE c.relispartition AND c.relkind <> 'p' ORDER BY 2, 3
             """, cancellationToken))
-            .ToLookup(row => row[0], row => new Partition(new TableName(row[1], row[2]), (ReplicaIdentity)row[3][0], row[4] == "t"));
+            .ToLookup(row => row[0], row => new Partition(new TableName(row[1], row[2]), (ReplicaIdentity)row[3][0], row[4] == "t")
+            {
+                Oid = ParseOid(row[5]),
+                FileNode = row[6],
+                MayBeAttached = row[7] == "t",
+            });
         return tables.ConvertAll(row => new CatalogTable(ParseOid(row[0]), new TableName(row[1], row[2]), (ReplicaIdentity)row[3][0])
         {
             IsPartitioned = row[4] == "t",

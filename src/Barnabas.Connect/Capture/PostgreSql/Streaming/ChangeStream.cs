@@ -7,7 +7,8 @@ namespace Barnabas.Connect.Capture.PostgreSql.Streaming;
 
 /// <summary>Decodes version 1 of the pgoutput protocol, which sends only committed transactions. Owned by the stream.</summary>
 internal sealed class ChangeStream(
-    WalConnection wal, RelationCache relations, KnownTables known, IChangeSink sink, WarningLog warnings, LsnPosition start)
+    WalConnection wal, RelationCache relations, KnownTables known, KnownPartitions partitions, IChangeSink sink, WarningLog warnings,
+    LsnPosition start)
 {
     private const long MicrosecondsFrom1970To2000 = 946_684_800_000_000;
 
@@ -92,6 +93,7 @@ internal sealed class ChangeStream(
     private ValueTask ReportAsync(ulong lsn)
     {
         known.Reconcile(sink);
+        partitions.Apply(sink);
         _position = lsn > _position.Value ? new LsnPosition(lsn) : _position;
         return sink.HeartbeatAsync(_position);
     }

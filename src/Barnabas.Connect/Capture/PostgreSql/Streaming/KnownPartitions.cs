@@ -1,0 +1,105 @@
+using System.Collections.Concurrent;
+using System.Text;
+using Barnabas.Connect.Capture.PostgreSql.Catalog;
+using Barnabas.Connect.Capture.PostgreSql.Connections;
+using Barnabas.Connect.Capture.Sources;
+using Npgsql;
+
+namespace Barnabas.Connect.Capture.PostgreSql.Streaming;
+
+/// <summary>
+/// Stores the partitions of each table with the position. PostgreSQL publishes nothing when a partition is attached, detached, dropped or
+/// truncated, so the capture compares listings. Owned by the calls that list tables; the stream calls <see cref="Apply"/>.
+/// </summary>
+/// <remarks>The key of an entry has the OIDs of the table and the partition. Its value is the partition's file node.</remarks>
+internal sealed class KnownPartitions(QueryConnection connection, IReadOnlyDictionary<string, byte[]> state, string capture)
+{
+    private const string Prefix = "partition/";
+
+    private readonly ConcurrentQueue<List<Action<IChangeSink>>> _pending = new();
+
+    private Dictionary<string, byte[]> _entries =
+        state.Where(entry => entry.Key.StartsWith(Prefix, StringComparison.Ordinal)).ToDictionary();
+
+    /// <summary>Returns the entries of tables. A partitioned table has one for itself, because it may have no partition.</summary>
+    public static IEnumerable<KeyValuePair<string, byte[]>> CreateEntries(List<CatalogTable> tables) =>
+        tables.Where(table => table.IsPartitioned).SelectMany(table => table.Partitions
+            .Select(partition => KeyValuePair.Create(GetKey(table, partition), Encoding.ASCII.GetBytes(partition.FileNode)))
+            .Append(new(GetKey(table), "0"u8.ToArray())));
+
+    /// <summary>Compares a listing with the previous one, and leaves the consequences to the next <see cref="Apply"/>.</summary>
+    public async Task CompareAsync(List<CatalogTable> tables, CancellationToken cancellationToken)
+    {
+        Dictionary<string, byte[]> current = new(CreateEntries(tables));
+        string[] removed = [.. _entries.Keys.Where(key => !current.ContainsKey(key))];
+        List<Action<IChangeSink>> actions = [];
+        foreach (CatalogTable table in tables.Where(table => _entries.ContainsKey(GetKey(table))))
+        {
+            string? problem = removed.Any(key => key.StartsWith(GetKey(table), StringComparison.Ordinal))
+                ? $"A partition of {table.Name} was dropped or detached"
+                : await FindAttachedAsync(table, cancellationToken) is { } attached
+                ? $"Partition {attached.Name} was attached to {table.Name} and may have had rows"
+                : null;
+            if (problem is not null)
+            {
+                actions.Add(sink => sink.Warn($"{problem}, which PostgreSQL does not publish. The table needs a new snapshot."));
+                actions.Add(sink => sink.RequestSnapshot(table.Name));
+            }
+            else if (table.Partitions.FirstOrDefault(partition => IsRewritten(table, partition)) is { } rewritten)
+            {
+                // VACUUM FULL and a truncation of the whole table look the same, and need no snapshot.
+                actions.Add(sink => sink.Warn(
+                    $"Partition {rewritten.Name} was truncated or rewritten. PostgreSQL publishes only a truncation of the whole table. "
+                    + $"If the partition was truncated separately, run: barnabas capture snapshot {capture} {table.Name}"));
+            }
+        }
+
+        actions.AddRange(removed.Select(key => (Action<IChangeSink>)(sink => sink.SetState(key, null))));
+        actions.AddRange(current.Where(entry => !entry.Value.AsSpan().SequenceEqual(_entries.GetValueOrDefault(entry.Key)))
+            .Select(entry => (Action<IChangeSink>)(sink => sink.SetState(entry.Key, entry.Value))));
+        _entries = current;
+        if (actions.Count > 0)
+        {
+            _pending.Enqueue(actions);
+        }
+    }
+
+    /// <summary>Passes the requests and the state of whole comparisons to the sink, so that both are committed together.</summary>
+    public void Apply(IChangeSink sink)
+    {
+        while (_pending.TryDequeue(out List<Action<IChangeSink>>? actions))
+        {
+            foreach (Action<IChangeSink> action in actions)
+            {
+                action(sink);
+            }
+        }
+    }
+
+    private static string GetKey(CatalogTable table, Partition? partition = null) => $"{Prefix}{table.Oid}/{partition?.Oid}";
+
+    private bool IsRewritten(CatalogTable table, Partition partition) =>
+        _entries.TryGetValue(GetKey(table, partition), out byte[]? fileNode) && !Ascii.Equals(fileNode, partition.FileNode);
+
+    /// <summary>Tools such as pg_partman routinely attach empty tables, which need no snapshot.</summary>
+    private async Task<Partition?> FindAttachedAsync(CatalogTable table, CancellationToken cancellationToken)
+    {
+        foreach (Partition partition in table.Partitions.Where(item => item.MayBeAttached && !_entries.ContainsKey(GetKey(table, item))))
+        {
+            try
+            {
+                if (await connection.QueryValueAsync($"SELECT pg_relation_size({partition.Oid})", cancellationToken) != "0")
+                {
+                    return partition;
+                }
+            }
+            catch (SourceUnavailableException failure) when (CallGuard.HasState(failure, PostgresErrorCodes.LockNotAvailable))
+            {
+                // The stream must not depend on a lock, and a needless snapshot is harmless.
+                return partition;
+            }
+        }
+
+        return null;
+    }
+}
