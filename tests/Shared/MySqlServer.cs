@@ -182,7 +182,7 @@ internal sealed class MySqlServer : IDisposable
         "--no-defaults", .. Environment.IsPrivilegedProcess ? ["--user=root"] : (string[])[], $"--datadir={folder}",
         "--innodb-buffer-pool-size=64M", "--innodb-flush-log-at-trx-commit=2", "--innodb-doublewrite=0", "--innodb-use-native-aio=0",
         "--innodb-flush-method=nosync", "--performance-schema=OFF",
-        flavor == MySqlFlavor.MariaDb ? "--innodb-log-file-size=16M" : "--innodb-redo-log-capacity=32M",
+        flavor == MySqlFlavor.MariaDb ? "--innodb-log-file-size=16M" : "--loose-innodb-redo-log-capacity=32M",
     ];
 
     /// <summary>Creates the data folder that every server of this process copies, which is faster than initializing each.</summary>

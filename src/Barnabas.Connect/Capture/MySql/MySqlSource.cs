@@ -78,6 +78,11 @@ internal sealed class MySqlSource(CaptureSettings settings) : ISource
             var start = (GtidPosition?)position ?? new GtidPosition(ServerHistory.ReadEnd(session));
             var state = DescribeTables(session).ToDictionary(
                 table => StoredDetails.GetKey(table.Name), table => new StoredDetails(table.Name, table.Columns).Serialize());
+            if (position is null && !_isMariaDb)
+            {
+                state[BinlogFiles.StateKey] = new BinlogFiles(session).EncodeLast();
+            }
+
             var checkpoint = new SourceCheckpoint(Identity, start, state);
             if (position is not null)
             {
@@ -117,7 +122,7 @@ internal sealed class MySqlSource(CaptureSettings settings) : ISource
 
     private List<Finding> Check(MySqlSession session)
     {
-        if (SettingChecks.CheckVersion(session) is { } tooOld)
+        if (SettingChecks.CheckVersion(session.IsMariaDb, session.Version) is { } tooOld)
         {
             return [tooOld];
         }

@@ -20,6 +20,8 @@ internal sealed class MySqlSourceSession : ISourceSession, IDisposable
     private readonly MySqlSession _control;
     private readonly StreamContext _context;
     private readonly BinlogStream _stream;
+    private readonly BinlogFiles? _files;
+    private readonly string? _warning;
     private volatile TransactionReader? _reader;
 
     /// <summary>Connects, and requests the binlog after the checkpoint. Blocks.</summary>
@@ -38,6 +40,8 @@ internal sealed class MySqlSourceSession : ISourceSession, IDisposable
 
             // The first event only names the file. A server that cannot continue sends an error in its place.
             ReadEvent();
+            _files = _control.IsMariaDb ? null : new BinlogFiles(_control);
+            _warning = _files?.Verify(checkpoint, _stream.File, connector.Host);
         }
         catch
         {
@@ -96,9 +100,19 @@ internal sealed class MySqlSourceSession : ISourceSession, IDisposable
         using var reader = _reader = new TransactionReader(_context, _checkpoint, sink, _closing.Token);
         try
         {
-            sink.HeartbeatAsync(reader.Position).Wait();
-            while (true)
+            if (_warning is not null)
             {
+                sink.Warn(_warning);
+            }
+
+            sink.HeartbeatAsync(reader.Position).Wait();
+            for (var file = ""; ;)
+            {
+                if (_files is not null && file != _stream.File)
+                {
+                    sink.SetState(BinlogFiles.StateKey, _files.Encode(file = _stream.File));
+                }
+
                 reader.Process(ReadEvent(), _stream.File);
             }
         }

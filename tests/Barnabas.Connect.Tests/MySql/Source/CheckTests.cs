@@ -1,3 +1,4 @@
+using Barnabas.Connect.Capture.MySql.Checks;
 using Barnabas.Connect.Capture.Sources;
 using Barnabas.Shared;
 
@@ -10,6 +11,15 @@ public sealed class CheckTests(PrivateServers servers)
     private const string Table = "CREATE TABLE t (id INT PRIMARY KEY); INSERT INTO t VALUES (1);";
 
     public static TheoryData<MySqlFlavor> Flavors => [MySqlFlavor.MariaDb, MySqlFlavor.MySql];
+
+    [Theory]
+    [InlineData(false, "8.0.20", "8.0.22")]
+    [InlineData(true, "10.4.34", "10.5.0")]
+    public void Server_whose_table_maps_cannot_be_decoded_is_rejected(bool isMariaDb, string rejected, string accepted)
+    {
+        Assert.True(SettingChecks.CheckVersion(isMariaDb, Version.Parse(rejected))?.IsError);
+        Assert.Null(SettingChecks.CheckVersion(isMariaDb, Version.Parse(accepted)));
+    }
 
     [Theory]
     [MemberData(nameof(Flavors))]

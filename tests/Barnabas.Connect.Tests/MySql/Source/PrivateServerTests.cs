@@ -125,6 +125,55 @@ public sealed class PrivateServerTests(PrivateServers servers)
     }
 
     [Fact]
+    public async Task Transaction_that_was_logged_while_gtid_mode_was_off_stops_the_capture()
+    {
+        var database = new TestDatabase(servers[MySqlFlavor.MySql], Table);
+        void RunWithoutGtids(string sql) => database.Run(
+            $"SET GLOBAL gtid_mode=ON_PERMISSIVE; SET GLOBAL gtid_mode=OFF_PERMISSIVE; {sql}; "
+            + "SET GLOBAL gtid_mode=ON_PERMISSIVE; SET GLOBAL gtid_mode=ON");
+
+        // Skipped files without a transaction are harmless.
+        var start = await database.Source.InitializeAsync(null, default);
+        RunWithoutGtids("SELECT 1");
+        SourceCheckpoint streamed;
+        await using (var stream = await database.StreamAsync(start))
+        {
+            Assert.Equal(["Insert t 1,excluded"], stream.Run("INSERT INTO t VALUES (1, '')"));
+            Assert.Empty(stream.Warnings);
+            streamed = stream.Checkpoint;
+        }
+
+        var reset = await database.Source.InitializeAsync(null, default);
+        RunWithoutGtids("INSERT INTO t VALUES (2, '')");
+        foreach (var checkpoint in new[] { streamed, reset })
+        {
+            var failure = await Assert.ThrowsAsync<CaptureException>(() => database.Source.ConnectAsync(checkpoint, default));
+            Assert.Matches($"without GTIDs in binlog.*after position '{checkpoint.Position}'.*{Reset}", failure.Message);
+        }
+
+        Assert.Equal(["Insert t 3,excluded"], await database.CaptureAsync("INSERT INTO t VALUES (3, '')"));
+
+        // A purge removes the evidence, so the capture can only warn.
+        Polling.Until(() =>
+            database.Run($"PURGE BINARY LOGS TO '{database.Run("SHOW BINARY LOGS")[^1].Split('|')[0]}'; SHOW BINARY LOGS").Length == 1);
+        await using var late = await database.StreamAsync(streamed);
+        Assert.Equal(["Insert t 3,excluded"], late.CatchUp());
+        Assert.Contains("If gtid_mode was off", Assert.Single(late.Warnings));
+    }
+
+    [Fact]
+    public async Task Hidden_columns_of_functional_indexes_are_not_delivered()
+    {
+        var database = new TestDatabase(
+            servers[MySqlFlavor.MySql],
+            "CREATE TABLE t (id INT PRIMARY KEY, j JSON, INDEX ((id + 1)), INDEX ((CAST(j->'$' AS UNSIGNED ARRAY))));"
+            + "ALTER TABLE t ADD n INT UNSIGNED");
+        Assert.Equal(
+            ["Insert t 1,[2],4294967295", "Update t 1,[2],4294967295>1,[3],4294967295"],
+            await database.CaptureAsync("INSERT INTO t VALUES (1, '[2]', 4294967295); UPDATE t SET j = '[3]'"));
+    }
+
+    [Fact]
     public async Task Ddl_names_a_table_in_the_case_that_the_server_stores() =>
         Assert.Equal(["Truncate t"], await new TestDatabase(servers[MySqlFlavor.MariaDb], Table).CaptureAsync("TRUNCATE T"));
 

@@ -1,5 +1,6 @@
 using System.Text;
 using Barnabas.Connect.Capture.Config;
+using Barnabas.Connect.Capture.MySql;
 using Barnabas.Connect.Capture.Rows;
 using Barnabas.Connect.Capture.Sources;
 using Barnabas.Connect.Tests.MySql.Wire;
@@ -107,7 +108,7 @@ public sealed class StreamTests
         await using var resumed = await database.StreamAsync(checkpoint);
         Assert.Equal([Line, "Truncate t", "DropTable t"], resumed.CatchUp());
         Assert.Equal(ColumnType.Json, resumed.Changes[0].Table.Columns[2].Type);
-        Assert.Empty(resumed.Checkpoint.State);
+        Assert.DoesNotContain(resumed.Checkpoint.State.Keys, key => key != BinlogFiles.StateKey);
     }
 
     // https://github.com/apache/flink-cdc/issues/69

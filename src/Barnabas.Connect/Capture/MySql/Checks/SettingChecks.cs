@@ -11,12 +11,13 @@ internal static class SettingChecks
     private const int AdvisedRetentionSeconds = 7 * 24 * 3600;
 
     /// <summary>Returns an error if the server is too old for the other checks and for capture.</summary>
-    public static Finding? CheckVersion(MySqlSession session)
+    public static Finding? CheckVersion(bool isMariaDb, Version version)
     {
-        // These versions introduced binlog_row_metadata.
-        var (product, minimum) = session.IsMariaDb ? ("MariaDB", new Version(10, 5)) : ("MySQL", new Version(8, 0, 1));
-        return session.Version >= minimum ? null
-            : new Finding(true, $"the server's version is {session.VersionText}; upgrade to {product} {minimum} or later");
+        // MariaDB 10.5 introduced binlog_row_metadata. MySQL 8.0.20 omits YEAR from the signedness bits of a table map, so the numbers
+        // after such a column would be decoded with the sign of another column.
+        var (product, minimum) = isMariaDb ? ("MariaDB", new Version(10, 5)) : ("MySQL", new Version(8, 0, 22));
+        return version >= minimum ? null
+            : new Finding(true, $"the server's version is {version}; upgrade to {product} {minimum} or later");
     }
 
     public static IEnumerable<Finding> Check(MySqlSession session, uint replicaId)

@@ -1,0 +1,60 @@
+using System.Globalization;
+using System.Text;
+using Barnabas.Connect.Capture.Config;
+using Barnabas.Connect.Capture.MySql.Wire;
+using Barnabas.Connect.Capture.Sources;
+
+namespace Barnabas.Connect.Capture.MySql;
+
+/// <summary>
+/// Detects transactions that MySQL logged while <c>gtid_mode</c> was off. The server starts a stream at the last file that the position's
+/// GTIDs allow, and so skips files whose transactions have no GTID. The capture therefore stores the file that it reads. Immutable.
+/// </summary>
+internal sealed class BinlogFiles(MySqlSession session)
+{
+    /// <summary>The entry of the checkpoint's state that holds the server's UUID and the file of the position.</summary>
+    public const string StateKey = "binlog";
+
+    private readonly string _server = session.QueryValue("SELECT @@global.server_uuid") + " ";
+
+    public byte[] Encode(string file) => Encoding.UTF8.GetBytes(_server + file);
+
+    /// <summary>Returns the entry for the end of the binlog.</summary>
+    public byte[] EncodeLast() => Encode(List()[^1]);
+
+    /// <summary>Inspects the files that the server skips, and returns a warning if some of them no longer exist.</summary>
+    /// <param name="checkpoint">The checkpoint from which the stream resumes.</param>
+    /// <param name="first">The file at which the server starts the stream.</param>
+    /// <param name="host">The server, for messages.</param>
+    /// <exception cref="CaptureException">A skipped file has a transaction without a GTID.</exception>
+    public string? Verify(SourceCheckpoint checkpoint, string first, SourceHost host)
+    {
+        // The file names of another server mean nothing here.
+        var entry = Encoding.UTF8.GetString(checkpoint.State.GetValueOrDefault(StateKey, []));
+        if (!entry.StartsWith(_server, StringComparison.Ordinal) || entry[_server.Length..] is var stored && stored == first)
+        {
+            return null;
+        }
+
+        // Each change of gtid_mode starts a new file, so the first transaction, which is the third event, shows the mode.
+        var files = List();
+        foreach (var file in files.Skip(files.IndexOf(stored)).TakeWhile(file => file != first))
+        {
+            if (session.Query($"SHOW BINLOG EVENTS IN {SqlText.QuoteString(file)} LIMIT 3").Exists(row => row[2] == "Anonymous_Gtid"))
+            {
+                throw new CaptureException(
+                    $"{host} logged transactions without GTIDs in {file}, after position '{checkpoint.Position}', because gtid_mode "
+                    + $"was not ON; {ServerHistory.ResetRemedy}");
+            }
+        }
+
+        return GetNumber(files[0]) <= GetNumber(stored) + 1 ? null
+            : $"{host} has purged the binlog files between {stored} and {files[0]}, which had no transaction with a GTID. If gtid_mode was "
+            + $"off in the meantime, {ServerHistory.ResetRemedy}.";
+    }
+
+    private static long GetNumber(string file) =>
+        long.TryParse(file.AsSpan(file.LastIndexOf('.') + 1), CultureInfo.InvariantCulture, out var number) ? number : 0;
+
+    private List<string> List() => session.Query("SHOW BINARY LOGS").ConvertAll(row => row[0]!);
+}
