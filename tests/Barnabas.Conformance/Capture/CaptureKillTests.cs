@@ -35,12 +35,20 @@ public sealed class CaptureKillTests(ITestOutputHelper output)
     [InlineData(TestDatabase.MariaDb)]
     [InlineData(TestDatabase.MySql)]
     [InlineData(TestDatabase.PostgreSql)]
-    public async Task Replaying_the_topics_equals_the_tables_after_kills_and_freezes(string kind)
+    public Task Replaying_the_topics_equals_the_tables_after_kills_and_freezes(string kind) =>
+        RunAsync(kind, BrokerKind.Barnabas, Enum.GetValues<Fault>());
+
+    // A restart of Kafka would take as long as the rest of the test.
+    [ProgramFact]
+    public Task Replaying_the_topics_of_Apache_Kafka_equals_the_tables() =>
+        RunAsync(TestDatabase.MariaDb, BrokerKind.Kafka, [.. Enum.GetValues<Fault>().Where(fault => fault != Fault.KillBroker)]);
+
+    private async Task RunAsync(string kind, BrokerKind brokerKind, Fault[] faults)
     {
         var seed = ReadOption("BARNABAS_SEED") ?? Random.Shared.Next(int.MaxValue - 2);
         using var database = new TestDatabase(kind);
         output.WriteLine($"BARNABAS_SEED={seed}");
-        using var broker = BrokerProcess.Start(BrokerSettings);
+        using var broker = BrokerProcess.Start(brokerKind, BrokerSettings);
         using var capture = new TestCapture(
             broker, [.. database.Settings, $"kafka.session.timeout.ms={SessionTimeoutMs}", "kafka.heartbeat.interval.ms=200"]);
         using var stopping = new CancellationTokenSource();
@@ -51,7 +59,7 @@ public sealed class CaptureKillTests(ITestOutputHelper output)
         try
         {
             CaptureInstance[] instances = [capture.Start(), capture.Start()];
-            InjectFaults(new Random(seed), database, broker, capture, instances);
+            InjectFaults(new Random(seed), faults, database, broker, capture, instances);
             await stopping.CancelAsync();
             await writing;
 
@@ -121,10 +129,11 @@ public sealed class CaptureKillTests(ITestOutputHelper output)
     }
 
     // The pauses are inputs of the test. They do not wait for a condition.
-    private void InjectFaults(Random random, TestDatabase database, BrokerProcess broker, TestCapture capture, CaptureInstance[] instances)
+    private void InjectFaults(
+        Random random, Fault[] faults, TestDatabase database, BrokerProcess broker, TestCapture capture, CaptureInstance[] instances)
     {
         var duration = TimeSpan.FromSeconds(ReadOption("BARNABAS_CAPTURE_SECONDS") ?? 8);
-        var (faults, active) = (Enum.GetValues<Fault>(), 0);
+        var active = 0;
         var watch = Stopwatch.StartNew();
         for (var count = 0; count < faults.Length || watch.Elapsed < duration; count++)
         {

@@ -112,11 +112,11 @@ internal sealed class PipelineRig : IAsyncDisposable
         ViewWaitMs = 600_000,
     };
 
-    public static async Task<PipelineRig> StartAsync()
+    public static async Task<PipelineRig> StartAsync(params KeyValuePair<string, string>[] config)
     {
         var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
         {
-            Config = new Dictionary<string, string>
+            Config = new Dictionary<string, string>(config)
             {
                 ["offsets.topic.num.partitions"] = "1", ["transaction.state.log.num.partitions"] = "1", ["num.partitions"] = "1",
             },
