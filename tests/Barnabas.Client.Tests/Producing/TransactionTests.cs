@@ -136,6 +136,7 @@ public sealed class TransactionTests(BrokersFixture brokers)
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
+    [Trait("Category", "Slow")]
     public async Task Transactions_stay_atomic_under_injected_faults(short version)
     {
         const int transactions = 150, records = 20;

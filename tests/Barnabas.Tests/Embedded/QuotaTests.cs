@@ -221,6 +221,7 @@ public sealed class QuotaTests
     /// <summary>This simulates all clients reconnecting after a broker restart.</summary>
     [Fact]
     [ConfigKey("max.connection.creation.rate")]
+    [Trait("Category", "Slow")]
     public async Task Thousand_simultaneous_connections_are_all_accepted_at_the_configured_rate()
     {
         await using var broker = await ConfiguredBroker.Start("max.connection.creation.rate=50 socket.listen.backlog.size=1000");

@@ -16,6 +16,7 @@ public sealed class ScheduleKeyTests
     private static readonly HttpClient Http = new();
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Metrics_follow_waiting_held_parked_and_overdue_records()
     {
         await using var broker = await ConfiguredBroker.Start("barnabas.http.listen=0");

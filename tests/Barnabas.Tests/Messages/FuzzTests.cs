@@ -69,6 +69,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void Large_malformed_frames_stay_within_the_allocation_limit()
     {
         var random = new Random(TestSeed.Value);

@@ -53,12 +53,16 @@ public sealed class StopSignalTests : IDisposable
         Assert.Equal(0, process.ExitCode);
     }
 
-    [PeerTheory(Need.Linux, Need.Root), InlineData("TERM", 143), InlineData("INT", 130), InlineData("HUP", 129)]
+    // The cases run concurrently, because each waits for the grace period.
+    [PeerFact(Need.Linux, Need.Root)]
     [Trait("Category", "Slow")]
-    public async Task Pid_1_exits_on_a_signal_during_startup(string signal, int code)
+    public Task Pid_1_exits_on_a_signal_during_startup() =>
+        Task.WhenAll(AssertPid1ExitsAsync("TERM", 143), AssertPid1ExitsAsync("INT", 130), AssertPid1ExitsAsync("HUP", 129));
+
+    private async Task AssertPid1ExitsAsync(string signal, int code)
     {
         // The configuration file is a pipe that is never written, so startup blocks.
-        var pipe = Path.Combine(_folder, "server.properties");
+        var pipe = Path.Combine(_folder, $"{signal}.properties");
         using (var mkfifo = Run("mkfifo", pipe))
         {
             await mkfifo.WaitForExitAsync().WaitAsync(Timeout);

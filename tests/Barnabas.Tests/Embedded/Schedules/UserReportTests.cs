@@ -19,6 +19,7 @@ public sealed class UserReportTests
     // disk at the time of the kill, where a half is a torn write.
     [Theory]
     [InlineData(0, 0), InlineData(0.5, 0), InlineData(1, 0), InlineData(1, 0.5), InlineData(1, 1), InlineData(1.5, 1), InlineData(2, 1)]
+    [Trait("Category", "Slow")]
     public async Task Kill_at_each_release_step_delivers_one_copy(double journalBatches, double targetBatches)
     {
         await using var broker = await Start();

@@ -49,6 +49,7 @@ public sealed class ValidationTests
     [InlineData("barnabas.id", "barnabas.id must")]
     [InlineData("barnabas.journal=x", "barnabas.journal is reserved")]
     [InlineData("barnabas.journal", "barnabas.journal is reserved")]
+    [Trait("Category", "Slow")]
     public async Task Invalid_headers_are_rejected_in_each_codec(string headers, string reason)
     {
         await using var broker = await Start();

@@ -24,6 +24,7 @@ public sealed class CorruptSwapTests
     public static TheoryData<string> Kinds => [.. Corruptions.Keys];
 
     [Theory, MemberData(nameof(Kinds))]
+    [Trait("Category", "Slow")]
     public void Corrupt_swap_file_never_replaces_valid_segments(string kind)
     {
         var (corrupted, maxRestored) = (0, 0);
