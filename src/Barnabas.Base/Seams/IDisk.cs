@@ -201,6 +201,14 @@ public interface IDiskFile : IByteSource, IDisposable
     int ReadUncached(Span<byte> buffer, long position) => Read(buffer, position);
 
     /// <summary>
+    /// Starts loading a range into the page cache, if the system supports that. Unlike a read, it loads nothing beyond the range, and a
+    /// later read of the range does not either. May block. Thread-safe.
+    /// </summary>
+    void Prefetch(long position, int length)
+    {
+    }
+
+    /// <summary>
     /// Returns whether the range can be read without waiting for the disk, or true if the system cannot report that cheaply. Thread-safe.
     /// </summary>
     bool IsResident(long position, int length) => true;

@@ -29,6 +29,7 @@ internal sealed class BrokerStage
     private readonly BrokerStageDependencies _dependencies;
     private readonly BrokerReplication _replication;
     private readonly BrokerSchedules _schedules;
+    private readonly ColdReads _coldReads;
 
     /// <summary>
     /// Creates the components without opening a log, so that the coordinators and replication are subscribed before the first replica
@@ -60,11 +61,11 @@ internal sealed class BrokerStage
             traffic)
         {
             IsLowOnMemory = dependencies.IsLowOnMemory,
-            MemoryBytes = dependencies.MemoryBytes,
             HasValidSession = () => lifecycle.HasValidSession,
             FindAddress = FindAddress,
             Brokers = new BrokerConnections(peers, FindAddress),
         };
+        _coldReads = new ColdReads(CreateBackgroundLoops("fetch-cold", 2), clock, dependencies.MemoryBytes);
         MetricsConnections = new BrokerConnections(peers, FindAddress);
         Coordinators = new BrokerCoordinators(_dependencies);
         _replication = new BrokerReplication(_dependencies, network.BrokerTransport, network.Sasl?.ToBrokers);
@@ -138,7 +139,7 @@ internal sealed class BrokerStage
             DeletedTopics = deletedTopics,
             FetchSessions = new FetchSessionCache(
                 _dependencies.Config.Network.FetchSessionSlots, _dependencies.Clock, _dependencies.Randomness.Split()),
-            ColdReads = new ColdReads(CreateBackgroundLoops("fetch-cold", 2), _dependencies.Clock, _dependencies.MemoryBytes),
+            ColdReads = _coldReads,
             SlowBatches = CreateBackgroundLoops("produce-slow", 2),
             Lookups = CreateBackgroundLoops("lookups", 1)[0],
             Clock = _dependencies.Clock,
@@ -171,7 +172,11 @@ internal sealed class BrokerStage
     }
 
     /// <summary>Stops replication and closes the logs. <paramref name="closed"/> receives the directories that closed cleanly.</summary>
-    public void CloseLogs(Action<IReadOnlyList<LogDirectory>> closed) => _replication.Stop(() => Logs.Close(closed));
+    public void CloseLogs(Action<IReadOnlyList<LogDirectory>> closed)
+    {
+        _coldReads.Blocks.Close();
+        _replication.Stop(() => Logs.Close(closed));
+    }
 
     private Loop[] CreateBackgroundLoops(string name, int count) =>
         [.. Enumerable.Range(0, count).Select(i => new Loop($"{name}-{i}", _dependencies.Threads.Background, _dependencies.Clock))];

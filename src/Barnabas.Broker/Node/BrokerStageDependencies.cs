@@ -26,9 +26,6 @@ internal sealed record BrokerStageDependencies(
     /// <summary>Returns whether the process is low on memory, in which case coordinators reject new groups.</summary>
     public required Func<bool> IsLowOnMemory { get; init; }
 
-    /// <summary>The memory of the host or container.</summary>
-    public required long MemoryBytes { get; init; }
-
     /// <summary>Returns false once the broker's session may have expired, so that other brokers may lead its partitions.</summary>
     public required Func<bool> HasValidSession { get; init; }
 

@@ -10,6 +10,8 @@ namespace Barnabas.Log.Segments;
 public sealed class SegmentLease(IDiskFile data) : IFileLease
 {
     private int _references = 1;
+    private int _coldReadEnd;
+    private long _coldReadUs;
 
     /// <summary>The open file. Valid only while a reference is held.</summary>
     public IDiskFile Data => data;
@@ -34,6 +36,21 @@ public sealed class SegmentLease(IDiskFile data) : IFileLease
 
     /// <summary>Adds a reference. The caller must already hold one.</summary>
     public void Retain() => Check.That(TryRetain());
+
+    /// <summary>
+    /// Records that a fetch has read a slice from the disk. Returns whether another fetch has already read past its start within the window
+    /// of <paramref name="windowUs"/> microseconds. The result is only a hint, so concurrent calls need no synchronization.
+    /// </summary>
+    public bool RecordColdRead(in FileSlice slice, long nowUs, long windowUs)
+    {
+        var isRepeated = slice.Position < _coldReadEnd && nowUs - _coldReadUs < windowUs;
+        if (!isRepeated)
+        {
+            (_coldReadEnd, _coldReadUs) = (slice.End, nowUs);
+        }
+
+        return isRepeated;
+    }
 
     /// <summary>Removes a reference. The last release closes the file.</summary>
     public void Release()
@@ -65,6 +82,9 @@ public readonly struct FileSlice(SegmentLease lease, int position, int length)
     public int Position => position;
 
     public int Length => length;
+
+    /// <summary>The position after the last byte in the file.</summary>
+    public int End => position + length;
 
     /// <summary>Adds a reference. The caller must already hold one.</summary>
     public void Retain()

@@ -1,6 +1,7 @@
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Platform.Disk;
 using Barnabas.Log;
+using Barnabas.Log.Segments;
 
 namespace Barnabas.Tests.Log;
 
@@ -56,17 +57,37 @@ public sealed class ResidencyTests : IDisposable
     [Fact]
     public void Residency_is_checked_except_for_the_tail_of_the_active_segment()
     {
-        Fill(20, valueBytes: 1_000_000);
+        Fill(20, valueBytes: 10_000);
         _disk.IsCold = true;
         Assert.True(TryRead(19, maxBytes: 1 << 20));
-        Assert.True(TryRead(6, maxBytes: 1 << 20));
+        Assert.True(TryRead(14, maxBytes: 1 << 20));
         Assert.Empty(_disk.CheckedRanges);
-        Assert.False(TryRead(1, maxBytes: 1 << 20));
+        Assert.False(TryRead(13, maxBytes: 1 << 20));
         Assert.Single(_disk.CheckedRanges);
 
         // A sealed segment is always checked.
         _fixture.Log.Roll(_fixture.NowMs);
         Assert.False(TryRead(19, maxBytes: 1 << 20));
+    }
+
+    [Fact]
+    public void Residency_check_reaches_the_end_of_a_slice_of_large_batches()
+    {
+        var batchBytes = Fill(10, valueBytes: 100_000);
+        Assert.True(TryRead(4, maxBytes: 3 * batchBytes));
+        var (from, length) = Assert.Single(_disk.CheckedRanges);
+        Assert.True(from + length >= 7 * batchBytes);
+    }
+
+    [Fact]
+    public void Slice_counts_as_cached_only_with_the_bytes_before_it()
+    {
+        var batchBytes = Fill(10, valueBytes: 100_000);
+        var view = _fixture.Log.View;
+        var slice = view.Slice(4, 2 * batchBytes, ReadLimit.LogEnd, minOneBatch: true);
+        Assert.True(PageCacheResidency.IsResident(view, slice, 4));
+        Assert.Equal((3L * batchBytes, 3 * batchBytes), Assert.Single(_disk.CheckedRanges));
+        slice.Bytes.Release();
     }
 
     private int Fill(int batches, int valueBytes)

@@ -61,6 +61,8 @@ internal sealed class KillableDisk(IDisk disk, NodeLifetime lifetime) : IDisk
 
         public int ReadUncached(Span<byte> buffer, long position) => file.ReadUncached(buffer, position);
 
+        public void Prefetch(long position, int length) => file.Prefetch(position, length);
+
         public bool IsResident(long position, int length) => file.IsResident(position, length);
 
         public void Write(ReadOnlySpan<byte> bytes, long position)

@@ -1,18 +1,18 @@
 using System.Buffers;
-using Barnabas.Base.Bytes;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Quotas;
 using Barnabas.Log.Segments;
+using Barnabas.Protocol.Records;
 
 namespace Barnabas.Broker.Handlers.Fetching;
 
 /// <summary>
-/// Reads fetched records that are not in the page cache, on the background pool. These records enter the page cache only at a limited rate,
-/// so that records that are read repeatedly still become cached. Reads above that rate bypass the cache, so that a consumer of an old log
-/// does not evict what other consumers read. The memory held for responses is bounded across all fetches. Safe for any thread.
+/// Reads fetched records that are not in the page cache, on the background pool. A first read bypasses the page cache, so that a consumer
+/// of an old log does not evict what other consumers read, and reads ahead while the response is sent. Records that are read again enter
+/// the page cache, at a limited rate. Safe for any thread.
 /// </summary>
-/// <param name="loops">Loops on the background pool. Their number limits how many fetches wait for the disk concurrently.</param>
+/// <param name="loops">Loops on the background pool. Their number limits how many reads wait for the disk concurrently.</param>
 /// <param name="clock">The broker's clock.</param>
 /// <param name="memoryBytes">The memory of the host or container.</param>
 internal sealed class ColdReads(Loop[] loops, IClock clock, long memoryBytes)
@@ -27,53 +27,94 @@ internal sealed class ColdReads(Loop[] loops, IClock clock, long memoryBytes)
     /// </summary>
     private const int MemoryDivisor = 16, WindowSeconds = 60;
 
-    private const int ChunkBytes = 256 << 10;
-    private const long MaxHeldBytes = 64 << 20;
+    /// <summary>Caching a read is pointless if the previous one was so long ago that its data would have been evicted.</summary>
+    private const long RepeatWindowUs = MemoryDivisor * WindowSeconds * 1_000_000L;
+
+    private const int MinBlocks = 16, MaxBlocks = 128, ChunkBytes = 128 << 10;
+
     private readonly RateLimiter _cacheRateLimiter =
         new((double)memoryBytes / MemoryDivisor / WindowSeconds, WindowSeconds * 1_000_000L, MaxDebtUs: 1);
     private long _cachedUntilUs = RateLimiter.InitialState;
-    private long _heldBytes;
     private uint _next;
 
-    /// <summary>The number of bytes currently held for responses.</summary>
-    public long HeldBytes => Interlocked.Read(ref _heldBytes);
+    /// <summary>The memory for responses and read-ahead: one sixteenth of the host's memory, but from 16 to 128 MiB.</summary>
+    public ColdBlockCache Blocks { get; } =
+        new((int)Math.Clamp(memoryBytes / MemoryDivisor / ColdBlockCache.BlockBytes, MinBlocks, MaxBlocks), loops[0], clock);
 
     /// <summary>Runs a task on one of the loops.</summary>
     public void Post(LoopTask work) => loops[Interlocked.Increment(ref _next) % (uint)loops.Length].Post(work);
 
     /// <summary>
-    /// Reads a slice into memory, bypassing the page cache. Returns null if the slice is to be sent from the page cache instead: either it
-    /// was already cached, or this call cached it because the rate limit allowed that or too much memory is held for responses. Blocks on
-    /// the disk. The caller keeps ownership of the slice.
+    /// Reads a slice into memory, bypassing the page cache, and returns the blocks that cover it with a reference to each. Returns null if
+    /// it has loaded the slice into the page cache instead, because the slice was read before or all blocks are in use. Blocks on the disk.
+    /// The caller keeps ownership of the slice.
     /// </summary>
     /// <exception cref="IOException">The disk failed.</exception>
-    public ColdBytes? Read(FileSlice slice)
+    public List<ColdBlock>? Read(FileSlice slice, in SliceOrigin origin)
     {
-        if (slice.Data.IsResident(slice.Position, slice.Length))
-        {
-            return null;
-        }
-
-        if (TryAcquireCacheBudget(slice.Length) || !TryReserveBytes(slice.Length))
+        var isRepeated = slice.Lease.RecordColdRead(slice, clock.MonotonicUs, RepeatWindowUs);
+        if ((isRepeated && TryAcquireCacheBudget(slice.Length)) || Blocks.TryAcquire(origin, slice.Position, slice.End) is not { } blocks)
         {
             LoadIntoPageCache(slice);
             return null;
         }
 
-        var bytes = new ColdBytes(this, slice.Length);
         try
         {
-            ThrowIfTruncated(slice, slice.Data.ReadUncached(bytes.Span, slice.Position));
-            bytes.Retain();
-            return bytes;
+            blocks.ForEach(block => block.Load(slice.Data));
         }
-        finally
+        catch (IOException)
         {
-            bytes.Release();
+            blocks.ForEach(block => block.Release());
+            throw;
+        }
+
+        // The next fetch of this partition probably has the same size.
+        var window = Math.Min(origin.SegmentEnd - slice.End, Math.Clamp(slice.Length, ColdBlockCache.BlockBytes, MaxResponseBytes));
+        if (Blocks.AddReadAhead(origin, slice.End, slice.End + window) is { Count: > 0 } ahead)
+        {
+            Post(new ActionTask(() => ReadAhead(slice.Lease, slice.End, ahead)));
+        }
+
+        return blocks;
+    }
+
+    /// <summary>Throws if a read ended at a position before the expected end.</summary>
+    internal static void ThrowIfTruncated(IDiskFile file, int position, int end)
+    {
+        if (position < end)
+        {
+            throw new IOException($"{file.Path} ends unexpectedly at byte {position}");
         }
     }
 
-    internal void ReleaseBytes(int length) => Interlocked.Add(ref _heldBytes, -length);
+    private static void ReadAhead(SegmentLease lease, int nextBatchPosition, List<ColdBlock> blocks)
+    {
+        // A queued task holds no lease, so that it does not keep a deleted or closed segment open.
+        var isOpen = lease.TryRetain();
+        try
+        {
+            if (isOpen)
+            {
+                blocks.ForEach(block => block.Load(lease.Data));
+
+                // The next fetch finds its position by reading this header from the file, which then does not wait for the disk.
+                lease.Data.Read(stackalloc byte[RecordBatchHeader.HeaderBytes], nextBatchPosition);
+            }
+        }
+        catch (IOException)
+        {
+            // The segment may have been truncated. If the disk failed, the fetch that needs these bytes reads them again and reports it.
+        }
+        finally
+        {
+            blocks.ForEach(block => block.Release());
+            if (isOpen)
+            {
+                lease.Release();
+            }
+        }
+    }
 
     private bool TryAcquireCacheBudget(int length)
     {
@@ -88,81 +129,26 @@ internal sealed class ColdReads(Loop[] loops, IClock clock, long memoryBytes)
         return after <= nowUs;
     }
 
-    private bool TryReserveBytes(int length)
-    {
-        if (Interlocked.Add(ref _heldBytes, length) <= MaxHeldBytes)
-        {
-            return true;
-        }
-
-        ReleaseBytes(length);
-        return false;
-    }
-
-    // Reading the data, unlike a readahead hint, ensures that sending it does not block. The bytes are discarded, so the chunks are small
-    // enough to fit in the CPU cache.
+    // Without the prefetch, the kernel would read ahead of the slice. The next slice would then be cached too, sending it would continue
+    // the read-ahead, and the rest of the segment would escape the rate limit. Reading afterwards ensures that sending does not block.
     private static void LoadIntoPageCache(FileSlice slice)
     {
+        slice.Data.Prefetch(slice.Position, slice.Length);
         var chunk = ArrayPool<byte>.Shared.Rent(ChunkBytes);
         try
         {
-            var read = 0;
-            while (read < slice.Length
-                && slice.Data.Read(chunk.AsSpan(0, Math.Min(ChunkBytes, slice.Length - read)), slice.Position + read) is > 0 and var more)
+            var position = slice.Position;
+            while (position < slice.End
+                && slice.Data.Read(chunk.AsSpan(0, Math.Min(ChunkBytes, slice.End - position)), position) is > 0 and var read)
             {
-                read += more;
+                position += read;
             }
 
-            ThrowIfTruncated(slice, read);
+            ThrowIfTruncated(slice.Data, position, slice.End);
         }
         finally
         {
             ArrayPool<byte>.Shared.Return(chunk);
-        }
-    }
-
-    private static void ThrowIfTruncated(FileSlice slice, int read)
-    {
-        if (read < slice.Length)
-        {
-            throw new IOException($"{slice.Data.Path} ends unexpectedly at byte {slice.Position + read}");
-        }
-    }
-}
-
-/// <summary>
-/// Log data in memory that is waiting to be sent. Immutable once read, and freed by the last release. Safe for any thread.
-/// </summary>
-internal sealed class ColdBytes(ColdReads reads, int length) : IByteSource, IFileLease
-{
-    private readonly BufferLease _memory = BufferPool.RentUnpooled(length);
-    private int _references = 1;
-
-    public int Length => length;
-
-    /// <inheritdoc/>
-    public ReadOnlySpan<byte> InMemory => Span;
-
-    internal Span<byte> Span => _memory.Span;
-
-    /// <inheritdoc/>
-    public int Read(Span<byte> buffer, long position)
-    {
-        var count = (int)Math.Min(buffer.Length, length - position);
-        _memory.Span.Slice((int)position, count).CopyTo(buffer);
-        return count;
-    }
-
-    /// <inheritdoc/>
-    public void Retain() => Interlocked.Increment(ref _references);
-
-    /// <inheritdoc/>
-    public void Release()
-    {
-        if (Interlocked.Decrement(ref _references) == 0)
-        {
-            _memory.Release();
-            reads.ReleaseBytes(length);
         }
     }
 }

@@ -8,6 +8,7 @@ using Barnabas.Cluster.Replication;
 using Barnabas.Cluster.Security.Authorization;
 using Barnabas.Log;
 using Barnabas.Log.Epochs;
+using Barnabas.Log.Segments;
 namespace Barnabas.Broker.Handlers.Fetching;
 
 /// <summary>
@@ -305,11 +306,9 @@ internal sealed class FetchPartitionReads
         {
             read.View = null;
         }
-        else if (!read.Records.IsEmpty && cold?.Read(read.Records) is { } bytes)
+        else if (cold is not null && !read.Records.IsEmpty && !PageCacheResidency.IsResident(read.View, slice, partition.FetchOffset))
         {
-            read.Cold = bytes;
-            read.Records.Release();
-            read.Records = default;
+            read.Blocks = cold.Read(read.Records, SliceOrigin.From(read.View, slice));
         }
 
         return true;

@@ -17,10 +17,10 @@ internal struct FetchPartitionResult
     public FileSlice Records;
 
     /// <summary>
-    /// The records if they were read into memory, bypassing the page cache; <see cref="Records"/> is then empty. The read holds a reference
-    /// until the reply takes ownership.
+    /// The blocks that contain <see cref="Records"/>, if those were read into memory, bypassing the page cache. The read holds a reference
+    /// to each until the reply takes ownership.
     /// </summary>
-    public ColdBytes? Cold;
+    public List<ColdBlock>? Blocks;
 
     /// <summary>The location of the records in the log, used to look up the aborted transactions in their range.</summary>
     public LogSlice Slice;
@@ -41,14 +41,14 @@ internal struct FetchPartitionResult
     public bool IsIncluded;
 
     /// <summary>The number of record bytes that this read holds.</summary>
-    public readonly int RecordBytes => Cold?.Length ?? Records.Length;
+    public readonly int RecordBytes => Records.Length;
 
     /// <summary>Releases the records.</summary>
     public void Release()
     {
         Records.Release();
         Records = default;
-        Cold?.Release();
-        Cold = null;
+        Blocks?.ForEach(block => block.Release());
+        Blocks = null;
     }
 }

@@ -121,10 +121,18 @@ internal static class FetchResponseEncoder
         });
         // The reply takes ownership of the reference.
         read.Length = read.RecordBytes;
-        if (read.Cold is { } cold)
+        if (read.Blocks is { } blocks)
         {
-            read.Cold = null;
-            request.AddSlice(recordsPosition, cold, 0, cold.Length, cold);
+            var position = read.Records.Position;
+            foreach (var block in blocks)
+            {
+                var length = Math.Min(block.End, read.Records.End) - position;
+                request.AddSlice(recordsPosition, block, position - block.Start, length, block);
+                position += length;
+            }
+
+            read.Blocks = null;
+            read.Release();
         }
         else if (!read.Records.IsEmpty)
         {

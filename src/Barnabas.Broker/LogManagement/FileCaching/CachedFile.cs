@@ -69,6 +69,13 @@ internal sealed class CachedFile(CachingDisk disk, CachedFolder folder, string p
         return pinned.File.ReadUncached(buffer, position);
     }
 
+    /// <inheritdoc/>
+    public void Prefetch(long position, int length)
+    {
+        using var pinned = new Pinned(this);
+        pinned.File.Prefetch(position, length);
+    }
+
     /// <summary>Returns false for a closed file, because opening it may wait for the disk.</summary>
     public bool IsResident(long position, int length)
     {

@@ -38,6 +38,9 @@ public sealed unsafe class FileDiskFile : IDiskFile, IKernelFile
     public int ReadUncached(Span<byte> buffer, long position) => PageCache.ReadUncached(_descriptor, buffer, position, Path);
 
     /// <inheritdoc/>
+    public void Prefetch(long position, int length) => PageCache.Prefetch(_descriptor, position, length);
+
+    /// <inheritdoc/>
     public bool IsResident(long position, int length) =>
         PageCache.IsResident(_descriptor, position, length) || !PageCache.ReportsResidency(System.IO.Path.GetDirectoryName(Path)!);
 

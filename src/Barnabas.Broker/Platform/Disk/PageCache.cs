@@ -10,7 +10,7 @@ namespace Barnabas.Broker.Platform.Disk;
 /// </summary>
 internal static unsafe partial class PageCache
 {
-    private const int CacheStat = 451, DoNotCache = 0x80, ChunkBytes = 1 << 20;
+    private const int CacheStat = 451, DoNotCache = 0x80, ChunkBytes = 1 << 20, WillNeed = 3, PrefetchBytes = 128 << 10;
     private const int NotPermitted = 1, Interrupted = 4, InvalidArgument = 22, NoSuchCall = 38, NotSupported = 95;
     private static readonly int PageBytes = Environment.SystemPageSize;
 
@@ -123,6 +123,19 @@ internal static unsafe partial class PageCache
 
         return done + FileDiskNative.ReadAt(descriptor, buffer[done..], position + done, path);
     }
+
+    /// <summary>Starts loading exactly this range. A failure is ignored, because the read that follows loads the range anyway.</summary>
+    public static void Prefetch(int descriptor, long position, int length)
+    {
+        // The kernel silently limits one call to the device's read-ahead size, which is 128 KiB by default.
+        for (var done = 0L; done < length; done += PrefetchBytes)
+        {
+            _ = Advise(descriptor, position + done, Math.Min(PrefetchBytes, length - done), WillNeed);
+        }
+    }
+
+    [LibraryImport("libc", EntryPoint = "posix_fadvise")]
+    private static partial int Advise(int descriptor, long position, long length, int advice);
 
     [LibraryImport("libc", EntryPoint = "syscall", SetLastError = true)]
     private static partial nint Call(nint number, int descriptor, ulong* range, ulong* pages, uint flags);

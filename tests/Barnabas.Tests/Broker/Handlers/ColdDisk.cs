@@ -24,6 +24,9 @@ internal sealed class ColdDisk : IDisk
     /// <summary>The lengths of the uncached reads.</summary>
     public ConcurrentBag<int> ReadUncached { get; } = [];
 
+    /// <summary>The lengths of the ranges that were loaded into the page cache.</summary>
+    public ConcurrentBag<int> Prefetched { get; } = [];
+
     /// <summary>The path of each segment write.</summary>
     public ConcurrentBag<string> Written { get; } = [];
 
@@ -86,6 +89,8 @@ internal sealed class ColdDisk : IDisk
             disk.ReadUncached.Add(buffer.Length);
             return disk.Fails ? throw new IOException("no such sector") : inner.Read(buffer, position);
         }
+
+        void IDiskFile.Prefetch(long position, int length) => disk.Prefetched.Add(length);
 
         bool IDiskFile.IsResident(long position, int length) => !disk.WouldBlock(Path);
 

@@ -1,9 +1,16 @@
 using Barnabas.Base;
+using Barnabas.Base.Loops;
 using Barnabas.Broker.Handlers.Fetching;
 using Barnabas.Broker.Platform;
 using Barnabas.Log;
+using Barnabas.Log.Segments;
 using Barnabas.Messages;
+using Barnabas.Protocol.Records;
+using Barnabas.Shared;
 using Barnabas.Tests.Broker.Network;
+using Barnabas.Tests.Broker.Security.Tls;
+using Barnabas.Tests.Cluster.Controller;
+using Barnabas.Tests.Log;
 using static Barnabas.Tests.Broker.Handlers.PartitionServer;
 
 namespace Barnabas.Tests.Broker.Handlers;
@@ -36,7 +43,57 @@ public sealed class ColdFetchTests
         Assert.NotEmpty(disk.ReadUncached);
         Assert.All(disk.BlockedThreads, thread => Assert.StartsWith("background", thread));
         Assert.Empty(server.NetworkFaults);
-        await TestServer.Until(() => server.ColdReads.HeldBytes == 0);
+        await TestServer.Until(() => server.ColdReads.Blocks.Count.InUse == 0);
+    }
+
+    [Theory, InlineData(TransportKind.Epoll), InlineData(TransportKind.Sockets)]
+    public async Task Records_that_span_several_blocks_arrive_intact_over_TLS(TransportKind kind)
+    {
+        var disk = new ColdDisk();
+        using var files = new TlsFiles(new TestCertificateAuthority());
+        await using var server =
+            new PartitionServer(kind, 1, LogConfig.Default with { SegmentBytes = 4 << 20 }, disk: disk, tls: files.Listener);
+        using var client = new TlsClient(server.EndPoint);
+        var random = new Random(1);
+        var values = Enumerable.Range(0, 16).Select(_ => random.GetHexString(300_000)).ToList();
+        values.ForEach(value => client.Call<ProduceResponse>(Produce(1, (0, Batch(value))), 13));
+        disk.IsCold = true;
+        var read = new List<string>();
+        while (read.Count < values.Count)
+        {
+            var request = PartitionServer.Fetch(maxWaitMs: 0, (0, read.Count));
+            request.Topics[0].Partitions[0].PartitionMaxBytes = 2_500_000;
+            read.AddRange(Values(client.Call<FetchResponse>(request, 17).Responses[0].Partitions[0].Records!));
+        }
+
+        Assert.True(values.SequenceEqual(read));
+        Assert.Contains(ColdBlockCache.BlockBytes, disk.ReadUncached);
+        await TestServer.Until(() => server.ColdReads.Blocks.Count.InUse == 0);
+    }
+
+    [Fact]
+    public void Blocks_from_before_a_truncation_are_not_served_after_it()
+    {
+        using var fixture = new LogFixture();
+        var host = new PumpHost();
+        var reads = new ColdReads([new Loop("cold", host, host)], host, memoryBytes: 0);
+        byte AppendAndReadLastValue(byte fill)
+        {
+            fixture.Append(LogFixture.Batch(1, new BatchOptions(), fill: fill));
+            var view = fixture.Log.View;
+            var slice = view.Slice(1, 1000, ReadLimit.LogEnd, minOneBatch: true);
+            var block = Assert.Single(reads.Read(slice.Bytes, SliceOrigin.From(view, slice))!);
+            var last = block.InMemory[^2]; // The header count follows the value.
+            block.Release();
+            slice.Bytes.Release();
+            return last;
+        }
+
+        fixture.Append();
+        Assert.Equal(1, AppendAndReadLastValue(1));
+        fixture.Log.TruncateTo(1);
+        Assert.Equal(2, AppendAndReadLastValue(2));
+        reads.Blocks.Close();
     }
 
     [Fact]
@@ -100,7 +157,7 @@ public sealed class ColdFetchTests
         await TestServer.Until(() => server.Table.Find("t", 0)!.Failure is not null);
         Assert.Null(server.Table.Find("t", 1)!.Failure);
         Assert.Equal(ErrorCode.KafkaStorageError, Fetch(client, offset: 0).ErrorCode);
-        Assert.Equal(0, server.ColdReads.HeldBytes);
+        Assert.Equal(0, server.ColdReads.Blocks.Count.InUse);
     }
 
     [Fact]
@@ -117,19 +174,23 @@ public sealed class ColdFetchTests
 
         using var other = server.Connect();
         Assert.Equal(Value(5), Values(Fetch(other, offset: 5).Records!)[0]);
-        await TestServer.Until(() => server.ColdReads.HeldBytes == 0);
+        await TestServer.Until(() => server.ColdReads.Blocks.Count.InUse == 0);
     }
 
     [Fact]
-    public async Task Node_with_enough_memory_reads_a_few_old_records_through_the_page_cache()
+    public async Task Node_caches_old_records_only_when_they_are_read_again()
     {
         var disk = new ColdDisk();
         await using var node = await StartColdNode(disk, TimeProvider.System);
         using var client = node.Connect();
-        Assert.Equal(
-            Value(0), Values(client.Call<FetchResponse>(PartitionServer.Fetch(0, (0, 0)), 12).Responses[0].Partitions[0].Records!)[0]);
-        Assert.NotEmpty(disk.BlockedThreads);
-        Assert.Empty(disk.ReadUncached);
+        string ReadFirst() =>
+            Values(client.Call<FetchResponse>(PartitionServer.Fetch(0, (0, 0)), 12).Responses[0].Partitions[0].Records!)[0];
+
+        Assert.Equal(Value(0), ReadFirst());
+        Assert.NotEmpty(disk.ReadUncached);
+        Assert.Empty(disk.Prefetched);
+        Assert.Equal(Value(0), ReadFirst());
+        Assert.Single(disk.Prefetched);
     }
 
     /// <summary>The clock advances only on background threads.</summary>

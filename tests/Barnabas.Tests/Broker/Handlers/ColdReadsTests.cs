@@ -1,3 +1,4 @@
+using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Handlers.Fetching;
 using Barnabas.Log.Segments;
@@ -5,128 +6,221 @@ using Barnabas.Tests.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Handlers;
 
-/// <summary>
-/// Tests reads that bypass the page cache: the memory held for responses is limited, and cached data is left to sendfile.
-/// </summary>
-public sealed class ColdReadsTests
+/// <summary>Tests which cold reads bypass the page cache, what they read ahead, and the limits on their memory.</summary>
+public sealed class ColdReadsTests : IDisposable
 {
-    private readonly ColdFile _file = new();
-    private readonly ColdReads _reads = new([], new PumpHost(), memoryBytes: 0);
+    private const int MiB = 1 << 20, MinBlocks = 16;
+
+    private readonly PumpHost _host = new();
+    private ColdReads _reads;
+
+    public ColdReadsTests() => _reads = CreateReads(memoryBytes: 0);
+
+    public void Dispose() => _reads.Blocks.Close();
 
     [Fact]
-    public void Cached_slice_is_not_read()
+    public void Sequential_fetches_read_each_byte_once_and_find_it_read_ahead()
     {
-        _file.IsResident = true;
-        Assert.Null(_reads.Read(Slice(100)));
-        Assert.Equal((0L, 0, 0L), (_file.CachedBytes, _file.UncachedReads, _reads.HeldBytes));
-    }
-
-    [Fact]
-    public void Bytes_are_held_until_the_last_response_releases_them()
-    {
-        var bytes = _reads.Read(Slice(100))!;
-        bytes.Retain();
-        bytes.Release();
-        Assert.Equal(100, _reads.HeldBytes);
-        bytes.Release();
-        Assert.Equal((0L, 1), (_reads.HeldBytes, _file.UncachedReads));
-    }
-
-    [Fact]
-    public void Reads_use_the_page_cache_once_the_memory_limit_is_reached()
-    {
-        var held = new List<ColdBytes>();
-        while (_reads.Read(Slice(ColdReads.MaxResponseBytes)) is { } bytes)
+        const int SliceBytes = 700_001;
+        var file = new ColdFile(bytes: 40 * SliceBytes);
+        for (var position = 0; position < file.Length; position += SliceBytes)
         {
-            held.Add(bytes);
-            Assert.True(held.Count < 100, "the held memory is not limited");
+            var before = file.UncachedBytes;
+            Assert.True(Fetch(file, position, SliceBytes));
+            Assert.Equal(position == 0 ? MiB : 0, file.UncachedBytes - before);
+            _host.Pump();
         }
 
-        Assert.Equal((16, ColdReads.MaxResponseBytes), (held.Count, _file.CachedBytes));
-        Assert.Equal(64L << 20, _reads.HeldBytes);
-        held[0].Release();
-        using (var afterRelease = new Released(_reads.Read(Slice(ColdReads.MaxResponseBytes))))
-        {
-            Assert.NotNull(afterRelease.Bytes);
-        }
-
-        held[1..].ForEach(bytes => bytes.Release());
-        Assert.Equal(0, _reads.HeldBytes);
+        Assert.Equal((file.Length, 0L), (file.UncachedBytes, file.PrefetchedBytes));
+        Assert.Equal((MinBlocks, 0), _reads.Blocks.Count);
     }
 
     [Fact]
-    public void Cold_reads_cache_at_most_a_sixteenth_of_memory_per_minute()
+    public void Consumers_at_nearly_the_same_position_share_the_disk_read()
     {
-        const int ChunkBytes = 1_000_000;
-        var clock = new PumpHost();
-        var reads = new ColdReads([], clock, memoryBytes: 16 * 6 * ChunkBytes);
-        long CachedBytesOfTenReads()
+        var file = new ColdFile(bytes: 8 * MiB);
+        for (var position = 0; position < file.Length; position += MiB)
         {
-            var (cached, uncached) = (_file.CachedBytes, _file.UncachedReads);
-            for (var i = 0; i < 10; i++)
+            Assert.True(Fetch(file, position, MiB) && Fetch(file, Math.Max(0, position - MiB - 5), MiB));
+        }
+
+        _host.Pump();
+        Assert.Equal(file.Length, file.UncachedBytes);
+    }
+
+    [Fact]
+    public void Consumer_of_more_partitions_than_blocks_does_not_evict_its_own_read_ahead()
+    {
+        const int SliceBytes = 600_000, Rounds = 5;
+        var files = Enumerable.Range(0, 3 * MinBlocks).Select(_ => new ColdFile(bytes: Rounds * SliceBytes)).ToList();
+        for (var round = 0; round < Rounds; round++)
+        {
+            foreach (var file in files)
             {
-                reads.Read(Slice(ChunkBytes))?.Release();
+                Assert.True(Fetch(file, round * SliceBytes, SliceBytes));
+                _host.Pump();
             }
-
-            Assert.Equal(10, ((_file.CachedBytes - cached) / ChunkBytes) + _file.UncachedReads - uncached);
-            return _file.CachedBytes - cached;
         }
 
-        Assert.Equal((6 * ChunkBytes, 0), (CachedBytesOfTenReads(), CachedBytesOfTenReads()));
-        clock.WallMs += 30_000;
-        Assert.Equal(3 * ChunkBytes, CachedBytesOfTenReads());
-        clock.WallMs += 3_600_000;
-        Assert.Equal(6 * ChunkBytes, CachedBytesOfTenReads());
+        Assert.All(files, file => Assert.Equal(file.Length, file.UncachedBytes));
     }
 
-    [Theory, InlineData(0), InlineData(1 << 30)]
-    public void Short_file_throws_and_holds_no_memory(long memoryBytes)
+    [Fact]
+    public void Reads_use_the_page_cache_while_all_blocks_are_in_use()
     {
-        var reads = new ColdReads([], new PumpHost(), memoryBytes);
-        _file.EndsAfter = 60;
-        var error = Assert.Throws<IOException>(() => reads.Read(Slice(100)));
-        Assert.Contains("ends unexpectedly at byte 60", error.Message, StringComparison.Ordinal);
-        Assert.Equal(0, reads.HeldBytes);
+        var file = new ColdFile(bytes: 100 * MiB);
+        var held = _reads.Read(file.Slice(0, (MinBlocks - 1) * MiB), file.Origin)!;
+        _host.Pump();
+        Assert.False(Fetch(file, 50 * MiB, 2 * MiB));
+        Assert.Equal((2 * MiB, 2 * MiB), (file.PrefetchedBytes, file.CachedBytes - 61));
+        Assert.Equal((MinBlocks, MinBlocks - 1), _reads.Blocks.Count);
+        held.ForEach(block => block.Release());
+        Assert.True(Fetch(file, 60 * MiB, 2 * MiB));
     }
 
-    private FileSlice Slice(int length) => new(new SegmentLease(_file), 0, length);
-
-    private readonly struct Released(ColdBytes? bytes) : IDisposable
+    [Fact]
+    public void Only_repeated_reads_enter_the_page_cache_at_a_sixteenth_of_memory_per_minute()
     {
-        public ColdBytes? Bytes => bytes;
+        const int SliceBytes = 1_000_000;
+        _reads = CreateReads(memoryBytes: 16 * 6 * SliceBytes);
+        var file = new ColdFile(bytes: 10 * SliceBytes);
+        int CountCachedSlices() => Enumerable.Range(0, 10).Count(i => !Fetch(file, i * SliceBytes, SliceBytes));
 
-        public void Dispose() => bytes?.Release();
+        Assert.Equal((0, 6, 0), (CountCachedSlices(), CountCachedSlices(), CountCachedSlices()));
+        Assert.Equal(6 * SliceBytes, file.PrefetchedBytes);
+        _host.Advance(30_000);
+        Assert.Equal(3, CountCachedSlices());
+        _host.Advance(3_600_000);
+        Assert.Equal((0, 6), (CountCachedSlices(), CountCachedSlices()));
     }
 
-    /// <summary>A file of zeros that is not in the page cache and counts its reads.</summary>
+    [Fact]
+    public void Idle_blocks_are_freed_but_referenced_ones_are_kept()
+    {
+        var file = new ColdFile(bytes: 10 * MiB);
+        var held = Assert.Single(_reads.Read(file.Slice(0, 100), file.Origin)!);
+        _host.Pump();
+        Assert.Equal((2, 1), _reads.Blocks.Count);
+        _host.Advance(ColdBlockCache.IdleMs + 100);
+        Assert.Equal((1, 1), _reads.Blocks.Count);
+        Assert.True(file.Matches(held.InMemory, 0));
+        held.Release();
+        _host.Advance(ColdBlockCache.IdleMs + 100);
+        Assert.Equal((0, 0), _reads.Blocks.Count);
+    }
+
+    [Fact]
+    public void Closing_frees_each_block_when_it_is_released()
+    {
+        var file = new ColdFile(bytes: 10 * MiB);
+        var held = Assert.Single(_reads.Read(file.Slice(0, 100), file.Origin)!);
+        _host.Pump();
+        _reads.Blocks.Close();
+        Assert.Equal((1, 1), _reads.Blocks.Count);
+        held.Release();
+        Assert.Equal((0, 0), _reads.Blocks.Count);
+    }
+
+    [Fact]
+    public void Queued_read_ahead_neither_keeps_a_deleted_segment_open_nor_reads_it()
+    {
+        var file = new ColdFile(bytes: 10 * MiB);
+        Assert.True(Fetch(file, 0, MiB));
+        file.Lease.Release();
+        Assert.True(file.IsClosed);
+        _host.Pump();
+        Assert.Equal((MiB, 0), (file.UncachedBytes, _reads.Blocks.Count.InUse));
+    }
+
+    [Fact]
+    public void Failed_read_ahead_is_reported_by_the_fetch_that_needs_the_bytes()
+    {
+        var file = new ColdFile(bytes: 10 * MiB) { EndsAfter = MiB + 60 };
+        Assert.True(Fetch(file, 0, MiB));
+        _host.Pump();
+        var error = Assert.Throws<IOException>(() => Fetch(file, MiB, 100));
+        Assert.Contains($"ends unexpectedly at byte {MiB + 60}", error.Message, StringComparison.Ordinal);
+        Assert.Equal(0, _reads.Blocks.Count.InUse);
+    }
+
+    [Fact]
+    public void Short_file_fails_a_read_into_the_page_cache()
+    {
+        _reads = CreateReads(memoryBytes: 1 << 30);
+        var file = new ColdFile(bytes: 100);
+        Assert.True(Fetch(file, 0, 100));
+        file.EndsAfter = 60;
+        Assert.Contains("at byte 60", Assert.Throws<IOException>(() => Fetch(file, 0, 100)).Message, StringComparison.Ordinal);
+    }
+
+    private ColdReads CreateReads(long memoryBytes) => new([new Loop("cold", _host, _host)], _host, memoryBytes);
+
+    /// <summary>Reads a slice, checks its bytes and releases them. Returns whether the read bypassed the page cache.</summary>
+    private bool Fetch(ColdFile file, int position, int length)
+    {
+        if (_reads.Read(file.Slice(position, length), file.Origin) is not { } blocks)
+        {
+            return false;
+        }
+
+        var next = position;
+        foreach (var block in blocks)
+        {
+            Assert.InRange(next, block.Start, block.End - 1);
+            Assert.True(file.Matches(block.InMemory, block.Start));
+            next = block.End;
+            block.Release();
+        }
+
+        Assert.True(next >= position + length);
+        return true;
+    }
+
+    /// <summary>A segment that is not in the page cache, whose bytes depend on their positions. It counts its reads.</summary>
     private sealed class ColdFile : IDiskFile
     {
+        private const int Period = 251;
+        private static readonly byte[] Pattern = [.. Enumerable.Range(0, MiB + Period).Select(i => (byte)(i % Period))];
+
+        public ColdFile(int bytes) => (Length, EndsAfter, Lease) = (bytes, bytes, new SegmentLease(this));
+
         public string Path => "cold";
 
-        public long Length => long.MaxValue;
+        public long Length { get; }
 
-        public bool IsResident { get; set; }
+        public SegmentLease Lease { get; }
 
-        public int EndsAfter { get; set; } = int.MaxValue;
+        public SliceOrigin Origin => new(this, (int)Length);
+
+        public int EndsAfter { get; set; }
+
+        public bool IsClosed { get; private set; }
 
         public long CachedBytes { get; private set; }
 
-        public int UncachedReads { get; private set; }
+        public long UncachedBytes { get; private set; }
+
+        public long PrefetchedBytes { get; private set; }
+
+        public FileSlice Slice(int position, int length) => new(Lease, position, length);
+
+        public bool Matches(ReadOnlySpan<byte> bytes, int position) =>
+            position + bytes.Length <= Length && bytes.SequenceEqual(Pattern.AsSpan(position % Period, bytes.Length));
 
         public int Read(Span<byte> buffer, long position)
         {
-            var count = (int)Math.Min(buffer.Length, EndsAfter - position);
+            var count = Copy(buffer, position);
             CachedBytes += count;
             return count;
         }
 
         int IDiskFile.ReadUncached(Span<byte> buffer, long position)
         {
-            UncachedReads++;
-            return Math.Min(buffer.Length, EndsAfter);
+            UncachedBytes += buffer.Length;
+            return Copy(buffer, position);
         }
 
-        bool IDiskFile.IsResident(long position, int length) => IsResident;
+        void IDiskFile.Prefetch(long position, int length) => PrefetchedBytes += length;
 
         public void Write(ReadOnlySpan<byte> bytes, long position) => throw new NotSupportedException();
 
@@ -138,8 +232,13 @@ public sealed class ColdReadsTests
 
         public void Sync() => throw new NotSupportedException();
 
-        public void Dispose()
+        public void Dispose() => IsClosed = true;
+
+        private int Copy(Span<byte> buffer, long position)
         {
+            var count = (int)Math.Clamp(EndsAfter - position, 0, buffer.Length);
+            Pattern.AsSpan((int)(position % Period), count).CopyTo(buffer);
+            return count;
         }
     }
 }

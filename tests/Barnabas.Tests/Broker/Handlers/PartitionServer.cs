@@ -8,6 +8,7 @@ using Barnabas.Broker.Handlers.Producing;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Platform;
 using Barnabas.Broker.Platform.Disk;
+using Barnabas.Broker.Security.Tls;
 using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
@@ -40,7 +41,7 @@ internal sealed class PartitionServer : IAsyncDisposable
 
     public PartitionServer(
         TransportKind kind, int partitions = 3, LogConfig? config = null, bool decompresses = false, IDisk? disk = null,
-        NetworkLimits? limits = null)
+        NetworkLimits? limits = null, ListenerTls? tls = null)
     {
         _disk = disk ?? new FileDisk();
         _group = IoLoopGroup.Acquire(kind, SystemClock.Instance, ioThreads: 2);
@@ -69,7 +70,7 @@ internal sealed class PartitionServer : IAsyncDisposable
         var sessions = new FetchSessionCache(1000, SystemClock.Instance, new Randomness(1));
         _server = new TestServer(kind, TestServer.Table(
             new ProduceHandler(finder, [SlowBatchLoop], SystemClock.Instance, Verifier, () => decompresses),
-            new FetchHandler(finder, sessions, ColdReads, maxResponseBytes: 50 << 20, onFollowerCaughtUp: _ => { })), limits);
+            new FetchHandler(finder, sessions, ColdReads, maxResponseBytes: 50 << 20, onFollowerCaughtUp: _ => { })), limits, tls: tls);
     }
 
     /// <summary>This server has no transaction coordinator.</summary>
@@ -91,6 +92,8 @@ internal sealed class PartitionServer : IAsyncDisposable
     public List<string> NetworkFaults => _server.Faults;
 
     public long RequestBytesHeld => _server.Server.RequestBytesHeld;
+
+    public System.Net.IPEndPoint EndPoint => _server.Listener.EndPoint;
 
     public TestClient Connect() => _server.Connect();
 

@@ -97,6 +97,17 @@ public sealed unsafe partial class PageCacheTests : IDisposable
         Assert.True(minPages <= maxPages, $"{minPages} pages remain cached, compared with {maxPages} after a direct system call");
     }
 
+    [PeerFact(Need.Linux)]
+    public void Reading_a_prefetched_range_caches_nothing_after_it()
+    {
+        const int RangeBytes = 2 << 20;
+        DropAll();
+        var before = CountResidentPages(RangeBytes, FileBytes - RangeBytes);
+        _file.Prefetch(0, RangeBytes);
+        Assert.Equal(RangeBytes, _file.Read(new byte[RangeBytes], 0));
+        Assert.InRange(CountResidentPages(RangeBytes, FileBytes - RangeBytes), 0, before);
+    }
+
     [LibraryImport("libc", EntryPoint = "posix_fadvise")]
     private static partial int Advise(int descriptor, long position, long length, int advice);
 
